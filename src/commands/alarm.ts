@@ -14,6 +14,7 @@ export function alarmCommand(context: CommandContext): CommandModule {
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 alarm <command>')
+        .example('$0 alarm list', '')
         .command(alarmListCommand(context))
         .command(alarmDisarmCommand(context)),
     handler: (argv) => rejectSubcommand(argv, 'alarm', ['list', 'disarm']),
@@ -23,8 +24,8 @@ export function alarmCommand(context: CommandContext): CommandModule {
 function alarmListCommand(context: CommandContext): CommandModule {
   return {
     command: 'list',
-    describe: 'print the alarms that are raised',
-    builder: (yargs) => yargs.usage('$0 alarm list [flags]'),
+    describe: 'list the active alarms',
+    builder: (yargs) => yargs.usage('$0 alarm list [flags]').example('$0 alarm list', ''),
     handler: async (argv) => {
       rejectAnyArguments(argv, 'list');
       const { client, printer } = await openInvocation(context, argv, 'alarms');
@@ -36,8 +37,8 @@ function alarmListCommand(context: CommandContext): CommandModule {
 function alarmDisarmCommand(context: CommandContext): CommandModule {
   return {
     command: 'disarm',
-    describe: 'disarm all alarms, and print them',
-    builder: (yargs) => yargs.usage('$0 alarm disarm [flags]'),
+    describe: 'clear all active alarms and print them',
+    builder: (yargs) => yargs.usage('$0 alarm disarm [flags]').example('$0 alarm disarm', ''),
     handler: async (argv) => {
       rejectAnyArguments(argv, 'disarm');
       const { client, printer } = await openInvocation(context, argv, 'alarms');

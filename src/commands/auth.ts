@@ -13,10 +13,11 @@ import { rejectSubcommand } from './line/subcommands.ts';
 export function authCommand(context: CommandContext): CommandModule {
   return {
     command: 'auth',
-    describe: 'enable or disable users and their rights',
+    describe: 'enable or disable authentication and RBAC',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 auth <command>')
+        .example('$0 auth status', '')
         .command(enableCommand(context))
         .command(disableCommand(context))
         .command(statusCommand(context)),
@@ -27,8 +28,12 @@ export function authCommand(context: CommandContext): CommandModule {
 function enableCommand(context: CommandContext): CommandModule {
   return {
     command: 'enable',
-    describe: 'let only users in, with their rights; needs a user root',
-    builder: (yargs) => yargs.usage('$0 auth enable [flags]'),
+    describe: 'enable authentication and RBAC; the user root must exist',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 auth enable [flags]')
+        .example('$0 user add root', '')
+        .example('$0 auth enable', ''),
     handler: async (argv) => {
       rejectAnyArguments(argv, 'enable');
       const { client } = await openInvocation(context, argv, undefined);
@@ -59,8 +64,9 @@ function hasErrorCode(error: unknown, code: ErrorCode): boolean {
 function disableCommand(context: CommandContext): CommandModule {
   return {
     command: 'disable',
-    describe: 'let everybody do everything',
-    builder: (yargs) => yargs.usage('$0 auth disable [flags]'),
+    describe: 'disable authentication, which gives every client full access',
+    builder: (yargs) =>
+      yargs.usage('$0 auth disable [flags]').example('$0 auth disable --user root', ''),
     handler: async (argv) => {
       rejectAnyArguments(argv, 'disable');
       const { client } = await openInvocation(context, argv, undefined);
@@ -73,8 +79,8 @@ function disableCommand(context: CommandContext): CommandModule {
 function statusCommand(context: CommandContext): CommandModule {
   return {
     command: 'status',
-    describe: 'print whether users count',
-    builder: (yargs) => yargs.usage('$0 auth status [flags]'),
+    describe: 'print whether authentication is enabled',
+    builder: (yargs) => yargs.usage('$0 auth status [flags]').example('$0 auth status', ''),
     handler: async (argv) => {
       rejectAnyArguments(argv, 'status');
       const { client, printer } = await openInvocation(context, argv, 'authStatus');

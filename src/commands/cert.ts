@@ -21,7 +21,7 @@ const NAME_DEFAULT = 'kvorum CA';
 const DIRECTORY = {
   type: 'string',
   requiresArg: true,
-  describe: 'the directory of certificates and keys',
+  describe: 'directory that holds the certificates and private keys',
   defaultDescription: DIRECTORY_DEFAULT,
 } as const;
 
@@ -32,7 +32,7 @@ const days = (defaultDescription: string) =>
     type: 'string',
     requiresArg: true,
     coerce: readDays,
-    describe: 'how long it is valid',
+    describe: 'validity period of the certificate, in days',
     defaultDescription,
   }) as const;
 
@@ -42,11 +42,11 @@ export const CERT_INIT_FLAGS = {
   name: {
     type: 'string',
     requiresArg: true,
-    describe: 'what the authority is called',
+    describe: 'common name (CN) of the CA certificate',
     defaultDescription: NAME_DEFAULT,
   },
   days: days(String(AUTHORITY_DAYS)),
-  force: force('in place of the one that is there: what that signed is worth nothing then'),
+  force: force('replace an existing CA; certificates that it signed must be issued again'),
 } as const satisfies Flags;
 
 /** Flags of `cert issue`. */
@@ -55,23 +55,31 @@ export const CERT_ISSUE_FLAGS = {
   conf: {
     type: 'string',
     requiresArg: true,
-    describe: 'the nodes: one "id address port" a line',
+    describe: 'nodes.conf file that lists the nodes to issue certificates for',
     defaultDescription: 'nodes.conf',
   },
-  id: { type: 'string', requiresArg: true, describe: 'only for this node' },
+  id: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'issue a certificate only for the node with this ID',
+  },
   hosts: {
     type: 'string',
     requiresArg: true,
-    describe: 'further names and addresses that the nodes are reached at, comma separated',
+    describe: 'extra host names and IP addresses (SANs) for node certificates, comma-separated',
   },
   server: {
     type: 'string',
     requiresArg: true,
-    describe: 'for a member of this name, started by `kvorum etcd`, in place of --conf',
+    describe: 'issue a certificate for the `kvorum etcd` member with this name, instead of --conf',
   },
-  client: { type: 'string', requiresArg: true, describe: 'for this user, not for nodes' },
+  client: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'issue a client certificate for this user, instead of node certificates',
+  },
   days: days(String(CERTIFICATE_DAYS)),
-  force: force('with new keys, in place of those that are there'),
+  force: force('replace existing certificates and their private keys'),
 } as const satisfies Flags;
 
 /** Flags of `cert renew`. */
@@ -79,9 +87,9 @@ export const CERT_RENEW_FLAGS = {
   dir: DIRECTORY,
   due: {
     type: 'boolean',
-    describe: `only those that end within ${CERTIFICATE_WARNING_DAYS} days`,
+    describe: `renew only certificates that expire within ${CERTIFICATE_WARNING_DAYS} days`,
   },
-  days: days(`${CERTIFICATE_DAYS}, of ca ${AUTHORITY_DAYS}`),
+  days: days(`${CERTIFICATE_DAYS}, or ${AUTHORITY_DAYS} for the CA`),
 } as const satisfies Flags;
 
 /** Flags of `cert show`. */
@@ -89,17 +97,20 @@ export const CERT_SHOW_FLAGS = { dir: DIRECTORY } as const satisfies Flags;
 
 const RENEW_USAGE = `$0 cert renew [name…] [flags]
 
-Names are those of files: node-0, alice; ca is the authority. All but that one when none is given.
-Keys stay, so that one file changes at a time: nodes that run take it up.`;
+Each name is a file name without .crt, such as node-0 or alice; ca is the CA. Without names, \
+renews every certificate except the CA. Private keys do not change, and running nodes reload \
+the renewed certificates.`;
 
 /** Creates the `kvorum cert` command. */
 export function certCommand(context: CommandContext): CommandModule {
   return {
     command: 'cert',
-    describe: 'make certificates for nodes and clients, and see when they end',
+    describe: 'issue, renew and inspect TLS certificates',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 cert <command>')
+        .example('$0 cert init', '')
+        .example('$0 cert issue --client alice', '')
         .command(initCommand(context))
         .command(issueCommand(context))
         .command(renewCommand(context))
@@ -113,8 +124,12 @@ function initCommand({
 }: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_INIT_FLAGS>> {
   return {
     command: 'init',
-    describe: 'make an authority, which signs the others',
-    builder: (yargs) => yargs.usage('$0 cert init [flags]').options(CERT_INIT_FLAGS),
+    describe: 'create a private certificate authority (CA)',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 cert init [flags]')
+        .options(CERT_INIT_FLAGS)
+        .example("$0 cert init --dir certs --name 'Example CA'", ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const { initAuthority } = await import('./cert/issue.ts');
@@ -130,8 +145,13 @@ function issueCommand({
 }: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_ISSUE_FLAGS>> {
   return {
     command: 'issue',
-    describe: 'make certificates for the nodes of nodes.conf, or for a client',
-    builder: (yargs) => yargs.usage('$0 cert issue [flags]').options(CERT_ISSUE_FLAGS),
+    describe: 'issue certificates for the nodes in nodes.conf, or for a client',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 cert issue [flags]')
+        .options(CERT_ISSUE_FLAGS)
+        .example('$0 cert issue --conf nodes.conf --hosts kvorum.example.com', '')
+        .example('$0 cert issue --client alice', ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const { issueCertificates } = await import('./cert/issue.ts');
@@ -147,8 +167,13 @@ function renewCommand({
 }: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_RENEW_FLAGS>> {
   return {
     command: 'renew',
-    describe: 'let certificates end later',
-    builder: (yargs) => yargs.usage(RENEW_USAGE).options(CERT_RENEW_FLAGS),
+    describe: 'renew certificates with a later expiry date',
+    builder: (yargs) =>
+      yargs
+        .usage(RENEW_USAGE)
+        .options(CERT_RENEW_FLAGS)
+        .example('$0 cert renew --due', '')
+        .example('$0 cert renew alice --days 90', ''),
     handler: async (argv) => {
       const names = commandArguments(argv, 2);
       const { renewCertificates } = await import('./cert/renew.ts');
@@ -163,8 +188,13 @@ function showCommand({
 }: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_SHOW_FLAGS>> {
   return {
     command: 'show',
-    describe: 'whom certificates name, and when they end',
-    builder: (yargs) => yargs.usage('$0 cert show [file…] [flags]').options(CERT_SHOW_FLAGS),
+    describe: 'print the names, issuer and expiry date of certificates',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 cert show [file…] [flags]')
+        .options(CERT_SHOW_FLAGS)
+        .example('$0 cert show', '')
+        .example('$0 cert show certs/ca.crt -w json', ''),
     handler: async (argv) => {
       const { format } = readSettings(argv, terminal.environment);
       const { showCertificates } = await import('./cert/show.ts');

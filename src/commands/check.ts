@@ -21,17 +21,23 @@ export const CHECK_FLAGS = {
   load: {
     type: 'string',
     requiresArg: true,
-    describe: 'how much is written: s, m, l or xl',
+    describe: 'workload size: s, m, l or xl',
     defaultDescription: 's',
   },
   prefix: {
     type: 'string',
     requiresArg: true,
-    describe: 'what the keys that are written begin with',
+    describe: 'prefix for the test keys, which are deleted afterwards; must have no keys yet',
     defaultDescription: '/etcdctl-check-.../',
   },
-  'auto-compact': { type: 'boolean', describe: 'compact the store afterwards' },
-  'auto-defrag': { type: 'boolean', describe: 'nothing: free room is used again by itself' },
+  'auto-compact': {
+    type: 'boolean',
+    describe: 'compact the history after the test keys are deleted',
+  },
+  'auto-defrag': {
+    type: 'boolean',
+    describe: 'ignored: the store reuses free space automatically',
+  },
 } as const satisfies Flags;
 
 /** Flags of `check perf`. */
@@ -40,7 +46,7 @@ export const CHECK_PERF_FLAGS = {
   duration: {
     type: 'string',
     requiresArg: true,
-    describe: 'how long it takes',
+    describe: 'how long to run the write load',
     defaultDescription: '60s',
     coerce: durationFlag('duration'),
   },
@@ -76,10 +82,11 @@ const SECONDS: Unit = (count) => `${count} s`;
 export function checkCommand(context: CommandContext): CommandModule {
   return {
     command: 'check',
-    describe: 'check how much load the cluster bears',
+    describe: 'measure write performance and memory use',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 check <command>')
+        .example('$0 check perf', '')
         .command(checkPerfCommand(context))
         .command(checkDatascaleCommand(context)),
     handler: (argv) => rejectSubcommand(argv, 'check', ['perf', 'datascale']),
@@ -91,8 +98,12 @@ function checkPerfCommand(
 ): CommandModule<object, InferredOptionTypes<typeof CHECK_PERF_FLAGS>> {
   return {
     command: 'perf',
-    describe: 'write for a minute, and judge throughput and latency',
-    builder: (yargs) => yargs.usage('$0 check perf [flags]').options(CHECK_PERF_FLAGS),
+    describe: 'run a write load and check its throughput and latency',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 check perf [flags]')
+        .options(CHECK_PERF_FLAGS)
+        .example('$0 check perf --load m --duration 30s', ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const { perSecond, concurrency } = loadOf(argv);
@@ -127,8 +138,12 @@ function checkPerfCommand(
 function checkDatascaleCommand(context: CommandContext): CommandModule<object, CheckArguments> {
   return {
     command: 'datascale',
-    describe: 'write many pairs, and say how much memory they take on the first endpoint',
-    builder: (yargs) => yargs.usage('$0 check datascale [flags]').options(CHECK_FLAGS),
+    describe: 'write many keys and report how much memory they use on the first endpoint',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 check datascale [flags]')
+        .options(CHECK_FLAGS)
+        .example('$0 check datascale --load s --auto-compact', ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const { pairs, concurrency } = loadOf(argv);

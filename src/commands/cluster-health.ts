@@ -12,7 +12,11 @@ import { hexId } from './printers/printer.ts';
 
 /** Flags of `kvorum cluster-health`. */
 export const CLUSTER_HEALTH_FLAGS = {
-  forever: { alias: 'f', type: 'boolean', describe: 'again every 10 seconds, until Ctrl-C' },
+  forever: {
+    alias: 'f',
+    type: 'boolean',
+    describe: 'repeat the check every 10 seconds until Ctrl-C',
+  },
 } as const satisfies Flags;
 
 const REPEAT_MS = 10_000;
@@ -26,8 +30,12 @@ export function clusterHealthCommand(
 ): CommandModule<object, InferredOptionTypes<typeof CLUSTER_HEALTH_FLAGS>> {
   return {
     command: 'cluster-health',
-    describe: 'say of each member whether it is healthy',
-    builder: (yargs) => yargs.usage('$0 cluster-health [flags]').options(CLUSTER_HEALTH_FLAGS),
+    describe: 'check the health of every member',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 cluster-health [flags]')
+        .options(CLUSTER_HEALTH_FLAGS)
+        .example('$0 cluster-health', ''),
     handler: async (argv) => {
       const invocation = await openInvocation(context, argv, undefined);
       const { write, flush } = context.terminal;

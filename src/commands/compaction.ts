@@ -9,7 +9,10 @@ import type { Flags } from './line/settings.ts';
 
 /** Flags of `kvorum compaction`. */
 export const COMPACTION_FLAGS = {
-  physical: { type: 'boolean', describe: 'wait until the old revisions are removed' },
+  physical: {
+    type: 'boolean',
+    describe: 'wait until the compacted revisions are removed from the store',
+  },
 } as const satisfies Flags;
 
 /** Creates the `kvorum compaction` command. */
@@ -19,8 +22,13 @@ export function compactionCommand(
   return {
     command: 'compaction',
     aliases: 'compact',
-    describe: 'make all revisions below one unreadable',
-    builder: (yargs) => yargs.usage('$0 compaction [flags] <revision>').options(COMPACTION_FLAGS),
+    describe: 'discard the key history before a revision',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 compaction [flags] <revision>')
+        .options(COMPACTION_FLAGS)
+        .example('rev=$($0 get any -w fields | awk \'/"Revision"/ {print $3}\')', '')
+        .example('$0 compaction "$rev"', ''),
     handler: async (argv) => {
       const args = commandArguments(argv);
       if (args.length !== 1) rejectArguments('compaction command needs 1 argument');

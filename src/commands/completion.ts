@@ -87,8 +87,12 @@ export function completionCommand(context: CommandContext): CommandModule {
   const shells = [...COMPLETION_SCRIPTS.keys()].join('|');
   return {
     command: 'completion',
-    describe: 'print a script that completes command lines in a shell',
-    builder: (yargs) => yargs.usage(`$0 completion ${shells}`),
+    describe: 'print a shell completion script',
+    builder: (yargs) =>
+      yargs
+        .usage(`$0 completion ${shells}`)
+        .example('source <($0 completion bash)', '')
+        .example('$0 completion fish | source', ''),
     handler: (argv) => context.terminal.write(completionScript(commandArguments(argv))),
   };
 }

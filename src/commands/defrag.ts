@@ -18,7 +18,7 @@ export const DEFRAG_FLAGS = {
   'data-dir': {
     type: 'string',
     requiresArg: true,
-    describe: 'of a node that is stopped: nothing is to be done there either',
+    describe: 'data directory of a stopped node; accepted for compatibility and left unchanged',
   },
 } as const satisfies Flags;
 
@@ -28,13 +28,16 @@ export function defragCommand(
 ): CommandModule<object, InferredOptionTypes<typeof DEFRAG_FLAGS>> {
   return {
     command: 'defrag',
-    describe: 'say how much of each store is free, which is used again by itself',
-    builder: (yargs) => yargs.usage('$0 defrag [flags]').options(DEFRAG_FLAGS),
+    describe: 'report free space in each store (no defragmentation is needed)',
+    builder: (yargs) =>
+      yargs.usage('$0 defrag [flags]').options(DEFRAG_FLAGS).example('$0 defrag --cluster', ''),
     handler: async (argv) => {
       rejectPositionals(argv);
       const directory = argv['data-dir'];
       if (directory !== undefined) {
-        context.terminal.writeError(`${directory}: nothing was moved: free room is used first\n`);
+        context.terminal.writeError(
+          `${directory}: no defragmentation needed: free space is reused\n`,
+        );
         return;
       }
       const invocation = await openInvocation(context, argv, undefined, targetOf(argv));
@@ -44,9 +47,9 @@ export function defragCommand(
         try {
           const { dbSizeBytes, dbSizeInUseBytes } = await invocation.client.status({ endpoint });
           const free = formatByteSize(dbSizeBytes - dbSizeInUseBytes);
-          const what = `${free} of ${formatByteSize(dbSizeBytes)} are free and used first`;
+          const what = `${free} of ${formatByteSize(dbSizeBytes)} is free and will be reused`;
           terminal.write(`Finished defragmenting etcd member[${endpoint}]\n`);
-          terminal.writeError(`${endpoint}: nothing was moved: ${what}\n`);
+          terminal.writeError(`${endpoint}: no defragmentation needed: ${what}\n`);
         } catch (failure) {
           if (!(failure instanceof KvorumError)) throw failure;
           failedCount += 1;

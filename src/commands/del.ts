@@ -12,7 +12,12 @@ export function delCommand(
   return {
     command: 'del',
     describe: 'delete a key, a range or a prefix',
-    builder: (yargs) => yargs.usage('$0 del [flags] <key> [range_end]').options(DEL_FLAGS),
+    builder: (yargs) =>
+      yargs
+        .usage('$0 del [flags] <key> [range_end]')
+        .options(DEL_FLAGS)
+        .example('$0 del app/mode', '')
+        .example('$0 del app/ --prefix --prev-kv', ''),
     handler: async (argv) => {
       const { key, options } = readDeletion(commandArguments(argv), argv);
       const { client, printer, style } = await openInvocation(context, argv, 'delete');

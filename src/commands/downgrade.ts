@@ -17,23 +17,30 @@ import { rejectSubcommand } from './line/subcommands.ts';
 
 /** Flags of `kvorum downgrade`. */
 export const DOWNGRADE_FLAGS = {
-  etcd: { type: 'boolean', describe: "versions are etcd's: the one before 3.6 is 3.5" },
+  etcd: {
+    type: 'boolean',
+    describe: 'use etcd version numbers, where 3.5 means the previous kvorum release',
+  },
 } as const satisfies Flags;
 
 /** The etcd minor version that kvorum emulates, and the previous one. */
 const { minor, previousMinor } = etcdRelease(ETCD_VERSION)!;
 
+/** The target version in the help's examples. */
+const PREVIOUS_RELEASE = previousRelease(PROTOCOL_VERSION)!.name;
+
 /** Creates the `kvorum downgrade` command. */
 export function downgradeCommand(context: CommandContext): CommandModule {
   return {
     command: 'downgrade',
-    describe: 'go back to an earlier release, member by member',
+    describe: 'downgrade the cluster to an earlier release',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 downgrade <command>')
-        .command(actionCommand(context, 'validate', 'say whether the cluster could go back'))
-        .command(actionCommand(context, 'enable', 'let members of that release run again'))
-        .command(actionCommand(context, 'cancel', 'stay with this release')),
+        .example(`$0 downgrade validate ${PREVIOUS_RELEASE}`, '')
+        .command(actionCommand(context, 'validate', 'check whether the cluster can be downgraded'))
+        .command(actionCommand(context, 'enable', 'allow members to run the target release'))
+        .command(actionCommand(context, 'cancel', 'cancel a downgrade in progress')),
     handler: (argv) => rejectSubcommand(argv, 'downgrade', ['validate', 'enable', 'cancel']),
   };
 }
@@ -53,11 +60,15 @@ function actionCommand(
 ): CommandModule<object, InferredOptionTypes<typeof DOWNGRADE_FLAGS>> {
   const argumentCount = word === 'cancel' ? 0 : 1;
   const target = argumentCount === 0 ? '' : ' <TARGET_VERSION>';
+  const exampleTarget = argumentCount === 0 ? '' : ` ${PREVIOUS_RELEASE}`;
   return {
     command: word,
     describe,
     builder: (yargs) =>
-      yargs.usage(`$0 downgrade ${word}${target} [flags]`).options(DOWNGRADE_FLAGS),
+      yargs
+        .usage(`$0 downgrade ${word}${target} [flags]`)
+        .options(DOWNGRADE_FLAGS)
+        .example(`$0 downgrade ${word}${exampleTarget}`, ''),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
       if (args.length < argumentCount) rejectArguments('TARGET_VERSION not provided');

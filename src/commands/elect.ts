@@ -13,12 +13,17 @@ import { cancelled } from './lock.ts';
 
 /** Flags of `kvorum elect`. */
 export const ELECT_FLAGS = {
-  listen: { alias: 'l', type: 'boolean', describe: 'print each leader instead of campaigning' },
+  listen: {
+    alias: 'l',
+    type: 'boolean',
+    describe: 'observe the election and print each leader, instead of campaigning',
+  },
 } as const satisfies Flags;
 
 const USAGE = `$0 elect [flags] <name> [value]
 
-Waits to lead, prints the leader's key and value, and leads until Ctrl-C.`;
+Waits to be elected, prints the leader's key and value, and stays leader until Ctrl-C. The \
+value is required unless --listen is set.`;
 
 /** Creates the `kvorum elect` command. */
 export function electCommand(
@@ -26,8 +31,13 @@ export function electCommand(
 ): CommandModule<object, InferredOptionTypes<typeof ELECT_FLAGS>> {
   return {
     command: 'elect',
-    describe: 'lead an election, or follow who leads it',
-    builder: (yargs) => yargs.usage(USAGE).options(ELECT_FLAGS),
+    describe: 'campaign in a leader election, or observe it',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(ELECT_FLAGS)
+        .example('$0 elect scheduler host-a', '')
+        .example('$0 elect scheduler --listen', ''),
     handler: async (argv) => {
       const [name, value, ...rest] = commandArguments(argv);
       if (name === undefined || rest.length > 0) {

@@ -18,7 +18,7 @@ import type { EndpointHealth, EndpointStatus } from './printers/printer.ts';
 
 /** Flags of `kvorum endpoint`. */
 export const ENDPOINT_FLAGS = {
-  cluster: { type: 'boolean', describe: 'ask every member that the endpoints know of' },
+  cluster: { type: 'boolean', describe: 'use all members of the cluster, not only --endpoints' },
 } as const satisfies Flags;
 
 /** Flags of `endpoint hashkv`. */
@@ -27,8 +27,8 @@ export const ENDPOINT_HASHKV_FLAGS = {
   rev: {
     type: 'string',
     requiresArg: true,
-    describe: 'the newest revision in the hash',
-    defaultDescription: 'the current one',
+    describe: 'hash the key history up to this revision',
+    defaultDescription: 'the current revision',
     coerce: integerFlag('rev'),
   },
 } as const satisfies Flags;
@@ -42,10 +42,11 @@ const HEALTH_KEY = 'health';
 export function endpointCommand(context: CommandContext): CommandModule {
   return {
     command: 'endpoint',
-    describe: 'ask each endpoint by itself',
+    describe: 'query the status, health or hash of each endpoint',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 endpoint <command>')
+        .example('$0 endpoint health --cluster', '')
         .command(endpointStatusCommand(context))
         .command(endpointHealthCommand(context))
         .command(endpointHashkvCommand(context)),
@@ -57,7 +58,11 @@ function endpointStatusCommand(context: CommandContext): EndpointModule {
   return {
     command: 'status',
     describe: 'print the status of each endpoint',
-    builder: (yargs) => yargs.usage('$0 endpoint status [flags]').options(ENDPOINT_FLAGS),
+    builder: (yargs) =>
+      yargs
+        .usage('$0 endpoint status [flags]')
+        .options(ENDPOINT_FLAGS)
+        .example('$0 endpoint status --cluster -w table', ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const invocation = await openInvocation(context, argv, 'endpointStatus', targetOf(argv));
@@ -81,8 +86,12 @@ function endpointStatusCommand(context: CommandContext): EndpointModule {
 function endpointHealthCommand(context: CommandContext): EndpointModule {
   return {
     command: 'health',
-    describe: 'check that each endpoint can answer linearizable reads',
-    builder: (yargs) => yargs.usage('$0 endpoint health [flags]').options(ENDPOINT_FLAGS),
+    describe: 'check that each endpoint can serve linearizable reads',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 endpoint health [flags]')
+        .options(ENDPOINT_FLAGS)
+        .example('$0 endpoint health --cluster', ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const invocation = await openInvocation(context, argv, 'endpointHealth', targetOf(argv));
@@ -103,8 +112,12 @@ function endpointHashkvCommand(
 ): CommandModule<object, InferredOptionTypes<typeof ENDPOINT_HASHKV_FLAGS>> {
   return {
     command: 'hashkv',
-    describe: 'print a hash of the history of keys at each endpoint',
-    builder: (yargs) => yargs.usage('$0 endpoint hashkv [flags]').options(ENDPOINT_HASHKV_FLAGS),
+    describe: 'print a hash of the key history on each endpoint',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 endpoint hashkv [flags]')
+        .options(ENDPOINT_HASHKV_FLAGS)
+        .example('$0 endpoint hashkv --cluster -w table', ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const invocation = await openInvocation(context, argv, 'endpointHash', targetOf(argv));

@@ -40,8 +40,8 @@ export const RENAMED_COMMANDS: ReadonlyMap<string, readonly string[]> = new Map(
 
 /** Unsupported commands that work on etcd's data directory, each with its error message. */
 export const UNSUPPORTED_COMMANDS: ReadonlyMap<string, string> = new Map([
-  ['backup', 'a member of kvorum is backed up while it runs, by `etcdctl snapshot save`'],
-  ['check v2store', 'the keys of the v2 API stay in kvorum, there is nothing to look for'],
+  ['backup', 'not supported; back up a running member with `etcdctl snapshot save`'],
+  ['check v2store', 'not needed, because kvorum keeps supporting v2 keys'],
 ]);
 
 type Environment = Readonly<Record<string, string | undefined>>;

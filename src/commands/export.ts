@@ -16,15 +16,19 @@ import { type RecordLease, writeRecord } from './transfer/pair-record.ts';
 
 /** Flags of `kvorum export`. */
 export const EXPORT_FLAGS = {
-  prefix: { type: 'string', requiresArg: true, describe: 'only keys with this prefix' },
-  rev: { type: 'string', requiresArg: true, describe: 'the revision to export' },
+  prefix: { type: 'string', requiresArg: true, describe: 'export only keys with this prefix' },
+  rev: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'revision to export; the current revision if omitted',
+  },
 } as const satisfies Flags;
 
 const USAGE = `$0 export [flags] > file
 
-Writes a line a pair, {"key":"a","value":"10"}; bytes that are not UTF-8 as
-{"base64":"..."}; of a pair that hangs on a lease, the lease's id and seconds, too. What it
-has done it says on the error output; a terminal shows there how far it is.`;
+Writes one JSON object per key to stdout, such as {"key":"a","value":"10"}. Bytes that are not \
+valid UTF-8 are written as {"base64":"..."}. A key that is attached to a lease also has the ID \
+and TTL of the lease. Progress and a summary go to stderr.`;
 
 /** Creates the `kvorum export` command. */
 export function exportCommand(
@@ -32,10 +36,11 @@ export function exportCommand(
 ): CommandModule<object, InferredOptionTypes<typeof EXPORT_FLAGS>> {
   return {
     command: 'export',
-    describe: 'write all pairs as lines of JSON',
-    builder: (yargs) => yargs.usage(USAGE).options(EXPORT_FLAGS),
+    describe: 'export keys and values as JSON lines',
+    builder: (yargs) =>
+      yargs.usage(USAGE).options(EXPORT_FLAGS).example('$0 export --prefix app/ > app.jsonl', ''),
     handler: async (argv) => {
-      if (commandArguments(argv).length > 0) rejectArguments('export command needs no arguments');
+      if (commandArguments(argv).length > 0) rejectArguments('export command accepts no arguments');
       const revision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
       const prefix = textToBytes(argv.prefix ?? '');
       const { client } = await openInvocation(context, argv, undefined);

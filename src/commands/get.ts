@@ -20,7 +20,7 @@ export const GET_COMMAND_FLAGS = {
   ...GET_FLAGS,
   stream: {
     type: 'boolean',
-    describe: 'read page by page in every format: a range may be larger than an answer',
+    describe: 'read in pages in every output format, for a range too large for one response',
   },
 } as const satisfies Flags;
 
@@ -31,7 +31,12 @@ export function getCommand(
   return {
     command: 'get',
     describe: 'get a key, a range or a prefix',
-    builder: (yargs) => yargs.usage('$0 get [flags] <key> [range_end]').options(GET_COMMAND_FLAGS),
+    builder: (yargs) =>
+      yargs
+        .usage('$0 get [flags] <key> [range_end]')
+        .options(GET_COMMAND_FLAGS)
+        .example('$0 get app/mode', '')
+        .example('$0 get app/ --prefix --keys-only --limit 10', ''),
     handler: async (argv) => {
       const { key, options } = readRange(commandArguments(argv), argv);
       const invocation = await openInvocation(context, argv, 'range');
@@ -66,7 +71,8 @@ async function readStream(client: Client, key: Buffer, options: RangeOptions): P
   const isFiltered =
     (options.minModRevision || options.maxModRevision) !== 0 ||
     (options.minCreateRevision || options.maxCreateRevision) !== 0;
-  if (!isInKeyOrder(options) || isFiltered) rejectArguments('--stream does not sort or filter');
+  if (!isInKeyOrder(options) || isFiltered)
+    rejectArguments('--stream cannot be combined with sorting or revision filters');
 
   const whole = await client.range(key, { ...kept, countOnly: true });
   if (countOnly) return whole;

@@ -9,14 +9,15 @@ import { untilInterrupted } from './line/interrupts.ts';
 
 const USAGE = `$0 history [flags] <key>
 
-Prints a line a revision: the revision, PUT or DELETE, the version and the value.`;
+Prints one line per revision, oldest first: the revision, PUT or DELETE, the version and the \
+value.`;
 
 /** Creates the `kvorum history` command. */
 export function historyCommand(context: CommandContext): CommandModule {
   return {
     command: 'history',
-    describe: 'print every revision of a key that is not compacted',
-    builder: (yargs) => yargs.usage(USAGE),
+    describe: 'print all uncompacted revisions of a key',
+    builder: (yargs) => yargs.usage(USAGE).example('$0 history app/mode', ''),
     handler: async (argv) => {
       const args = commandArguments(argv);
       if (args.length !== 1) rejectArguments('history command needs 1 argument');

@@ -34,23 +34,27 @@ const PROGRESS_KEYS = 100_000;
 
 const USAGE = `$0 import [flags] [file]
 
-Reads lines as \`kvorum export\` writes them, from the input when no file is given. A pair's
-lease is granted anew, with its id and full time, unless it is there. Run again after a
-failure, it puts the same pairs once more. What it has done it says on the error output; a
-terminal shows there how far it is.`;
+Reads the output of \`kvorum export\` from the file, or from stdin if no file is given. Leases \
+that do not exist are granted with their original ID and full TTL. After a failure, run the \
+import again: it rewrites the same keys. Progress and a summary go to stderr.`;
 
 /** Creates the `kvorum import` command. */
 export function importCommand(context: CommandContext): CommandModule {
   return {
     command: 'import',
-    describe: 'put the pairs of lines of JSON',
-    builder: (yargs) => yargs.usage(USAGE),
+    describe: 'import keys and values from JSON lines',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .example('$0 export --prefix app/ > app.jsonl', '')
+        .example('$0 import app.jsonl', ''),
     handler: async (argv) => {
       const [path, ...rest] = commandArguments(argv);
       if (rest.length > 0) rejectArguments('import command needs at most 1 argument');
       const { client } = await openInvocation(context, argv, undefined);
       const input = path === undefined ? context.terminal.input : createReadStream(path);
-      if (input === undefined) rejectArguments('import command needs 1 argument in a shell');
+      if (input === undefined)
+        rejectArguments('import command needs a file argument inside kvorum shell');
       await untilInterrupted(context, (signal) => importPairs(context, client, input, signal));
     },
   };

@@ -12,12 +12,12 @@ import { rejectSubcommand } from './line/subcommands.ts';
 
 /** Flags of `lease timetolive`. */
 export const LEASE_TIMETOLIVE_FLAGS = {
-  keys: { type: 'boolean', describe: 'print the keys that hang on it, too' },
+  keys: { type: 'boolean', describe: 'also print the keys attached to the lease' },
 } as const satisfies Flags;
 
 /** Flags of `lease keep-alive`. */
 export const LEASE_KEEP_ALIVE_FLAGS = {
-  once: { type: 'boolean', describe: 'renew it once' },
+  once: { type: 'boolean', describe: 'renew the lease once and exit' },
 } as const satisfies Flags;
 
 /** Creates the `kvorum lease` command. */
@@ -28,6 +28,7 @@ export function leaseCommand(context: CommandContext): CommandModule {
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 lease <command>')
+        .example('$0 lease grant 60', '')
         .command(leaseGrantCommand(context))
         .command(leaseRevokeCommand(context))
         .command(leaseTimeToLiveCommand(context))
@@ -41,8 +42,12 @@ export function leaseCommand(context: CommandContext): CommandModule {
 function leaseGrantCommand(context: CommandContext): CommandModule {
   return {
     command: 'grant',
-    describe: 'ask for a lease',
-    builder: (yargs) => yargs.usage('$0 lease grant [flags] <seconds>'),
+    describe: 'create a lease with a TTL in seconds',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 lease grant [flags] <seconds>')
+        .example("id=$($0 lease grant 60 | cut -d' ' -f2)", '')
+        .example('$0 put workers/a alive --lease "$id"', ''),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
       if (args.length !== 1) rejectArguments('lease grant command needs TTL argument');
@@ -57,8 +62,12 @@ function leaseGrantCommand(context: CommandContext): CommandModule {
 function leaseRevokeCommand(context: CommandContext): CommandModule {
   return {
     command: 'revoke',
-    describe: 'end a lease and delete its keys',
-    builder: (yargs) => yargs.usage('$0 lease revoke [flags] <id>'),
+    describe: 'revoke a lease and delete the keys attached to it',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 lease revoke [flags] <id>')
+        .example("id=$($0 lease grant 60 | cut -d' ' -f2)", '')
+        .example('$0 lease revoke "$id"', ''),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
       if (args.length !== 1) rejectArguments('lease revoke command needs 1 argument');
@@ -75,9 +84,13 @@ function leaseTimeToLiveCommand(
 ): CommandModule<object, InferredOptionTypes<typeof LEASE_TIMETOLIVE_FLAGS>> {
   return {
     command: 'timetolive',
-    describe: 'print what is left of a lease',
+    describe: 'print the remaining TTL of a lease',
     builder: (yargs) =>
-      yargs.usage('$0 lease timetolive [flags] <id>').options(LEASE_TIMETOLIVE_FLAGS),
+      yargs
+        .usage('$0 lease timetolive [flags] <id>')
+        .options(LEASE_TIMETOLIVE_FLAGS)
+        .example("id=$($0 lease grant 60 | cut -d' ' -f2)", '')
+        .example('$0 lease timetolive "$id" --keys', ''),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
       if (args.length !== 1) rejectArguments('lease timetolive command needs lease ID as argument');
@@ -93,8 +106,8 @@ function leaseTimeToLiveCommand(
 function leaseListCommand(context: CommandContext): CommandModule {
   return {
     command: 'list',
-    describe: 'print all leases',
-    builder: (yargs) => yargs.usage('$0 lease list [flags]'),
+    describe: 'list all leases',
+    builder: (yargs) => yargs.usage('$0 lease list [flags]').example('$0 lease list', ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const { client, printer } = await openInvocation(context, argv, 'leaseList');
@@ -108,9 +121,13 @@ function leaseKeepAliveCommand(
 ): CommandModule<object, InferredOptionTypes<typeof LEASE_KEEP_ALIVE_FLAGS>> {
   return {
     command: 'keep-alive',
-    describe: 'renew a lease until it is gone',
+    describe: 'keep renewing a lease until Ctrl-C or until it is revoked',
     builder: (yargs) =>
-      yargs.usage('$0 lease keep-alive [flags] <id>').options(LEASE_KEEP_ALIVE_FLAGS),
+      yargs
+        .usage('$0 lease keep-alive [flags] <id>')
+        .options(LEASE_KEEP_ALIVE_FLAGS)
+        .example("id=$($0 lease grant 60 | cut -d' ' -f2)", '')
+        .example('$0 lease keep-alive "$id"', ''),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
       if (args.length !== 1) rejectArguments('lease keep-alive command needs lease ID as argument');

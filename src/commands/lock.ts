@@ -17,16 +17,17 @@ export const LOCK_FLAGS = {
   ttl: {
     type: 'string',
     requiresArg: true,
-    describe: 'seconds after which the lock of a crashed holder is free',
+    describe: 'TTL in seconds: the lock is released this long after its holder crashes',
     defaultDescription: '10',
   },
 } as const satisfies Flags;
 
 const USAGE = `$0 lock [flags] <name> [-- command...]
 
-Without a command: prints the lock's key once it is held, and holds it until Ctrl-C. With a
-command: runs it while the lock is held, with ETCD_LOCK_KEY, ETCD_LOCK_REV and
-KVORUM_LOCK_TOKEN, the fencing token; its exit code is that of lock.`;
+Without a command, acquires the lock, prints its key and holds it until Ctrl-C.
+
+With a command, runs the command while holding the lock and exits with its exit code. The \
+command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVORUM_LOCK_TOKEN.`;
 
 /** Creates the `kvorum lock` command. */
 export function lockCommand(
@@ -34,8 +35,13 @@ export function lockCommand(
 ): CommandModule<object, InferredOptionTypes<typeof LOCK_FLAGS>> {
   return {
     command: 'lock',
-    describe: 'hold a lock, or run a command that holds it',
-    builder: (yargs) => yargs.usage(USAGE).options(LOCK_FLAGS),
+    describe: 'acquire a distributed lock, or run a command under it',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(LOCK_FLAGS)
+        .example('$0 lock deploy', '')
+        .example('$0 lock deploy --ttl 30 -- sh -c \'echo "token $KVORUM_LOCK_TOKEN"\'', ''),
     handler: async (argv) => {
       const [name, ...command] = commandArguments(argv);
       if (name === undefined) {
@@ -104,7 +110,10 @@ async function runHolding(
       }),
     );
     if (held.lost.aborted) {
-      throw new CommandError(ExitCode.Error, 'session expired: the command was told to end');
+      throw new CommandError(
+        ExitCode.Error,
+        'session expired: the lock was lost and the command was sent SIGTERM',
+      );
     }
     if (failure !== undefined) throw new CommandError(failure.exitCode, failure.text);
   } finally {

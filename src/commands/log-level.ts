@@ -14,9 +14,12 @@ export function logLevelCommand(
 ): CommandModule<object, InferredOptionTypes<typeof ENDPOINT_FLAGS>> {
   return {
     command: 'log-level',
-    describe: 'set how much each endpoint logs',
+    describe: 'change the log level of running nodes until they restart',
     builder: (yargs) =>
-      yargs.usage(`$0 log-level <${LOG_LEVELS.join('|')}> [--cluster]`).options(ENDPOINT_FLAGS),
+      yargs
+        .usage(`$0 log-level <${LOG_LEVELS.join('|')}> [--cluster]`)
+        .options(ENDPOINT_FLAGS)
+        .example('$0 log-level debug --cluster', ''),
     handler: async (argv) => {
       const [word, ...more] = commandArguments(argv);
       const level = LOG_LEVELS.find((each) => each === word);
@@ -32,7 +35,7 @@ export function logLevelCommand(
       for (const endpoint of endpoints) {
         try {
           await client.setLogLevel(level, { endpoint });
-          context.terminal.write(`${endpoint} logs from ${level} on\n`);
+          context.terminal.write(`${endpoint}: log level set to ${level}\n`);
         } catch (failure) {
           failedCount += 1;
           const reason = failure instanceof Error ? failure.message : String(failure);

@@ -20,36 +20,44 @@ import { Mirror } from './transfer/mirror.ts';
 
 /** Flags of `kvorum make-mirror`. */
 export const MAKE_MIRROR_FLAGS = {
-  prefix: { type: 'string', requiresArg: true, describe: 'only keys with this prefix' },
+  prefix: { type: 'string', requiresArg: true, describe: 'mirror only keys with this prefix' },
   'dest-prefix': {
     type: 'string',
     requiresArg: true,
-    describe: 'the prefix in the destination, in place of that of --prefix',
+    describe: 'replace --prefix with this prefix in the destination keys',
   },
-  'no-dest-prefix': { type: 'boolean', describe: 'no prefix in the destination' },
+  'no-dest-prefix': { type: 'boolean', describe: 'remove --prefix from the destination keys' },
   'dest-cacert': {
     type: 'string',
     requiresArg: true,
-    describe: 'believe destination nodes that this CA has signed',
+    describe: 'CA bundle used to verify the certificates of the destination cluster',
   },
-  'dest-cert': { type: 'string', requiresArg: true, describe: 'show them this certificate' },
-  'dest-key': { type: 'string', requiresArg: true, describe: 'the key of --dest-cert' },
+  'dest-cert': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'TLS client certificate for the destination cluster',
+  },
+  'dest-key': { type: 'string', requiresArg: true, describe: 'private key file for --dest-cert' },
   'dest-insecure-transport': {
     type: 'boolean',
-    describe: 'speak in clear where nothing asks for TLS; with =false TLS is asked for',
+    describe: 'allow plaintext connections to the destination; =false enables TLS',
     defaultDescription: 'true',
   },
   'dest-user': {
     type: 'string',
     requiresArg: true,
-    describe: 'who asks there, name[:password]; without a password it is asked for',
+    describe: 'destination user as name[:password]; prompts for the password if omitted',
   },
-  'dest-password': { type: 'string', requiresArg: true, describe: 'the password of --dest-user' },
-  rev: { type: 'string', requiresArg: true, describe: 'only changes from this revision on' },
+  'dest-password': { type: 'string', requiresArg: true, describe: 'password for --dest-user' },
+  rev: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'skip the initial copy and replicate changes from this revision on',
+  },
   'max-txn-ops': {
     type: 'string',
     requiresArg: true,
-    describe: 'most writes of one transaction',
+    describe: 'maximum number of operations per transaction on the destination',
     defaultDescription: String(TXN_OPS_MAX),
   },
 } as const satisfies Flags;
@@ -67,8 +75,9 @@ const REPORT_MS = 30_000;
 
 const USAGE = `$0 make-mirror [flags] <destination>
 
-Copies keys, then follows their changes until Ctrl-C. Leases are not copied, and what the
-destination has besides stays. Prints the number of keys mirrored so far every 30 seconds.`;
+Copies keys to the destination endpoints, then replicates their changes until Ctrl-C. Leases \
+are not copied, and other keys in the destination are kept. Prints the number of keys mirrored \
+so far every 30 seconds.`;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>>;
 
@@ -78,8 +87,12 @@ export function makeMirrorCommand(
 ): CommandModule<object, InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>> {
   return {
     command: 'make-mirror',
-    describe: 'copy keys and their changes to another cluster',
-    builder: (yargs) => yargs.usage(USAGE).options(MAKE_MIRROR_FLAGS),
+    describe: 'continuously replicate keys to another cluster',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(MAKE_MIRROR_FLAGS)
+        .example('$0 make-mirror --prefix app/ 10.0.1.10:7001,10.0.1.11:7001', ''),
     handler: async (argv) => {
       const args = commandArguments(argv);
       if (args.length !== 1) rejectArguments('make-mirror takes one destination argument');

@@ -14,20 +14,30 @@ import { readPort } from './server/flags.ts';
 import { awaitVoters } from './terminal/member-progress.ts';
 
 const FORCE_FLAGS = {
-  force: { type: 'boolean', describe: 'although fewer members may fail then, or one lags' },
+  force: {
+    type: 'boolean',
+    describe: 'proceed even if fault tolerance drops or a new voter has not caught up',
+  },
 } as const satisfies Flags;
 
 const WAIT_FLAGS = {
-  wait: { type: 'boolean', describe: 'until who is added votes; shows how far it is' },
+  wait: {
+    type: 'boolean',
+    describe: 'show progress and wait until the added members become voters',
+  },
 } as const satisfies Flags;
 
 const ADDRESS_FLAGS = {
   'peer-urls': {
     type: 'string',
     requiresArg: true,
-    describe: 'where the others reach it: http://host:port',
+    describe: 'peer URL of the member, as http://host:port',
   },
-  'client-port': { type: 'string', requiresArg: true, describe: 'the etcd-compatible port' },
+  'client-port': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'port on which the member serves etcd clients',
+  },
 } as const satisfies Flags;
 
 /** The flags of `member list`. */
@@ -35,14 +45,17 @@ export const MEMBER_LIST_FLAGS = {
   consistency: {
     choices: ['l', 's'],
     requiresArg: true,
-    describe: 'l linearizable, s serializable',
+    describe: 'read consistency: l (linearizable) or s (serializable)',
   },
 } as const satisfies Flags;
 
 /** The flags of `member add`. */
 export const MEMBER_ADD_FLAGS = {
   ...ADDRESS_FLAGS,
-  learner: { type: 'boolean', describe: 'to receive the log, but never vote' },
+  learner: {
+    type: 'boolean',
+    describe: 'add a learner, which replicates the log but does not vote until promoted',
+  },
   ...WAIT_FLAGS,
   ...FORCE_FLAGS,
 } as const satisfies Flags;
@@ -53,7 +66,7 @@ export const MEMBER_FORCE_FLAGS = FORCE_FLAGS;
 /** The flags of `member update`. */
 export const MEMBER_UPDATE_FLAGS = {
   ...ADDRESS_FLAGS,
-  name: { type: 'string', requiresArg: true, describe: 'what it is called' },
+  name: { type: 'string', requiresArg: true, describe: 'new name of the member' },
 } as const satisfies Flags;
 
 /** The flags of `member change`. */
@@ -62,20 +75,25 @@ export const MEMBER_CHANGE_FLAGS = {
     type: 'string',
     array: true,
     requiresArg: true,
-    describe: 'a member at http://host:port, to vote once it has caught up',
+    describe: 'peer URL of a member to add; it becomes a voter once it has caught up',
   },
   'add-learner': {
     type: 'string',
     array: true,
     requiresArg: true,
-    describe: 'a learner at http://host:port',
+    describe: 'peer URL of a learner to add, as http://host:port',
   },
-  promote: { type: 'string', array: true, requiresArg: true, describe: 'the id of a learner' },
+  promote: {
+    type: 'string',
+    array: true,
+    requiresArg: true,
+    describe: 'ID of a learner to promote to voter',
+  },
   remove: {
     type: 'string',
     array: true,
     requiresArg: true,
-    describe: 'the id of a member; goes once those added have caught up',
+    describe: 'ID of a member to remove once the added members have caught up',
   },
   ...WAIT_FLAGS,
   ...FORCE_FLAGS,
@@ -85,10 +103,11 @@ export const MEMBER_CHANGE_FLAGS = {
 export function memberCommand(context: CommandContext): CommandModule {
   return {
     command: 'member',
-    describe: 'list, add, promote, remove and move members',
+    describe: 'list and change cluster membership',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 member <command>')
+        .example('$0 member list -w table', '')
         .command(listCommand(context))
         .command(addCommand(context))
         .command(promoteCommand(context))
@@ -105,8 +124,12 @@ function listCommand(
 ): CommandModule<object, InferredOptionTypes<typeof MEMBER_LIST_FLAGS>> {
   return {
     command: 'list',
-    describe: 'print every member',
-    builder: (yargs) => yargs.usage('$0 member list [flags]').options(MEMBER_LIST_FLAGS),
+    describe: 'list the members of the cluster',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 member list [flags]')
+        .options(MEMBER_LIST_FLAGS)
+        .example('$0 member list -w table', ''),
     handler: async (argv) => {
       rejectPositionals(argv, 2);
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberList');
@@ -121,8 +144,12 @@ type AddModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_ADD_FLA
 function addCommand(context: CommandContext): AddModule {
   return {
     command: 'add',
-    describe: 'add a member, which then is to be started',
-    builder: (yargs) => yargs.usage('$0 member add <name> [flags]').options(MEMBER_ADD_FLAGS),
+    describe: 'add a member and print the variables needed to start it',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 member add <name> [flags]')
+        .options(MEMBER_ADD_FLAGS)
+        .example('$0 member add node-3 --peer-urls http://127.0.0.1:7004 --learner', ''),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
       if (args.length < 1) rejectArguments('member name not provided');
@@ -150,8 +177,12 @@ type ForceModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_FORCE
 function promoteCommand(context: CommandContext): ForceModule {
   return {
     command: 'promote',
-    describe: 'let a learner that has caught up vote',
-    builder: (yargs) => yargs.usage('$0 member promote <id> [flags]').options(MEMBER_FORCE_FLAGS),
+    describe: 'promote a learner that has caught up to a voter',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 member promote <id> [flags]')
+        .options(MEMBER_FORCE_FLAGS)
+        .example('$0 member promote 3', ''),
     handler: async (argv) => {
       const id = onlyId(argv);
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
@@ -164,8 +195,12 @@ function promoteCommand(context: CommandContext): ForceModule {
 function removeCommand(context: CommandContext): ForceModule {
   return {
     command: 'remove',
-    describe: 'remove a member, for good',
-    builder: (yargs) => yargs.usage('$0 member remove <id> [flags]').options(MEMBER_FORCE_FLAGS),
+    describe: 'permanently remove a member from the cluster',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 member remove <id> [flags]')
+        .options(MEMBER_FORCE_FLAGS)
+        .example('$0 member remove 2', ''),
     handler: async (argv) => {
       const id = onlyId(argv);
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
@@ -180,8 +215,12 @@ type UpdateModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_UPDA
 function updateCommand(context: CommandContext): UpdateModule {
   return {
     command: 'update',
-    describe: 'change where a member is reached, or its name; then restart it',
-    builder: (yargs) => yargs.usage('$0 member update <id> [flags]').options(MEMBER_UPDATE_FLAGS),
+    describe: 'change the peer URL, client port or name of a member; restart it afterwards',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 member update <id> [flags]')
+        .options(MEMBER_UPDATE_FLAGS)
+        .example('$0 member update 2 --peer-urls http://127.0.0.1:7013', ''),
     handler: async (argv) => {
       const id = onlyId(argv);
       const { name, 'peer-urls': urls } = argv;
@@ -205,11 +244,12 @@ type ChangeModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_CHAN
 function changeCommand(context: CommandContext): ChangeModule {
   return {
     command: 'change',
-    describe: 'make several changes in one step: replace a member, for instance',
+    describe: 'make several membership changes at once, such as replacing a member',
     builder: (yargs) =>
       yargs
-        .usage('$0 member change [flags]\n\nAn id is hex, as member list prints it.')
-        .options(MEMBER_CHANGE_FLAGS),
+        .usage('$0 member change [flags]\n\nIDs are hexadecimal, as printed by `member list`.')
+        .options(MEMBER_CHANGE_FLAGS)
+        .example('$0 member change --add http://127.0.0.1:7004 --remove 2 --wait', ''),
     handler: async (argv) => {
       const { add = [], promote = [], remove = [], force = false } = argv;
       const learners = argv['add-learner'] ?? [];
@@ -220,7 +260,7 @@ function changeCommand(context: CommandContext): ChangeModule {
         ...remove.map((id) => ({ remove: parseNodeId(id) })),
       ];
       if (changes.length === 0)
-        rejectArguments('member change needs a flag that changes something');
+        rejectArguments('member change needs --add, --add-learner, --promote or --remove');
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
       const reply = await client.changeMembers(changes, { force });
       const done: MemberChanged[] = [

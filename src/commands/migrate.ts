@@ -21,36 +21,53 @@ import type { Side } from './migrate/side.ts';
 
 /** Flags of `kvorum migrate`. */
 export const MIGRATE_FLAGS = {
-  from: { type: 'string', requiresArg: true, describe: 'endpoints of the etcd to come from' },
-  to: { type: 'string', requiresArg: true, describe: 'endpoints of the etcd to go to' },
+  from: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'endpoints of the etcd cluster to migrate from, comma-separated',
+  },
+  to: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'endpoints of the etcd cluster to migrate to, comma-separated',
+  },
   'until-equal': {
     type: 'boolean',
-    describe: 'end as soon as both are equal, as if by Ctrl-C: nobody writes any more',
+    describe: 'catch up, compare and exit without waiting for Ctrl-C; stop all writers first',
   },
-  verify: { type: 'boolean', describe: 'only compare both' },
+  verify: { type: 'boolean', describe: 'compare the two clusters without replicating' },
   'etcd-cacert': {
     type: 'string',
     requiresArg: true,
-    describe: 'believe members of that etcd that this CA has signed',
+    describe: 'CA bundle used to verify the certificates of the etcd cluster',
   },
-  'etcd-cert': { type: 'string', requiresArg: true, describe: 'show them this certificate' },
-  'etcd-key': { type: 'string', requiresArg: true, describe: 'the key of --etcd-cert' },
-  'etcd-insecure-skip-tls-verify': { type: 'boolean', describe: 'believe any etcd (for tests)' },
+  'etcd-cert': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'TLS client certificate for the etcd cluster',
+  },
+  'etcd-key': { type: 'string', requiresArg: true, describe: 'private key file for --etcd-cert' },
+  'etcd-insecure-skip-tls-verify': {
+    type: 'boolean',
+    describe: 'do not verify the certificates of the etcd cluster (for testing only)',
+  },
   'etcd-user': {
     type: 'string',
     requiresArg: true,
-    describe: 'serverName asks there, name[:password]; without a password it is asked for',
+    describe: 'etcd user as name[:password]; prompts for the password if omitted',
   },
-  'etcd-password': { type: 'string', requiresArg: true, describe: 'the password of --etcd-user' },
+  'etcd-password': { type: 'string', requiresArg: true, describe: 'password for --etcd-user' },
 } as const satisfies Flags;
 
 const USAGE = `$0 migrate [flags] --from <endpoints> | --to <endpoints>
 
-Moves a running etcd to kvorum, or kvorum to an etcd. Where it goes to has begun as a restored
-snapshot of where it comes from, and nobody writes there: each later revision becomes the same
-revision there, leases are renewed, and a line says how far behind it is. To switch, stop who writes
-and press Ctrl-C: it goes on to the last revision, compares every key, and says
-"equal at revision N".`;
+Replicates a running etcd cluster to kvorum (--from), or kvorum to etcd (--to). The destination \
+must be restored from a snapshot of the source, and no other client may write to it. Each later \
+revision is replayed with the same revision number, leases are kept alive, and the replication \
+lag is shown.
+
+To cut over, stop all writers and press Ctrl-C. The command catches up to the last revision, \
+compares every key and prints "equal at revision N".`;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MIGRATE_FLAGS>>;
 
@@ -60,14 +77,19 @@ export function migrateCommand(
 ): CommandModule<object, InferredOptionTypes<typeof MIGRATE_FLAGS>> {
   return {
     command: 'migrate',
-    describe: 'move a running etcd to kvorum, or back',
-    builder: (yargs) => yargs.usage(USAGE).options(MIGRATE_FLAGS),
+    describe: 'migrate a running etcd cluster to kvorum, or back',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(MIGRATE_FLAGS)
+        .example('$0 migrate --from http://10.0.0.9:2379', '')
+        .example('$0 migrate --from http://10.0.0.9:2379 --verify', ''),
     handler: async (argv) => {
       if (commandArguments(argv).length > 0) rejectArguments('migrate takes no arguments');
       const { from, to } = argv;
       const given = from ?? to;
       if (given === undefined || (from !== undefined && to !== undefined)) {
-        rejectArguments('migrate needs --from or --to, one of them');
+        rejectArguments('migrate needs exactly one of --from and --to');
       }
       const { client, settings } = await openInvocation(context, argv, undefined);
       const { createKvorumSide } = await import('./migrate/kvorum-side.ts');
@@ -102,8 +124,8 @@ async function migrate(
   }
   context.terminal.write(`equal at revision ${revision}: ${keyCount} keys\n`);
   if (argv.verify === true || sourceRevision === revision) return;
-  const what = `the source has gone on to revision ${sourceRevision}: stop who writes there`;
-  throw new CommandError(ExitCode.Error, `${what}, and run this again`);
+  const what = `the source has advanced to revision ${sourceRevision}: stop all writers`;
+  throw new CommandError(ExitCode.Error, `${what} and run this command again`);
 }
 
 /** Runs the migration. The first interrupt starts the cutover; a second one aborts. */
@@ -152,7 +174,9 @@ async function readGateway(
   const isBad = (origin: string): boolean =>
     !URL.canParse(origin) || origin.startsWith('https:') !== isSecure;
   if (origins.length === 0 || origins.some(isBad)) {
-    rejectArguments(`"${endpoints}": expected host:port, all by TLS or none`);
+    rejectArguments(
+      `"${endpoints}": expected host:port endpoints, either all with TLS or all without`,
+    );
   }
   const { Agent } = isSecure ? await import('node:https') : await import('node:http');
   return {

@@ -10,8 +10,9 @@ import { parseNodeId } from './line/flag-values.ts';
 export function moveLeaderCommand(context: CommandContext): CommandModule {
   return {
     command: 'move-leader',
-    describe: 'hand leadership to another node',
-    builder: (yargs) => yargs.usage('$0 move-leader [flags] <node-id>'),
+    describe: 'transfer leadership to another voting member',
+    builder: (yargs) =>
+      yargs.usage('$0 move-leader [flags] <node-id>').example('$0 move-leader 1', ''),
     handler: async (argv) => {
       const args = commandArguments(argv);
       if (args.length !== 1) rejectArguments('move-leader command needs 1 argument');

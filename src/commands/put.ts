@@ -7,7 +7,12 @@ import { rejectArguments } from './line/errors.ts';
 import { PUT_FLAGS, readPut, VALUE_NEEDED } from './operations/put.ts';
 
 /** Explains how to pass values that could be mistaken for a missing value. */
-const VALUE_HINT = "the empty value is '', one that starts with a dash stands behind --";
+const VALUE_HINT = "use '' for an empty value, and -- before a value that starts with a dash";
+
+const USAGE = `$0 put [flags] <key> [value]
+
+Reads the value from stdin if it is omitted. Use '' for an empty value, and -- before a value \
+that starts with a dash.`;
 
 /** Creates the `kvorum put` command. */
 export function putCommand(
@@ -15,14 +20,13 @@ export function putCommand(
 ): CommandModule<object, InferredOptionTypes<typeof PUT_FLAGS>> {
   return {
     command: 'put',
-    describe: 'put the given key into the store',
+    describe: 'set the value of a key',
     builder: (yargs) =>
       yargs
-        .usage(
-          '$0 put [flags] <key> [value]\n\nThe value is read from the input when left out. An ' +
-            "empty one is given as '',\none that starts with a dash behind --.",
-        )
-        .options(PUT_FLAGS),
+        .usage(USAGE)
+        .options(PUT_FLAGS)
+        .example('$0 put app/mode blue', '')
+        .example('$0 put app/hosts < /etc/hosts', ''),
     handler: async (argv) => {
       const { key, value, options } = readPut(commandArguments(argv), argv);
       const { client, printer, style } = await openInvocation(context, argv, 'put');
@@ -34,7 +38,8 @@ export function putCommand(
 
 async function readInput(context: CommandContext): Promise<Buffer> {
   const input = context.terminal.input;
-  if (input === undefined) return rejectArguments('put command needs 2 arguments in a shell');
+  if (input === undefined)
+    return rejectArguments('put command needs 2 arguments inside kvorum shell');
   const chunks: Buffer[] = [];
   for await (const chunk of input) chunks.push(Buffer.from(chunk));
   const value = Buffer.concat(chunks);

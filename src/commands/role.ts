@@ -19,7 +19,10 @@ import { describeKeys } from './printers/auth-printer.ts';
 /** The flags of `role grant-permission`. */
 export const ROLE_GRANT_FLAGS = {
   ...SPAN_FLAGS,
-  deny: { type: 'boolean', describe: 'forbid it, whatever else permits it' },
+  deny: {
+    type: 'boolean',
+    describe: 'add a deny rule, which overrides any permission that allows the access',
+  },
 } as const satisfies Flags;
 
 /** The flags of `role revoke-permission`. */
@@ -27,7 +30,10 @@ export const ROLE_REVOKE_FLAGS = SPAN_FLAGS;
 
 /** The flags of `role filter-ranges`. */
 export const ROLE_FILTER_FLAGS = {
-  off: { type: 'boolean', describe: 'refuse such a range again' },
+  off: {
+    type: 'boolean',
+    describe: 'turn filtering off, so that partly readable ranges are rejected',
+  },
 } as const satisfies Flags;
 
 const TYPES: ReadonlyMap<string, PermissionType> = new Map([
@@ -45,10 +51,12 @@ const SUBCOMMANDS = [
 export function roleCommand(context: CommandContext): CommandModule {
   return {
     command: 'role',
-    describe: 'add, change, list and delete roles',
+    describe: 'manage RBAC roles and their permissions',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 role <command>')
+        .example('$0 role add reader', '')
+        .example('$0 role grant-permission reader read app/ --prefix', '')
         .command(addCommand(context))
         .command(deleteCommand(context))
         .command(getCommand(context))
@@ -64,7 +72,7 @@ function addCommand(context: CommandContext): CommandModule {
   return {
     command: 'add',
     describe: 'add a role',
-    builder: (yargs) => yargs.usage('$0 role add <name> [flags]'),
+    builder: (yargs) => yargs.usage('$0 role add <name> [flags]').example('$0 role add reader', ''),
     handler: async (argv) => {
       const role = onlyRole(argv, 'add');
       const { client, printer } = await openInvocation(context, argv, 'authChange');
@@ -76,8 +84,9 @@ function addCommand(context: CommandContext): CommandModule {
 function deleteCommand(context: CommandContext): CommandModule {
   return {
     command: 'delete',
-    describe: 'delete a role, and take it from all users',
-    builder: (yargs) => yargs.usage('$0 role delete <name> [flags]'),
+    describe: 'delete a role and revoke it from all users',
+    builder: (yargs) =>
+      yargs.usage('$0 role delete <name> [flags]').example('$0 role delete reader', ''),
     handler: async (argv) => {
       const role = onlyRole(argv, 'delete');
       const { client, printer } = await openInvocation(context, argv, 'authChange');
@@ -89,8 +98,8 @@ function deleteCommand(context: CommandContext): CommandModule {
 function getCommand(context: CommandContext): CommandModule {
   return {
     command: 'get',
-    describe: 'print what a role permits',
-    builder: (yargs) => yargs.usage('$0 role get <name> [flags]'),
+    describe: 'print the permissions of a role',
+    builder: (yargs) => yargs.usage('$0 role get <name> [flags]').example('$0 role get reader', ''),
     handler: async (argv) => {
       const role = onlyRole(argv, 'get');
       const { client, printer } = await openInvocation(context, argv, 'role');
@@ -102,8 +111,8 @@ function getCommand(context: CommandContext): CommandModule {
 function listCommand(context: CommandContext): CommandModule {
   return {
     command: 'list',
-    describe: 'print all roles',
-    builder: (yargs) => yargs.usage('$0 role list [flags]'),
+    describe: 'list all roles',
+    builder: (yargs) => yargs.usage('$0 role list [flags]').example('$0 role list', ''),
     handler: async (argv) => {
       if (commandArguments(argv, 2).length > 0) {
         rejectArguments('role list command requires no arguments');
@@ -119,11 +128,13 @@ type GrantModule = CommandModule<object, InferredOptionTypes<typeof ROLE_GRANT_F
 function grantCommand(context: CommandContext): GrantModule {
   return {
     command: 'grant-permission',
-    describe: 'let a role read or write keys',
+    describe: 'grant a role read or write permission on a key or range',
     builder: (yargs) =>
       yargs
         .usage('$0 role grant-permission <role> <read|write|readwrite> <key> [range_end] [flags]')
-        .options(ROLE_GRANT_FLAGS),
+        .options(ROLE_GRANT_FLAGS)
+        .example('$0 role grant-permission reader read app/ --prefix', '')
+        .example('$0 role grant-permission reader read app/secrets/ --prefix --deny', ''),
     handler: async (argv) => {
       const [role = '', word, ...keys] = commandArguments(argv, 2);
       if (word === undefined || keys.length === 0 || keys.length > 2) {
@@ -148,11 +159,12 @@ type RevokeModule = CommandModule<object, InferredOptionTypes<typeof ROLE_REVOKE
 function revokeCommand(context: CommandContext): RevokeModule {
   return {
     command: 'revoke-permission',
-    describe: 'take away the rule about exactly these keys, also one that denies',
+    describe: 'remove the permission or deny rule for exactly this key or range',
     builder: (yargs) =>
       yargs
         .usage('$0 role revoke-permission <role> <key> [range_end] [flags]')
-        .options(ROLE_REVOKE_FLAGS),
+        .options(ROLE_REVOKE_FLAGS)
+        .example('$0 role revoke-permission reader app/ --prefix', ''),
     handler: async (argv) => {
       const [role = '', ...keys] = commandArguments(argv, 2);
       if (keys.length === 0 || keys.length > 2) {
@@ -177,9 +189,12 @@ type FilterModule = CommandModule<object, InferredOptionTypes<typeof ROLE_FILTER
 function filterCommand(context: CommandContext): FilterModule {
   return {
     command: 'filter-ranges',
-    describe: 'answer a range that may be read in part with that part',
+    describe: 'return the readable keys of a partly readable range instead of an error',
     builder: (yargs) =>
-      yargs.usage('$0 role filter-ranges <name> [flags]').options(ROLE_FILTER_FLAGS),
+      yargs
+        .usage('$0 role filter-ranges <name> [flags]')
+        .options(ROLE_FILTER_FLAGS)
+        .example('$0 role filter-ranges reader', ''),
     handler: async (argv) => {
       const role = onlyRole(argv, 'filter-ranges');
       const { client, printer } = await openInvocation(context, argv, 'authChange');

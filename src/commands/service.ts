@@ -19,63 +19,72 @@ import { runChild } from './terminal/child-command.ts';
 import { isTtyStream } from './terminal/terminal.ts';
 
 const TAG_FLAG = {
-  tag: { type: 'string', array: true, requiresArg: true, describe: 'what it is called besides' },
+  tag: {
+    type: 'string',
+    array: true,
+    requiresArg: true,
+    describe: 'tag to attach to the instance; may be repeated',
+  },
 } as const satisfies Flags;
 
 /** The flags of `service register`. */
 export const SERVICE_REGISTER_FLAGS = {
-  port: { type: 'string', requiresArg: true, describe: 'where it listens' },
+  port: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'port on which the service listens (required)',
+  },
   address: {
     type: 'string',
     requiresArg: true,
-    describe: 'of its machine, as others reach it',
-    defaultDescription: 'the first of this one',
+    describe: 'host name or IP address at which clients reach the service',
+    defaultDescription: 'the first external address of this machine',
   },
   ...TAG_FLAG,
   weight: {
     type: 'string',
     requiresArg: true,
-    describe: 'its part of the load, beside others',
+    describe: 'load-balancing weight, relative to the other instances',
     defaultDescription: '100',
   },
   'check-http': {
     type: 'string',
     requiresArg: true,
-    describe: 'well when this URL, or path at its port, answers 200 to 299',
+    describe: 'health check: this URL, or this path on --port, must return a 2xx status',
   },
   'check-tcp': {
     type: 'string',
     requiresArg: true,
-    describe: 'well when this host:port, or port, takes connections',
+    describe: 'health check: this host:port, or local port, must accept TCP connections',
   },
   'check-cmd': {
     type: 'string',
     requiresArg: true,
-    describe: 'well when this line for the shell exits with 0',
+    describe: 'health check: this shell command must exit with 0',
   },
   interval: {
     type: 'string',
     requiresArg: true,
-    describe: 'time between two checks, and most that one may take',
+    describe: 'interval between health checks, which is also their timeout',
     defaultDescription: '2s',
   },
   'deregister-after': {
     type: 'string',
     requiresArg: true,
-    describe: 'how long checks may fail before it is taken out',
+    describe: 'deregister the instance after health checks have failed for this long',
     defaultDescription: '0s',
   },
   ttl: {
     type: 'string',
     requiresArg: true,
-    describe: 'seconds after which it is out when this machine is gone',
+    describe: 'lease TTL in seconds: the registration expires this long after a crash',
     defaultDescription: '10',
   },
 } as const satisfies Flags;
 
 /** The flags of `service resolve` and `service watch`. */
 export const SERVICE_FIND_FLAGS = {
-  tag: { ...TAG_FLAG.tag, describe: 'only those that have it' },
+  tag: { ...TAG_FLAG.tag, describe: 'select only instances with this tag; may be repeated' },
 } as const satisfies Flags;
 
 /** Bounds of the check interval: no busy loop, and no longer than a timer can wait. */
@@ -84,13 +93,16 @@ const INTERVAL_MAX_MS = 86_400_000;
 
 const REGISTER_USAGE = `$0 service register [flags] <name> [-- command...]
 
-Registers a service while it is well: until Ctrl-C, or while a command runs that offers it. Signals
-go to the command, after the service is taken out; its exit code is that of register.`;
+Keeps a service instance registered while its health checks pass, until Ctrl-C.
+
+With a command, runs the command as the service and exits with its exit code. Signals are \
+forwarded to the command. On SIGTERM, the instance is deregistered before the command is \
+stopped.`;
 
 const WATCH_USAGE = `$0 service watch [flags] <name> [-- command...]
 
-Prints the addresses of a service, now and whenever they change. A command behind -- is run each
-time, with KVORUM_SERVICE and KVORUM_SERVICE_ADDRESSES.`;
+Prints the addresses of a service now and whenever they change. A command after -- runs each \
+time, with KVORUM_SERVICE and KVORUM_SERVICE_ADDRESSES in its environment.`;
 
 /** Signals forwarded to the child. TYPED ones are not forwarded on a TTY, which sends them too. */
 const FORWARDED_SIGNALS: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'];
@@ -100,10 +112,11 @@ const KEYBOARD_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT'];
 export function serviceCommand(context: CommandContext): CommandModule {
   return {
     command: 'service',
-    describe: 'register services while they are well, and find them',
+    describe: 'register and discover services',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 service <command>')
+        .example('$0 service list', '')
         .command(registerCommand(context))
         .command(listCommand(context))
         .command(resolveCommand(context))
@@ -117,11 +130,16 @@ type RegisterFlags = InferredOptionTypes<typeof SERVICE_REGISTER_FLAGS>;
 function registerCommand(context: CommandContext): CommandModule<object, RegisterFlags> {
   return {
     command: 'register',
-    describe: 'register a service while it is well',
-    builder: (yargs) => yargs.usage(REGISTER_USAGE).options(SERVICE_REGISTER_FLAGS),
+    describe: 'keep a service instance registered while it is healthy',
+    builder: (yargs) =>
+      yargs
+        .usage(REGISTER_USAGE)
+        .options(SERVICE_REGISTER_FLAGS)
+        .example('$0 service register web --port 8080 --check-http /health', '')
+        .example('$0 service register web --port 8080 -- python3 -m http.server 8080', ''),
     handler: async (argv) => {
       const [name, ...command] = commandArguments(argv, 2);
-      if (name === undefined) return rejectArguments('service register takes a name');
+      if (name === undefined) return rejectArguments('service register needs a service name');
       const what = readRegistration(name, argv);
       const { client } = await openInvocation(context, argv, undefined);
       const tell = (line: string): void => context.terminal.writeError(`${line}\n`);
@@ -196,8 +214,8 @@ async function runRegistered(
 function listCommand(context: CommandContext): CommandModule {
   return {
     command: 'list',
-    describe: 'print the services, and how many instances each has',
-    builder: (yargs) => yargs.usage('$0 service list [flags]'),
+    describe: 'list all services with their number of instances',
+    builder: (yargs) => yargs.usage('$0 service list [flags]').example('$0 service list', ''),
     handler: async (argv) => {
       if (commandArguments(argv, 2).length > 0) rejectArguments('service list takes no argument');
       const { client, settings } = await openInvocation(context, argv, undefined);
@@ -217,13 +235,16 @@ type FindModule = CommandModule<object, InferredOptionTypes<typeof SERVICE_FIND_
 function resolveCommand(context: CommandContext): FindModule {
   return {
     command: 'resolve',
-    describe: 'print where the instances of a service are',
+    describe: 'print the addresses of the instances of a service',
     builder: (yargs) =>
-      yargs.usage('$0 service resolve [flags] <name>').options(SERVICE_FIND_FLAGS),
+      yargs
+        .usage('$0 service resolve [flags] <name>')
+        .options(SERVICE_FIND_FLAGS)
+        .example('$0 service resolve web', ''),
     handler: async (argv) => {
       const [name, ...rest] = commandArguments(argv, 2);
       if (name === undefined || rest.length > 0) {
-        return rejectArguments('service resolve takes a name');
+        return rejectArguments('service resolve needs exactly one service name');
       }
       const { client, settings } = await openInvocation(context, argv, undefined);
       const isJson = wantsJson(settings);
@@ -241,12 +262,17 @@ function resolveCommand(context: CommandContext): FindModule {
 function watchCommand(context: CommandContext): FindModule {
   return {
     command: 'watch',
-    describe: 'follow where the instances of a service are',
-    builder: (yargs) => yargs.usage(WATCH_USAGE).options(SERVICE_FIND_FLAGS),
+    describe: 'print the addresses of a service whenever they change',
+    builder: (yargs) =>
+      yargs
+        .usage(WATCH_USAGE)
+        .options(SERVICE_FIND_FLAGS)
+        .example('$0 service watch web', '')
+        .example('$0 service watch web -- sh -c \'echo "$KVORUM_SERVICE_ADDRESSES"\'', ''),
     handler: async (argv) => {
       const [name, ...rest] = argumentsBeforeDashes(argv, 2);
       if (name === undefined || rest.length > 0)
-        return rejectArguments('service watch takes a name');
+        return rejectArguments('service watch needs exactly one service name');
       const invocation = await openInvocation(context, argv, undefined);
       const command = argumentsAfterDashes(argv) ?? [];
       await untilInterrupted(context, (signal) =>

@@ -14,10 +14,11 @@ import { rejectSubcommand } from './line/subcommands.ts';
 export function sessionCommand(context: CommandContext): CommandModule {
   return {
     command: 'session',
-    describe: 'list and end sessions, which let a write take effect once',
+    describe: 'manage the client sessions that deduplicate retried writes',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 session <command>')
+        .example('$0 session list -w table', '')
         .command(sessionListCommand(context))
         .command(sessionEndCommand(context)),
     handler: (argv) => rejectSubcommand(argv, 'session', ['list', 'end']),
@@ -27,8 +28,9 @@ export function sessionCommand(context: CommandContext): CommandModule {
 function sessionListCommand(context: CommandContext): CommandModule {
   return {
     command: 'list',
-    describe: 'print all sessions, and what they remember',
-    builder: (yargs) => yargs.usage('$0 session list [flags]'),
+    describe: 'list all sessions with the number and size of their cached responses',
+    builder: (yargs) =>
+      yargs.usage('$0 session list [flags]').example('$0 session list -w table', ''),
     handler: async (argv) => {
       if (commandArguments(argv, 2).length > 0) {
         rejectArguments('session list command accepts no arguments');
@@ -42,15 +44,18 @@ function sessionListCommand(context: CommandContext): CommandModule {
 function sessionEndCommand(context: CommandContext): CommandModule {
   return {
     command: 'end',
-    describe: 'end a session: what it remembers is forgotten, its writes are refused',
-    builder: (yargs) => yargs.usage('$0 session end [flags] <id>'),
+    describe: 'end a session: discard its cached responses and reject its further writes',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 session end [flags] <id>')
+        .example('$0 session end 42  # an ID printed by session list', ''),
     handler: async (argv) => {
       const args = commandArguments(argv, 2);
-      if (args.length !== 1) rejectArguments('session end command needs a session as argument');
+      if (args.length !== 1) rejectArguments('session end command needs a session ID as argument');
       const id = readSession(args[0] ?? '');
       const { client, printer } = await openInvocation(context, argv, 'sessionEnd');
       const reply = await client.endSession(id);
-      if (!reply.ended) throw new CommandError(ExitCode.Error, `there is no session ${id}`);
+      if (!reply.ended) throw new CommandError(ExitCode.Error, `session ${id} not found`);
       printer.sessionEnd(reply);
     },
   };
@@ -74,6 +79,6 @@ function readSession(text: string): number {
   try {
     return parseInteger(text);
   } catch (error) {
-    return rejectArguments(`bad session (${error instanceof Error ? error.message : error})`);
+    return rejectArguments(`bad session ID (${error instanceof Error ? error.message : error})`);
   }
 }

@@ -34,8 +34,8 @@ const EXIT_COMMANDS = ['exit', 'quit'];
 /** Commands that make no sense within a shell. */
 const DISALLOWED_COMMANDS = ['shell', 'init', 'serve', 'dev', ETCD_COMMAND, 'completion'];
 
-const HELP = `Type a command as behind kvorum: put a 10, get a, status. Tab completes commands,
-flags and keys. exit or the end of input leaves the shell.
+const HELP = `Type a command without "kvorum", such as: put a 10, get a, status.
+Tab completes commands, flags and keys. Type exit or press Ctrl-D to quit.
 `;
 
 /**
@@ -46,12 +46,15 @@ flags and keys. exit or the end of input leaves the shell.
 export function shellCommand(context: CommandContext, words: CommandTables): CommandModule {
   return {
     command: 'shell',
-    describe: 'run commands line by line',
-    builder: (yargs) => yargs.usage('$0 shell [flags]\n\nThe flags hold for every line.'),
+    describe: 'run commands in an interactive shell',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 shell [flags]\n\nThe flags apply to every command in the shell.')
+        .example('$0 shell --endpoints 127.0.0.1:7001', ''),
     handler: async (argv) => {
       rejectPositionals(argv);
       const input = context.terminal.input;
-      if (input === undefined) return rejectArguments('a shell within a shell');
+      if (input === undefined) return rejectArguments('shell cannot run inside kvorum shell');
       const { client, settings } = await openInvocation(context, argv, undefined);
       const lines = { ...context, terminal: lineTerminal(context.terminal, argv, settings.login) };
       const exitCode = isTtyStream(input)
@@ -142,7 +145,7 @@ async function runLine(
     const [command = ''] = positionalWords(words, known.program);
     if (EXIT_COMMANDS.includes(command)) return 'exit';
     if (DISALLOWED_COMMANDS.includes(command))
-      rejectArguments(`${command} runs outside of a shell only`);
+      rejectArguments(`${command} cannot run inside kvorum shell`);
     if (command === 'help' && words.length === 1) context.terminal.write(HELP);
     return await context.run(words, context);
   } catch (failure) {

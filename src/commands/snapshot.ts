@@ -14,18 +14,18 @@ export const SNAPSHOT_SAVE_FLAGS = {
   format: {
     choices: ['kvorum', 'etcd'],
     requiresArg: true,
-    describe: 'etcd: what etcdctl and etcdutl restore, without what etcd lacks',
+    describe: 'file format; etcd writes a snapshot that etcd can restore, without kvorum-only data',
     defaultDescription: 'kvorum',
   },
 } as const satisfies Flags;
 
 /** Flags of `snapshot restore`. */
 export const SNAPSHOT_RESTORE_FLAGS = {
-  id: { type: 'string', requiresArg: true, describe: 'which node of nodes.conf it is for' },
+  id: { type: 'string', requiresArg: true, describe: 'ID in nodes.conf of the node to restore' },
   conf: {
     type: 'string',
     requiresArg: true,
-    describe: 'the members of the new cluster',
+    describe: 'nodes.conf file that lists the members of the new cluster',
     defaultDescription: 'nodes.conf',
   },
   listen: {
@@ -37,42 +37,43 @@ export const SNAPSHOT_RESTORE_FLAGS = {
   'data-dir': {
     type: 'string',
     requiresArg: true,
-    describe: 'where to: an empty directory, or none',
+    describe: 'data directory to create; must be empty or not exist',
     defaultDescription: 'data',
   },
   name: {
     type: 'string',
     requiresArg: true,
-    describe: 'with --initial-cluster: which of its members it is for',
+    describe: 'name in --initial-cluster of the member to restore',
   },
   'initial-cluster': {
     type: 'string',
     requiresArg: true,
-    describe: 'the members of a new cluster of `kvorum etcd`, in place of --id and --conf',
+    describe: 'members of a new `kvorum etcd` cluster as NAME=URL,…, instead of --id and --conf',
   },
   'initial-advertise-peer-urls': {
     type: 'string',
     requiresArg: true,
-    describe: 'with --initial-cluster: where the others reach this member',
+    describe: 'with --initial-cluster: peer URLs of the member to restore',
   },
   'initial-cluster-token': {
     type: 'string',
     requiresArg: true,
-    describe: 'any word: clusters restored alike under other words are other clusters',
+    describe: 'token for the new cluster; restores with different tokens get different cluster IDs',
   },
   'bump-revision': {
     type: 'string',
     requiresArg: true,
     coerce: integerFlag('bump-revision'),
-    describe: 'how many revisions to be ahead of the snapshot',
+    describe: 'add this amount to the revision of the snapshot; requires --mark-compacted',
   },
   'mark-compacted': {
     type: 'boolean',
-    describe: 'with --bump-revision: end the watches of all older revisions',
+    describe:
+      'with --bump-revision: mark all older revisions compacted, which cancels their watches',
   },
   'skip-hash-check': {
     type: 'boolean',
-    describe: 'take a copy of member/snap/db of etcd, which has no checksum',
+    describe: 'skip the checksum of an etcd snapshot; needed for a copy of member/snap/db',
   },
 } as const satisfies Flags;
 
@@ -81,8 +82,8 @@ export const SNAPSHOT_HASHKV_FLAGS = {
   rev: {
     type: 'string',
     requiresArg: true,
-    describe: 'the newest revision in the hash',
-    defaultDescription: 'the last one',
+    describe: 'hash the key history up to this revision',
+    defaultDescription: 'the latest revision',
     coerce: integerFlag('rev'),
   },
 } as const satisfies Flags;
@@ -94,10 +95,11 @@ $0 snapshot restore <file> --name NAME --initial-cluster NAME=URL,… --data-dir
 export function snapshotCommand(context: CommandContext): CommandModule {
   return {
     command: 'snapshot',
-    describe: 'save the state of a node, look at a backup, restore it',
+    describe: 'save, inspect and restore backups',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 snapshot <command>')
+        .example('$0 snapshot save backup.db', '')
         .command(saveCommand(context))
         .command(snapshotStatusCommand(context))
         .command(restoreCommand(context))
@@ -111,8 +113,13 @@ function saveCommand(
 ): CommandModule<object, InferredOptionTypes<typeof SNAPSHOT_SAVE_FLAGS>> {
   return {
     command: 'save',
-    describe: 'stream the state of one node into a file',
-    builder: (yargs) => yargs.usage('$0 snapshot save <file> [flags]').options(SNAPSHOT_SAVE_FLAGS),
+    describe: 'save a snapshot of one node to a file',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 snapshot save <file> [flags]')
+        .options(SNAPSHOT_SAVE_FLAGS)
+        .example('$0 snapshot save backup.db', '')
+        .example('$0 snapshot save etcd.db --format etcd', ''),
     handler: async (argv) => {
       const path = onlyPath(argv, 'save');
       const { client } = await openInvocation(context, argv, undefined, 'node');
@@ -129,8 +136,11 @@ function saveCommand(
 function snapshotStatusCommand(context: CommandContext): CommandModule {
   return {
     command: 'status',
-    describe: 'check a file, and show what it holds',
-    builder: (yargs) => yargs.usage('$0 snapshot status <file> [flags]'),
+    describe: 'print the hash, revision, key count and size of a snapshot file',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 snapshot status <file> [flags]')
+        .example('$0 snapshot status backup.db -w table', ''),
     handler: async (argv) => {
       const path = onlyPath(argv, 'status');
       const { printer } = await openInvocation(context, argv, 'snapshotStatus', 'node');
@@ -145,8 +155,12 @@ function restoreCommand(
 ): CommandModule<object, InferredOptionTypes<typeof SNAPSHOT_RESTORE_FLAGS>> {
   return {
     command: 'restore',
-    describe: 'make the data directory of a member of a new cluster',
-    builder: (yargs) => yargs.usage(RESTORE_USAGE).options(SNAPSHOT_RESTORE_FLAGS),
+    describe: 'restore a snapshot into the data directory of a member of a new cluster',
+    builder: (yargs) =>
+      yargs
+        .usage(RESTORE_USAGE)
+        .options(SNAPSHOT_RESTORE_FLAGS)
+        .example('$0 snapshot restore backup.db --id 0 --conf nodes.conf --data-dir new', ''),
     handler: async (argv) => {
       const path = onlyPath(argv, 'restore');
       const { restoreSnapshot } = await import('./snapshot/restore.ts');
@@ -162,9 +176,13 @@ function hashkvCommand(
 ): CommandModule<object, InferredOptionTypes<typeof SNAPSHOT_HASHKV_FLAGS>> {
   return {
     command: 'hashkv',
-    describe: "hash the history of keys in a database of etcd's, as its members do",
+    describe: 'print the hash of the key history in an etcd snapshot, as etcd computes it',
     builder: (yargs) =>
-      yargs.usage('$0 snapshot hashkv <file> [flags]').options(SNAPSHOT_HASHKV_FLAGS),
+      yargs
+        .usage('$0 snapshot hashkv <file> [flags]')
+        .options(SNAPSHOT_HASHKV_FLAGS)
+        .example('$0 snapshot save etcd.db --format etcd', '')
+        .example('$0 snapshot hashkv etcd.db', ''),
     handler: async (argv) => {
       const path = onlyPath(argv, 'hashkv');
       const { printer } = await openInvocation(context, argv, 'snapshotHash', 'node');

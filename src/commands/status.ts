@@ -12,9 +12,11 @@ import { printClusterStatus } from './printers/cluster-status.ts';
 export function statusCommand(context: CommandContext): CommandModule {
   return {
     command: 'status',
-    describe: 'show every node of the cluster',
+    describe: 'print the status of every node in the cluster',
     builder: (yargs) =>
-      yargs.usage('$0 status [flags]\n\nAsks every endpoint, and every node that those know of.'),
+      yargs
+        .usage('$0 status [flags]\n\nQueries the endpoints and all other members of their cluster.')
+        .example('$0 status', ''),
     handler: async (argv) => {
       rejectPositionals(argv);
       const { client, settings } = await openInvocation(context, argv, undefined);

@@ -25,7 +25,7 @@ export const TOP_FLAGS = {
   interval: {
     type: 'string',
     requiresArg: true,
-    describe: 'time between two looks',
+    describe: 'refresh interval',
     default: '1s',
     coerce: durationFlag('interval'),
   },
@@ -37,13 +37,14 @@ export function topCommand(
 ): CommandModule<object, InferredOptionTypes<typeof TOP_FLAGS>> {
   return {
     command: 'top',
-    describe: 'show what every node does, over and over',
-    builder: (yargs) => yargs.usage('$0 top [--interval 1s]').options(TOP_FLAGS),
+    describe: 'show live throughput and latency for every node',
+    builder: (yargs) =>
+      yargs.usage('$0 top [--interval 1s]').options(TOP_FLAGS).example('$0 top --interval 2s', ''),
     handler: async (argv) => {
       rejectPositionals(argv);
       const intervalMs = argv.interval;
       if (intervalMs < INTERVAL_MS_MIN) {
-        const what = `--interval ${intervalMs} ms: give at least ${INTERVAL_MS_MIN}ms`;
+        const what = `--interval ${intervalMs} ms: must be at least ${INTERVAL_MS_MIN}ms`;
         throw new CommandError(ExitCode.Error, what);
       }
       const { client } = await openInvocation(context, argv, undefined);
@@ -66,7 +67,7 @@ async function showContinuously(
       while (!signal.aborted) {
         const nodes = await Promise.race([top.poll(), whenAborted(signal)]);
         if (nodes === undefined) return;
-        screen.show((columns) => `${drawTop(nodes, columns)}Ctrl-C ends\n`);
+        screen.show((columns) => `${drawTop(nodes, columns)}Press Ctrl-C to quit\n`);
         await pause(intervalMs, undefined, { signal }).catch(() => {});
       }
     });

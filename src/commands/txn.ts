@@ -10,21 +10,21 @@ import { readTransaction } from './txn/script.ts';
 
 /** Flags of `kvorum txn`. */
 export const TXN_FLAGS = {
-  interactive: { alias: 'i', type: 'boolean', describe: 'say which part is to be typed' },
+  interactive: {
+    alias: 'i',
+    type: 'boolean',
+    describe: 'prompt for each section of the transaction',
+  },
 } as const satisfies Flags;
 
 const USAGE = `$0 txn [flags]
 
-Reads compares, operations on success and operations on failure, a blank line behind
-each part:
+Reads three sections from stdin, each ended by a blank line: the comparisons, the operations to \
+run if all comparisons succeed, and the operations to run otherwise.
 
-  value("config") = "old"       target("key") op "value"; targets: value, version,
-  mod("config") > "0"           mod, create, lease; ops: = != < >
-
-  put config "new value"        get, put or del with their flags
-  get config
-
-  get config`;
+A comparison is target("key") op "value", such as mod("config") > "0". The target is value, \
+version, mod, create or lease, and op is =, !=, < or >. An operation is a get, put or del \
+command with its flags, such as put config "new value".`;
 
 /** Creates the `kvorum txn` command. */
 export function txnCommand(
@@ -32,8 +32,16 @@ export function txnCommand(
 ): CommandModule<object, InferredOptionTypes<typeof TXN_FLAGS>> {
   return {
     command: 'txn',
-    describe: 'compare, then put, get and delete in one revision',
-    builder: (yargs) => yargs.usage(USAGE).options(TXN_FLAGS),
+    describe: 'run an atomic transaction read from stdin',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(TXN_FLAGS)
+        .example(
+          'printf \'version("mode") = "0"\\n\\nput mode blue\\n\\nget mode\\n\\n\' | $0 txn',
+          '',
+        )
+        .example('$0 txn --interactive', ''),
     handler: async (argv) => {
       if (commandArguments(argv).length > 0) {
         rejectArguments('txn command does not accept argument');

@@ -11,7 +11,7 @@ import { rejectSubcommand } from './line/subcommands.ts';
 const INTERACTIVE = {
   type: 'boolean',
   default: true,
-  describe: 'ask for the password; =false: read it from the input, one line',
+  describe: 'prompt for the password; =false reads it as one line from stdin',
 } as const;
 
 /** The flags of `user add`. */
@@ -20,9 +20,12 @@ export const USER_ADD_FLAGS = {
   'new-user-password': {
     type: 'string',
     requiresArg: true,
-    describe: 'the password: seen by whoever lists processes',
+    describe: 'password for the new user (visible in the process list)',
   },
-  'no-password': { type: 'boolean', describe: 'can only come by a certificate' },
+  'no-password': {
+    type: 'boolean',
+    describe: 'create a user without a password, for client certificate authentication',
+  },
 } as const satisfies Flags;
 
 /** The flags of `user passwd`. */
@@ -30,17 +33,19 @@ export const USER_PASSWD_FLAGS = { interactive: INTERACTIVE } as const satisfies
 
 /** The flags of `user get`. */
 export const USER_GET_FLAGS = {
-  detail: { type: 'boolean', describe: 'print what his roles permit, too' },
+  detail: { type: 'boolean', describe: 'also print the permissions of each role' },
 } as const satisfies Flags;
 
 /** Creates the `kvorum user` command. */
 export function userCommand(context: CommandContext): CommandModule {
   return {
     command: 'user',
-    describe: 'add, change, list and delete users',
+    describe: 'manage users, their passwords and their roles',
     builder: (yargs: Argv) =>
       yargs
         .usage('$0 user <command>')
+        .example('$0 user add alice', '')
+        .example('$0 user get alice', '')
         .command(addCommand(context))
         .command(deleteCommand(context))
         .command(getCommand(context))
@@ -62,7 +67,11 @@ function addCommand(context: CommandContext): AddModule {
     command: 'add',
     describe: 'add a user',
     builder: (yargs) =>
-      yargs.usage('$0 user add <name>[:<password>] [flags]').options(USER_ADD_FLAGS),
+      yargs
+        .usage('$0 user add <name>[:<password>] [flags]')
+        .options(USER_ADD_FLAGS)
+        .example('$0 user add alice', '')
+        .example('$0 user add backup-agent --no-password', ''),
     handler: async (argv) => {
       const given = onlyUser(argv, 'add');
       const { user, password } = await readNewUser(context, given, argv);
@@ -100,7 +109,8 @@ function deleteCommand(context: CommandContext): CommandModule {
   return {
     command: 'delete',
     describe: 'delete a user',
-    builder: (yargs) => yargs.usage('$0 user delete <name> [flags]'),
+    builder: (yargs) =>
+      yargs.usage('$0 user delete <name> [flags]').example('$0 user delete alice', ''),
     handler: async (argv) => {
       const user = onlyUser(argv, 'delete');
       const { client, printer } = await openInvocation(context, argv, 'authChange');
@@ -115,7 +125,11 @@ function getCommand(context: CommandContext): GetModule {
   return {
     command: 'get',
     describe: 'print the roles of a user',
-    builder: (yargs) => yargs.usage('$0 user get <name> [flags]').options(USER_GET_FLAGS),
+    builder: (yargs) =>
+      yargs
+        .usage('$0 user get <name> [flags]')
+        .options(USER_GET_FLAGS)
+        .example('$0 user get alice --detail', ''),
     handler: async (argv) => {
       const user = onlyUser(argv, 'get');
       const responseKind = argv.detail === true ? 'role' : 'rolesOf';
@@ -136,8 +150,8 @@ function getCommand(context: CommandContext): GetModule {
 function listCommand(context: CommandContext): CommandModule {
   return {
     command: 'list',
-    describe: 'print all users',
-    builder: (yargs) => yargs.usage('$0 user list [flags]'),
+    describe: 'list all users',
+    builder: (yargs) => yargs.usage('$0 user list [flags]').example('$0 user list', ''),
     handler: async (argv) => {
       if (commandArguments(argv, 2).length > 0) {
         rejectArguments('user list command requires no arguments');
@@ -153,8 +167,12 @@ type PasswdModule = CommandModule<object, InferredOptionTypes<typeof USER_PASSWD
 function passwdCommand(context: CommandContext): PasswdModule {
   return {
     command: 'passwd',
-    describe: 'give a user another password',
-    builder: (yargs) => yargs.usage('$0 user passwd <name> [flags]').options(USER_PASSWD_FLAGS),
+    describe: 'change the password of a user',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 user passwd <name> [flags]')
+        .options(USER_PASSWD_FLAGS)
+        .example('$0 user passwd alice', ''),
     handler: async (argv) => {
       const { terminal } = context;
       const user = onlyUser(argv, 'passwd');
@@ -170,8 +188,11 @@ function passwdCommand(context: CommandContext): PasswdModule {
 function grantRoleCommand(context: CommandContext): CommandModule {
   return {
     command: 'grant-role',
-    describe: 'give a user a role',
-    builder: (yargs) => yargs.usage('$0 user grant-role <user> <role> [flags]'),
+    describe: 'grant a role to a user',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 user grant-role <user> <role> [flags]')
+        .example('$0 user grant-role alice reader', ''),
     handler: async (argv) => {
       const [user = '', role = '', ...rest] = commandArguments(argv, 2);
       if (role === '' || rest.length > 0) {
@@ -187,8 +208,11 @@ function grantRoleCommand(context: CommandContext): CommandModule {
 function revokeRoleCommand(context: CommandContext): CommandModule {
   return {
     command: 'revoke-role',
-    describe: 'take a role from a user',
-    builder: (yargs) => yargs.usage('$0 user revoke-role <user> <role> [flags]'),
+    describe: 'revoke a role from a user',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 user revoke-role <user> <role> [flags]')
+        .example('$0 user revoke-role alice reader', ''),
     handler: async (argv) => {
       const [user = '', role = '', ...rest] = commandArguments(argv, 2);
       if (role === '' || rest.length > 0) {

@@ -12,15 +12,16 @@ const COMMANDS = Object.keys(V2_SUBCOMMANDS) as readonly V2Command[];
 
 const USAGE = `$0 v2 <command>
 
-Files and directories, apart from the keys of put and get: what etcd serves at /v2/keys.`;
+Works on the keys and directories that etcd serves at /v2/keys. They are separate from the v3 \
+keys of \`kvorum put\` and \`kvorum get\`.`;
 
 /** Creates the `kvorum v2` command. */
 export function v2Command(context: CommandContext): CommandModule {
   return {
     command: 'v2',
-    describe: "read, write and watch the tree of etcd's v2 API",
+    describe: "read, write and watch the keys of etcd's v2 API",
     builder: (yargs) => {
-      const all = yargs.usage(USAGE).options(V2_FLAGS);
+      const all = yargs.usage(USAGE).options(V2_FLAGS).example('$0 v2 ls / --recursive', '');
       return COMMANDS.reduce((to, word) => to.command(moduleOf(word, context)), all);
     },
     handler: (argv) => rejectSubcommand(argv, 'v2', COMMANDS),
@@ -28,11 +29,15 @@ export function v2Command(context: CommandContext): CommandModule {
 }
 
 function moduleOf(command: V2Command, context: CommandContext): CommandModule {
-  const { usage, describe, flags } = V2_SUBCOMMANDS[command];
+  const { usage, describe, example, flags } = V2_SUBCOMMANDS[command];
   return {
     command,
     describe,
-    builder: (yargs) => yargs.usage(`$0 v2 ${command} [flags] ${usage}`).options(flags),
+    builder: (yargs) =>
+      yargs
+        .usage(`$0 v2 ${command} [flags] ${usage}`)
+        .options(flags)
+        .example(`$0 v2 ${command} ${example}`, ''),
     handler: (argv) => run(command, argv, context),
   };
 }

@@ -10,8 +10,8 @@ import type { CommandContext } from './line/context.ts';
 export function versionCommand(context: CommandContext): CommandModule {
   return {
     command: 'version',
-    describe: 'print the version',
-    builder: (yargs) => yargs.usage('$0 version'),
+    describe: 'print the kvorum, protocol and Node.js versions',
+    builder: (yargs) => yargs.usage('$0 version').example('$0 version', ''),
     handler: (argv) => {
       rejectPositionals(argv);
       context.terminal.write(`kvorum version: ${RELEASE}\n`);

@@ -12,14 +12,20 @@ import { printWatch } from './watch/print.ts';
 /** Flags of `kvorum watch`. */
 export const WATCH_FLAGS = {
   ...WATCH_LINE_FLAGS,
-  interactive: { alias: 'i', type: 'boolean', describe: 'read watches line by line' },
+  interactive: {
+    alias: 'i',
+    type: 'boolean',
+    describe: 'read watch requests from stdin, one per line',
+  },
 } as const satisfies Flags;
 
 const USAGE = `$0 watch [flags] [key] [range_end] [-- command...]
 
-A command behind -- is run for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE,
-ETCD_WATCH_KEY and ETCD_WATCH_VALUE, the last three quoted. With -i, lines of the input are
-watches, \`watch [flags] key [range_end] [-- command...]\`, or \`progress\`.`;
+A command after -- runs for each event. Its environment has ETCD_WATCH_REVISION and the quoted \
+values ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE.
+
+With -i, each line of stdin is either \`watch [flags] key [range_end] [-- command...]\` or \
+\`progress\`.`;
 
 /** Creates the `kvorum watch` command. */
 export function watchCommand(
@@ -27,8 +33,13 @@ export function watchCommand(
 ): CommandModule<object, InferredOptionTypes<typeof WATCH_FLAGS>> {
   return {
     command: 'watch',
-    describe: 'print changes as they happen',
-    builder: (yargs) => yargs.usage(USAGE).options(WATCH_FLAGS),
+    describe: 'watch a key, a range or a prefix for changes',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(WATCH_FLAGS)
+        .example('$0 watch app/ --prefix', '')
+        .example('$0 watch app/mode -- sh -c \'echo "$ETCD_WATCH_VALUE"\'', ''),
     handler: async (argv) => {
       const isInteractive = argv.interactive ?? false;
       const wanted = isInteractive ? undefined : readWatch(argv, context.terminal.environment);

@@ -98,10 +98,10 @@ t.test('make-mirror loses no change while its destination is down', async (t) =>
 
   await target.kill(0);
   await source.client().put('b', '2');
-  await mirror.printed('the destination does not serve: ');
+  await mirror.printed('the destination is unavailable: ');
   await source.client().delete('a');
   await target.start(0);
-  await mirror.printed('the destination serves again\n');
+  await mirror.printed('the destination is available again\n');
   await untilKeys(target.client(), 'a', 0);
   t.equal((await target.client().get('b'))?.value.toString(), '2');
 });

@@ -174,7 +174,7 @@ t.test('client commands work on a terminal against a single node', async (t) => 
     const status = new PseudoTerminal(t, kvorum('status'), options);
     t.equal(await status.ended(), 0);
     const top = new PseudoTerminal(t, kvorum('top'), options);
-    await top.shown('Ctrl-C ends');
+    await top.shown('Press Ctrl-C to quit');
     top.type('\x03');
     t.equal(await top.ended(), 0);
     for (const { output } of [status, top]) {
@@ -223,7 +223,7 @@ t.test('client commands work on a terminal against a single node', async (t) => 
     const shell = new PseudoTerminal(t, kvorum('shell'), options);
     await shell.shown('kvorum> ');
     shell.type('etcd\r');
-    await shell.shown('Error: etcd runs outside of a shell only');
+    await shell.shown('Error: etcd cannot run inside kvorum shell');
     shell.type('put kept 1\r');
     await shell.shown('OK');
     shell.type('get ke\t');

@@ -48,10 +48,10 @@ t.test('init and issue create a CA and a certificate for each node', async (t) =
   const workshop = await createWorkshop(t);
   const { dir, cert } = workshop;
   const made = await cert('init');
-  t.match(made.out, /^\S+\/certs\/ca\.crt: kvorum CA, until 20\d\d-\d\d-\d\d\n$/);
+  t.match(made.out, /^\S+\/certs\/ca\.crt: kvorum CA, valid until 20\d\d-\d\d-\d\d\n$/);
   const { out } = await cert('issue');
-  t.match(out, /node-0\.crt: node-0 at 10\.0\.0\.1, localhost, 127\.0\.0\.1, ::1, until 20/);
-  t.match(out, /node-1\.crt: node-1 at db\.example, localhost, 127\.0\.0\.1, ::1, until 20/);
+  t.match(out, /node-0\.crt: node-0 at 10\.0\.0\.1, localhost, 127\.0\.0\.1, ::1, valid until 20/);
+  t.match(out, /node-1\.crt: node-1 at db\.example, localhost, 127\.0\.0\.1, ::1, valid until 20/);
 
   const files = ['ca.crt', 'ca.key', 'node-0.crt', 'node-0.key', 'node-1.crt', 'node-1.key'];
   t.strictSame((await readdir(dir)).sort(), ['.gitignore', ...files]);
@@ -69,7 +69,10 @@ t.test('init and issue create a CA and a certificate for each node', async (t) =
 
 t.test('a certificate for a client names the user and no host', async (t) => {
   const workshop = await createIssued(t);
-  t.match((await workshop.cert('issue', '--client', 'alice')).out, /alice\.crt: alice, until 20/);
+  t.match(
+    (await workshop.cert('issue', '--client', 'alice')).out,
+    /alice\.crt: alice, valid until 20/,
+  );
   const rows = await shown(workshop, join(workshop.dir, 'alice.crt'));
   t.match(rows, [{ name: 'alice', hosts: [], usages: ['client'] }]);
   t.equal(rows.length, 1);
@@ -90,7 +93,7 @@ t.test('issue keeps existing certificates and creates those of new nodes', async
   await writeFile(conf, `${CONF}2 10.0.0.3 7001\n`);
   const { out, exitCode } = await cert('issue');
   t.equal(exitCode, 0);
-  t.match(out, /node-0\.crt is there already\n.*node-1\.crt is there already\n.*node-2 at 10/);
+  t.match(out, /node-0\.crt already exists\n.*node-1\.crt already exists\n.*node-2 at 10/);
   t.equal(await readFile(join(dir, 'node-0.key'), 'utf8'), before);
 
   t.match((await cert('issue', '--force', '--id', '0')).out, /^\S+node-0\.crt: node-0 at .*\n$/);
@@ -101,19 +104,22 @@ t.test('issue fails and writes nothing if an existing certificate does not match
   const { conf, dir, cert } = await createIssued(t);
   await writeFile(conf, '3 10.0.0.4 7001\n0 10.0.0.2 7001\n');
   const moved = await cert('issue');
-  t.match(moved.err, /^Error: \S+node-0\.crt is there, but does not name 10\.0\.0\.2: .*--force/);
+  t.match(
+    moved.err,
+    /^Error: \S+node-0\.crt already exists, but does not cover the host 10\.0\.0\.2: .*--force/,
+  );
   t.equal(moved.exitCode, 1);
   t.notOk((await readdir(dir)).includes('node-3.crt'));
 
   await cert('issue', '--server', 'alice');
   const { err } = await cert('issue', '--client', 'alice');
-  t.match(err, 'alice.crt is there, but is for use as server and client: ');
+  t.match(err, 'alice.crt already exists, but is a server and client certificate: ');
 
   const again = await cert('init');
-  t.match(again.err, /ca\.crt or its key is there already: --force makes another authority\n$/);
+  t.match(again.err, /ca\.crt or its key already exists: use --force to replace the CA\n$/);
   t.equal(again.exitCode, 1);
   t.equal((await cert('init', '--force')).exitCode, 0);
-  t.match((await cert('issue', '--server', 'alice')).err, 'but another authority signed it: ');
+  t.match((await cert('issue', '--server', 'alice')).err, 'but was signed by another CA: ');
 });
 
 t.test('renewed certificates keep names and keys', async (t) => {
@@ -125,7 +131,7 @@ t.test('renewed certificates keep names and keys', async (t) => {
     new X509Certificate(await readFile(join(dir, name))).publicKey;
   const old = await keyOf('node-0.crt');
 
-  t.match((await cert('renew', '--due')).out, /^\S+alice\.crt: alice, until 20\S+\n$/);
+  t.match((await cert('renew', '--due')).out, /^\S+alice\.crt: alice, valid until 20\S+\n$/);
   t.equal((await cert('renew', '--due')).out, '');
   const { out } = await cert('renew', '--days', '700');
   t.strictSame(
@@ -157,18 +163,22 @@ t.test('show prints each certificate of a bundle, as a table or as fields', asyn
 });
 
 const refused = [
-  [['issue', '--client', 'node-7'], 128, /^Error: --client "node-7": expected no path, nor /],
-  [['issue', '--client', '../x'], 128, /expected no path/],
+  [['issue', '--client', 'node-7'], 128, /^Error: --client "node-7": must not be ca or node-N, /],
+  [['issue', '--client', '../x'], 128, /must not .* contain a slash/],
   [['issue', '--client', 'x'.repeat(65)], 128, /^Error: --client: expected 1 to 64 characters\n$/],
-  [['issue', '--client', 'x', '--id', '0'], 128, /leave out --server, --conf, --id and --hosts/],
-  [['issue', '--server', 'x', '--id', '0'], 128, /leave out --conf and --id/],
+  [
+    ['issue', '--client', 'x', '--id', '0'],
+    128,
+    /cannot be combined with --server, --conf, --id or --hosts/,
+  ],
+  [['issue', '--server', 'x', '--id', '0'], 128, /cannot be combined with --conf or --id/],
   [['issue', '--hosts', 'a b'], 128, /^Error: --hosts "a b": expected host names and IP addr/],
   [['issue', '--id', '7'], 1, /no node with id 7/],
   [['issue', 'alice'], 128, /^Error: cert issue accepts flags only, not "alice"\n$/],
   [['issue', '--days', '0'], 1, /^Error: --days 0: expected a number from 1 to 36500\n/],
   [['issue', '--days', 'x'], 1, /^Error: invalid argument "x" for "--days" flag: /],
   [['renew', 'bob'], 6, /bob\.crt cannot be read \(ENOENT\)\n$/],
-  [['show', '/dev/null'], 6, /^Error: \/dev\/null is not a certificate in PEM\n$/],
+  [['show', '/dev/null'], 6, /^Error: \/dev\/null is not a PEM certificate\n$/],
 ] as const;
 t.test('invalid arguments fail with a specific message and exit code', async (t) => {
   const { cert } = await createIssued(t);
@@ -182,10 +192,7 @@ t.test('invalid arguments fail with a specific message and exit code', async (t)
 t.test('a missing or unusable CA is rejected with the name of the file', async (t) => {
   const { dir, cert } = await createWorkshop(t);
   const none = await cert('issue');
-  t.match(
-    none.err,
-    /has no authority, ca\.crt and ca\.key: make one with `kvorum cert init --dir /,
-  );
+  t.match(none.err, /has no CA \(ca\.crt and ca\.key\): create one with `kvorum cert init --dir /);
   t.equal(none.exitCode, 6);
 
   await cert('init');
@@ -198,11 +205,11 @@ t.test('a missing or unusable CA is rejected with the name of the file', async (
     t.equal(exitCode, 6);
   };
   await spoil('ca.key', await readFile(join(dir, 'node-0.key')), 'ca.crt does not fit its key\n');
-  await spoil('ca.key', 'x', 'ca.key is not a private key in PEM without a password\n');
+  await spoil('ca.key', 'x', 'ca.key is not an unencrypted PEM private key\n');
   await writeFile(join(dir, 'ca.key'), key);
   const node = await readFile(join(dir, 'node-0.crt'));
   await spoil('ca.crt', node, 'ca.crt is not the certificate of an authority\n');
-  await spoil('ca.crt', 'x', 'ca.crt is not a certificate in PEM\n');
+  await spoil('ca.crt', 'x', 'ca.crt is not a PEM certificate\n');
 });
 
 const openssl = (...words: readonly string[]) => {

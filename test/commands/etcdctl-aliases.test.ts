@@ -36,11 +36,11 @@ t.test('etcdctl mode ignores KVORUM_ENDPOINTS', async (t) => {
 
 t.test('etcd-specific commands are translated, or rejected with a reason', async (t) => {
   const backup = await runCommand(['etcdutl', 'backup', '--data-dir', 'x', '--wal-dir=y']);
-  t.match(backup, { exitCode: 4, err: /^Error: backup: a member of kvorum is backed up while/ });
+  t.match(backup, { exitCode: 4, err: /^Error: backup: not supported; back up a running member/ });
   const check = await runCommand(['etcdutl', 'check', 'v2store', '--data-dir', 'x']);
-  t.match(check, { exitCode: 4, err: /nothing to look for/ });
+  t.match(check, { exitCode: 4, err: /kvorum keeps supporting v2 keys/ });
   const defrag = await runCommand(['etcdutl', 'defrag', '--data-dir', 'x']);
-  t.match(defrag, { exitCode: 0, err: 'x: nothing was moved: free room is used first\n' });
+  t.match(defrag, { exitCode: 0, err: 'x: no defragmentation needed: free space is reused\n' });
   t.match(await runCommand(['etcdctl', 'options']), { out: /--endpoints/ });
   const script = await runCommand(['etcdctl', 'completion', 'bash', '--no-descriptions']);
   t.match(script, { exitCode: 0, out: /^complete -o default -F _etcdctl etcdctl$/m });
@@ -56,7 +56,10 @@ t.test('get --stream prints the same as get, and rejects sorting', async (t) => 
     t.equal((await run(`${line} --stream`)).out, (await run(line)).out, line);
   }
   const sorted = await run('get a --from-key -w json --stream --sort-by VALUE');
-  t.match(sorted, { exitCode: 128, err: /--stream does not sort or filter/ });
+  t.match(sorted, {
+    exitCode: 128,
+    err: /--stream cannot be combined with sorting or revision filters/,
+  });
 });
 
 t.test('-w protobuf prints a range as an etcd message and rejects other responses', async (t) => {

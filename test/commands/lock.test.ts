@@ -52,7 +52,7 @@ t.test('lock', async (t) => {
     const [holder] = (await client.range('X/', { prefix: true })).kvs;
     await client.revokeLease(holder?.lease ?? 0n);
     const { err, exitCode } = await running.ended;
-    t.equal(err, 'Error: session expired: the command was told to end\n');
+    t.equal(err, 'Error: session expired: the lock was lost and the command was sent SIGTERM\n');
     t.equal(exitCode, 1);
   });
 

@@ -80,11 +80,11 @@ t.test(
       [
         'Error: unknown command "bogus" for "kvorum"',
         'Error: the quote " is not closed',
-        'Error: put command needs 2 arguments in a shell',
-        'Error: shell runs outside of a shell only',
-        'Error: etcd runs outside of a shell only',
-        'Error: serve runs outside of a shell only',
-        'Error: dev runs outside of a shell only',
+        'Error: put command needs 2 arguments inside kvorum shell',
+        'Error: shell cannot run inside kvorum shell',
+        'Error: etcd cannot run inside kvorum shell',
+        'Error: serve cannot run inside kvorum shell',
+        'Error: dev cannot run inside kvorum shell',
         'Error: get command needs one argument as key and an optional argument as range_end',
       ],
     );

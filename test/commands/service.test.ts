@@ -30,7 +30,7 @@ t.test('service', async (t) => {
     await running.complained(`web is registered at 10.0.0.1:${port}\n`);
     await until('web', 1);
     status = 503;
-    await running.complained(`taken out: http://127.0.0.1:${port}/health answers 503\n`);
+    await running.complained(`deregistered: http://127.0.0.1:${port}/health returned status 503\n`);
     await until('web', 0);
     status = 204;
     await until('web', 1);
@@ -44,7 +44,7 @@ t.test('service', async (t) => {
     const signal = AbortSignal.timeout(5_000);
     const trouble = async (flags: Parameters<typeof checksOf>[0]) =>
       (await Promise.all(checksOf(flags, 1).map((check) => check(signal).catch(String))))[0];
-    t.match(await trouble({ line: 'exit 3' }), '"exit 3" ends with 3');
+    t.match(await trouble({ line: 'exit 3' }), '"exit 3" exited with 3');
     t.match(await trouble({ line: 'true' }), undefined);
     t.match(await trouble({ tcp: '1' }), /^127\.0\.0\.1:1: .*ECONNREFUSED/);
     t.match(await trouble({ http: '/' }), /failed/);

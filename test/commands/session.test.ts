@@ -12,7 +12,7 @@ t.test('session', async (t) => {
 
   await t.test('list prints the sessions in each format', async (t) => {
     const [first, line, ...rest] = (await run('session list')).out.split('\n');
-    t.match(first, /^found 1 sessions, which remember 1 answers of \d+ B$/);
+    t.match(first, /^found 1 sessions with 1 cached responses \(\d+ B\)$/);
     t.match(line, new RegExp(`^${id}, 60s, 1, \\d+ B, \\d+$`));
     t.strictSame(rest, ['']);
     const { out } = await run('session list -w json');
@@ -25,7 +25,7 @@ t.test('session', async (t) => {
     t.equal((await run(`session end ${id}`)).out, `session ${id} ended\n`);
     t.strictSame((await client.sessions()).sessions, []);
     const again = await run(`session end ${id}`);
-    t.equal(again.err, `Error: there is no session ${id}\n`);
+    t.equal(again.err, `Error: session ${id} not found\n`);
     t.equal(again.exitCode, 1);
     await client.put('a', '2');
     t.match(await client.sessions(), { count: 1 }, 'the client has opened another one');
@@ -35,7 +35,7 @@ t.test('session', async (t) => {
     t.match((await run('session')).err, 'session needs a command: list or end');
     t.match((await run('session and')).err, 'unknown command "and" for "kvorum session"');
     t.match((await run('session list a')).err, 'session list command accepts no arguments');
-    t.match((await run('session end')).err, 'session end command needs a session as argument');
-    t.match((await run('session end x')).err, 'bad session (');
+    t.match((await run('session end')).err, 'session end command needs a session ID as argument');
+    t.match((await run('session end x')).err, 'bad session ID (');
   });
 });

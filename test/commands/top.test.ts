@@ -25,7 +25,7 @@ t.test('top redraws in place, follows a resize, and restores the screen on Ctrl-
   const top = startCommand(['top', '--interval', '100ms'], node.environment, { ...screen });
   await top.printed('| leader |');
   await top.printed('\x1b[H');
-  await top.printed('Ctrl-C ends');
+  await top.printed('Press Ctrl-C to quit');
   top.resize(2, 10);
   await top.printed('\x1b[J');
   top.interrupt();
@@ -52,14 +52,14 @@ t.test('top rejects an interval that is too short', async (t) => {
   const node = await startOneNode(t);
   const { exitCode, err } = await node.run('top --interval 1ms');
   t.equal(exitCode, 1);
-  t.match(err, /give at least 100ms/);
+  t.match(err, /must be at least 100ms/);
 });
 
 t.test('log-level sets the level, and fails for an unknown level or endpoint', async (t) => {
   const node = await startOneNode(t);
   const { exitCode, out } = await node.run('log-level debug');
   t.equal(exitCode, 0);
-  t.equal(out, `${node.endpoint} logs from debug on\n`);
+  t.equal(out, `${node.endpoint}: log level set to debug\n`);
   const refused = await node.run('log-level loud');
   t.not(refused.exitCode, 0);
   t.match(refused.err, /needs one of debug, info, warn, error/);

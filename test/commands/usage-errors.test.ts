@@ -4,7 +4,7 @@ import t from 'tap';
 import { runCommand } from './fake-terminal.ts';
 
 const VALUE_NEEDED = 'put command needs 1 argument and input from stdin or 2 arguments';
-const HINT = "the empty value is '', one that starts with a dash stands behind --";
+const HINT = "use '' for an empty value, and -- before a value that starts with a dash";
 /** Commands without arguments. */
 const ALONE = [
   ...['endpoint status', 'endpoint health', 'endpoint hashkv', 'member list', 'lease list'],
@@ -56,7 +56,7 @@ const refusals: readonly (readonly [line: string, exitCode: number, ...lines: st
   ],
   ['serve my.conf --id 0', 128, 'serve accepts flags only, not "my.conf"'],
   ['dev my.conf', 128, 'dev accepts flags only, not "my.conf"'],
-  ['put a b c', 128, `${VALUE_NEEDED}; one with spaces stands in quotes`],
+  ['put a b c', 128, `${VALUE_NEEDED}; quote a value that contains spaces`],
   ['get a b c', 128, 'get command needs one argument as key and an optional argument as range_end'],
   ['txn a', 128, 'txn command does not accept argument'],
   ['watch a b c', 128, 'bad number of arguments'],
@@ -189,17 +189,17 @@ const refusals: readonly (readonly [line: string, exitCode: number, ...lines: st
   ['elect a b -l', 128, 'proposal given but -l is set'],
   ['history', 128, 'history command needs 1 argument'],
   ['history a -w table', 4, 'table not supported as output format'],
-  ['export a', 128, 'export command needs no arguments'],
+  ['export a', 128, 'export command accepts no arguments'],
   ['import a b', 128, 'import command needs at most 1 argument'],
   ['make-mirror', 128, 'make-mirror takes one destination argument'],
   ['make-mirror a:1 --max-txn-ops 0', 128, '--max-txn-ops must be 1 or more'],
-  ['migrate', 128, 'migrate needs --from or --to, one of them'],
-  ['migrate --from a:1 --to b:1', 128, 'migrate needs --from or --to, one of them'],
+  ['migrate', 128, 'migrate needs exactly one of --from and --to'],
+  ['migrate --from a:1 --to b:1', 128, 'migrate needs exactly one of --from and --to'],
   ['migrate --from a:1 b:1', 128, 'migrate takes no arguments'],
   [
     'migrate --to a:1,https://b:1',
     128,
-    '"a:1,https://b:1": expected host:port, all by TLS or none',
+    '"a:1,https://b:1": expected host:port endpoints, either all with TLS or all without',
   ],
   ['compaction', 128, 'compaction command needs 1 argument'],
   ['compaction 1 2', 128, 'compaction command needs 1 argument'],

@@ -130,14 +130,15 @@ async function beFoundOut(t: Test, { cluster, client, endpoint, revision }: Move
   await t.test('a differing value is reported', async (t) => {
     await etcd.write([put('a', '2')]);
     await client.put('a', '3');
-    const told = `different at revision ${revision + 1}:\n"a": another value\n`;
+    const told = `different at revision ${revision + 1}:\n"a": different value\n`;
     t.match(await from('--until-equal'), { exitCode: 1, out: told });
   });
   await t.test('a write at the destination fails the migration', async (t) => {
     await client.put('a', '4');
     const { err, exitCode } = await from('--verify');
-    const what = `the destination has revision ${revision + 2}, the source only ${revision + 1}`;
-    t.match(err, `Error: ${what}: restore a new snapshot`);
+    const what = `the destination is at revision ${revision + 2}`;
+    const ahead = `ahead of the source at ${revision + 1}`;
+    t.match(err, `Error: ${what}, ${ahead}: restore a new snapshot`);
     t.equal(exitCode, 1);
   });
   await t.test('a source that compacted the next revision fails the migration', async (t) => {
@@ -145,7 +146,7 @@ async function beFoundOut(t: Test, { cluster, client, endpoint, revision }: Move
     const root = ['--user=root:secret'];
     await etcdctl(endpoint, [...root, 'compaction', String(revision + 4)]);
     const { err, exitCode } = await from('--until-equal');
-    t.match(err, `Error: the source has forgotten what was before revision ${revision + 4}: `);
+    t.match(err, `Error: the source has compacted its history before revision ${revision + 4}: `);
     t.equal(exitCode, 1);
   });
 }

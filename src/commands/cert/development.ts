@@ -35,7 +35,7 @@ export async function createDevCertificates(
 ): Promise<DevCertificates> {
   const flag = flagReader(argv, terminal.environment);
   const given = ['cert-file', 'key-file', 'trusted-ca-file'].find((name) => flag(name));
-  if (given !== undefined) rejectArguments(`--tls makes certificates: leave out --${given}`);
+  if (given !== undefined) rejectArguments(`--tls creates its own certificates: remove --${given}`);
   const { nodes } = readDevCluster(flag);
   const dir = join(readDataDir(flag), 'certs');
   const silent = { ...terminal, write: () => {} };

@@ -66,7 +66,7 @@ export function readPair(directory: string, name: string): CertificatePair {
   try {
     createPrivateKey(key);
   } catch {
-    throw badFile(`${path} is not a private key in PEM without a password`);
+    throw badFile(`${path} is not an unencrypted PEM private key`);
   }
   return { certificate, key };
 }
@@ -74,8 +74,8 @@ export function readPair(directory: string, name: string): CertificatePair {
 /** Reads the CA and checks that it can sign. @throws CommandError */
 export function readAuthority(directory: string, nowMs: number): CertificatePair {
   if (!certificateExists(directory, AUTHORITY)) {
-    const remedy = `make one with \`kvorum cert init --dir ${directory}\``;
-    throw badFile(`${directory} has no authority, ca.crt and ca.key: ${remedy}`);
+    const remedy = `create one with \`kvorum cert init --dir ${directory}\``;
+    throw badFile(`${directory} has no CA (ca.crt and ca.key): ${remedy}`);
   }
   const pair = readPair(directory, AUTHORITY);
   const fault = findAuthorityFault(pair, nowMs);
@@ -88,7 +88,7 @@ export function describeFile(path: string, certificate: string): CertificateInfo
   try {
     return describeCertificate(certificate);
   } catch {
-    throw badFile(`${path} is not a certificate in PEM`);
+    throw badFile(`${path} is not a PEM certificate`);
   }
 }
 
@@ -99,7 +99,9 @@ export function readText(path: string): string {
 
 /** Writes a certificate and its key. @throws CommandError */
 export function writePair(directory: string, name: string, pair: CertificatePair): void {
-  attempt(directory, 'made', () => mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE }));
+  attempt(directory, 'created', () =>
+    mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE }),
+  );
   ignoreKeysInGit(directory);
   replaceFile(keyPath(directory, name), pair.key, KEY_MODE);
   writeCertificate(directory, name, pair.certificate);
@@ -131,7 +133,7 @@ function replaceFile(path: string, text: string, mode: number): void {
   });
 }
 
-function attempt<T>(path: string, done: 'read' | 'made' | 'written', act: () => T): T {
+function attempt<T>(path: string, done: 'read' | 'created' | 'written', act: () => T): T {
   try {
     return act();
   } catch (cause) {

@@ -53,8 +53,8 @@ export async function initAuthority(terminal: Terminal, options: InitOptions): P
   const { dir, name, validity } = options;
   validateName('name', name);
   if (!options.force && certificateExists(dir, AUTHORITY)) {
-    const there = `${certificatePath(dir, AUTHORITY)} or its key is there already`;
-    throw new CommandError(ExitCode.Error, `${there}: --force makes another authority`);
+    const there = `${certificatePath(dir, AUTHORITY)} or its key already exists`;
+    throw new CommandError(ExitCode.Error, `${there}: use --force to replace the CA`);
   }
   const pair = await createAuthority(name, validity);
   writePair(dir, AUTHORITY, pair);
@@ -81,7 +81,7 @@ export async function issueCertificates(terminal: Terminal, options: IssueOption
   for (const request of requests) {
     const path = certificatePath(dir, request.commonName);
     if (kept.includes(request)) {
-      terminal.write(`${path} is there already\n`);
+      terminal.write(`${path} already exists\n`);
       continue;
     }
     const pair = await issueCertificate(request, validity, authority);
@@ -94,7 +94,9 @@ export async function issueCertificates(terminal: Terminal, options: IssueOption
 export function printCertificate(terminal: Terminal, path: string, facts: CertificateInfo): void {
   const { commonName, hosts, endsAtMs } = facts;
   const subject = hosts.length === 0 ? commonName : `${commonName} at ${hosts.join(', ')}`;
-  terminal.write(`${path}: ${subject}, until ${new Date(endsAtMs).toISOString().slice(0, 10)}\n`);
+  terminal.write(
+    `${path}: ${subject}, valid until ${new Date(endsAtMs).toISOString().slice(0, 10)}\n`,
+  );
 }
 
 /** Builds the certificate requests from the flags. Each common name is also the file name. */
@@ -102,14 +104,14 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
   const { client, server, id, conf, hosts = '' } = options;
   if (client !== undefined) {
     if ([server, conf, id, options.hosts].some((flag) => flag !== undefined)) {
-      rejectArguments('--client is for a user: leave out --server, --conf, --id and --hosts');
+      rejectArguments('--client cannot be combined with --server, --conf, --id or --hosts');
     }
     return [{ commonName: fileName('client', client), hosts: [], usages: ['client'] }];
   }
   const others = hosts.split(',').flatMap((host) => host.trim() || []);
   const wrong = others.find((host) => !isAddress(host));
   if (wrong !== undefined) {
-    rejectArguments(`--hosts "${wrong}": expected host names and IP addresses, comma separated`);
+    rejectArguments(`--hosts "${wrong}": expected host names and IP addresses, comma-separated`);
   }
   const request = (commonName: string, own: readonly string[]): CertificateRequest => ({
     commonName,
@@ -118,7 +120,7 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
   });
   if (server !== undefined) {
     if (conf !== undefined || id !== undefined) {
-      rejectArguments('--server is for a member without nodes.conf: leave out --conf and --id');
+      rejectArguments('--server cannot be combined with --conf or --id');
     }
     return [request(fileName('server', server), [])];
   }
@@ -131,7 +133,7 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
 function fileName(flag: string, name: string): string {
   validateName(flag, name);
   if (name !== AUTHORITY && !/^node-\d+$|^[.-]|[/\\]/.test(name)) return name;
-  const expected = 'expected no path, nor the name of a node or of the authority';
+  const expected = 'must not be ca or node-N, start with a dot or a dash, or contain a slash';
   return rejectArguments(`--${flag} "${name}": ${expected}`);
 }
 
@@ -159,15 +161,16 @@ function hasMatchingCertificate(
 ): boolean {
   if (!certificateExists(dir, commonName)) return false;
   const path = certificatePath(dir, commonName);
-  const fail = (reason: string, remedy = '`kvorum cert issue --force` makes a new one'): never => {
-    throw new CommandError(ExitCode.Error, `${path} is there, but ${reason}: ${remedy}`);
+  const fail = (reason: string, remedy = 'replace it with `kvorum cert issue --force`'): never => {
+    throw new CommandError(ExitCode.Error, `${path} already exists, but ${reason}: ${remedy}`);
   };
   const { certificate } = readPair(dir, commonName);
   const facts = describeFile(path, certificate);
-  if (String(facts.usages) !== String(usages)) fail(`is for use as ${facts.usages.join(' and ')}`);
+  if (String(facts.usages) !== String(usages))
+    fail(`is a ${facts.usages.join(' and ')} certificate`);
   const missing = hosts.find((host) => !facts.hosts.includes(host));
-  if (missing !== undefined) fail(`does not name ${missing}`);
-  if (!isSignedBy(certificate, authority.certificate)) fail('another authority signed it');
-  if (daysLeft(facts, nowMs) < 0) fail('has ended', '`kvorum cert renew` lets it go on');
+  if (missing !== undefined) fail(`does not cover the host ${missing}`);
+  if (!isSignedBy(certificate, authority.certificate)) fail('was signed by another CA');
+  if (daysLeft(facts, nowMs) < 0) fail('has expired', 'renew it with `kvorum cert renew`');
   return true;
 }

@@ -26,10 +26,7 @@ export function showCertificates(
   const paths =
     files.length > 0 ? files : listNames(directory).map((name) => certificatePath(directory, name));
   if (paths.length === 0) {
-    throw new CommandError(
-      ExitCode.Error,
-      `${directory} has no certificates, no file ends in .crt`,
-    );
+    throw new CommandError(ExitCode.Error, `${directory} contains no certificates (*.crt files)`);
   }
   printCertificates(
     terminal.write,

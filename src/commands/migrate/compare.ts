@@ -64,12 +64,12 @@ function differenceOf(
 ): string | undefined {
   if (ours === undefined || theirs === undefined) {
     const key = goQuote((ours ?? theirs)?.key ?? FIRST_KEY);
-    return `${key}: only at the ${theirs === undefined ? 'source' : 'destination'}`;
+    return `${key}: only in the ${theirs === undefined ? 'source' : 'destination'}`;
   }
   const parts = COMPARED_FIELDS.filter((field) => ours[field] !== theirs[field]).map((field) => {
     return `${field} ${ours[field]} and ${theirs[field]}`;
   });
-  if (!ours.value.equals(theirs.value)) parts.push('another value');
+  if (!ours.value.equals(theirs.value)) parts.push('different value');
   return parts.length === 0 ? undefined : `${goQuote(ours.key)}: ${parts.join(', ')}`;
 }
 

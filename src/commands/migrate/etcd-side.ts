@@ -145,7 +145,7 @@ async function* follow(
     const { value: line, done } = await lines.next().catch((cause: unknown) => {
       throw unavailable(cause);
     });
-    if (done === true) throw unavailable('the watch has ended');
+    if (done === true) throw unavailable('the watch stream ended');
     const { result = {}, error }: JsonWatch = JSON.parse(line);
     if (error !== undefined) throw unavailable(error.message);
     if (result.canceled === true) throw cancellationError(result);
@@ -165,7 +165,7 @@ function cancellationError({
   cancel_reason,
 }: NonNullable<JsonWatch['result']>): Error {
   if (compact_revision !== undefined) return new WatchError(Number(compact_revision));
-  return new CommandError(ExitCode.Error, `etcd has ended the watch: ${cancel_reason}`);
+  return new CommandError(ExitCode.Error, `etcd cancelled the watch: ${cancel_reason}`);
 }
 
 function revisionOf({ header }: JsonHeader): number {

@@ -28,6 +28,6 @@ export class Lag {
 
 /** Formats the destination's revision and lag for the progress line. */
 export function lagText({ revisionCount, seconds }: Lag, revision: number): string {
-  if (revisionCount === 0) return `at revision ${revision}, as the source`;
-  return `at revision ${revision}, ${revisionCount} behind the source, ${Math.round(seconds)} s`;
+  if (revisionCount === 0) return `at revision ${revision}, caught up with the source`;
+  return `at revision ${revision}, ${revisionCount} behind the source (${Math.round(seconds)} s)`;
 }

@@ -98,7 +98,7 @@ export class Migration {
         if (error instanceof WatchError) {
           const { compactRevision } = error;
           throw cannotFollow(
-            `the source has forgotten what was before revision ${compactRevision}`,
+            `the source has compacted its history before revision ${compactRevision}`,
           );
         }
         if (!isTransient(error)) throw error;
@@ -113,7 +113,7 @@ export class Migration {
     for (const [slot, events] of revisions.entries()) {
       const [before, number] = [start + slot, numberOf(events)];
       if (number === before + 1) continue;
-      throw cannotFollow(`the source went from revision ${before} to ${number}`);
+      throw cannotFollow(`the source skipped from revision ${before} to ${number}`);
     }
     const last = start + revisions.length;
     const leases = new Set(revisions.flat().map(({ kv }) => kv.lease));
@@ -141,5 +141,7 @@ export class Migration {
 /** Throws if the destination is ahead: it has another origin or another writer. */
 export function checkOrder(sourceRevision: number, revision: number): void {
   if (revision <= sourceRevision) return;
-  throw cannotFollow(`the destination has revision ${revision}, the source only ${sourceRevision}`);
+  throw cannotFollow(
+    `the destination is at revision ${revision}, ahead of the source at ${sourceRevision}`,
+  );
 }

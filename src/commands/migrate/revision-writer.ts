@@ -19,7 +19,7 @@ const IN_FLIGHT_BYTES_MAX = 1024 * 1024;
 export type Revision = readonly WatchEvent[];
 
 /** The remedy when the destination can no longer converge with the source. */
-const REMEDY = 'restore a new snapshot of the source, and follow from there';
+const REMEDY = 'restore a new snapshot of the source and run migrate again';
 
 /** Builds the error for a migration that cannot continue, including the remedy. */
 export function cannotFollow(reason: string): CommandError {
@@ -28,8 +28,8 @@ export function cannotFollow(reason: string): CommandError {
 
 /** Builds the error for an unexpected revision: another writer, or an expired lease. */
 export function foreignWrite(expected: number, found: number): CommandError {
-  const what = `the destination has revision ${found} where ${expected} should be`;
-  return cannotFollow(`${what}, so somebody else writes there`);
+  const what = `the destination is at revision ${found} instead of ${expected}`;
+  return cannotFollow(`${what}, so another client is writing to it`);
 }
 
 /** Writes revisions to the destination in order, each exactly once. */
@@ -78,7 +78,7 @@ export class RevisionWriter {
   async #writesOf(events: Revision): Promise<readonly Write[]> {
     const writes = await replayOf(events, this.#side.countKeys);
     if (writes !== undefined) return writes;
-    const what = `revision ${numberOf(events)} takes more than ${REPLAY_WRITES_MAX} writes`;
+    const what = `revision ${numberOf(events)} exceeds the limit of ${REPLAY_WRITES_MAX} writes`;
     throw cannotFollow(what);
   }
 }

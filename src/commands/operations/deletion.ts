@@ -9,8 +9,11 @@ import type { Flags } from '../line/settings.ts';
 /** Flags of a delete operation. */
 export const DEL_FLAGS = {
   ...SPAN_FLAGS,
-  'prev-kv': { type: 'boolean', describe: 'print the deleted pairs' },
-  range: { type: 'boolean', describe: 'says that range_end is meant (newer etcdctl asks for it)' },
+  'prev-kv': { type: 'boolean', describe: 'print the deleted keys and values' },
+  range: {
+    type: 'boolean',
+    describe: 'confirm that range_end is intended; optional, accepted for etcdctl compatibility',
+  },
 } as const satisfies Flags;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof DEL_FLAGS>>;

@@ -9,10 +9,14 @@ import type { Flags } from '../line/settings.ts';
 
 /** Flags of a put operation. */
 export const PUT_FLAGS = {
-  lease: { type: 'string', requiresArg: true, describe: 'lease id (hex) to hang the key on' },
-  'prev-kv': { type: 'boolean', describe: 'print the pair as it was before' },
-  'ignore-value': { type: 'boolean', describe: 'keep the current value' },
-  'ignore-lease': { type: 'boolean', describe: 'keep the current lease' },
+  lease: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'attach the key to the lease with this ID (hexadecimal)',
+  },
+  'prev-kv': { type: 'boolean', describe: 'print the previous key and value' },
+  'ignore-value': { type: 'boolean', describe: 'keep the current value of the key' },
+  'ignore-lease': { type: 'boolean', describe: 'keep the current lease of the key' },
 } as const satisfies Flags;
 
 /** Error message for a put whose value is neither given nor readable from stdin. */
@@ -30,7 +34,7 @@ export function readPut(
   if (ignoreValue && args.length > 1) {
     rejectArguments("put command needs only 1 argument when 'ignore-value' is set");
   }
-  if (args.length > 2) rejectArguments(`${VALUE_NEEDED}; one with spaces stands in quotes`);
+  if (args.length > 2) rejectArguments(`${VALUE_NEEDED}; quote a value that contains spaces`);
   const [key = '', value = ignoreValue ? '' : undefined] = args;
   return {
     key: textToBytes(key),

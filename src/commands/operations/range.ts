@@ -11,22 +11,49 @@ import type { Flags } from '../line/settings.ts';
 /** Flags of a range read. */
 export const GET_FLAGS = {
   ...SPAN_FLAGS,
-  consistency: { type: 'string', requiresArg: true, describe: 'l linearizable, s serializable' },
-  order: { type: 'string', requiresArg: true, describe: 'ASCEND or DESCEND' },
+  consistency: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'read consistency: l (linearizable) or s (serializable)',
+  },
+  order: { type: 'string', requiresArg: true, describe: 'sort order: ASCEND or DESCEND' },
   'sort-by': {
     type: 'string',
     requiresArg: true,
-    describe: 'CREATE, KEY, MODIFY, VALUE or VERSION',
+    describe: 'sort target: CREATE, KEY, MODIFY, VALUE or VERSION',
   },
-  limit: { type: 'string', requiresArg: true, describe: 'most pairs to answer' },
-  rev: { type: 'string', requiresArg: true, describe: 'the revision to read at' },
-  'keys-only': { type: 'boolean', describe: 'leave the values out' },
+  limit: { type: 'string', requiresArg: true, describe: 'maximum number of keys to return' },
+  rev: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'read at this revision instead of the current one',
+  },
+  'keys-only': { type: 'boolean', describe: 'return keys without their values' },
   'print-value-only': { type: 'boolean', describe: 'print values only (simple format)' },
-  'count-only': { type: 'boolean', describe: 'answer only how many keys there are' },
-  'min-mod-rev': { type: 'string', requiresArg: true, describe: 'least revision of the last put' },
-  'max-mod-rev': { type: 'string', requiresArg: true, describe: 'most revision of the last put' },
-  'min-create-rev': { type: 'string', requiresArg: true, describe: 'least revision of creation' },
-  'max-create-rev': { type: 'string', requiresArg: true, describe: 'most revision of creation' },
+  'count-only': {
+    type: 'boolean',
+    describe: 'return only the number of keys (needs -w json or -w fields)',
+  },
+  'min-mod-rev': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'return only keys last modified at or after this revision',
+  },
+  'max-mod-rev': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'return only keys last modified at or before this revision',
+  },
+  'min-create-rev': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'return only keys created at or after this revision',
+  },
+  'max-create-rev': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'return only keys created at or before this revision',
+  },
 } as const satisfies Flags;
 
 /** The parsed values of GET_FLAGS. */

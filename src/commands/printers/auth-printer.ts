@@ -113,7 +113,7 @@ function ruleJson({ type, key, rangeEnd }: Permission): Json {
 
 /** Creates the auth printer for the fields format. */
 export function createFieldsAuthPrinter(output: Output): AuthPrinter {
-  const unsupportedResponse = (): void => assert(false, 'the answer has no form as fields');
+  const unsupportedResponse = (): void => assert(false, 'the fields format supports this response');
   return {
     authChange: (reply) => printHeaderFields(output, reply),
     authStatus: unsupportedResponse,

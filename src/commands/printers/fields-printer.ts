@@ -60,7 +60,7 @@ function createClusterPrinter(output: Output): ClusterPrinter {
   const field = (name: string, value: string | number | boolean): void =>
     printField(output, name, value);
   return {
-    moveLeader: () => assert(false, 'a transfer has no form as fields'),
+    moveLeader: () => assert(false, 'the fields format supports this response'),
     endpointStatus: (statuses) => {
       for (const { endpoint, status } of statuses) {
         printHeaderFields(output, status);

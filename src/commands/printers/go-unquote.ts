@@ -50,7 +50,7 @@ export function goUnquote(text: string, start: number): Unquoted | string {
     const escaped = readEscape(text.slice(at + 1, at + 10));
     if (escaped === undefined) {
       const found = text.slice(at, at + 2);
-      return `an escape that Go knows, such as \\n, \\", \\\\ or \\xff, not ${found}`;
+      return `a Go escape sequence such as \\n, \\", \\\\ or \\xff, not ${found}`;
     }
     parts.push(escaped.bytes);
     at += 1 + escaped.length;

@@ -71,7 +71,7 @@ export function createFieldsMemberPrinter(output: Output): MemberPrinter {
         output('\n');
       }
     },
-    memberChange: () => assert(false, 'a change of members has no form as fields'),
+    memberChange: () => assert(false, 'the fields format supports this response'),
   };
 }
 

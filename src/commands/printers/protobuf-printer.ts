@@ -43,7 +43,7 @@ export function createProtobufPrinter(write: (bytes: Buffer) => void): Printer {
 }
 
 function failUnsupported(): void {
-  assert(false, 'an answer that has no such form is refused before it is asked for');
+  assert(false, 'the protobuf format supports this response');
 }
 
 function headerOf({ clusterId, nodeId, revision, term }: ReplyHeader): ResponseHeader {

@@ -16,7 +16,7 @@ export function createSimpleSessionPrinter(output: Output): SessionPrinter {
   return {
     sessionList: ({ count, answers, answerBytes, sessions }) => {
       const size = formatByteSize(answerBytes);
-      output(`found ${count} sessions, which remember ${answers} answers of ${size}\n`);
+      output(`found ${count} sessions with ${answers} cached responses (${size})\n`);
       for (const each of sessions) output(`${cells(each).join(', ')}\n`);
     },
     sessionEnd: ({ session }) => output(`session ${session} ended\n`),

@@ -30,7 +30,7 @@ const HASH_HEADERS = ['endpoint', 'hash'];
 const HEALTH_HEADERS = ['endpoint', 'health', 'took', 'error'];
 
 /** Placeholder for responses that have no table format. */
-const unsupportedResponse = (): void => assert(false, 'the answer has no form as a table');
+const unsupportedResponse = (): void => assert(false, 'the table format supports this response');
 
 /** The responses that the table format does not support. */
 const UNSUPPORTED: Omit<

@@ -32,12 +32,13 @@ export function checksOf({ http, tcp, line }: CheckFlags, port: number): Check[]
 /** Passes if a GET returns a 2xx status. `url` may be just a path on the service's port. */
 function httpCheck(url: string, port: number): Check {
   const whole = url.startsWith('/') ? `http://127.0.0.1:${port}${url}` : url;
-  if (!URL.canParse(whole)) rejectArguments(`--check-http "${url}": expected a URL, or a path`);
+  if (!URL.canParse(whole))
+    rejectArguments(`--check-http "${url}": expected a URL, or a path that starts with /`);
   const { href } = new URL(whole);
   return async (signal) => {
     const response = await fetch(href, { signal });
     await response.body?.cancel();
-    return response.ok ? undefined : `${href} answers ${response.status}`;
+    return response.ok ? undefined : `${href} returned status ${response.status}`;
   };
 }
 
@@ -63,7 +64,7 @@ function commandCheck(line: string): Check {
   return async (signal) => {
     const child = spawn('sh', ['-c', line], { stdio: 'ignore', signal });
     const [code, signalName] = await once(child, 'exit');
-    return code === 0 ? undefined : `"${line}" ends with ${code ?? signalName}`;
+    return code === 0 ? undefined : `"${line}" exited with ${code ?? signalName}`;
   };
 }
 
@@ -76,7 +77,7 @@ export async function runChecks(
     checks.map((check) =>
       check(signal).catch((cause: Error) => {
         const reason = cause.cause instanceof Error ? cause.cause.message : cause.message;
-        return signal.aborted ? 'a check takes too long' : reason;
+        return signal.aborted ? 'a health check timed out' : reason;
       }),
     ),
   );

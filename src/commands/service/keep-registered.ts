@@ -63,7 +63,7 @@ export async function keepRegistered(options: KeepOptions, signal: AbortSignal):
       if (registration !== undefined && performance.now() - failedMs >= deregisterAfterMs) {
         await deregister(registration);
         registration = undefined;
-        tell(`${title} is taken out: ${failure}`);
+        tell(`${title} is deregistered: ${failure}`);
       }
     }
     const isOver =

@@ -28,7 +28,7 @@ export async function openEtcdSnapshot(
   const { sizeBytes, expected } = await withFile(path, readHash);
   if (expected === undefined && !skipsHash) {
     throw corruptFileError(
-      'it has no checksum: give --skip-hash-check if it is a copy of member/snap/db',
+      'it has no checksum: use --skip-hash-check if it is a copy of member/snap/db',
     );
   }
   const hash = createHash('sha256');

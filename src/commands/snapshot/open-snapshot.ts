@@ -74,7 +74,7 @@ export function readSnapshotHash(path: string, revision: number): Promise<EtcdHa
   return withPathInErrors(path, async () => {
     if (!(await isEtcdFile(path))) {
       throw invalidSnapshot(
-        'it is none of etcd: `kvorum snapshot status` has the hash of what kvorum saved',
+        'it is not in etcd format: use `kvorum snapshot status` to hash a kvorum snapshot',
       );
     }
     const { hashEtcdFile } = await import('./etcd-source.ts');
@@ -116,7 +116,7 @@ async function checkSnapshot(path: string, onRead: OnRead) {
     offset += piece.length;
     onRead(offset, sizeBytes);
   }
-  if (!hash.digest().equals(sha256)) throw invalidSnapshot('its checksum is wrong: it is damaged');
+  if (!hash.digest().equals(sha256)) throw invalidSnapshot('its checksum is wrong: it is corrupt');
   const facts: SnapshotInfo = summary.finish();
   return { sizeBytes, sha256, streamEnd, facts };
 }

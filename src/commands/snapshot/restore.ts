@@ -74,7 +74,7 @@ async function readMembers(
     return { cluster, self: nodeOf(cluster, readNodeId(flag('id'))) };
   }
   if (argv.id !== undefined || argv.conf !== undefined) {
-    rejectArguments('--id and --conf name a member of nodes.conf: leave out --initial-cluster');
+    rejectArguments('--initial-cluster cannot be combined with --id or --conf');
   }
   const { initialCluster, readInitialPlan } = await import('../etcd/plan.ts');
   const { optionOf } = await import('../etcd/options.ts');

@@ -124,7 +124,7 @@ const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
     async (to) =>
       to.command({
         command: ETCD_COMMAND,
-        describe: "run one node by etcd's flags",
+        describe: "run a node configured with etcd's flags",
         handler: () => {},
       }),
   ],

@@ -79,12 +79,12 @@ function readBytes(name: string, found: unknown): Buffer {
 function readLease(lease: unknown, ttl: unknown): RecordLease | undefined {
   if (lease === undefined && ttl === undefined) return undefined;
   if (typeof lease !== 'string' || !/^[0-9a-fA-F]{1,16}$/.test(lease)) {
-    throw new Error('expected lease to be an id in hex');
+    throw new Error('expected lease to be a hexadecimal ID');
   }
   const id = BigInt(`0x${lease}`);
   if (id === 0n || id > LEASE_ID_MAX) throw new Error('expected lease to be 1 to 7fffffffffffffff');
   if (typeof ttl !== 'number' || !Number.isSafeInteger(ttl) || ttl <= 0) {
-    throw new Error('expected ttl, the seconds of the lease, to be a positive integer');
+    throw new Error('expected ttl to be a positive whole number of seconds');
   }
   return { id, ttlSeconds: ttl };
 }

@@ -31,11 +31,11 @@ export async function retryTransient<T>(
     signal.throwIfAborted();
     try {
       const result = await attempt();
-      if (failedCount > 0) onWarning(`${serverName} serves again`);
+      if (failedCount > 0) onWarning(`${serverName} is available again`);
       return result;
     } catch (error) {
       if (!isTransient(error)) throw error;
-      if (failedCount === 0) onWarning(`${serverName} does not serve: ${error.message}`);
+      if (failedCount === 0) onWarning(`${serverName} is unavailable: ${error.message}`);
       await wait(RETRY_PAUSE_MS, undefined, { signal }).catch(() => {}); // the loop handles abort
     }
   }

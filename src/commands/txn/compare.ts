@@ -50,19 +50,19 @@ export function readCompare(line: string): ReadCompare {
     const text = `malformed comparison: ${line} (unknown target ${word})`;
     return { text, expected: 'mod, create, version, value or lease before the (' };
   }
-  if (line[open + 1] !== '"') return malformed(`a key in double quotes right behind ${word}(`);
+  if (line[open + 1] !== '"') return malformed(`a key in double quotes directly after ${word}(`);
   const key = goUnquote(line, open + 1);
   if (typeof key === 'string') return malformed(`${key}, in the key`);
-  if (line[key.end] !== ')') return malformed('a ) right behind the key');
+  if (line[key.end] !== ')') return malformed('a ) directly after the key');
 
   const [matched = '', sign = ''] = /^\)\s+(\S+)\s+/.exec(line.slice(key.end)) ?? [];
   const operator = OPERATORS.find((each) => each === sign);
-  if (operator === undefined) return malformed('one of = != < > behind the ), blanks around it');
+  if (operator === undefined) return malformed('one of = != < > after the ), surrounded by spaces');
   const start = key.end + matched.length;
-  if (line[start] !== '"') return malformed(`a value in double quotes behind ${operator}`);
+  if (line[start] !== '"') return malformed(`a value in double quotes after ${operator}`);
   const operand = goUnquote(line, start);
   if (typeof operand === 'string') return malformed(`${operand}, in the value`);
-  if (operand.end < line.length) return malformed('nothing behind the value');
+  if (operand.end < line.length) return malformed('nothing after the value');
 
   const found = readOperand(target, operand.bytes);
   if (typeof found !== 'string') return { condition: { key: key.bytes, operator, ...found } };
@@ -77,7 +77,7 @@ function readOperand(target: Target, bytes: Buffer): Partial<Condition> | string
     if (target === 'lease') return { lease: parseLeaseId(text) };
     return { [target]: parseInteger(text) };
   } catch {
-    if (target === 'lease') return 'a lease id in hex as value';
-    return 'a decimal number as value';
+    if (target === 'lease') return 'a hexadecimal lease ID as the value';
+    return 'a decimal number as the value';
   }
 }

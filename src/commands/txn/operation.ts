@@ -34,7 +34,7 @@ export function readOperation(
   if (rest.length === 0) {
     return {
       text: `invalid txn compare request: ${line}`,
-      expected: 'get, put or del and what it needs, such as put "key" "value"',
+      expected: 'get, put or del with its arguments, such as put "key" "value"',
     };
   }
   try {
@@ -42,7 +42,7 @@ export function readOperation(
     return operation === undefined ? invalid('get, put or del') : { operation };
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
-    return invalid(`flags that ${command} has: ${error.message}`);
+    return invalid(`valid flags for ${command}: ${error.message}`);
   }
 }
 

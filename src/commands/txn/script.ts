@@ -53,7 +53,7 @@ export async function readTransaction(source: ScriptSource): Promise<Transaction
       const line = (await nextLine())?.trim();
       lineNumber += 1;
       if (line === undefined) {
-        const reason = `EOF; line ${lineNumber}: expected a blank line behind the ${name}`;
+        const reason = `EOF; line ${lineNumber}: expected a blank line after the ${name} section`;
         throw new CommandError(ExitCode.BadInput, reason);
       }
       if (line === '') {

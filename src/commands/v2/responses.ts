@@ -53,7 +53,7 @@ export function eventOf({ refusal, index, events }: V2Reply): V2Result {
   }
   const [event] = events;
   if (event !== undefined) return { ...event, index };
-  throw v2Error('the node has answered with nothing', EXIT_REJECTED);
+  throw v2Error('the node returned an empty response', EXIT_REJECTED);
 }
 
 /** Prints the response for a key. */

@@ -8,21 +8,21 @@ export const V2_FLAGS = {
     alias: 'o',
     type: 'string',
     requiresArg: true,
-    describe: 'simple, extended or json',
+    describe: 'output format: simple, extended or json',
     defaultDescription: 'simple',
   },
 } as const satisfies Flags;
 
 const TTL = {
-  ttl: { type: 'string', requiresArg: true, describe: 'seconds until it runs out; 0 for never' },
+  ttl: { type: 'string', requiresArg: true, describe: 'time to live in seconds (0 never expires)' },
 } as const satisfies Flags;
 
 const READ = {
-  sort: { type: 'boolean', describe: 'has no effect: names are always in order' },
+  sort: { type: 'boolean', describe: 'ignored: results are always sorted' },
   quorum: {
     alias: 'q',
     type: 'boolean',
-    describe: 'all that was written before is seen; =false: what the node knows',
+    describe: 'use a linearizable read; =false reads local data, which may be stale',
     defaultDescription: 'true',
   },
 } as const satisfies Flags;
@@ -31,88 +31,133 @@ const WATCH = {
   'after-index': {
     type: 'string',
     requiresArg: true,
-    describe: 'begin behind this index, which may be long past',
+    describe: 'start with the first change after this index',
   },
-  recursive: { alias: 'r', type: 'boolean', describe: 'also what happens below it' },
+  recursive: { alias: 'r', type: 'boolean', describe: 'also watch all keys below this directory' },
 } as const satisfies Flags;
 
-/** A v2 subcommand's usage, description and flags. */
+/** A v2 subcommand's usage, description, example and flags. */
 export type V2Subcommand = {
   readonly usage: string;
   readonly describe: string;
+  /** Example arguments, as typed after the subcommand's name. */
+  readonly example: string;
   readonly flags: Flags;
 };
 
 /** The v2 subcommands by name, in the order of the help text. */
 export const V2_SUBCOMMANDS = {
-  get: { usage: '<key>', describe: 'print the value of a key', flags: READ },
+  get: { usage: '<key>', describe: 'print the value of a key', example: '/app/mode', flags: READ },
   set: {
     usage: '<key> <value>',
     describe: 'set the value of a key',
+    example: '/app/mode blue --ttl 60',
     flags: {
       ...TTL,
       'swap-with-value': {
         type: 'string',
         requiresArg: true,
-        describe: 'only if this is its value',
+        describe: 'proceed only if the key has this value',
       },
       'swap-with-index': {
         type: 'string',
         requiresArg: true,
-        describe: 'only if this is its Modified-Index',
+        describe: 'proceed only if the key has this modified index',
       },
     },
   },
   mk: {
     usage: '<key> <value>',
-    describe: 'make a key that is not there',
+    describe: 'create a key; fails if it exists',
+    example: '/jobs backup --in-order',
     flags: {
       ...TTL,
       'in-order': {
         type: 'boolean',
-        describe: 'in the directory <key>, behind all that are there',
+        describe: 'create an in-order key at the end of the directory <key>',
       },
     },
   },
-  update: { usage: '<key> <value>', describe: 'change a key that is there', flags: TTL },
+  update: {
+    usage: '<key> <value>',
+    describe: 'update an existing key',
+    example: '/app/mode green',
+    flags: TTL,
+  },
   rm: {
     usage: '<key>',
-    describe: 'remove a key, or a directory',
+    describe: 'remove a key or a directory',
+    example: '/app --recursive',
     flags: {
-      dir: { type: 'boolean', describe: 'it may be an empty directory' },
-      recursive: { alias: 'r', type: 'boolean', describe: 'with all that is in it' },
-      'with-value': { type: 'string', requiresArg: true, describe: 'only if this is its value' },
+      dir: { type: 'boolean', describe: 'allow the key to be an empty directory' },
+      recursive: {
+        alias: 'r',
+        type: 'boolean',
+        describe: 'remove a directory with all its contents',
+      },
+      'with-value': {
+        type: 'string',
+        requiresArg: true,
+        describe: 'proceed only if the key has this value',
+      },
       'with-index': {
         type: 'string',
         requiresArg: true,
-        describe: 'only if this is its Modified-Index',
+        describe: 'proceed only if the key has this modified index',
       },
     },
   },
   ls: {
     usage: '[key]',
-    describe: 'print what is in a directory',
+    describe: 'list the contents of a directory',
+    example: '/ --recursive -p',
     flags: {
       ...READ,
-      recursive: { alias: 'r', type: 'boolean', describe: 'and in those below it' },
-      p: { type: 'boolean', describe: 'put a slash behind directories' },
+      recursive: {
+        alias: 'r',
+        type: 'boolean',
+        describe: 'also list the contents of subdirectories',
+      },
+      p: { type: 'boolean', describe: 'append a slash to directory names' },
     },
   },
-  mkdir: { usage: '<key>', describe: 'make a directory that is not there', flags: TTL },
-  rmdir: { usage: '<key>', describe: 'remove an empty directory, or a key', flags: {} },
-  setdir: { usage: '<key>', describe: 'make a directory, in place of a key too', flags: TTL },
-  updatedir: { usage: '<key>', describe: 'give a directory another time to live', flags: TTL },
+  mkdir: {
+    usage: '<key>',
+    describe: 'create a directory; fails if it exists',
+    example: '/locks',
+    flags: TTL,
+  },
+  rmdir: {
+    usage: '<key>',
+    describe: 'remove an empty directory or a key',
+    example: '/locks',
+    flags: {},
+  },
+  setdir: {
+    usage: '<key>',
+    describe: 'create a directory, replacing any key with that name',
+    example: '/workers --ttl 60',
+    flags: TTL,
+  },
+  updatedir: {
+    usage: '<key>',
+    describe: 'update the TTL of an existing directory',
+    example: '/workers --ttl 120',
+    flags: TTL,
+  },
   watch: {
     usage: '<key>',
-    describe: 'wait for a change, and print it',
+    describe: 'wait for the next change to a key and print it',
+    example: '/app --recursive --forever',
     flags: {
       ...WATCH,
-      forever: { alias: 'f', type: 'boolean', describe: 'and for those that follow, until Ctrl-C' },
+      forever: { alias: 'f', type: 'boolean', describe: 'keep printing changes until Ctrl-C' },
     },
   },
   'exec-watch': {
     usage: '<key> [--] <command> [args...]',
-    describe: 'run a command for each change, until Ctrl-C',
+    describe: 'run a command for each change to a key until Ctrl-C',
+    example: "/app/mode -- sh -c 'echo $ETCD_WATCH_VALUE'",
     flags: WATCH,
   },
 } as const satisfies Readonly<Record<string, V2Subcommand>>;

@@ -14,10 +14,13 @@ import type { Flags } from '../line/settings.ts';
 
 /** The flags of a watch, on the command line and in the lines of `watch -i`. */
 export const WATCH_LINE_FLAGS = {
-  prefix: { type: 'boolean', describe: 'all keys with this prefix' },
-  rev: { type: 'string', requiresArg: true, describe: 'the first revision to tell of' },
-  'prev-kv': { type: 'boolean', describe: 'print the pairs as they were before, too' },
-  'progress-notify': { type: 'boolean', describe: 'print a note now and then while all is quiet' },
+  prefix: { type: 'boolean', describe: 'watch all keys with this prefix' },
+  rev: { type: 'string', requiresArg: true, describe: 'start watching at this revision' },
+  'prev-kv': { type: 'boolean', describe: 'also print the previous key and value for each event' },
+  'progress-notify': {
+    type: 'boolean',
+    describe: 'print periodic progress notifications while there are no events',
+  },
 } as const satisfies Flags;
 
 /** A parsed watch request. */

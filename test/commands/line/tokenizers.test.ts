@@ -107,12 +107,12 @@ for (const [line, words] of scriptLines) {
 
 const badLines = [
   ['put "a', 'a closing double quote'],
-  ['put "a\\', 'an escape that Go knows, such as \\n, \\", \\\\ or \\xff, not \\'],
-  ['put "\\q"', 'an escape that Go knows, such as \\n, \\", \\\\ or \\xff, not \\q'],
-  ['put "\\x4"', 'an escape that Go knows, such as \\n, \\", \\\\ or \\xff, not \\x'],
-  ['put "\\400"', 'an escape that Go knows, such as \\n, \\", \\\\ or \\xff, not \\4'],
-  ['put "\\ud800"', 'an escape that Go knows, such as \\n, \\", \\\\ or \\xff, not \\u'],
-  ['put "\\U00110000"', 'an escape that Go knows, such as \\n, \\", \\\\ or \\xff, not \\U'],
+  ['put "a\\', 'a Go escape sequence such as \\n, \\", \\\\ or \\xff, not \\'],
+  ['put "\\q"', 'a Go escape sequence such as \\n, \\", \\\\ or \\xff, not \\q'],
+  ['put "\\x4"', 'a Go escape sequence such as \\n, \\", \\\\ or \\xff, not \\x'],
+  ['put "\\400"', 'a Go escape sequence such as \\n, \\", \\\\ or \\xff, not \\4'],
+  ['put "\\ud800"', 'a Go escape sequence such as \\n, \\", \\\\ or \\xff, not \\u'],
+  ['put "\\U00110000"', 'a Go escape sequence such as \\n, \\", \\\\ or \\xff, not \\U'],
   ["put 'a", 'a closing single quote'],
   ['put "a"b', 'a blank behind the closing quote, not b'],
 ] as const;

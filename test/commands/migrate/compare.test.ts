@@ -55,12 +55,12 @@ t.test('differing fields and keys on only one side are reported', async (t) => {
   t.strictSame(await compare(ours, theirs), {
     keyCount: 5,
     differences: [
-      '"a": only at the source',
-      '"b": another value',
+      '"a": only in the source',
+      '"b": different value',
       '"c": createRevision 2 and 1, modRevision 3 and 1, version 2 and 1',
       '"d": lease 7 and 0',
-      '"e": only at the destination',
-      '"z": only at the destination',
+      '"e": only in the destination',
+      '"z": only in the destination',
     ],
   });
 });

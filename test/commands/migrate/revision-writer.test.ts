@@ -108,6 +108,6 @@ t.test('another writer at the destination is detected', async (t) => {
   const writer = new RevisionWriter(destination.side);
   await writer.write([change(EventKind.Put, 'a', 2)]);
   destination.take([], []);
-  const error = 'the destination has revision 4 where 3 should be, so somebody else writes there';
+  const error = 'the destination is at revision 4 instead of 3, so another client is writing to it';
   await t.rejects(writer.write([change(EventKind.Put, 'a', 3)]), { message: error });
 });

@@ -80,6 +80,6 @@ t.test('the rest of an invalid txn in a piped shell does not run as commands', a
 t.test('import from stdin is rejected in a shell', async (t) => {
   const { run } = await startOneNode(t);
   const { err, exitCode } = await run('shell', 'import\n');
-  t.equal(err, 'Error: import command needs 1 argument in a shell\n');
+  t.equal(err, 'Error: import command needs a file argument inside kvorum shell\n');
   t.equal(exitCode, 128);
 });

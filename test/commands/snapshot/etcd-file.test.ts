@@ -50,7 +50,7 @@ t.test('a corrupt file is rejected with one line, and nothing is written', async
     ['cut short', whole.subarray(0, 5_000), /it has 5000 bytes of \d+|checksum/],
     ['with a changed byte', flip(3 * 4_096), /its checksum is wrong/],
     ['with a changed checksum', flip(whole.length - 1), /its checksum is wrong/],
-    ['without a checksum', whole.subarray(0, -32), /it has no checksum: give --skip-hash-check/],
+    ['without a checksum', whole.subarray(0, -32), /it has no checksum: use --skip-hash-check/],
   ] as const;
   const path = join(directory, 'wrong');
   for (const [name, bytes, why] of files) {

@@ -134,7 +134,11 @@ const refused = [
   ['snapshot restore x --mark-compacted', /with --bump-revision only/, 128],
   ['snapshot restore x --bump-revision -5', /how many revisions to add/, 128],
   ['snapshot restore x --conf /none', /cannot read \/none/, 1],
-  ['snapshot restore x --id 0 --initial-cluster a=http://b:1', /name a member of nodes.conf/, 128],
+  [
+    'snapshot restore x --id 0 --initial-cluster a=http://b:1',
+    /cannot be combined with --id or --conf/,
+    128,
+  ],
   ['snapshot restore x --name c --initial-cluster a=http://b:1', /find local name "c"/, 1],
   ['snapshot restore x --name a --initial-cluster a=b:1', /has "b:1": expected http/, 1],
   [

@@ -155,12 +155,9 @@ t.test('import', async (t) => {
     ['{"key":{"base64":"?"},"value":""}', 'expected key to be a string or {"base64":"..."}'],
     ['{"key":"\\ud800","value":""}', 'expected key to be a string or {"base64":"..."}'],
     ['{"key":"a","value":"","x":1}', 'expected key, value, lease, ttl only, not "x"'],
-    ['{"key":"a","value":"","lease":"zz","ttl":1}', 'expected lease to be an id in hex'],
+    ['{"key":"a","value":"","lease":"zz","ttl":1}', 'expected lease to be a hexadecimal ID'],
     ['{"key":"a","value":"","lease":"0","ttl":1}', 'expected lease to be 1 to 7fffffffffffffff'],
-    [
-      '{"key":"a","value":"","lease":"1"}',
-      'expected ttl, the seconds of the lease, to be a positive',
-    ],
+    ['{"key":"a","value":"","lease":"1"}', 'expected ttl to be a positive whole number'],
   ] as const;
   for (const [line, why] of refused) {
     await t.test(`the line ${line} is rejected with its number`, async (t) => {

@@ -79,7 +79,7 @@ const refusals: readonly (readonly [script: string, exitCode: number, text: stri
   [
     'mod(k) = "0"',
     3,
-    `${MALFORMED}mod(k) = "0"; line 1: expected a key in double quotes right behind mod(`,
+    `${MALFORMED}mod(k) = "0"; line 1: expected a key in double quotes directly after mod(`,
   ],
   [
     'mod("k) = 1',
@@ -89,40 +89,42 @@ const refusals: readonly (readonly [script: string, exitCode: number, text: stri
   [
     'mod("\\q") = "1"',
     3,
-    `${MALFORMED}mod("\\q") = "1"; line 1: expected an escape that Go knows, ` +
+    `${MALFORMED}mod("\\q") = "1"; line 1: expected a Go escape sequence ` +
       'such as \\n, \\", \\\\ or \\xff, not \\q, in the key',
   ],
-  ['mod("k" ) = "1"', 3, `${MALFORMED}mod("k" ) = "1"; line 1: expected a ) right behind the key`],
+  [
+    'mod("k" ) = "1"',
+    3,
+    `${MALFORMED}mod("k" ) = "1"; line 1: expected a ) directly after the key`,
+  ],
   [
     'value("k")="v"',
     3,
-    `${MALFORMED}value("k")="v"; line 1: expected one of = != < > behind the ), blanks around it`,
+    `${MALFORMED}value("k")="v"; ` +
+      'line 1: expected one of = != < > after the ), surrounded by spaces',
   ],
   [
     'value("k") >= "v"',
     3,
     `${MALFORMED}value("k") >= "v"; ` +
-      'line 1: expected one of = != < > behind the ), blanks around it',
+      'line 1: expected one of = != < > after the ), surrounded by spaces',
   ],
   [
     'mod("k") = 0',
     3,
-    `${MALFORMED}mod("k") = 0; line 1: expected a value in double quotes behind =`,
+    `${MALFORMED}mod("k") = 0; line 1: expected a value in double quotes after =`,
   ],
-  [
-    'mod("k") = "0" x',
-    3,
-    `${MALFORMED}mod("k") = "0" x; line 1: expected nothing behind the value`,
-  ],
+  ['mod("k") = "0" x', 3, `${MALFORMED}mod("k") = "0" x; line 1: expected nothing after the value`],
   [
     'mod("k") = "1"\nmod("k") = "x"',
     3,
-    'invalid txn compare request: mod("k") = "x"; line 2: expected a decimal number as value',
+    'invalid txn compare request: mod("k") = "x"; line 2: expected a decimal number as the value',
   ],
   [
     'lease("k") = "zz"',
     3,
-    'invalid txn compare request: lease("k") = "zz"; line 1: expected a lease id in hex as value',
+    'invalid txn compare request: lease("k") = "zz"; ' +
+      'line 1: expected a hexadecimal lease ID as the value',
   ],
   ['\nfoo bar', 3, 'invalid txn request: foo bar; line 2: expected get, put or del'],
   ['\nPUT a b', 3, 'invalid txn request: PUT a b; line 2: expected get, put or del'],
@@ -130,7 +132,7 @@ const refusals: readonly (readonly [script: string, exitCode: number, text: stri
     '\nput',
     3,
     'invalid txn compare request: put; ' +
-      'line 2: expected get, put or del and what it needs, such as put "key" "value"',
+      'line 2: expected get, put or del with its arguments, such as put "key" "value"',
   ],
   ['\nput a "x', 3, 'invalid txn request: put a "x; line 2: expected a closing double quote'],
   ["\nput a 'x", 3, "invalid txn request: put a 'x; line 2: expected a closing single quote"],
@@ -143,12 +145,12 @@ const refusals: readonly (readonly [script: string, exitCode: number, text: stri
     '\nget a --bogus',
     3,
     'invalid txn request: get a --bogus; ' +
-      'line 2: expected flags that get has: Unknown argument: bogus',
+      'line 2: expected valid flags for get: Unknown argument: bogus',
   ],
   [
     '\nget a -w json',
     3,
-    'invalid txn request: get a -w json; line 2: expected flags that get has: Unknown argument: w',
+    'invalid txn request: get a -w json; line 2: expected valid flags for get: Unknown argument: w',
   ],
   [
     '\n\n\tput a',
@@ -159,7 +161,7 @@ const refusals: readonly (readonly [script: string, exitCode: number, text: stri
     '\nput a b c',
     128,
     'put command needs 1 argument and input from stdin or 2 arguments; ' +
-      'one with spaces stands in quotes; line 2: put a b c',
+      'quote a value that contains spaces; line 2: put a b c',
   ],
   [
     '\nput a b --lease zz',
@@ -168,9 +170,9 @@ const refusals: readonly (readonly [script: string, exitCode: number, text: stri
       'line 2: put a b --lease zz',
   ],
   ['\nget a --order=x', 4, 'bad sort order x; line 2: get a --order=x'],
-  ['mod("k") = "0"\n', 3, 'EOF; line 2: expected a blank line behind the compares'],
-  ['\nget a', 3, 'EOF; line 3: expected a blank line behind the success'],
-  ['\n\n', 3, 'EOF; line 3: expected a blank line behind the failure'],
+  ['mod("k") = "0"\n', 3, 'EOF; line 2: expected a blank line after the compares section'],
+  ['\nget a', 3, 'EOF; line 3: expected a blank line after the success section'],
+  ['\n\n', 3, 'EOF; line 3: expected a blank line after the failure section'],
 ];
 for (const [script, exitCode, text] of refusals) {
   t.test(`${JSON.stringify(script)} is rejected with its line and the reason`, async (t) => {
