@@ -57,7 +57,7 @@ async function checkProgram(t: Test, code: string, context: Context): Promise<vo
   const args = ['--input-type=module', '-e', code.includes('connect(') ? code : withClient];
   const { stdout } = await runFile(process.execPath, args, { cwd, env });
   const expected = [...code.matchAll(/\/\/ prints: (.*\n)/g)].map(([, line]) => line);
-  t.equal(stdout, expected.join(''), code.split('\n')[0]);
+  t.equal(stdout, expected.join(''), code.split('\n')[0]!);
 }
 
 /** Runs a shell command, and returns its stdout and stderr. */

@@ -38,8 +38,8 @@ export function createProtobufPrinter(write: (bytes: Buffer) => void): Printer {
     txn: (reply) => print(TxnResponse, txnResponse(headerOf(reply), reply)),
   };
   const all = createTablePrinter(failUnsupported);
-  const refused = Object.keys(all).filter((name) => name !== 'refused' && !(name in own));
-  return { ...all, ...own, unsupported: refused as ResponseKind[] };
+  const others = Object.keys(all).filter((name) => name !== 'unsupported' && !(name in own));
+  return { ...all, ...own, unsupported: others as ResponseKind[] };
 }
 
 function failUnsupported(): void {
