@@ -59,6 +59,24 @@ export type WalOptions = RecoverOptions & {
 /** The state of the log, either as written or as appended. */
 type Contents = { hardState: HardState; base: SnapshotMeta; lastIndex: LogIndex };
 
+/**
+ * The lifecycle of a Wal. A failure in Closing or Finishing leads straight to Closed.
+ *
+ *   Open --close--> Closing --> Finishing --> Closed
+ *   Open --disk error--> Failed --close--> Closed
+ */
+const WalState = {
+  Open: 0,
+  /** The disk failed. Appends are accepted, but never written. */
+  Failed: 1,
+  /** The pending groups are being written. */
+  Closing: 2,
+  /** The clean-shutdown group has been started. It, or a segment removal, is still in flight. */
+  Finishing: 3,
+  Closed: 4,
+} as const;
+type WalState = (typeof WalState)[keyof typeof WalState];
+
 /** Written groups kept for reuse: one is filled while the other is in flight. */
 const SPARE_GROUPS_MAX = 2;
 
@@ -93,11 +111,9 @@ export class Wal {
   #inFlight: Group | undefined;
   #ticket = 0;
   #pendingBytes = 0;
-  #isRemoving = false;
-  #isClosing = false;
-  #isClosingWritten = false;
-  #isClosed = false;
-  #hasFailed = false;
+  /** The segment whose deletion is in flight. */
+  #removing: Segment | undefined;
+  #state: WalState = WalState.Open;
   #onClosed: (() => void) | undefined;
   readonly #onWritten = (error: Error | null): void => this.#groupWritten(error);
 
@@ -156,7 +172,7 @@ export class Wal {
    * @returns a ticket; the data is durable once onSynced reports this or a higher number
    */
   append(hardState: HardState | undefined, entries: readonly Entry[], mustSync: boolean): number {
-    assert(!this.#isClosing, 'a closed log takes nothing');
+    assert(!this.#isCloseRequested, 'a closed log takes nothing');
     const appended = this.#appended;
     if (hardState !== undefined) {
       assert(hardState.term >= appended.hardState.term, 'terms never fall', hardState.term);
@@ -185,7 +201,7 @@ export class Wal {
    * @returns a ticket, as append does
    */
   saveSnapshot(meta: SnapshotMeta): number {
-    assert(!this.#isClosing, 'a closed log takes nothing');
+    assert(!this.#isCloseRequested, 'a closed log takes nothing');
     assert(meta.index >= this.#appended.base.index, 'markers never go back', meta.index);
     this.#addMarker(MarkerKind.Snapshot, meta);
     this.#appended.lastIndex = meta.index;
@@ -200,7 +216,7 @@ export class Wal {
    * @returns a ticket, as append does
    */
   markCompacted(meta: SnapshotMeta): number {
-    assert(!this.#isClosing, 'a closed log takes nothing');
+    assert(!this.#isCloseRequested, 'a closed log takes nothing');
     assert(meta.index >= this.#appended.base.index, 'markers never go back', meta.index);
     assert(meta.index <= this.#appended.lastIndex, 'a cut leaves no gap', meta.index);
     if (meta.index > this.#appended.base.index) this.#addMarker(MarkerKind.Compaction, meta);
@@ -209,11 +225,22 @@ export class Wal {
 
   /** Syncs pending records, writes a clean-shutdown group, closes the file, then calls back. */
   close(onClosed: () => void): void {
-    assert(!this.#isClosing, 'a log is closed once');
-    this.#isClosing = true;
+    assert(!this.#isCloseRequested, 'a log is closed once');
     this.#onClosed = onClosed;
-    if (this.#hasFailed) this.#finishClosing();
-    else this.#pump();
+    if (this.#state === WalState.Failed) {
+      this.#finishClosing();
+      return;
+    }
+    this.#state = WalState.Closing;
+    this.#pump();
+  }
+
+  get #isCloseRequested(): boolean {
+    return this.#state !== WalState.Open && this.#state !== WalState.Failed;
+  }
+
+  get #mayUseDisk(): boolean {
+    return this.#state !== WalState.Failed && this.#state !== WalState.Closed;
   }
 
   #addEntries(entries: readonly Entry[], firstIndex: LogIndex): void {
@@ -261,16 +288,16 @@ export class Wal {
 
   /** Starts the next write, if there is something to write and no write is in flight. */
   #pump(): void {
-    if (this.#inFlight !== undefined || this.#hasFailed) return;
+    if (this.#inFlight !== undefined || !this.#mayUseDisk) return;
     if (this.#full.length === 0 && this.#openGroup.mustSync) this.#rotateGroup();
     const group = this.#full.shift();
     if (group !== undefined) {
       this.#start(group, group.flags);
-    } else if (this.#isClosing && !this.#isClosingWritten) {
-      this.#isClosingWritten = true;
+    } else if (this.#state === WalState.Closing) {
+      this.#state = WalState.Finishing;
       this.#rotateGroup();
       this.#start(this.#full.pop()!, GroupFlag.CleanShutdown);
-    } else if (this.#isClosing && !this.#isRemoving) {
+    } else if (this.#state === WalState.Finishing && this.#removing === undefined) {
       this.#finishClosing();
     }
   }
@@ -378,32 +405,32 @@ export class Wal {
 
   /** Deletes obsolete segments one at a time, oldest first, so that a crash leaves no gap. */
   #removeSegments(): void {
-    if (this.#isRemoving || this.#hasFailed) return;
+    if (this.#removing !== undefined || !this.#mayUseDisk) return;
     const segment = removableSegment(this.#segments, this.#written.base);
     if (segment === undefined) return;
-    this.#isRemoving = true;
+    this.#removing = segment;
     this.#segments.shift();
     this.#disk.remove(segment.path, (error) => {
-      this.#isRemoving = false;
+      this.#removing = undefined;
       if (error !== null) return this.#fail(error, 'a segment could not be removed');
       this.#removeSegments();
-      if (this.#isClosing) this.#pump();
+      if (this.#isCloseRequested) this.#pump();
     });
   }
 
   #fail(cause: Error, what: string, offset?: number): void {
-    if (this.#hasFailed) return;
-    this.#hasFailed = true;
+    if (!this.#mayUseDisk) return;
+    const wasClosing = this.#isCloseRequested;
+    this.#state = wasClosing ? WalState.Closed : WalState.Failed;
     const path = this.#segments.at(-1)?.path ?? dirname(this.#options.directory);
     const remedy = 'free space or mend the disk, then start the node again';
     const where = { path, remedy, cause, ...(offset === undefined ? {} : { offset }) };
     this.#options.onFatal(new NodeFault(FaultKind.DiskFailed, `${what}: ${cause.message}`, where));
-    if (this.#isClosing) this.#finishClosing();
+    if (wasClosing) this.#finishClosing();
   }
 
   #finishClosing(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
+    this.#state = WalState.Closed;
     this.#disk.closeNow(this.#file);
     this.#onClosed?.();
   }
