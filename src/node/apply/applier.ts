@@ -122,6 +122,10 @@ export class Applier {
 
   /** Queues committed entries, in log order. */
   add(entries: readonly Entry[]): void {
+    if (entries.length === 0) return;
+    const first = entries[0]!.index;
+    const next = (this.#waiting.peek()?.index ?? first) + this.#waiting.count;
+    assert(first === next, 'committed entries arrive without a gap or an overlap', first, next);
     for (let slot = 0; slot < entries.length; slot += 1) this.#waiting.push(entries[slot]!);
   }
 

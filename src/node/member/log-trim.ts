@@ -14,6 +14,7 @@ import {
   type LogIndex,
   TRIM_INTERVAL_MS,
 } from '../../../include/node.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -79,6 +80,11 @@ export class LogTrim {
     this.#trimToBarrier();
     const index = core.startIndex(raft);
     if (index > wal.baseIndex) {
+      assert(
+        index <= store.durableApplied(),
+        'the WAL keeps what the store has not flushed',
+        index,
+      );
       const term = core.startTerm(raft);
       wal.markCompacted({ index, term, configuration: core.configurationAt(raft, index) });
     }

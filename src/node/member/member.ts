@@ -493,7 +493,7 @@ export class Member {
   }
 
   #processReady(ready: CoreReady): void {
-    const { transport, log } = this.options;
+    const { transport, log, wal } = this.options;
     // Log before sending, so that the logs of several nodes show events in causal order.
     for (const event of ready.events) {
       logRaftEvent(log, event);
@@ -503,8 +503,13 @@ export class Member {
       transport.send(ready.messages[slot]!);
     // Send before writing the WAL, so that peers write in parallel.
     if (ready.messages.length > 0) transport.flush();
-    if (ready.snapshot === undefined) this.#persist(ready);
-    else this.#install(ready, ready.snapshot);
+    if (ready.snapshot === undefined) {
+      this.#persist(ready);
+      const { handedIndex } = this.raft.writes;
+      assert(wal.lastIndex === handedIndex, "the WAL ends where the core's log does", handedIndex);
+    } else {
+      this.#install(ready, ready.snapshot);
+    }
     this.applier.add(ready.committed);
     this.latency.committed(ready.committed);
     for (const grant of ready.reads) this.reads.grant(grant);
@@ -532,9 +537,16 @@ export class Member {
 
   #persist(ready: CoreReady): void {
     const { hardState, entries, mustSync } = ready;
+    const { wal } = this.options;
     let ticket = this.#newestTicket;
     if (hardState !== undefined || entries.length > 0) {
-      ticket = this.options.wal.append(hardState, entries, mustSync);
+      ticket = wal.append(hardState, entries, mustSync);
+      const commit = hardState?.commit ?? 0;
+      assert(
+        commit <= wal.lastIndex,
+        'the WAL holds every entry that it records as committed',
+        commit,
+      );
       if (mustSync) this.#newestTicket = ticket;
       this.latency.appended(entries, ticket);
     }

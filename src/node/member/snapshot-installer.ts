@@ -5,6 +5,7 @@
 
 import type { LogIndex, NodeId, SnapshotMeta } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
 import type { Applier } from '../apply/applier.ts';
 import * as core from '../raft/raft.ts';
 import type { MemberOptions } from './options.ts';
@@ -65,13 +66,23 @@ export class SnapshotInstaller {
     this.#isInProgress = true;
     applier.clear();
     log.info('installing a snapshot', { index, term });
-    store.installSnapshot().then(() => {
-      if (isStopped()) return;
-      onInstalled();
-      this.#isInProgress = false;
-      onStoreReplaced(index);
-      log.info('snapshot installed', { index, revision: store.revision() });
-      schedulePump();
-    }, onFatal);
+    store
+      .installSnapshot()
+      .then(() => {
+        if (isStopped()) return;
+        const applied = store.applied().index;
+        assert(
+          applied === index,
+          'the store holds the snapshot that the core accepted',
+          applied,
+          index,
+        );
+        onInstalled();
+        this.#isInProgress = false;
+        onStoreReplaced(index);
+        log.info('snapshot installed', { index, revision: store.revision() });
+        schedulePump();
+      })
+      .catch(onFatal);
   }
 }

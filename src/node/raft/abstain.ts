@@ -10,7 +10,7 @@ import type { Raft } from './state.ts';
 
 /**
  * Sets whether this member refrains from campaigning. A campaign in progress ends. A leader keeps
- * leading until it transfers leadership or calls `stepDown`.
+ * leading until it transfers leadership.
  */
 export function abstain(raft: Raft, isAbstaining: boolean): void {
   raft.isAbstaining = isAbstaining;
@@ -22,9 +22,4 @@ export function abstain(raft: Raft, isAbstaining: boolean): void {
 /** Sets whether a member with an empty log still waits for its peers before its first campaign. */
 export function awaitPeers(raft: Raft, isAwaiting: boolean): void {
   raft.isAwaitingPeers = isAwaiting;
-}
-
-/** Makes a leader a follower in the same term, so that the others elect a successor. */
-export function stepDown(raft: Raft, reason: string): void {
-  if (raft.role === Role.Leader) becomeFollower(raft, raft.term, NO_NODE, reason);
 }

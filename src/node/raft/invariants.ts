@@ -3,7 +3,7 @@
  * whole log, so production code instead asserts at the points where state changes.
  */
 
-import { EntryType, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
+import { EntryType, NO_NODE, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { latestConfiguration } from './configurations.ts';
 import { checkLog, entryAt, lastIndexOf, lastTermOf, sizeOf } from './log.ts';
@@ -97,10 +97,6 @@ function checkLeader(raft: Raft): void {
   }
   assert(sizeBytes === raft.uncommittedBytes, 'a leader knows what is uncommitted', sizeBytes);
   for (const progress of raft.progress.values()) checkProgress(progress, lastIndexOf(log));
-  for (const peer of raft.others) {
-    const isBehind = peer.state === ProgressState.Replicate && peer.match < log.startIndex;
-    assert(!isBehind || peer.inflights.count >= 0, 'a window is there', peer.id);
-  }
   const match = raft.progress.get(raft.id)?.match ?? 0;
   assert(match <= writes.persistedIndex, 'a leader counts what is on disk', match);
 }

@@ -33,7 +33,7 @@
  * Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("Raft paper").
  */
 
-export { abstain, awaitPeers, stepDown } from './abstain.ts';
+export { abstain, awaitPeers } from './abstain.ts';
 export { type CompactionLimits, compact, compactTo } from './compact.ts';
 export { meet } from './directory-claim.ts';
 export { electSoon, peerLost, peerUnreachable, snapshotSent } from './hints.ts';

@@ -336,6 +336,7 @@ export class Wal {
     this.#allocatedBytes = allocatedAfter(this.#offset, this.#allocatedBytes);
     this.#nextGroup += 1;
     this.#pendingBytes -= group.payloadBytes;
+    assert(this.#pendingBytes >= 0, 'no more is written than was appended', this.#pendingBytes);
     if (group.lastIndex >= 0) this.#written.lastIndex = group.lastIndex;
     updateLastIndexes(this.#segments, group.supersedesFrom, group.lastIndex);
     if (group.base !== undefined) this.#written.base = group.base;
