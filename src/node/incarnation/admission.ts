@@ -11,15 +11,15 @@ import {
   type Incarnations,
   NO_INCARNATION,
   type NodeId,
-  ProgressState,
   Role,
   type Roster,
 } from '../../../include/node.ts';
-import { LEARNER_LAG_ENTRIES_MAX } from '../../../include/rpc.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { hasCaughtUp } from '../peers/catch-up.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Versions } from '../peers/versions.ts';
+import { majorityOf } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import type { IncarnationGuard } from './incarnation-guard.ts';
 import { generateIncarnation } from './own-incarnation.ts';
@@ -90,7 +90,7 @@ export class Admission {
     // An entry that cannot be committed would also lock out the old directory, should it return.
     const { voters } = raft.configuration;
     const counted = online.filter((id) => raft.progress.get(id)?.isLearner === false);
-    if (2 * counted.length <= voters.length) return [];
+    if (counted.length < majorityOf(voters.length)) return [];
     return online.flatMap((id) => nextRecord(raft, id) ?? []);
   }
 
@@ -113,13 +113,9 @@ function nextRecord(raft: core.Raft, id: NodeId): IncarnationRecord | undefined 
   if (record?.incarnation !== incarnation) {
     return { id, incarnation, isAdmitted: core.isAdmitted(raft.configuration, id, claim) };
   }
-  return !record.isAdmitted && hasCaughtUp(raft, id) ? { ...record, isAdmitted: true } : undefined;
-}
-
-/** The member must hold the entry that excluded its old directory, and so all before it. */
-function hasCaughtUp(raft: core.Raft, id: NodeId): boolean {
-  const { progress, configurationIndex, lastIndex } = core.raftStatus(raft);
-  const peer = progress.find((each) => each.id === id);
-  if (peer?.state !== ProgressState.Replicate || peer.match < configurationIndex) return false;
-  return lastIndex - peer.match <= LEARNER_LAG_ENTRIES_MAX;
+  if (record.isAdmitted) return undefined;
+  // The member must hold the entry that excluded its old directory, and so all before it.
+  const status = core.raftStatus(raft);
+  const isReady = hasCaughtUp(status, id, status.configurationIndex);
+  return isReady ? { ...record, isAdmitted: true } : undefined;
 }

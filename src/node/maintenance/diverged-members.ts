@@ -8,6 +8,7 @@
 
 import type { HashResult } from '../../../include/kvstore.ts';
 import type { Configuration, NodeId } from '../../../include/node.ts';
+import { majorityOf } from '../raft/quorum.ts';
 
 /**
  * Returns the diverged members, given the reports received so far.
@@ -17,7 +18,7 @@ export function divergedMembers(
   { voters }: Pick<Configuration, 'voters'>,
   reports: ReadonlyMap<NodeId, HashResult>,
 ): readonly NodeId[] {
-  const majority = Math.floor(voters.length / 2) + 1;
+  const majority = majorityOf(voters.length);
   const compacted = new Set([...reports.values()].map(({ compactRevision }) => compactRevision));
   return [...compacted].flatMap((compactRevision) => {
     const alike = [...reports].filter(([, report]) => report.compactRevision === compactRevision);
@@ -51,7 +52,7 @@ export function hasMajorityHash(
     const report = reports.get(other);
     return other !== without && report?.hash === own.hash && isSameRevision(report, own);
   });
-  return 2 * alike.length > voters.length;
+  return alike.length >= majorityOf(voters.length);
 }
 
 function isSameRevision(one: HashResult, other: HashResult): boolean {

@@ -41,6 +41,7 @@ import type { Clock } from '../../base/clock.ts';
 import { type DiskSpace, LOW_SETTLED_MS } from '../disk/disk-space.ts';
 import { chooseSuccessor } from '../peers/successor.ts';
 import type { Transport } from '../peers/transport.ts';
+import { majorityOf } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import { growsStore } from '../state-machine/no-space.ts';
 import { StallMeter } from './stall-meter.ts';
@@ -399,6 +400,6 @@ function hasVote({ progress }: core.Raft, id: NodeId): boolean {
 function isMajority(raft: core.Raft, counts: (id: NodeId) => boolean): boolean {
   const votes = (id: NodeId): boolean => hasVote(raft, id) && counts(id);
   return [raft.configuration.voters, raft.configuration.outgoing].every(
-    (ids) => ids.length === 0 || 2 * ids.filter(votes).length > ids.length,
+    (ids) => ids.length === 0 || ids.filter(votes).length >= majorityOf(ids.length),
   );
 }

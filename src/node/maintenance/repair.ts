@@ -37,6 +37,7 @@ import type { Store } from '../../kvstore/store.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Proposer } from '../propose/proposer.ts';
+import { majorityOf } from '../raft/quorum.ts';
 import type * as core from '../raft/raft.ts';
 import { hasMajorityHash } from './diverged-members.ts';
 import type { HashCheck } from './hash-check.ts';
@@ -203,7 +204,7 @@ export class Repair {
       const healthy = ids.filter(
         (id) => !corrupt.has(id) && (id === raft.id || this.#isOnline(id)),
       );
-      return ids.length === 0 || 2 * healthy.length > ids.length;
+      return ids.length === 0 || healthy.length >= majorityOf(ids.length);
     });
   }
 }

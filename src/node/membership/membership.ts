@@ -18,7 +18,6 @@ import {
   type MemberRecord,
   NO_NODE,
   type NodeId,
-  ProgressState,
   Role,
   type Roster,
   type Term,
@@ -26,13 +25,13 @@ import {
 import {
   ErrorCode,
   FrameType,
-  LEARNER_LAG_ENTRIES_MAX,
   type MemberChangeRequest,
   MemberStepKind,
   type ReplyHeader,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import { hasCaughtUp } from '../peers/catch-up.ts';
 import { recordOf, wasRemoved } from '../peers/roster.ts';
 import { chooseSuccessor } from '../peers/successor.ts';
 import type { Transport } from '../peers/transport.ts';
@@ -256,14 +255,10 @@ export class Membership {
       const claim = raft.progress.get(id)?.claim;
       if (isOnline && core.isAdmitted(raft.configuration, id, claim)) online.add(id);
     }
-    const { progress, lastIndex } = core.raftStatus(raft);
+    const status = core.raftStatus(raft);
     return {
       isHealthy: (id) => online.has(id),
-      isInSync: (id) => {
-        const peer = progress.find((one) => one.id === id);
-        if (peer?.state !== ProgressState.Replicate || !online.has(id)) return false;
-        return lastIndex - peer.match <= LEARNER_LAG_ENTRIES_MAX;
-      },
+      isInSync: (id) => online.has(id) && hasCaughtUp(status, id),
     };
   }
 

@@ -30,6 +30,7 @@ import {
   MemberStepKind,
 } from '../../../include/rpc.ts';
 import { isAddress } from '../peers/nodes-conf.ts';
+import { majorityOf } from '../raft/quorum.ts';
 
 /** The health of the members, as the leader sees it. */
 export type Health = {
@@ -283,7 +284,7 @@ function checkQuorumRisk(
 /** Returns how many more voters can fail without losing quorum. Negative if it is already lost. */
 function faultToleranceOf(voters: readonly NodeId[], isHealthy: (id: NodeId) => boolean): number {
   const healthyCount = voters.filter(isHealthy).length;
-  return healthyCount - (Math.floor(voters.length / 2) + 1);
+  return healthyCount - majorityOf(voters.length);
 }
 
 function withReason(code: ErrorCode, reason: string): string {

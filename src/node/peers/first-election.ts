@@ -1,6 +1,7 @@
 /** Starts the first election early, so that a starting cluster does not wait out a timeout. */
 
 import { NO_NODE } from '../../../include/node.ts';
+import { majorityOf } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import type { Transport } from './transport.ts';
 
@@ -21,7 +22,7 @@ export class FirstElection {
     const { voters } = this.#raft.configuration;
     const others = this.#transport.peers().filter((peer) => voters.includes(peer.id));
     const missing = others.filter((peer) => !peer.isOnline);
-    if (others.length - missing.length + 1 <= voters.length / 2) return;
+    if (others.length - missing.length + 1 < majorityOf(voters.length)) return;
     this.#hasTriggered = true;
     // This member may have heard from a leader before its own link to that leader is up.
     if (this.#raft.leader !== NO_NODE) return;

@@ -11,6 +11,7 @@ import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { generateIncarnation } from '../incarnation/own-incarnation.ts';
 import { firstConfiguration } from '../peers/roster.ts';
+import { majorityOf } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { DataDirectory } from './data-directory.ts';
@@ -63,7 +64,7 @@ export function isReplaceable(
   // The store is flushed after the WAL, so in a young cluster it may not know the members yet.
   const { index, configuration } = store.applied();
   const { voters } = index > 0 ? configuration : firstConfiguration(cluster.nodes);
-  const hasMajority = 2 * voters.filter((voter) => voter !== id).length > voters.length;
+  const hasMajority = voters.filter((voter) => voter !== id).length >= majorityOf(voters.length);
   return hasMajority && (directory.holdsIncarnations || configuration.incarnations !== undefined);
 }
 
