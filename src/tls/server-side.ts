@@ -75,7 +75,10 @@ export function credentialFiles(
 ): CredentialFiles {
   const { minVersion, maxVersion, cipherSuites, certFile, keyFile, trustedCaFile } = settings;
   return {
-    ...{ minVersion, maxVersion, cipherSuites, trust },
+    minVersion,
+    maxVersion,
+    cipherSuites,
+    trust,
     certFile: fileOf(certFile, names.certFile),
     keyFile: fileOf(keyFile, names.keyFile),
     trustedCaFile: fileOf(trustedCaFile, names.trustedCaFile),

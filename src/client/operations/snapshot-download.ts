@@ -125,8 +125,14 @@ class Download {
     const flushQueue = new FlushQueue(clock);
     this.connection = dial(
       {
-        ...{ address, port, hello, clock, flushQueue, openStream },
-        ...{ limits: LIMITS, timeoutMs: dialTimeoutMs },
+        address,
+        port,
+        hello,
+        clock,
+        flushQueue,
+        openStream,
+        limits: LIMITS,
+        timeoutMs: dialTimeoutMs,
       },
       {
         onReady: (connection) => this.#begin(connection),

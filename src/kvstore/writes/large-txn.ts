@@ -66,9 +66,19 @@ const ZERO_BYTE = Buffer.alloc(1);
 
 /** A range request for all pairs at the newest revision, without its keys. */
 const ALL_CURRENT_PAIRS: Omit<RangeRequest, 'key' | 'rangeEnd'> = {
-  ...{ limit: 0, revision: 0, sortOrder: SortOrder.None, sortTarget: SortTarget.Key },
-  ...{ serializable: false, keysOnly: false, countOnly: false, pageBytes: 0, uncounted: true },
-  ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
+  limit: 0,
+  revision: 0,
+  sortOrder: SortOrder.None,
+  sortTarget: SortTarget.Key,
+  serializable: false,
+  keysOnly: false,
+  countOnly: false,
+  pageBytes: 0,
+  uncounted: true,
+  minModRevision: 0,
+  maxModRevision: 0,
+  minCreateRevision: 0,
+  maxCreateRevision: 0,
 };
 
 /** One write of a planned transaction. */

@@ -66,7 +66,8 @@ export class ClientResponder implements Responder {
   /** Returns the responder for a request that a gateway makes on behalf of a principal. */
   onBehalfOf(principal: Principal, from: string | undefined): Responder {
     return {
-      ...{ principal, from },
+      principal,
+      from,
       isGone: (id) => this.isGone(id),
       isFull: () => this.isFull(),
       respond: (id, reply) => this.respond(id, reply),

@@ -24,7 +24,13 @@ export function observe({ raft, store, ticker, options }: Member): Observation {
   const sleptMs = clock.nowMs() - ticker.countedMs;
   const peers = transport.peers();
   return {
-    ...{ role, leader, vote, commitIndex, voters, outgoing, learners },
+    role,
+    leader,
+    vote,
+    commitIndex,
+    voters,
+    outgoing,
+    learners,
     electionLeftMs: Math.max(0, Math.round(leftTicks * TICK_MS - sleptMs)),
     electionTimeoutMs: ticks * TICK_MS,
     appliedIndex: store.applied().index,

@@ -152,7 +152,10 @@ async function beginLog(
 ): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const { wal } = openWal({
-      ...{ clusterId, nodeId, directory, disk: createSystemDisk() },
+      clusterId,
+      nodeId,
+      directory,
+      disk: createSystemDisk(),
       mayCreate: true,
       initial: applied,
       randomBelow: createRandom(generateSeed()).below,

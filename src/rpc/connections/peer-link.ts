@@ -269,8 +269,15 @@ export class PeerLink {
     const versionMin = this.#options.clusterVersion?.();
     const connection: Connection = dial(
       {
-        ...{ address, port, hello, versionMin, limits, timeoutMs },
-        ...{ clock, flushQueue, openStream },
+        address,
+        port,
+        hello,
+        versionMin,
+        limits,
+        timeoutMs,
+        clock,
+        flushQueue,
+        openStream,
       },
       {
         onHello: (received) => this.#onHello(connection, received),

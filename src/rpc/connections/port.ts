@@ -87,7 +87,8 @@ export class Port {
     return new TlsAcceptor({
       client: tls.client,
       peer: tls.peer,
-      ...{ clock, log },
+      clock,
+      log,
       onAccepted: (accepted) => onConnection(accepted.stream, remoteOf(accepted.stream), accepted),
       onFailed: (reason, stream) => {
         onFailed(new KvorumError(ErrorCode.CertificateRefused, reason), remoteOf(stream));
