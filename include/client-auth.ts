@@ -100,6 +100,6 @@ export type AuthRequests = {
   readonly logIn: (user: string, password: string, options?: CallOptions) => Promise<LoginReply>;
   /** Sends a raw auth change. Passwords must already be hashed. */
   readonly changeAuth: (request: AuthRequest, options?: CallOptions) => Promise<AuthReply>;
-  /** Sends a raw auth query. */
+  /** @deprecated Use ConnectedClient.queryAuth. */
   readonly askAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
 };

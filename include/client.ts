@@ -63,11 +63,12 @@ import type {
 } from './client-data.ts';
 import type { MemberRequests } from './client-members.ts';
 import type { V2Requests } from './client-v2.ts';
-import type { Alarm, DowngradeRequest, KeyValue, TableSize } from './kvstore.ts';
+import type { Alarm, AuthQuery, DowngradeRequest, KeyValue, TableSize } from './kvstore.ts';
 import type { LogLevel } from './log.ts';
 import type { NodeId } from './node.ts';
 import type {
   AlarmsReply,
+  AuthQueryReply,
   CompactReply,
   DeleteRangeReply,
   DowngradeReply,
@@ -298,7 +299,7 @@ export type Client = Administration & {
   readonly leases: (options?: CallOptions) => Promise<LeaseListReply>;
   /** Grants a lease and keeps it alive. */
   readonly holdLease: (ttlSeconds: number, options?: LeaseGrantOptions) => Promise<HeldLease>;
-  /** Starts keeping an existing lease alive. */
+  /** @deprecated Use ConnectedClient.adoptLease. */
   readonly keepLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
   /** Makes all revisions below `revision` unreadable. */
   readonly compact: (revision: number, options?: CompactOptions) => Promise<CompactReply>;
@@ -352,4 +353,15 @@ export type Client = Administration & {
    * with Stopped, and held leases are reported as lost.
    */
   readonly close: () => Promise<void>;
+};
+
+/**
+ * The client that `connect` returns. Methods that were added after 0.2 are declared here and not in
+ * Client, so that a program's own implementation or mock of Client still compiles.
+ */
+export type ConnectedClient = Client & {
+  /** Starts keeping an existing lease alive. */
+  readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
+  /** Sends a raw auth query. */
+  readonly queryAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
 };

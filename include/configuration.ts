@@ -55,6 +55,8 @@ export const MemberGoal = {
   /** Stay a learner. */
   Learner: 1,
   /** Be removed, once no learner is waiting for promotion. */
+  Removed: 2,
+  /** @deprecated Use Removed. */
   Gone: 2,
 } as const;
 /** One of the values of MemberGoal. */

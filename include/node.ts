@@ -217,6 +217,8 @@ export const FaultKind = {
   /** The data directory cannot be created, read or written. */
   DirectoryUnusable: 'directory-unusable',
   /** The identity file cannot be parsed. */
+  DirectoryCorrupt: 'directory-damaged',
+  /** @deprecated Use DirectoryCorrupt. */
   DirectoryDamaged: 'directory-damaged',
   /** The data directory belongs to another cluster or node. */
   DirectoryForeign: 'directory-foreign',
@@ -225,6 +227,8 @@ export const FaultKind = {
   /** The member was removed from the cluster. */
   MemberRemoved: 'member-removed',
   /** The term is too close to its maximum for further elections. */
+  TermExhausted: 'term-spent',
+  /** @deprecated Use TermExhausted. */
   TermSpent: 'term-spent',
   /** Another process or thread uses the data directory. */
   DirectoryLocked: 'directory-locked',

@@ -173,7 +173,11 @@ export const TERM_USABLE_MAX: number = TERM_MAX - TERM_JUMP_MAX;
  * Election timeouts without a leader after which a member accepts messages from unknown members.
  * This is longer than the known members need to elect a leader, even with one split vote.
  */
-export const NEWCOMER_PATIENCE = 4;
+export const UNKNOWN_PEER_ELECTION_TIMEOUTS = 4;
+
+/** @deprecated Use UNKNOWN_PEER_ELECTION_TIMEOUTS. */
+export const NEWCOMER_PATIENCE: typeof UNKNOWN_PEER_ELECTION_TIMEOUTS =
+  UNKNOWN_PEER_ELECTION_TIMEOUTS;
 
 /** Options for creating a Raft core. Durations are in ticks of the member loop. */
 export type RaftOptions = {

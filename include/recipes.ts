@@ -152,7 +152,7 @@ export type TransactOptions = WaitOptions & {
  * cluster's data. Writes are buffered until the commit. A transaction can read up to TXN_OPS_MAX
  * keys and write as many.
  */
-export type Memory = {
+export type Stm = {
   /** Returns a key's value, or undefined if the key does not exist. */
   readonly get: (key: Bytes) => Promise<Buffer | undefined>;
   /** Returns a key's modRevision in the cluster, or 0 if the key does not exist. */
@@ -162,6 +162,9 @@ export type Memory = {
   /** Deletes a key on commit. */
   readonly delete: (key: Bytes) => void;
 };
+
+/** @deprecated Use Stm. */
+export type Memory = Stm;
 
 /** The result of `transact`. */
 export type TransactResult<T> = {

@@ -37,3 +37,12 @@ export function ready(raft: core.Raft): Ready {
 function hasNoMessages(output: CoreReady): output is Ready<never> {
   return output.messages.length === 0 && output.messagesAfterSync.length === 0;
 }
+
+/** @deprecated Use reportMessagesDropped. For a peer that is unreachable, call peerLost. */
+export const peerUnreachable: typeof core.reportMessagesDropped = core.reportMessagesDropped;
+
+/** @deprecated Use setTime. */
+export const tellTime: typeof core.setTime = core.setTime;
+
+/** @deprecated Use resetApplied. */
+export const handOutAgain: typeof core.resetApplied = core.resetApplied;

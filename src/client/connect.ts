@@ -11,6 +11,7 @@ import {
   type Client,
   type ClientEvent,
   type ClientOptions,
+  type ConnectedClient,
   DIAL_TIMEOUT_MS,
   ENDPOINTS_MAX,
   type WatchOptions,
@@ -91,13 +92,16 @@ export {
 export { ERRORS, ErrorCode, KvorumError, Retry } from '../../include/rpc.ts';
 
 /** The clock, random source and transport. Tests and programs that embed a node replace them. */
-export type Machine = {
+export type ClientEnvironment = {
   readonly clock: Clock;
   readonly random: Random;
   readonly openStream: OpenStream;
   /** Names of the `tls` file settings in error messages. Defaults to the library's names. */
   readonly fileSettings?: FileSettings;
 };
+
+/** @deprecated Use ClientEnvironment. */
+export type Machine = ClientEnvironment;
 
 /** The client components that requests use. */
 type ClientParts = {
@@ -118,16 +122,25 @@ const ignoreEvent = (_event: ClientEvent): void => {};
  * Creates a client for a cluster. The client connects on first use. Close it when done, because it
  * keeps the process alive.
  *
- * @param machine defaults to the real clock and random source
+ * @param environment defaults to the real clock and random source
  * @throws KvorumError BadEndpoint, AuthFailed, PasswordTooLong, BadCredentials
  */
-export function connect(options: ClientOptions, machine: Partial<Machine> = {}): Client {
+export function connect(
+  options: ClientOptions,
+  environment?: Partial<ClientEnvironment>,
+): ConnectedClient;
+/** The signature that `ReturnType` sees, so that a mock of `connect` may return any Client. */
+export function connect(options: ClientOptions, environment?: Partial<ClientEnvironment>): Client;
+export function connect(
+  options: ClientOptions,
+  environment: Partial<ClientEnvironment> = {},
+): ConnectedClient {
   const endpoints = parseEndpoints(options.endpoints);
-  const clock = machine.clock ?? createSystemClock();
+  const clock = environment.clock ?? createSystemClock();
   const { dialTimeoutMs = DIAL_TIMEOUT_MS } = options;
   const credentials = credentialsFromOptions(options);
-  const injected = machine.openStream && { open: machine.openStream, close: () => {} };
-  const transport = injected ?? openTransport(options, clock, machine.fileSettings);
+  const injected = environment.openStream && { open: environment.openStream, close: () => {} };
+  const transport = injected ?? openTransport(options, clock, environment.fileSettings);
   const openStream = transport.open;
   const router = new Router({
     endpoints,
@@ -138,7 +151,7 @@ export function connect(options: ClientOptions, machine: Partial<Machine> = {}):
     // A program that embeds a node talks only to that node.
     discoversMembers: injected === undefined,
     clock,
-    random: machine.random ?? createRandom(generateSeed()),
+    random: environment.random ?? createRandom(generateSeed()),
     openStream,
     onEvent: options.onEvent ?? ignoreEvent,
   });
@@ -255,13 +268,14 @@ function createWatchIdGenerator(): () => number {
 }
 
 type LeaseRequests = Pick<
-  Client,
+  ConnectedClient,
   | 'grantLease'
   | 'revokeLease'
   | 'keepAliveLease'
   | 'leaseTimeToLive'
   | 'leases'
   | 'holdLease'
+  | 'adoptLease'
   | 'keepLease'
 >;
 
@@ -278,7 +292,7 @@ function leaseRequests({ clock, send, keeper }: ClientParts): LeaseRequests {
       () => ({ type: FrameType.LeaseKeepAlive, body: leaseIdRequest(id) }),
       pickKeepAlive,
     );
-  const keepLease: Client['keepLease'] = async (id, callOptions = {}) => {
+  const adoptLease: ConnectedClient['adoptLease'] = async (id, callOptions = {}) => {
     const sentMs = clock.nowMs();
     const { ttlSeconds } = await keepAliveLease(id, callOptions);
     if (ttlSeconds <= 0) throw new KvorumError(ErrorCode.LeaseNotFound);
@@ -303,10 +317,11 @@ function leaseRequests({ clock, send, keeper }: ClientParts): LeaseRequests {
       const granted = await grantLease(ttlSeconds, callOptions);
       // After a slow grant the local estimate of the remaining TTL is too low, so renew at once.
       const isLate = clock.nowMs() - sentMs > (granted.ttlSeconds * 1_000) / RENEWALS_PER_TTL;
-      if (isLate) return keepLease(granted.id, callOptions);
+      if (isLate) return adoptLease(granted.id, callOptions);
       return keeper.keep(granted.id, granted.ttlSeconds, sentMs);
     },
-    keepLease,
+    adoptLease,
+    keepLease: adoptLease,
   };
 }
 

@@ -158,7 +158,7 @@ async function keepAlive(
   if (first.ttlSeconds > 0) {
     printer.leaseKeepAlive(first);
     terminal.flush();
-    const held = await client.keepLease(id);
+    const held = await client.adoptLease(id);
     held.onRenewed((reply) => {
       printer.leaseKeepAlive(reply);
       terminal.flush();

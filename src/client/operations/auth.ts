@@ -4,6 +4,7 @@ import type {
   AuthRequests,
   Bytes,
   CallOptions,
+  ConnectedClient,
   KeySpan,
   NamesReply,
 } from '../../../include/client.ts';
@@ -30,23 +31,24 @@ import { spanOf } from '../requests/key-requests.ts';
 import type { SendRequest } from '../routing/send-request.ts';
 
 /** Creates the client's user and role methods. */
-export function authRequests(send: SendRequest): AuthRequests {
+export function authRequests(send: SendRequest): AuthRequests & Pick<ConnectedClient, 'queryAuth'> {
   const changeAuth = (body: AuthRequest, options: CallOptions = {}): Promise<AuthReply> =>
     send(options, () => ({ type: FrameType.Auth, body }), pickAuth);
-  const askAuth = (body: AuthQuery, options: CallOptions = {}): Promise<AuthQueryReply> =>
+  const queryAuth = (body: AuthQuery, options: CallOptions = {}): Promise<AuthQueryReply> =>
     send(options, () => ({ type: FrameType.AuthAsk, body }), pickAuthQuery);
   const names = async (
     question: AuthQueryKind,
     name: string,
     options?: CallOptions,
   ): Promise<NamesReply> => {
-    const reply = await askAuth({ question, name }, options);
+    const reply = await queryAuth({ question, name }, options);
     return { ...headerOf(reply), names: reply.names };
   };
   const hashPassword = hasher();
   return {
     changeAuth,
-    askAuth,
+    queryAuth,
+    askAuth: queryAuth,
     hashPassword,
     logIn: (user, password, options = {}) => {
       const method = LoginMethod.Password;
@@ -63,7 +65,7 @@ export function authRequests(send: SendRequest): AuthRequests {
     },
     disableAuth: (options) => changeAuth({ action: AuthAction.Disable }, options),
     authStatus: async (options) => {
-      const reply = await askAuth({ question: AuthQueryKind.Status, name: '' }, options);
+      const reply = await queryAuth({ question: AuthQueryKind.Status, name: '' }, options);
       const { isEnabled, revision: authRevision } = reply.status;
       return { ...headerOf(reply), isEnabled, authRevision };
     },
@@ -71,7 +73,7 @@ export function authRequests(send: SendRequest): AuthRequests {
     rolesOf: (user, options) => names(AuthQueryKind.UserGet, user, options),
     roles: (options) => names(AuthQueryKind.RoleList, '', options),
     role: async (name, options) => {
-      const reply = await askAuth({ question: AuthQueryKind.RoleGet, name }, options);
+      const reply = await queryAuth({ question: AuthQueryKind.RoleGet, name }, options);
       const { permissions, filtersRanges } = reply;
       return { ...headerOf(reply), permissions, filtersRanges };
     },

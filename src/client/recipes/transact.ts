@@ -12,7 +12,7 @@ import type { Bytes, Client, Condition, Operation } from '../../../include/clien
 import type { KeyValue } from '../../../include/kvstore.ts';
 import {
   Isolation,
-  type Memory,
+  type Stm,
   type TransactOptions,
   type TransactResult,
 } from '../../../include/recipes.ts';
@@ -46,14 +46,14 @@ type Attempt = {
 };
 
 /**
- * Runs an STM transaction. `run` reads and writes through `memory` and may run several times, so it
+ * Runs an STM transaction. `run` reads and writes through `stm` and may run several times, so it
  * should have no other side effects. If it throws, nothing is written.
  *
  * @throws the reason of `options.signal` if that aborts between two attempts
  */
 export async function transact<T>(
   client: Client,
-  run: (memory: Memory) => Promise<T> | T,
+  run: (stm: Stm) => Promise<T> | T,
   options: TransactOptions = {},
 ): Promise<TransactResult<T>> {
   const { isolation = Isolation.SerializableSnapshot, signal } = options;
@@ -63,7 +63,7 @@ export async function transact<T>(
     const attempt = createAttempt(client, isolation, prefetched);
     prefetched = NOTHING_PREFETCHED;
     try {
-      const result = await run(memoryOf(attempt));
+      const result = await run(stmOf(attempt));
       const outcome = await commit(attempt);
       if (outcome.isCommitted) return { result, revision: outcome.revision, attemptCount };
       prefetched = outcome.prefetched;
@@ -86,7 +86,7 @@ function createAttempt(client: Client, isolation: Isolation, prefetched: Prefetc
   };
 }
 
-function memoryOf(attempt: Attempt): Memory {
+function stmOf(attempt: Attempt): Stm {
   return {
     get: async (key) => {
       const written = attempt.writes.get(nameOf(key));

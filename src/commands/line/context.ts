@@ -5,7 +5,7 @@
  */
 
 import type { Worker } from 'node:worker_threads';
-import type { Client, ClientEvent, ClientOptions } from '../../../include/client.ts';
+import type { ClientEvent, ClientOptions, ConnectedClient } from '../../../include/client.ts';
 import type { AccessRules, EtcdRelease } from '../../../include/gateway.ts';
 import type { Limits } from '../../../include/limits.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
@@ -143,7 +143,7 @@ export type CommandContext = {
   /** Runs a command line within this context; never rejects. */
   readonly run: (args: readonly string[], context: CommandContext) => Promise<ExitCode>;
   /** Open clients, keyed by their settings. */
-  readonly clients: Map<string, Client>;
+  readonly clients: Map<string, ConnectedClient>;
   /** Source of interrupts in a shell. If absent, interrupts are process signals. */
   readonly interrupts?: Interrupts;
   /** Absent in a shell, which cannot start servers. */
@@ -155,7 +155,7 @@ export type CommandContext = {
 /** A command's global settings, with the client and printer that they select. */
 export type Invocation = {
   readonly settings: Settings;
-  readonly client: Client;
+  readonly client: ConnectedClient;
   readonly printer: Printer;
   readonly scheme: MemberScheme;
   /** Default style for printing pairs. A command's own flags may override it. */
@@ -214,7 +214,7 @@ export function openClient(
   settings: Settings,
   endpoints: readonly string[],
   fileSettings: FileSettings = TLS_FILE_FLAGS,
-): Client {
+): ConnectedClient {
   const { tls, verbose, login, token } = settings;
   const { requestTimeoutMs, dialTimeoutMs, requestBytesMax } = settings;
   const limits = { requestTimeoutMs, dialTimeoutMs, requestBytesMax };

@@ -55,7 +55,8 @@ export class Admission {
   run(): boolean {
     if (!this.#isDue) return false;
     const { raft, store, versions } = this.#options;
-    if (raft.role === Role.Leader && core.mayChange(raft) !== ChangeResult.Accepted) return false;
+    if (raft.role === Role.Leader && core.checkConfigurationChange(raft) !== ChangeResult.Accepted)
+      return false;
     this.#isDue = false;
     if (raft.role !== Role.Leader) return false;
 

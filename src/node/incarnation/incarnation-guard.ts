@@ -121,7 +121,7 @@ export class IncarnationGuard {
       else if (transport.probe(peer)) throw error;
     }
     this.#remember(peer, introduction);
-    core.meet(raft, peer, introduction);
+    core.setDirectoryClaim(raft, peer, introduction);
     if (!own.isRejoining && revealsReplacement(own, introduction)) {
       this.#setIncarnation({ ...this.#own, isRejoining: true });
     }
@@ -145,7 +145,8 @@ export class IncarnationGuard {
     const { raft, directory } = this.#options;
     if (event.kind === 'configuration') {
       if (event.of.incarnations !== undefined) directory.saveFormat(true);
-      for (const [peer, introduction] of this.#introductions) core.meet(raft, peer, introduction);
+      for (const [peer, introduction] of this.#introductions)
+        core.setDirectoryClaim(raft, peer, introduction);
     } else if (event.kind === 'rolled-back') {
       if (event.incarnation === (raft.claim?.incarnation ?? NO_INCARNATION)) this.#renew(event);
     }
@@ -195,7 +196,7 @@ export class IncarnationGuard {
     } catch (cause) {
       return onFatal(cause);
     }
-    core.meet(raft, raft.id, own);
+    core.setDirectoryClaim(raft, raft.id, own);
     this.#logAdmission();
     if (isSame) return transport.introduce();
     const reason = `node ${raft.id} has a new incarnation`;
@@ -227,7 +228,7 @@ export class IncarnationGuard {
     if (committed.incarnations !== undefined) return core.isAdmitted(committed, raft.id, this.#own);
     // A cluster without incarnations admits nobody. Catching up is the best that can be done.
     const isLeaderWithout = this.#introductions.get(raft.leader)?.cluster === NO_INCARNATION;
-    return isLeaderWithout && core.isCommitOfTerm(raft);
+    return isLeaderWithout && core.hasCommittedInTerm(raft);
   }
 
   /** Peers that connected before this member had a cluster have not been checked against it. */

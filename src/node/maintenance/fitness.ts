@@ -1,5 +1,5 @@
 /**
- * Decides whether a member is fit to lead, and acts on it. No other code calls `abstain`.
+ * Decides whether a member is fit to lead, and acts on it. Only it calls `setCampaignDisabled`.
  *
  * A member is unfit if it is corrupt, or if its disk is stalled, full or low on space. It reports
  * that to all peers for as long as it lasts. A member that reports nothing counts as fit, which
@@ -230,7 +230,7 @@ export class Fitness {
       }
     }
     const isAbstaining = hasFitter && this.#leaderlessMs < patienceMs;
-    if (isAbstaining !== raft.isAbstaining) core.abstain(raft, isAbstaining);
+    if (isAbstaining !== raft.isAbstaining) core.setCampaignDisabled(raft, isAbstaining);
   }
 
   #handOver(nowMs: number): void {

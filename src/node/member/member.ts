@@ -367,7 +367,7 @@ export class Member {
   peerReachable(id: NodeId): void {
     if (this.#isStopped) return;
     this.ticker.catchUp();
-    core.peerUnreachable(this.raft, id);
+    core.reportMessagesDropped(this.raft, id);
     this.maintenance.peerReconnected();
     this.#triggerFirstElection();
     this.schedulePump();

@@ -51,7 +51,7 @@ export class SnapshotInstaller {
     core.stepSnapshot(raft, from, raft.term, meta);
     if (!isCorrupt) return;
     const replacesLog = raft.outbox.snapshot !== undefined;
-    if (!replacesLog && !core.handOutAgain(raft, meta)) {
+    if (!replacesLog && !core.resetApplied(raft, meta)) {
       throw new KvorumError(ErrorCode.SnapshotFailed, 'the log does not go on behind the snapshot');
     }
     log.warn('replacing a corrupt state', { from, index: meta.index });

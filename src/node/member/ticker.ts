@@ -63,7 +63,7 @@ export class Ticker {
   /** Counts the elapsed ticks and gives the Raft core the time. Call it before each event. */
   catchUp(): void {
     const nowMs = this.#options.clock.nowMs();
-    core.tellTime(this.#options.raft, nowMs);
+    core.setTime(this.#options.raft, nowMs);
     if (this.#timer === undefined) return;
     const elapsedTicks = Math.floor((nowMs - this.#sinceMs) / TICK_MS);
     // The timer counts the last planned tick.
@@ -110,7 +110,7 @@ export class Ticker {
   readonly #onTimer = (): void => {
     const { clock, onWoken, onDue } = this.#options;
     const nowMs = clock.nowMs();
-    core.tellTime(this.#options.raft, nowMs);
+    core.setTime(this.#options.raft, nowMs);
     const count = this.#plannedTicks;
     const lateMs = nowMs - this.#sinceMs - count * TICK_MS;
     this.#timer = undefined;

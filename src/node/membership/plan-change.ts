@@ -105,7 +105,7 @@ export function nextStep(
   if (joining.length === 0 || !joining.every(health.isInSync)) return undefined;
   for (const id of joining) promote(draft, id);
   for (const { id, goal } of configuration.roster.members) {
-    if (goal === MemberGoal.Gone) remove(draft, id);
+    if (goal === MemberGoal.Removed) remove(draft, id);
   }
   const target = finish(draft);
   if (target.voters.length === 0) return undefined;
@@ -189,12 +189,12 @@ function remove(draft: Draft, id: NodeId): void {
 function settleRemovals(draft: Draft, ids: readonly NodeId[]): void {
   const isReplacing = draft.added.some((id) => joiningOf(draft).includes(id));
   for (const id of ids) {
-    if (isReplacing && draft.voters.has(id)) setGoal(draft, id, MemberGoal.Gone);
+    if (isReplacing && draft.voters.has(id)) setGoal(draft, id, MemberGoal.Removed);
     else remove(draft, id);
   }
   if (joiningOf(draft).length > 0) return;
   for (const { id, goal } of [...draft.records.values()]) {
-    if (goal === MemberGoal.Gone) setGoal(draft, id, MemberGoal.Voter);
+    if (goal === MemberGoal.Removed) setGoal(draft, id, MemberGoal.Voter);
   }
 }
 

@@ -12,7 +12,7 @@ import type { Raft } from './state.ts';
  * Sets whether this member refrains from campaigning. A campaign in progress ends. A leader keeps
  * leading until it transfers leadership.
  */
-export function abstain(raft: Raft, isAbstaining: boolean): void {
+export function setCampaignDisabled(raft: Raft, isAbstaining: boolean): void {
   raft.isAbstaining = isAbstaining;
   const isCampaigning = raft.role === Role.PreCandidate || raft.role === Role.Candidate;
   if (isAbstaining && isCampaigning)

@@ -13,7 +13,7 @@ import { abortTransfer } from './transfer.ts';
  *
  * @param id a peer, or this member
  */
-export function meet(raft: Raft, id: NodeId, claim: DirectoryClaim): void {
+export function setDirectoryClaim(raft: Raft, id: NodeId, claim: DirectoryClaim): void {
   if (id === raft.id) raft.claim = claim;
   const progress = raft.progress.get(id);
   if (progress === undefined) return;

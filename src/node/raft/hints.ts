@@ -50,7 +50,7 @@ export function peerLost(raft: Raft, id: NodeId): void {
 }
 
 /** Reports that messages to `id` may have been dropped, although it is connected or reconnected. */
-export function peerUnreachable(raft: Raft, id: NodeId): void {
+export function reportMessagesDropped(raft: Raft, id: NodeId): void {
   // Restore the peer's rank here: followers exchange no messages that would restore it.
   raft.lostPeers.delete(id);
   if (raft.role !== Role.Leader) {

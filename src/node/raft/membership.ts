@@ -46,7 +46,7 @@ export function changeConfiguration(raft: Raft, target: Configuration): ChangeRe
   assert(target.outgoing.length === 0, 'what is aimed at is not joint', target.outgoing.length);
   const learners = new Set(target.learners);
   assert(!target.voters.some((id) => learners.has(id)), 'a voter is no learner');
-  const result = mayChange(raft);
+  const result = checkConfigurationChange(raft);
   if (result !== ChangeResult.Accepted) return result;
   const { configuration } = raft;
   const hasSameVoters = isSameList(target.voters, configuration.voters);
@@ -66,14 +66,14 @@ export function changeIncarnations(
   roster: Roster,
   incarnations: Incarnations | undefined,
 ): ChangeResult {
-  const result = mayChange(raft);
+  const result = checkConfigurationChange(raft);
   if (result !== ChangeResult.Accepted) return result;
   appendConfiguration(raft, { ...raft.configuration, roster }, incarnations);
   return result;
 }
 
 /** Returns the result that a configuration change would have if it were requested now. */
-export function mayChange(raft: Raft): ChangeResult {
+export function checkConfigurationChange(raft: Raft): ChangeResult {
   if (raft.role !== Role.Leader) return ChangeResult.NotLeader;
   if (raft.transferTarget !== NO_NODE) return ChangeResult.Transferring;
   const { configuration, log } = raft;

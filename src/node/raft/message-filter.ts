@@ -7,7 +7,7 @@
  * entries that this member lacks. Ignoring newcomers forever would break liveness: if one of three
  * members was replaced and another died, the lagging member must vote for the newcomer and then
  * follow it (thesis 4.2.1; etcd accepts any sender). A member therefore accepts a newcomer's
- * messages, but only after NEWCOMER_PATIENCE election timeouts without a leader. While the known
+ * messages, but only after UNKNOWN_PEER_ELECTION_TIMEOUTS without a leader. While the known
  * members can communicate, a non-member has no effect. When they cannot, it could just as well
  * impersonate a silent member.
  *
@@ -20,9 +20,9 @@
 import type { Configuration, CoreMessage, NodeId } from '../../../include/node.ts';
 import {
   MessageType,
-  NEWCOMER_PATIENCE,
   TERM_JUMP_MAX,
   TERM_USABLE_MAX,
+  UNKNOWN_PEER_ELECTION_TIMEOUTS,
 } from '../../../include/node.ts';
 import type { Raft } from './state.ts';
 
@@ -31,7 +31,7 @@ export function acceptsSender(raft: Raft, message: CoreMessage): boolean {
   if (isMember(raft, message.from) || raft.progress.size === 0) return true;
   const { roster } = raft.configuration;
   if (roster !== undefined && message.from < roster.nextId) return false; // A removed member.
-  if (raft.silentTicks < NEWCOMER_PATIENCE * raft.settings.electionTicks) return false;
+  if (raft.silentTicks < UNKNOWN_PEER_ELECTION_TIMEOUTS * raft.settings.electionTicks) return false;
   switch (message.type) {
     case MessageType.PreVote:
     case MessageType.Vote:

@@ -11,14 +11,14 @@
  *                                                      count that ticksToDue returns
  *   on a request      propose(raft, type, data), readIndex(raft, id), transferLeader(raft, id)
  *   to reconfigure    changeConfiguration(raft, target)
- *   before any input  tellTime(raft, nowMs)            if read leases are enabled
- *   on a connection   peerLost(raft, id), peerUnreachable(raft, id), once electSoon(raft)
- *   on a handshake    meet(raft, id, claim)
+ *   before any input  setTime(raft, nowMs)             if read leases are enabled
+ *   on a connection   peerLost(raft, id), reportMessagesDropped(raft, id), once electSoon(raft)
+ *   on a handshake    setDirectoryClaim(raft, id, claim)
  *   after a snapshot  snapshotSent(raft, to, ok, index)
  *   then, once per event-loop iteration:
  *     while (hasReady(raft)) process ready(raft)       see Ready for the steps and their order
  *   after a sync      persisted(raft, writeNumber)
- *   on a new store    handOutAgain(raft, meta)
+ *   on a new store    resetApplied(raft, meta)
  *   periodically      compactTo(raft, limits, durable)
  *
  * One Ready batches many inputs: the proposals, reads and acknowledgements of one event-loop
@@ -33,29 +33,29 @@
  * Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("Raft paper").
  */
 
-export { abstain, awaitPeers } from './abstain.ts';
+export { awaitPeers, setCampaignDisabled } from './abstain.ts';
 export { type CompactionLimits, compact, compactTo } from './compact.ts';
-export { meet } from './directory-claim.ts';
-export { electSoon, peerLost, peerUnreachable, snapshotSent } from './hints.ts';
+export { setDirectoryClaim } from './directory-claim.ts';
+export { electSoon, peerLost, reportMessagesDropped, snapshotSent } from './hints.ts';
 export { incarnationRecord, isAdmitted } from './incarnations.ts';
 export { checkRaft } from './invariants.ts';
 export {
   changeConfiguration,
   changeIncarnations,
+  checkConfigurationChange,
   configurationAt,
-  mayChange,
 } from './membership.ts';
 export { propose } from './propose.ts';
 export { readIndex } from './read-index.ts';
-export { tellTime } from './read-lease.ts';
-export { handOutAgain, hasReady, persisted, ready } from './ready.ts';
+export { setTime } from './read-lease.ts';
+export { hasReady, persisted, ready, resetApplied } from './ready.ts';
 export type { Raft } from './state.ts';
 export { createRaft, isSelfAdmitted } from './state.ts';
 export {
   campaignTimer,
   commitIndex,
   entryOf,
-  isCommitOfTerm,
+  hasCommittedInTerm,
   isLeader,
   lastIndex,
   leaderOf,

@@ -23,7 +23,7 @@ import { quorumValue } from './quorum.ts';
 import type { Raft } from './state.ts';
 
 /** Sets the core's clock. Call it before passing any other input to the core. */
-export function tellTime(raft: Raft, nowMs: number): void {
+export function setTime(raft: Raft, nowMs: number): void {
   raft.lease.nowMs = nowMs;
 }
 

@@ -93,7 +93,7 @@ export function persisted(raft: Raft, writeNumber: number): void {
  * @returns false, changing nothing, if the log does not continue from that entry or is itself about
  *   to be replaced
  */
-export function handOutAgain(raft: Raft, { index, term }: SnapshotMeta): boolean {
+export function resetApplied(raft: Raft, { index, term }: SnapshotMeta): boolean {
   const { log, outbox, isContradicted } = raft;
   if (isContradicted) return false; // The local entries differ from the leader's.
   const isInLog = index >= log.startIndex && index <= log.commitIndex;

@@ -64,7 +64,7 @@ export type Reads = {
 
 /** Read-lease state; see read-lease.ts. Times are in milliseconds on this member's clock. */
 export type ReadLease = {
-  /** The time last passed to tellTime. */
+  /** The time last passed to setTime. */
   nowMs: number;
   /** The duration of the promises that this member gives and requests; 0 disables leases. */
   readonly promiseMs: number;

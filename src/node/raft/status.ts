@@ -40,7 +40,7 @@ export function commitIndex(raft: Raft): LogIndex {
 }
 
 /** Returns whether an entry of the current term is known to be committed. */
-export function isCommitOfTerm({ log, term }: Raft): boolean {
+export function hasCommittedInTerm({ log, term }: Raft): boolean {
   return termAt(log, log.commitIndex) === term;
 }
 

@@ -95,7 +95,7 @@ const FORMAT_PATTERN = /^format (\d{1,9})$/m;
 /**
  * Opens or creates a data directory, and locks it.
  *
- * @throws NodeFault DirectoryUnusable, DirectoryLocked, DirectoryDamaged, DirectoryForeign,
+ * @throws NodeFault DirectoryUnusable, DirectoryLocked, DirectoryCorrupt, DirectoryForeign,
  *   DirectoryNewer
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
@@ -182,7 +182,7 @@ export function rewriteIdentity({ path }: DataDirectory, identity: Identity): vo
 /**
  * Returns a directory's identity, or undefined if it is missing or no member has run in it.
  *
- * @throws NodeFault DirectoryUnusable, DirectoryDamaged, DirectoryNewer
+ * @throws NodeFault DirectoryUnusable, DirectoryCorrupt, DirectoryNewer
  */
 export function readIdentity(path: string): Identity | undefined {
   const identityPath = join(resolve(path), IDENTITY_NAME);
@@ -237,7 +237,7 @@ function parseIdentity(text: string, path: string): Identity {
   const match = IDENTITY_PATTERN.exec(text);
   const [, , cluster = '', node = '', born] = match ?? [];
   if (match === null || (format !== 3 && format !== (born === undefined ? 1 : 2))) {
-    throw new NodeFault(FaultKind.DirectoryDamaged, 'the identity cannot be understood', {
+    throw new NodeFault(FaultKind.DirectoryCorrupt, 'the identity cannot be understood', {
       path,
       remedy: 'restore the file: three lines, format, cluster and node',
     });

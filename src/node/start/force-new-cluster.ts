@@ -72,7 +72,7 @@ export function forceNewCluster(
   if (term > TERM_USABLE_MAX) {
     const what = `the last entry is of term ${term - 1}, near the largest`;
     const remedy = 'make a new cluster of a backup: kvorum snapshot restore';
-    throw new NodeFault(FaultKind.TermSpent, what, { path: '', remedy });
+    throw new NodeFault(FaultKind.TermExhausted, what, { path: '', remedy });
   }
   const index = snapshot.index + entries.length + 1;
   const entry: Entry = { index, term, type: EntryType.Configuration, data };

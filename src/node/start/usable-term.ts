@@ -12,12 +12,12 @@ export function lastTermOf({ entries, snapshot }: Recovered): Term {
   return entries.at(-1)?.term ?? snapshot.term;
 }
 
-/** @throws NodeFault TermSpent */
+/** @throws NodeFault TermExhausted */
 export function checkTermUsable(recovered: Recovered, path: string): void {
   const term = Math.max(recovered.hardState.term, lastTermOf(recovered));
   if (term <= TERM_USABLE_MAX) return;
   const what = `term ${term} is near the largest, no election can go on from there`;
   const alone = 'start the survivor with the longest log with --force-new-cluster';
   const remedy = `if the others run, remove this member and add it anew; if not, ${alone}`;
-  throw new NodeFault(FaultKind.TermSpent, what, { path, remedy });
+  throw new NodeFault(FaultKind.TermExhausted, what, { path, remedy });
 }

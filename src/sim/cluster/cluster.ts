@@ -155,7 +155,7 @@ export class SimCluster {
     for (const { id, goal } of members) {
       const member = this.#all.get(id);
       const isCatchingUp = goal === MemberGoal.Voter && learners.includes(id);
-      if (isCatchingUp || goal === MemberGoal.Gone)
+      if (isCatchingUp || goal === MemberGoal.Removed)
         return `member ${id} is not yet what it is to be`;
       if (member?.isGone) continue; // Permanently lost and will not be replaced.
       if (member?.node === undefined) return `member ${id} does not run`;

@@ -7,7 +7,7 @@ import { AlarmAction, AlarmKind, type ReportedAlarm, STALLED } from '../../../in
 import { Role } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import type { Member } from '../../node/member/member.ts';
-import { abstain, transferLeader } from '../../node/raft/raft.ts';
+import { setCampaignDisabled, transferLeader } from '../../node/raft/raft.ts';
 import type { MutationHooks, SimNode } from '../cluster/sim-node.ts';
 import type { Scenario } from '../plan.ts';
 import { EventKind } from '../world/host.ts';
@@ -140,7 +140,7 @@ export const TRIALS: readonly Trial[] = [
       };
     },
     mutation: 'a corrupt member campaigns',
-    mutationHooks: { settled: ({ member }) => abstain(member.raft, false) },
+    mutationHooks: { settled: ({ member }) => setCampaignDisabled(member.raft, false) },
   },
   {
     rule: ELECTED,
@@ -159,7 +159,7 @@ export const TRIALS: readonly Trial[] = [
         const tick = fitness.tick.bind(fitness);
         fitness.tick = () => {
           tick();
-          if (member.isCorrupt) abstain(raft, true);
+          if (member.isCorrupt) setCampaignDisabled(raft, true);
         };
       },
     },

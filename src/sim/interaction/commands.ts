@@ -45,11 +45,11 @@ import {
   electSoon,
   isLeader,
   peerLost,
-  peerUnreachable,
   propose,
   readIndex,
+  reportMessagesDropped,
+  setTime,
   snapshotSent,
-  tellTime,
   tick,
   transferLeader,
 } from '../../node/raft/raft.ts';
@@ -198,7 +198,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map(
       return [];
     },
     unreachable: (session, words) => {
-      peerUnreachable(first(session, words).raft, second(words));
+      reportMessagesDropped(first(session, words).raft, second(words));
       return [];
     },
     'send-snapshot': (session, words) => {
@@ -264,7 +264,7 @@ function tickMembers(session: Session, words: Words): string[] {
 
 /** Its clock moves on by as much; those of others do not. */
 function tickOne({ raft }: Member): void {
-  tellTime(raft, raft.lease.nowMs + TICK_MS);
+  setTime(raft, raft.lease.nowMs + TICK_MS);
   tick(raft);
 }
 

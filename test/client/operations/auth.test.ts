@@ -33,5 +33,5 @@ t.test('an auth query returns the response of the node', async (t) => {
   );
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
-  t.match(await client.askAuth({ question: AuthQueryKind.UserGet, name: 'ann' }), answer);
+  t.match(await client.queryAuth({ question: AuthQueryKind.UserGet, name: 'ann' }), answer);
 });

@@ -131,14 +131,14 @@ t.test('after a slow grant, holdLease renews the lease before it resolves', asyn
   lease.stop();
 });
 
-t.test('keepLease renews an existing lease and rejects a missing one', async (t) => {
+t.test('adoptLease renews an existing lease and rejects a missing one', async (t) => {
   const { node, client } = await startServed(t, renewing(1));
-  const lease = await client.keepLease(9n);
+  const lease = await client.adoptLease(9n);
   t.match(lease, { id: 9n, ttlSeconds: 1 });
   await new Promise<void>((resolve) => lease.onRenewed(() => resolve()));
   lease.stop();
   node.script = renewing(0);
-  await t.rejects(client.keepLease(9n), { code: ErrorCode.LeaseNotFound });
+  await t.rejects(client.adoptLease(9n), { code: ErrorCode.LeaseNotFound });
 });
 
 t.test('a stopped lease is neither renewed nor revoked', async (t) => {

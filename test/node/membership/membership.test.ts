@@ -122,7 +122,11 @@ t.test('a node is replaced in one step', async (t) => {
     { remove: 1 },
   ]);
   t.strictSame(added, [3]);
-  t.equal(members.find(({ id }) => id === 1)?.goal, MemberGoal.Gone, 'it stays until 3 is ready');
+  t.equal(
+    members.find(({ id }) => id === 1)?.goal,
+    MemberGoal.Removed,
+    'it stays until 3 is ready',
+  );
   await cluster.startNode(3);
   const after = await cluster.until(all, (reply) => reply.members.every(({ id }) => id !== 1));
   t.strictSame(

@@ -103,7 +103,7 @@ t.test('several joining learners are promoted together', async (t) => {
 t.test('a replaced voter is removed when its replacement has caught up', async (t) => {
   const { target } = planned(clusterOf(3), [add(1), remove(1)]);
   t.match(target, { voters: [0, 1, 2], learners: [3] });
-  t.equal(goalOf(target, 1), MemberGoal.Gone);
+  t.equal(goalOf(target, 1), MemberGoal.Removed);
   const next = nextStep(target as Known, WELL);
   t.match(next, { voters: [0, 2, 3], learners: [] });
   t.equal(goalOf(next!, 1), undefined);

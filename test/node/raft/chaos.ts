@@ -27,9 +27,9 @@ import {
   electSoon,
   hasReady,
   peerLost,
-  peerUnreachable,
   propose,
   readIndex,
+  reportMessagesDropped,
   snapshotSent,
   step,
   tick,
@@ -186,7 +186,7 @@ function takeFault(world: World, member: Member): void {
       peerLost(member.raft, peer);
       break;
     case 2:
-      peerUnreachable(member.raft, peer);
+      reportMessagesDropped(member.raft, peer);
       break;
     case 3:
       transferLeader(member.raft, peer);

@@ -114,17 +114,17 @@ t.test('a different cluster id or node id is refused', async (t) => {
 t.test('a newer format and a corrupt identity are refused', async (t) => {
   const cases = [
     ['format 4\nanything\n', FaultKind.DirectoryNewer],
-    ['', FaultKind.DirectoryDamaged],
-    ['format 1\n', FaultKind.DirectoryDamaged],
-    ['format 0\ncluster 0000000000000abc\nnode 1\n', FaultKind.DirectoryDamaged],
-    ['format 2\ncluster 0000000000000abc\nnode 1\n', FaultKind.DirectoryDamaged],
-    ['format 2\ncluster 0000000000000abc\nnode 1\nborn 1\n', FaultKind.DirectoryDamaged],
+    ['', FaultKind.DirectoryCorrupt],
+    ['format 1\n', FaultKind.DirectoryCorrupt],
+    ['format 0\ncluster 0000000000000abc\nnode 1\n', FaultKind.DirectoryCorrupt],
+    ['format 2\ncluster 0000000000000abc\nnode 1\n', FaultKind.DirectoryCorrupt],
+    ['format 2\ncluster 0000000000000abc\nnode 1\nborn 1\n', FaultKind.DirectoryCorrupt],
     [
       'format 1\ncluster 0000000000000abc\nnode 1\nborn 0000000000000abc\n',
-      FaultKind.DirectoryDamaged,
+      FaultKind.DirectoryCorrupt,
     ],
-    ['format 1\ncluster abc\nnode 1\n', FaultKind.DirectoryDamaged],
-    ['format 1\ncluster 0000000000000abc\nnode 1\n\n', FaultKind.DirectoryDamaged],
+    ['format 1\ncluster abc\nnode 1\n', FaultKind.DirectoryCorrupt],
+    ['format 1\ncluster 0000000000000abc\nnode 1\n\n', FaultKind.DirectoryCorrupt],
   ] as const;
   for (const [identity, kind] of cases) {
     const path = t.testdir({ identity });

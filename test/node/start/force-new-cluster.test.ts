@@ -101,7 +101,7 @@ t.test('a member whose term is near the maximum does not start', async (t) => {
   });
   t.doesNotThrow(() => checkTermUsable(of(TERM_USABLE_MAX), '/wal'));
   t.throws(() => checkTermUsable(of(TERM_USABLE_MAX + 1), '/wal'), {
-    kind: FaultKind.TermSpent,
+    kind: FaultKind.TermExhausted,
     message: /near the largest.*--force-new-cluster/,
   });
   await new Promise<void>((done) => wal.close(done));
