@@ -112,8 +112,11 @@ export class Versions {
   #hasPendingDowngrade(): boolean {
     const { raft, store } = this.#options;
     // The searched part of the log may have been overwritten if the term has changed.
-    if (raft.term !== this.#searchedTerm) this.#searchedIndex = 0;
-    this.#searchedTerm = raft.term;
+    if (raft.term !== this.#searchedTerm) {
+      this.#downgradeIndex = 0;
+      this.#searchedIndex = 0;
+      this.#searchedTerm = raft.term;
+    }
     const applied = store.applied().index;
     const last = core.lastIndex(raft);
     for (let at = Math.max(this.#searchedIndex, applied) + 1; at <= last; at += 1) {
