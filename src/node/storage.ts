@@ -11,7 +11,7 @@ import type { DataDirectory } from './start/data-directory.ts';
 import { startForced } from './start/forced-start.ts';
 import { ensureIncarnation, forgetEmptyUpgrade, isReplaceable } from './start/incarnation.ts';
 import { reconcile } from './start/reconcile.ts';
-import { checkTermUsable } from './start/usable-term.ts';
+import { checkTermUsable } from './start/start-checks.ts';
 import type { Recovered } from './wal/recover.ts';
 import { openWal, type Wal } from './wal/wal.ts';
 

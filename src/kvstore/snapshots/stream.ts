@@ -11,7 +11,7 @@ import { crc32 } from 'node:zlib';
 import { type ByteMapSnapshot, SNAPSHOT_CHUNK_BYTES, Table } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
-import { isDowngradePair } from '../records/downgrade.ts';
+import { isDowngradePair } from '../records/cluster-version.ts';
 import { writeCounter } from '../records/key.ts';
 
 /** Size of a pair's header without LONG_KEY. */

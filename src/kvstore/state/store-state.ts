@@ -29,9 +29,8 @@ import {
 import { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { loadAlarms } from '../records/alarms.ts';
-import { loadClusterVersion } from '../records/cluster-version.ts';
+import { loadClusterVersion, loadDowngrade } from '../records/cluster-version.ts';
 import { type Deletion, decodeDeletions, encodeDeletions } from '../records/deletion.ts';
-import { loadDowngrade } from '../records/downgrade.ts';
 import { areCounters, readCounter, writeCounter } from '../records/key.ts';
 import { loadOversized, type OversizedCounts, saveOversized } from '../records/oversized.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
@@ -72,7 +71,7 @@ export type StoreState = {
   alarms: readonly Alarm[];
   /** The protocol version that all members of the cluster support. */
   clusterVersion: number;
-  /** Whether the cluster is being downgraded (records/downgrade.ts). */
+  /** Whether the cluster is being downgraded (records/cluster-version.ts). */
   isDowngrading: boolean;
   /** Counters of the oversized data that an older release cannot accept. */
   outsized: OversizedCounts;

@@ -31,9 +31,16 @@ import { encodeRevisionKey, readCounter } from '../records/key.ts';
 import { storedKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { findGroups, removeFromCohort } from './cohort-groups.ts';
-import { canDeliver, deliver } from './deliver.ts';
 import { isWanted, sizeOf, toEvent, withPrevKv } from './revision-events.ts';
-import { type Cohort, type Group, type Pending, type Watch, WatchOption } from './watch-state.ts';
+import {
+  type Cohort,
+  canDeliver,
+  deliver,
+  type Group,
+  type Pending,
+  type Watch,
+  WatchOption,
+} from './watch-state.ts';
 
 /** Up to this many revisions are read by point lookups, which cost as much as starting a scan. */
 const LOOK_UP_REVISIONS_MAX = 8;

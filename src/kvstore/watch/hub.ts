@@ -40,13 +40,13 @@ import type { StoreState } from '../state/store-state.ts';
 import { addToCohort, removeFromCohort, takeWatches } from './cohort-groups.ts';
 import { advance } from './cohort-step.ts';
 import { createWatch, WatchMemory } from './create-watch.ts';
-import { canDeliver } from './deliver.ts';
 import { HeldCohorts } from './held-cohorts.ts';
 import { deletionAhead, deliverKeyHistory } from './key-history.ts';
 import { isCompacted, LaggingCohorts } from './lagging-cohorts.ts';
 import { ProgressNotifier } from './progress-notifier.ts';
 import {
   type Cohort,
+  canDeliver,
   countWatches,
   createCohort,
   keysOf,

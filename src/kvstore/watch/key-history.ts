@@ -13,9 +13,8 @@ import type { Deletion } from '../records/deletion.ts';
 import { chainIndexOf, encodeRevisionKey, headKey, readCounter } from '../records/key.ts';
 import { jumpKey, prevKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { deliver } from './deliver.ts';
 import { isWanted, toEvent, withPrevKv } from './revision-events.ts';
-import { type Watch, WatchOption } from './watch-state.ts';
+import { deliver, type Watch, WatchOption } from './watch-state.ts';
 
 /** Reading this many bytes of revisions costs as much as one visit. */
 const VISIT_BYTES = 1024;

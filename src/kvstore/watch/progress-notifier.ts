@@ -3,8 +3,7 @@
  * requested notifications and got no events since the last round. A large round runs in steps.
  */
 
-import { canDeliver } from './deliver.ts';
-import { type Cohort, STEP_WATCHES_MAX, type Watch } from './watch-state.ts';
+import { type Cohort, canDeliver, STEP_WATCHES_MAX, type Watch } from './watch-state.ts';
 
 /** The watches that requested progress notifications. */
 export class ProgressNotifier {

@@ -1,5 +1,5 @@
 /**
- * The data structures of the watch hub.
+ * The data structures of the watch hub, and the delivery of events to a watch with backpressure.
  *
  * A *cohort* is a set of watches that have received all events before one position in history, and
  * advance from there together. The live cohort has received everything: its watches are synced. A
@@ -15,6 +15,7 @@
 import {
   FROM_KEY,
   type KeySpan,
+  type WatchBatch,
   type WatchCounts,
   type WatchEvent,
   type WatchSink,
@@ -140,4 +141,17 @@ export function keysOf(watch: Watch | undefined): KeySpan | undefined {
   const { key, end } = watch;
   const rangeEnd = end === undefined ? FROM_KEY : Buffer.from(end, 'latin1');
   return { key: Buffer.from(key, 'latin1'), rangeEnd };
+}
+
+/** Returns whether a stream accepts more events. A full stream stays blocked until it drains. */
+export function canDeliver(stream: StreamState): boolean {
+  if (!stream.isBlocked) stream.isBlocked = stream.sink.isFull();
+  return !stream.isBlocked;
+}
+
+/** Delivers a batch of events to a watch. */
+export function deliver(watch: Watch, batch: WatchBatch): void {
+  watch.isMidRevision = batch.isFragment;
+  watch.hasRecentEvents = true;
+  watch.stream.sink.events(watch.id, batch);
 }

@@ -13,8 +13,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { isDowngradeTarget } from '../../../include/release.ts';
 import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
-import { saveClusterVersion } from '../records/cluster-version.ts';
-import { saveDowngrade } from '../records/downgrade.ts';
+import { saveClusterVersion, saveDowngrade } from '../records/cluster-version.ts';
 import { dropOversized, noOversized } from '../records/oversized.ts';
 import { isFirstReleaseResponse } from '../records/response.ts';
 import { dropAuth } from '../state/auth-table.ts';

@@ -9,9 +9,14 @@
  */
 
 import {
+  AuthAction,
   DowngradeAction,
   type DowngradeRequest,
+  type KeySpan,
   LONG_KEYS_VERSION,
+  OLD_KEY_BYTES_MAX,
+  OpKind,
+  type TxnRequest,
 } from '../../../include/kvstore.ts';
 import {
   DEADLINE_CHECK_MS,
@@ -21,12 +26,18 @@ import {
   Role,
 } from '../../../include/node.ts';
 import { MINOR_RELEASES } from '../../../include/release.ts';
-import { ErrorCode, FrameType, type LoggedCommand, sinceVersion } from '../../../include/rpc.ts';
+import {
+  type Command,
+  ErrorCode,
+  FrameType,
+  type InternalCommand,
+  type LoggedCommand,
+  sinceVersion,
+} from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import * as core from '../raft/raft.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
-import { hasLongKey } from './long-keys.ts';
 import type { Transport } from './transport.ts';
 
 /** The version that every release supports. Most commands need no more, and skip the checks. */
@@ -146,5 +157,41 @@ export function versionOfCommand(command: LoggedCommand): number {
     envelopeVersion,
     sinceVersion(write.type),
     hasLongKey(write) ? LONG_KEYS_VERSION : 1,
+  );
+}
+
+/** Bounds of a range may be one byte longer than any key. */
+const OLD_BOUND_BYTES_MAX = OLD_KEY_BYTES_MAX + 1;
+
+/** Returns whether any key or range bound of a write is longer than older members accept. */
+function hasLongKey(write: Command | InternalCommand): boolean {
+  switch (write.type) {
+    case FrameType.Put:
+      return write.body.key.length > OLD_KEY_BYTES_MAX;
+    case FrameType.DeleteRange:
+      return isLongSpan(write.body);
+    case FrameType.Txn:
+      return isLongTxn(write.body);
+    case FrameType.Auth:
+      return (
+        write.body.action === AuthAction.RoleGrantPermission && isLongSpan(write.body.permission)
+      );
+    default:
+      return false;
+  }
+}
+
+function isLongSpan({ key, rangeEnd }: KeySpan): boolean {
+  return Math.max(key.length, rangeEnd.length) > OLD_BOUND_BYTES_MAX;
+}
+
+function isLongTxn({ compares, success, failure }: TxnRequest): boolean {
+  if (compares.some(isLongSpan)) return true;
+  return [success, failure].some((ops) =>
+    ops.some((op) => {
+      if (op.kind === OpKind.Txn) return isLongTxn(op.request);
+      if (op.kind === OpKind.Put) return op.request.key.length > OLD_KEY_BYTES_MAX;
+      return isLongSpan(op.request);
+    }),
   );
 }

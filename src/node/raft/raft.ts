@@ -66,6 +66,5 @@ export {
   termOf,
 } from './status.ts';
 export { step, stepSnapshot } from './step.ts';
-export { tick } from './tick.ts';
-export { ticksToDue } from './ticks-to-due.ts';
+export { tick, ticksToDue } from './tick.ts';
 export { transferLeader } from './transfer.ts';

@@ -26,7 +26,7 @@ import { recordOf } from '../peers/roster.ts';
 import { createConfigurations, latestConfiguration } from '../raft/configurations.ts';
 import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
-import { lastTermOf } from './usable-term.ts';
+import { lastTermOf } from './start-checks.ts';
 
 /** The surviving member. */
 export type Survivor = {

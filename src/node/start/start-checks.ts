@@ -1,9 +1,16 @@
 /** Checks that refuse to start a node from a directory that is intact but must not be used. */
 
-import { FaultKind, NodeFault, type NodeId } from '../../../include/node.ts';
+import {
+  FaultKind,
+  NodeFault,
+  type NodeId,
+  TERM_USABLE_MAX,
+  type Term,
+} from '../../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { wasRemoved } from '../peers/roster.ts';
+import type { Recovered } from '../wal/recover.ts';
 
 /** The node that is about to start. */
 export type StartingNode = {
@@ -35,4 +42,24 @@ export function removedFault({ id, dataDir }: StartingNode): NodeFault {
     path: dataDir,
     remedy: 'delete the directory; to bring the machine back, join it as a new member',
   });
+}
+
+/** Returns the term of the last entry in a log. */
+export function lastTermOf({ entries, snapshot }: Recovered): Term {
+  return entries.at(-1)?.term ?? snapshot.term;
+}
+
+/**
+ * Refuses a log whose term is too close to the maximum for further elections. Elections alone never
+ * get there, but a non-member that connected to an older release may have caused it.
+ *
+ * @throws NodeFault TermExhausted
+ */
+export function checkTermUsable(recovered: Recovered, path: string): void {
+  const term = Math.max(recovered.hardState.term, lastTermOf(recovered));
+  if (term <= TERM_USABLE_MAX) return;
+  const what = `term ${term} is near the largest, no election can go on from there`;
+  const alone = 'start the survivor with the longest log with --force-new-cluster';
+  const remedy = `if the others run, remove this member and add it anew; if not, ${alone}`;
+  throw new NodeFault(FaultKind.TermExhausted, what, { path, remedy });
 }

@@ -14,7 +14,7 @@ import {
 import { decodeConfiguration, encodeConfiguration } from '../../../src/base/configuration.ts';
 import { createSystemDisk } from '../../../src/node/disk/disk.ts';
 import { forceNewCluster } from '../../../src/node/start/force-new-cluster.ts';
-import { checkTermUsable } from '../../../src/node/start/usable-term.ts';
+import { checkTermUsable } from '../../../src/node/start/start-checks.ts';
 import type { Recovered } from '../../../src/node/wal/recover.ts';
 import { openWal, type Wal } from '../../../src/node/wal/wal.ts';
 
