@@ -1,7 +1,13 @@
-/**
- * Parses the subset of proto3 that proto/ uses: imports, messages, enums, oneofs, services, and the
- * `jstype` and `google.api.http` options.
- */
+/** Parses .proto files with protobufjs and reduces them to what the generators need. */
+
+import protobuf from 'protobufjs';
+
+/** A reference to a message or an enum. `fullName` starts with a dot. */
+export type ProtoReference = {
+  readonly name: string;
+  readonly fullName: string;
+  readonly isEnum: boolean;
+};
 
 /** A field of a message. */
 export type ProtoField = {
@@ -9,6 +15,8 @@ export type ProtoField = {
   readonly number: number;
   /** The type as written: a scalar type, or the name of a message or enum. */
   readonly type: string;
+  /** The message or enum that `type` names; undefined for a scalar. */
+  readonly reference: ProtoReference | undefined;
   readonly isRepeated: boolean;
   /** True if the field has the option `jstype = JS_NUMBER`. */
   readonly isNumber: boolean;
@@ -21,15 +29,15 @@ export type ProtoEnum = { readonly name: string; readonly values: readonly strin
 /** A message definition. */
 export type ProtoMessage = {
   readonly name: string;
-  readonly fields: ProtoField[];
-  readonly enums: ProtoEnum[];
+  readonly fields: readonly ProtoField[];
+  readonly enums: readonly ProtoEnum[];
 };
 
 /** A method of a service. */
 export type ProtoMethod = {
   readonly name: string;
-  readonly request: string;
-  readonly response: string;
+  readonly request: ProtoReference;
+  readonly response: ProtoReference;
   readonly streamsRequests: boolean;
   readonly streamsResponses: boolean;
   readonly httpPaths: readonly string[];
@@ -50,161 +58,84 @@ export type ProtoFile = {
   readonly services: readonly ProtoService[];
 };
 
-const TOKEN = /\s+|\/\/[^\n]*|("[^"]*"|[A-Za-z_][\w.]*|\d+|[{}()[\]=;,:])/gy;
+/** The value of the `google.api.http` option. */
+type HttpRule = { readonly post: string; readonly additional_bindings?: HttpRule | HttpRule[] };
 
 /**
- * Parses a .proto file.
+ * Parses .proto files and resolves the type names in them.
  *
- * @throws Error with the file name and the text near the syntax error
+ * @param texts the contents of each file by its name, including the files that others import
+ * @throws Error for a syntax error, an unknown type, or a feature that the codec does not support
  */
-export function parseProto(name: string, text: string): ProtoFile {
-  return new Parser(name, text).file();
+export function parseProtos(texts: ReadonlyMap<string, string>): ProtoFile[] {
+  const root = new protobuf.Root();
+  const parsed = [...texts].map(([name, text]) => {
+    // protobufjs records this name in error messages and in the definitions of the file.
+    Object.assign(protobuf.parse, { filename: name });
+    return { name, text, header: protobuf.parse(text, root, { keepCase: true }) };
+  });
+  root.resolveAll();
+  return parsed.map(({ name, text, header }) => {
+    const { package: packageName = '', imports = [] } = header;
+    const own = root.define(packageName).nestedArray.filter(({ filename }) => filename === name);
+    return {
+      name,
+      comment: /^\/\/ (.*)/.exec(text)?.[1] ?? '',
+      package: packageName,
+      imports,
+      messages: own.filter((each) => each instanceof protobuf.Type).map(toMessage),
+      enums: own.filter((each) => each instanceof protobuf.Enum).map(toEnum),
+      services: own.filter((each) => each instanceof protobuf.Service).map(toService),
+    };
+  });
 }
 
-class Parser {
-  readonly #name: string;
-  readonly #comment: string;
-  readonly #tokens: string[] = [];
-  #slot = 0;
+function toMessage({ name, fieldsArray, nestedArray }: protobuf.Type): ProtoMessage {
+  const enums = nestedArray.filter((each) => each instanceof protobuf.Enum);
+  if (enums.length < nestedArray.length) throw new Error(`${name}: only enums may be nested`);
+  return { name, fields: fieldsArray.map(toField), enums: enums.map(toEnum) };
+}
 
-  constructor(name: string, text: string) {
-    this.#name = name;
-    this.#comment = /^\/\/ (.*)/.exec(text)?.[1] ?? '';
-    TOKEN.lastIndex = 0;
-    while (TOKEN.lastIndex < text.length) {
-      const at = TOKEN.lastIndex;
-      const match = TOKEN.exec(text);
-      if (match === null) throw new Error(`${name}: cannot read ${text.slice(at, at + 20)}`);
-      if (match[1] !== undefined) this.#tokens.push(match[1]);
-    }
-  }
+function toField(field: protobuf.Field): ProtoField {
+  if (field.map) throw new Error(`${field.fullName}: map fields are not supported`);
+  return {
+    name: field.name,
+    number: field.id,
+    type: field.type,
+    reference: field.resolvedType === null ? undefined : toReference(field.resolvedType),
+    isRepeated: field.repeated,
+    isNumber: field.getOption('jstype') === 'JS_NUMBER',
+    oneof: field.partOf?.name,
+  };
+}
 
-  file(): ProtoFile {
-    let packageName = '';
-    const imports: string[] = [];
-    const messages: ProtoMessage[] = [];
-    const enums: ProtoEnum[] = [];
-    const services: ProtoService[] = [];
-    while (this.#slot < this.#tokens.length) {
-      const word = this.#take();
-      if (word === 'syntax') this.#expect('=', '"proto3"', ';');
-      else if (word === 'package') packageName = this.#statement();
-      else if (word === 'import') imports.push(this.#statement().slice(1, -1));
-      else if (word === 'message') messages.push(this.#message());
-      else if (word === 'enum') enums.push(this.#enum());
-      else if (word === 'service') services.push(this.#service());
-      else throw this.#error(word);
-    }
-    const { name, comment } = { name: this.#name, comment: this.#comment };
-    return { name, comment, package: packageName, imports, messages, enums, services };
+function toEnum({ name, values }: protobuf.Enum): ProtoEnum {
+  if (Object.values(values).some((number, slot) => number !== slot)) {
+    throw new Error(`${name}: enum values must be consecutive from 0`);
   }
+  return { name, values: Object.keys(values) };
+}
 
-  #message(): ProtoMessage {
-    const message: ProtoMessage = { name: this.#take(), fields: [], enums: [] };
-    this.#expect('{');
-    while (!this.#skip('}')) {
-      const word = this.#take();
-      if (word === 'enum') message.enums.push(this.#enum());
-      else if (word === 'oneof') {
-        const oneof = this.#take();
-        this.#expect('{');
-        while (!this.#skip('}')) message.fields.push(this.#field(this.#take(), oneof));
-      } else message.fields.push(this.#field(word, undefined));
-    }
-    return message;
-  }
+function toService({ name, methodsArray }: protobuf.Service): ProtoService {
+  return { name, methods: methodsArray.map(toMethod) };
+}
 
-  #field(word: string, oneof: string | undefined): ProtoField {
-    const isRepeated = word === 'repeated';
-    const type = isRepeated ? this.#take() : word;
-    const name = this.#take();
-    this.#expect('=');
-    const number = Number(this.#take());
-    const isNumber = this.#skip('[');
-    if (isNumber) this.#expect('jstype', '=', 'JS_NUMBER', ']');
-    this.#expect(';');
-    return { name, number, type, isRepeated, isNumber, oneof };
-  }
+function toMethod(method: protobuf.Method): ProtoMethod {
+  const options: readonly Record<string, HttpRule>[] = method.parsedOptions ?? [];
+  return {
+    name: method.name,
+    request: toReference(method.resolvedRequestType!),
+    response: toReference(method.resolvedResponseType!),
+    streamsRequests: method.requestStream === true,
+    streamsResponses: method.responseStream === true,
+    httpPaths: options.flatMap((option) => option['(google.api.http)'] ?? []).flatMap(pathsOf),
+  };
+}
 
-  #enum(): ProtoEnum {
-    const name = this.#take();
-    const values: string[] = [];
-    this.#expect('{');
-    while (!this.#skip('}')) {
-      values.push(this.#take());
-      this.#expect('=', String(values.length - 1), ';');
-    }
-    return { name, values };
-  }
+function pathsOf({ post, additional_bindings: more = [] }: HttpRule): string[] {
+  return [post, ...[more].flat().flatMap(pathsOf)];
+}
 
-  #service(): ProtoService {
-    const name = this.#take();
-    const methods: ProtoMethod[] = [];
-    this.#expect('{');
-    while (!this.#skip('}')) methods.push(this.#method());
-    return { name, methods };
-  }
-
-  #method(): ProtoMethod {
-    this.#expect('rpc');
-    const name = this.#take();
-    this.#expect('(');
-    const streamsRequests = this.#skip('stream');
-    const request = this.#take();
-    this.#expect(')', 'returns', '(');
-    const streamsResponses = this.#skip('stream');
-    const response = this.#take();
-    this.#expect(')');
-    const httpPaths = this.#skip(';') ? [] : this.#httpPaths();
-    return { name, request, response, streamsRequests, streamsResponses, httpPaths };
-  }
-
-  /** Returns the POST paths of the google.api.http option and ignores its other fields. */
-  #httpPaths(): string[] {
-    const paths: string[] = [];
-    this.#expect('{', 'option', '(', 'google.api.http', ')', '=');
-    let depth = 0;
-    do {
-      const word = this.#take();
-      if (word === '{') depth += 1;
-      else if (word === '}') depth -= 1;
-      else if (word === 'post') {
-        this.#expect(':');
-        paths.push(this.#take().slice(1, -1));
-      }
-    } while (depth > 0);
-    this.#expect(';', '}');
-    return paths;
-  }
-
-  #statement(): string {
-    const word = this.#take();
-    this.#expect(';');
-    return word;
-  }
-
-  #take(): string {
-    const token = this.#tokens[this.#slot];
-    if (token === undefined) throw this.#error('the end');
-    this.#slot += 1;
-    return token;
-  }
-
-  #skip(token: string): boolean {
-    if (this.#tokens[this.#slot] !== token) return false;
-    this.#slot += 1;
-    return true;
-  }
-
-  #expect(...tokens: readonly string[]): void {
-    for (const token of tokens) {
-      const found = this.#take();
-      if (found !== token) throw this.#error(`${found}, expected ${token}`);
-    }
-  }
-
-  #error(found: string): Error {
-    const before = this.#tokens.slice(Math.max(0, this.#slot - 6), this.#slot).join(' ');
-    return new Error(`${this.#name}: unexpected ${found} in: ${before}`);
-  }
+function toReference(type: protobuf.Type | protobuf.Enum): ProtoReference {
+  return { name: type.name, fullName: type.fullName, isEnum: type instanceof protobuf.Enum };
 }

@@ -1,6 +1,12 @@
 /** Generates the source of src/etcd/schema: types, field tables and file descriptors. */
 
-import type { ProtoEnum, ProtoField, ProtoFile, ProtoMessage } from './schema-parser.ts';
+import type {
+  ProtoEnum,
+  ProtoField,
+  ProtoFile,
+  ProtoMessage,
+  ProtoService,
+} from './schema-parser.ts';
 
 /** The field kind, TypeScript type and default value of each scalar type. */
 const SCALARS: Readonly<Record<string, readonly [kind: string, type: string, zero: string]>> = {
@@ -13,44 +19,16 @@ const SCALARS: Readonly<Record<string, readonly [kind: string, type: string, zer
   bytes: ['Bytes', 'Buffer', 'NO_BYTES'],
 };
 
-/** The definition that a type name refers to. */
-type ResolvedType =
-  | { readonly kind: 'enum'; readonly enumeration: ProtoEnum; readonly file: ProtoFile }
-  | { readonly kind: 'message'; readonly message: ProtoMessage; readonly file: ProtoFile };
-
-/** Resolves a type name as used in `file`, optionally in the scope of a message. */
-function resolveType(
-  name: string,
-  file: ProtoFile,
-  within: ProtoMessage | undefined,
-  files: readonly ProtoFile[],
-): ResolvedType {
-  const nested = within?.enums.find((each) => each.name === name);
-  if (nested !== undefined) return { kind: 'enum', enumeration: nested, file };
-  for (const other of [file, ...files]) {
-    const isVisible = other === file || file.imports.includes(other.name);
-    if (!isVisible) continue;
-    const prefix = `${other.package}.`;
-    const bare = name.startsWith(prefix) ? name.slice(prefix.length) : name;
-    if (bare === name && other.package !== file.package) continue;
-    const message = other.messages.find((each) => each.name === bare);
-    if (message !== undefined) return { kind: 'message', message, file: other };
-    const enumeration = other.enums.find((each) => each.name === bare);
-    if (enumeration !== undefined) return { kind: 'enum', enumeration, file: other };
-  }
-  throw new Error(`${file.name}: unknown type ${name}`);
-}
-
 /** Returns the TypeScript source for a .proto file. */
 export function writeSchema(file: ProtoFile, files: readonly ProtoFile[]): string {
   const body = [
     ...file.enums.map((each) => writeEnum(file.package, each)),
     ...file.messages.flatMap((message) => [
       ...message.enums.map((each) => writeEnum(`${file.package}.${message.name}`, each)),
-      writeType(file, message, files),
-      writeTable(file, message, files),
+      writeType(message),
+      writeTable(file, message),
     ]),
-    ...file.services.flatMap((service) => writeService(file, service, files)),
+    ...file.services.flatMap((service) => writeService(file, service)),
   ].join('\n');
   const comment = file.comment.replace(/\.$/, '');
   const source = `Generated from proto/${file.name} by scripts/schema.ts. Do not edit.`;
@@ -79,9 +57,9 @@ function writeEnum(scope: string, { name, values }: ProtoEnum): string {
   return `export const ${name}: EnumType = { name: '${scope}.${name}', values: [${list}] };\n`;
 }
 
-function writeType(file: ProtoFile, message: ProtoMessage, files: readonly ProtoFile[]): string {
+function writeType(message: ProtoMessage): string {
   const lines = message.fields.map((each) => {
-    const type = typeOf(file, message, each, files);
+    const type = typeOf(each);
     if (each.isRepeated) return `  ${each.name}: ${type}[];`;
     return `  ${each.name}: ${type}${isOptional(type, each) ? ' | undefined' : ''};`;
   });
@@ -94,26 +72,24 @@ function isOptional(type: string, each: ProtoField): boolean {
   return each.oneof !== undefined || !isScalar;
 }
 
-function typeOf(
-  file: ProtoFile,
-  message: ProtoMessage,
-  each: ProtoField,
-  files: readonly ProtoFile[],
-): string {
+function typeOf(each: ProtoField): string {
   if (each.isNumber) return 'number';
-  const scalar = SCALARS[each.type];
-  if (scalar !== undefined) return scalar[1];
-  const resolved = resolveType(each.type, file, message, files);
-  return resolved.kind === 'enum' ? 'number' : resolved.message.name;
+  const { reference } = each;
+  if (reference !== undefined) return reference.isEnum ? 'number' : reference.name;
+  return scalarOf(each)[1];
 }
 
-function writeTable(file: ProtoFile, message: ProtoMessage, files: readonly ProtoFile[]): string {
+function scalarOf({ name, type }: ProtoField): (typeof SCALARS)[string] {
+  const scalar = SCALARS[type];
+  if (scalar === undefined) throw new Error(`field ${name}: type ${type} is not supported`);
+  return scalar;
+}
+
+function writeTable(file: ProtoFile, message: ProtoMessage): string {
   const { name } = message;
-  const zeros = message.fields.map(
-    (each) => `${each.name}: ${defaultValueOf(file, message, each, files)}`,
-  );
+  const zeros = message.fields.map((each) => `${each.name}: ${defaultValueOf(each)}`);
   const fields = [...message.fields].sort((a, b) => a.number - b.number);
-  const rows = fields.map((each) => `    ${rowOf(file, message, each, files)},`);
+  const rows = fields.map((each) => `    ${rowOf(each)},`);
   const list = rows.length === 0 ? '[]' : `[\n${rows.join('\n')}\n  ]`;
   return `export const ${name}: MessageType<${name}> = new MessageType(
   '${file.package}.${name}',
@@ -123,32 +99,21 @@ function writeTable(file: ProtoFile, message: ProtoMessage, files: readonly Prot
 `;
 }
 
-function defaultValueOf(
-  file: ProtoFile,
-  message: ProtoMessage,
-  each: ProtoField,
-  files: readonly ProtoFile[],
-): string {
+function defaultValueOf(each: ProtoField): string {
   if (each.isRepeated) return '[]';
-  const type = typeOf(file, message, each, files);
+  const type = typeOf(each);
   if (isOptional(type, each)) return 'undefined';
   return each.isNumber ? '0' : (SCALARS[each.type]?.[2] ?? '0');
 }
 
-function rowOf(
-  file: ProtoFile,
-  message: ProtoMessage,
-  each: ProtoField,
-  files: readonly ProtoFile[],
-): string {
+function rowOf(each: ProtoField): string {
   const traits: string[] = [];
-  let kind = SCALARS[each.type]?.[0];
-  if (each.isNumber) kind = `${kind}Number`;
-  if (kind === undefined) {
-    const resolved = resolveType(each.type, file, message, files);
-    kind = resolved.kind === 'enum' ? 'Int32' : 'Message';
-    if (resolved.kind === 'enum') traits.push(`values: ${resolved.enumeration.name}`);
-    else traits.push(`message: ${resolved.message.name}`);
+  const { reference } = each;
+  let kind: string;
+  if (reference === undefined) kind = `${scalarOf(each)[0]}${each.isNumber ? 'Number' : ''}`;
+  else {
+    kind = reference.isEnum ? 'Int32' : 'Message';
+    traits.push(`${reference.isEnum ? 'values' : 'message'}: ${reference.name}`);
   }
   if (each.isRepeated) traits.push('isRepeated: true');
   if (each.oneof !== undefined) traits.push(`oneof: '${each.oneof}'`);
@@ -156,17 +121,9 @@ function rowOf(
   return `field(${each.number}, '${each.name}', Kind.${kind}${more})`;
 }
 
-function writeService(
-  file: ProtoFile,
-  service: ProtoFile['services'][number],
-  files: readonly ProtoFile[],
-): string[] {
+function writeService(file: ProtoFile, service: ProtoService): string[] {
   const rows = service.methods.map((method) => {
-    const nameOf = (type: string): string => {
-      const resolved = resolveType(type, file, undefined, files);
-      return resolved.kind === 'message' ? resolved.message.name : '';
-    };
-    const [request, response] = [nameOf(method.request), nameOf(method.response)];
+    const [request, response] = [method.request.name, method.response.name];
     const type = `Method<${request}, ${response}>`;
     return {
       type: `  readonly ${method.name}: ${type};`,

@@ -10,7 +10,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { describeFile } from './schema-descriptor.ts';
-import { type ProtoFile, parseProto } from './schema-parser.ts';
+import { parseProtos } from './schema-parser.ts';
 import { writeDescriptors, writeSchema } from './schema-typescript.ts';
 
 const root = resolve(import.meta.dirname, '..');
@@ -30,9 +30,8 @@ function main(): void {
 /** Returns the contents of all generated files, by path. */
 function generateAll(): Map<string, string> {
   const names = readdirSync(join(root, 'proto')).filter((name) => name.endsWith('.proto'));
-  const files: ProtoFile[] = names
-    .sort()
-    .map((name) => parseProto(name, readFileSync(join(root, 'proto', name), 'utf8')));
+  const read = (name: string): string => readFileSync(join(root, 'proto', name), 'utf8');
+  const files = parseProtos(new Map(names.sort().map((name) => [name, read(name)])));
   const generated = new Map<string, string>();
   for (const file of files) generated.set(pathOf(file.name), writeSchema(file, files));
   const descriptors = files.map((file) => describeFile(file, files));

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../../include/log.ts';
-import { parseProto } from '../../../../scripts/schema-parser.ts';
+import { parseProtos } from '../../../../scripts/schema-parser.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
 import { AuthService } from '../../../../src/etcd/schema/auth.ts';
@@ -39,9 +39,8 @@ t.setTimeout(120_000);
 
 /** Every field that a request can carry, at any depth, as `service/Method Message.field`. */
 function fieldsInProto(): string[] {
-  const files = readdirSync(PROTO).map((name) =>
-    parseProto(name, readFileSync(join(PROTO, name), 'utf8')),
-  );
+  const read = (name: string): string => readFileSync(join(PROTO, name), 'utf8');
+  const files = parseProtos(new Map(readdirSync(PROTO).map((name) => [name, read(name)])));
   const messages = new Map(
     files.flatMap((file) => file.messages.map((each) => [`${file.package}.${each.name}`, each])),
   );
@@ -61,7 +60,7 @@ function fieldsInProto(): string[] {
   return files.flatMap(({ package: scope, services }) =>
     services.flatMap((service) =>
       service.methods.flatMap(({ name, request }) =>
-        fieldsOf(scope, request).map((field) => `${scope}.${service.name}/${name} ${field}`),
+        fieldsOf(scope, request.name).map((field) => `${scope}.${service.name}/${name} ${field}`),
       ),
     ),
   );
