@@ -1,5 +1,5 @@
 /**
- * Generates the gateway's message types. Each proto/*.proto becomes one file in src/etcd/schema,
+ * Generates etcd's message types. Each proto/*.proto becomes one file in src/etcd/schema,
  * and descriptors.ts holds the descriptors for server reflection.
  *
  *   node scripts/schema.ts           writes the files
@@ -15,6 +15,9 @@ import { writeDescriptors, writeSchema } from './schema-typescript.ts';
 
 const root = resolve(import.meta.dirname, '..');
 const folder = join(root, 'src', 'etcd', 'schema');
+
+/** Describes etcd's files on disk, so server reflection does not list it. */
+const STORAGE_PROTO = 'storage.proto';
 
 main();
 
@@ -34,7 +37,8 @@ function generateAll(): Map<string, string> {
   const files = parseProtos(new Map(names.sort().map((name) => [name, read(name)])));
   const generated = new Map<string, string>();
   for (const file of files) generated.set(pathOf(file.name), writeSchema(file, files));
-  const descriptors = files.map((file) => describeFile(file, files));
+  const api = files.filter(({ name }) => name !== STORAGE_PROTO);
+  const descriptors = api.map((file) => describeFile(file, api));
   generated.set(join(folder, 'descriptors.ts'), writeDescriptors(descriptors));
   return new Map([...generated].map(([path, text]) => [path, format(path, text)]));
 }

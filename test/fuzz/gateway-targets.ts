@@ -3,9 +3,10 @@
 import { Duplex } from 'node:stream';
 import { LIMITS } from '../../include/limits.ts';
 import type { Clock } from '../../src/base/clock.ts';
-import { decode, ProtobufError } from '../../src/etcd/protobuf/decode.ts';
+import { decode } from '../../src/etcd/protobuf/decode.ts';
 import { encode } from '../../src/etcd/protobuf/encode.ts';
 import { fromJson, JsonError, toJson } from '../../src/etcd/protobuf/json.ts';
+import { ProtobufError } from '../../src/etcd/protobuf/wire.ts';
 import { Outboxes } from '../../src/gateway/calls/outbox.ts';
 import { JsonSplitter } from '../../src/gateway/http/json-splitter.ts';
 import {

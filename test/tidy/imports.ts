@@ -35,7 +35,7 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
     'gateway',
     'dns',
   ],
-  ui: [],
+  ui: ['etcd'],
   sim: ['base', 'rpc', 'kvstore', 'node', 'node/raft', 'client', 'gateway'],
   main: ['commands'],
   kvorum: ['base', 'rpc', 'node', 'client'],

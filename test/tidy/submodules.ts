@@ -26,7 +26,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'lmdb',
     'map',
   ],
-  etcd: ['store', 'wal', 'database', 'bbolt', 'schema', 'protobuf', TOP],
+  etcd: ['store', 'wal', 'database', 'bbolt', 'schema', TOP, 'protobuf'],
   node: [
     TOP,
     'admit',

@@ -12,14 +12,16 @@ import {
 } from '../../../include/kvstore.ts';
 import { TXN_OPS_CEILING } from '../../../include/limits.ts';
 import { type Command, FrameType, type InternalCommand } from '../../../include/rpc.ts';
-import { corruptFileError } from '../../etcd/corruption.ts';
-import { FieldReader, Wire } from '../../etcd/database/fields.ts';
-import { decode, ProtobufError } from '../../etcd/protobuf/decode.ts';
+import { asCorruption, corruptFileError, decodeRecord } from '../../etcd/corruption.ts';
+import { decode } from '../../etcd/protobuf/decode.ts';
 import type { MessageType } from '../../etcd/protobuf/schema.ts';
+import { ProtobufError, WireReader, WireType } from '../../etcd/protobuf/wire.ts';
 import * as roles from '../../etcd/schema/auth-roles.ts';
 import * as users from '../../etcd/schema/auth-users.ts';
 import * as kv from '../../etcd/schema/kv.ts';
 import { LeaseGrantRequest, LeaseRevokeRequest } from '../../etcd/schema/lease.ts';
+import { AlarmRequest } from '../../etcd/schema/maintenance.ts';
+import { LeaseCheckpointRequest, RequestHeader } from '../../etcd/schema/storage.ts';
 import { RpcError } from '../../gateway/calls/call.ts';
 import { deleteRequest, putRequest, txnRequest } from '../../gateway/v3/kv-requests.ts';
 
@@ -73,40 +75,40 @@ export async function changeOf(data: Buffer, hash: Hash): Promise<Change | undef
 
 /** Reads which user sent the request in an entry. @throws KvorumError FrameMalformed */
 export function principalOf(data: Buffer): EtcdPrincipal {
-  let user = '';
-  let authRevision = 0;
   const header = findField(data, (field) => field === Field.Header);
-  const fields = new FieldReader().open(header?.bytes ?? Buffer.alloc(0));
-  while (fields.next()) {
-    if (fields.field === 2) user = fields.bytes.toString();
-    else if (fields.field === 3) authRevision = fields.number;
-  }
-  return { user, authRevision };
+  if (header === undefined) return { user: '', authRevision: 0 };
+  if (header.bytes === undefined) throw corruptFileError('a request header is not a message');
+  const { username, auth_revision } = decodeRecord(RequestHeader, header.bytes);
+  return { user: username, authRevision: auth_revision };
 }
 
 /** Reads the alarm that an entry changes, if any. @throws KvorumError FrameMalformed */
 export function alarmChangeOf(data: Buffer): AlarmChange | undefined {
   const request = findField(data, isRequestField);
-  if (request?.field !== Field.Alarm || request.wire !== Wire.Bytes) return undefined;
-  let action = 0;
-  let memberId = 0n;
-  let kind = 0;
-  const fields = new FieldReader().open(request.bytes);
-  while (fields.next()) {
-    if (fields.field === 1) action = fields.number;
-    else if (fields.field === 2) memberId = fields.int64;
-    else if (fields.field === 3) kind = fields.number;
-  }
+  if (request?.field !== Field.Alarm || request.bytes === undefined) return undefined;
+  const { action, memberID, alarm: kind } = decodeRecord(AlarmRequest, request.bytes);
   const isActive = action === AlarmRequestAction.Activate;
   if (!isActive && action !== AlarmRequestAction.Deactivate) return undefined;
-  return { memberId, kind, isActive };
+  return { memberId: BigInt.asIntN(64, memberID), kind, isActive };
 }
 
-/** Returns a reader positioned at the first matching field of a message. */
-function findField(message: Buffer, matches: (field: number) => boolean): FieldReader | undefined {
-  const fields = new FieldReader().open(message);
-  while (fields.next()) if (matches(fields.field)) return fields;
-  return undefined;
+/** A field of a request. `bytes` is undefined if the field is not length-delimited. */
+type FoundField = { readonly field: number; readonly bytes: Buffer | undefined };
+
+/** Returns the first matching field of a message. @throws KvorumError FrameMalformed */
+function findField(message: Buffer, matches: (field: number) => boolean): FoundField | undefined {
+  const wire = new WireReader(message);
+  try {
+    while (wire.nextField(message.length)) {
+      const { field, wireType, valueStart, position } = wire;
+      if (!matches(field)) continue;
+      const isSized = wireType === WireType.Sized;
+      return { field, bytes: isSized ? message.subarray(valueStart, position) : undefined };
+    }
+    return undefined;
+  } catch (error) {
+    throw asCorruption(error);
+  }
 }
 
 function isRequestField(field: number): boolean {
@@ -115,7 +117,7 @@ function isRequestField(field: number): boolean {
 
 async function readChange(data: Buffer, hash: Hash): Promise<Change | undefined> {
   const request = findField(data, isRequestField);
-  if (request?.wire !== Wire.Bytes || WITHOUT_EFFECT.includes(request.field)) return undefined;
+  if (request?.bytes === undefined || WITHOUT_EFFECT.includes(request.field)) return undefined;
   return changeIn(request.field, request.bytes, hash);
 }
 
@@ -137,29 +139,18 @@ async function changeIn(field: number, bytes: Buffer, hash: Hash): Promise<Chang
     }
     case 9:
       return { type: FrameType.LeaseRevoke, body: { id: read(LeaseRevokeRequest).ID } };
-    case 11:
-      return { type: FrameType.LeaseCheckpoint, body: { checkpoints: checkpointsIn(bytes) } };
+    case 11: {
+      const checkpoints = read(LeaseCheckpointRequest).checkpoints.map(({ ID, remaining_TTL }) => ({
+        id: ID,
+        remainingSeconds: remaining_TTL,
+      }));
+      return { type: FrameType.LeaseCheckpoint, body: { checkpoints } };
+    }
     default: {
       const body = await authChange(field, read, hash);
       return body && { type: FrameType.Auth, body };
     }
   }
-}
-
-function checkpointsIn(bytes: Buffer) {
-  const checkpoints: { id: bigint; remainingSeconds: number }[] = [];
-  const list = new FieldReader().open(bytes);
-  while (list.next()) {
-    let id = 0n;
-    let remainingSeconds = 0;
-    const checkpoint = new FieldReader().open(list.bytes);
-    while (checkpoint.next()) {
-      if (checkpoint.field === 1) id = checkpoint.int64;
-      else if (checkpoint.field === 2) remainingSeconds = checkpoint.number;
-    }
-    checkpoints.push({ id, remainingSeconds });
-  }
-  return checkpoints;
 }
 
 type Read = <T>(type: MessageType<T>) => T;

@@ -18,8 +18,14 @@
 import type { EtcdAlarm, EtcdLease, EtcdMeta } from '../../../include/etcd-files.ts';
 import type { Permission, PermissionType } from '../../../include/kvstore.ts';
 import type { BoltReader } from '../bbolt/reader.ts';
-import { corruptFileError } from '../corruption.ts';
-import { FieldReader } from './fields.ts';
+import { corruptFileError, decodeRecord } from '../corruption.ts';
+import {
+  StoredAlarm,
+  StoredLease,
+  type StoredPermission,
+  StoredRole,
+  StoredUser,
+} from '../schema/storage.ts';
 
 /** Names of buckets. */
 export const Bucket = {
@@ -42,9 +48,6 @@ export const TOMBSTONE_BYTES = 18;
 /** The separator in a revision key ('_'), and the suffix of a tombstone ('t'). */
 export const REVISION_MARK = 0x5f;
 export const TOMBSTONE_MARK = 0x74;
-
-const fields = new FieldReader();
-const inner = new FieldReader();
 
 /** Returns the main revision of a revision key. */
 export function mainOf(revision: Buffer): number {
@@ -91,14 +94,8 @@ export function countMembers(database: BoltReader): number {
 /** Reads the active alarms. */
 export function readAlarms(database: BoltReader): EtcdAlarm[] {
   return [...readPairs(database, Bucket.Alarm).keys()].map((key) => {
-    let memberId = 0n;
-    let kind = 0;
-    fields.open(Buffer.from(key, 'latin1'));
-    while (fields.next()) {
-      if (fields.field === 1) memberId = fields.int64;
-      else if (fields.field === 2) kind = fields.number;
-    }
-    return { memberId, kind };
+    const { memberID = 0n, alarm } = decodeRecord(StoredAlarm, Buffer.from(key, 'latin1'));
+    return { memberId: memberID, kind: alarm };
   });
 }
 
@@ -106,16 +103,8 @@ export function readAlarms(database: BoltReader): EtcdAlarm[] {
 export function* readLeases(database: BoltReader): Generator<EtcdLease, void> {
   for (const leaf of database.leaves(Bucket.Lease)) {
     for (let slot = 0; slot < leaf.count; slot += 1) {
-      let ttlSeconds = 0;
-      let remainingSeconds = 0;
-      let id = 0n;
-      fields.open(leaf.value(slot));
-      while (fields.next()) {
-        if (fields.field === 1) id = fields.int64;
-        else if (fields.field === 2) ttlSeconds = fields.number;
-        else if (fields.field === 3) remainingSeconds = fields.number;
-      }
-      yield { id, ttlSeconds, remainingSeconds };
+      const { ID, TTL, RemainingTTL } = decodeRecord(StoredLease, leaf.value(slot));
+      yield { id: ID, ttlSeconds: TTL, remainingSeconds: RemainingTTL };
     }
   }
 }
@@ -124,14 +113,8 @@ export function* readLeases(database: BoltReader): Generator<EtcdLease, void> {
 export function* readUsers(database: BoltReader) {
   for (const leaf of database.leaves(Bucket.AuthUsers)) {
     for (let slot = 0; slot < leaf.count; slot += 1) {
-      const roles: string[] = [];
-      let passwordHash = '';
-      fields.open(leaf.value(slot));
-      while (fields.next()) {
-        if (fields.field === 2) passwordHash = fields.bytes.toString();
-        else if (fields.field === 3) roles.push(fields.bytes.toString());
-      }
-      yield { name: leaf.key(slot).toString(), passwordHash, roles };
+      const { password, roles } = decodeRecord(StoredUser, leaf.value(slot));
+      yield { name: leaf.key(slot).toString(), passwordHash: password, roles };
     }
   }
 }
@@ -140,28 +123,20 @@ export function* readUsers(database: BoltReader) {
 export function* readRoles(database: BoltReader) {
   for (const leaf of database.leaves(Bucket.AuthRoles)) {
     for (let slot = 0; slot < leaf.count; slot += 1) {
-      const permissions: Permission[] = [];
-      fields.open(leaf.value(slot));
-      while (fields.next()) {
-        if (fields.field === 2) permissions.push(decodePermission(fields.bytes));
-      }
-      yield { name: leaf.key(slot).toString(), permissions };
+      const { keyPermission } = decodeRecord(StoredRole, leaf.value(slot));
+      yield { name: leaf.key(slot).toString(), permissions: keyPermission.map(toPermission) };
     }
   }
 }
 
-function decodePermission(bytes: Buffer): Permission {
-  let type = 0;
-  let key: Buffer = Buffer.alloc(0);
-  let rangeEnd: Buffer = Buffer.alloc(0);
-  inner.open(bytes);
-  while (inner.next()) {
-    if (inner.field === 1) type = inner.number;
-    else if (inner.field === 2) key = Buffer.from(inner.bytes);
-    else if (inner.field === 3) rangeEnd = Buffer.from(inner.bytes);
-  }
-  if (type > 2) throw corruptFileError(`a permission has type ${type}`);
-  return { type: type as PermissionType, key, rangeEnd, isDenial: false };
+function toPermission({ permType, key, range_end }: StoredPermission): Permission {
+  if (permType > 2) throw corruptFileError(`a permission has type ${permType}`);
+  return {
+    type: permType as PermissionType,
+    key: Buffer.from(key ?? []),
+    rangeEnd: Buffer.from(range_end),
+    isDenial: false,
+  };
 }
 
 /** Reads all pairs of a small bucket. */

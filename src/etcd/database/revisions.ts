@@ -4,9 +4,9 @@
  */
 
 import type { BoltReader, Leaf } from '../bbolt/reader.ts';
-import { corruptFileError } from '../corruption.ts';
+import { asCorruption, corruptFileError } from '../corruption.ts';
+import { WireReader, WireType } from '../protobuf/wire.ts';
 import { Bucket, checkRevisionKey, readCounter } from './database.ts';
-import { FieldReader, Wire } from './fields.ts';
 
 /** A cursor over revisions. For a deletion, the pair's fields other than the key are 0. */
 export class RevisionReader {
@@ -23,7 +23,7 @@ export class RevisionReader {
   valueStart = 0;
   valueEnd = 0;
   readonly #leaves: Iterator<Leaf, void>;
-  readonly #fields = new FieldReader();
+  readonly #wire = new WireReader<Buffer>(Buffer.alloc(0));
   #leaf: Leaf | undefined;
   #slot = 0;
 
@@ -77,23 +77,30 @@ export class RevisionReader {
     this.keyEnd = 0;
     this.valueStart = 0;
     this.valueEnd = 0;
-    this.#readFields(bytes, end, leaf.valueEnd(slot));
+    try {
+      this.#readFields(bytes, end, leaf.valueEnd(slot));
+    } catch (error) {
+      throw asCorruption(error);
+    }
   }
 
+  /** Reads an mvccpb.KeyValue. */
   #readFields(bytes: Buffer, start: number, end: number): void {
-    const fields = this.#fields.open(bytes, start, end);
-    while (fields.next()) {
-      const { field, wire } = fields;
-      if (field === 1 && wire === Wire.Bytes) {
-        this.keyStart = fields.start;
-        this.keyEnd = fields.end;
+    const wire = this.#wire;
+    wire.bytes = bytes;
+    wire.position = start;
+    while (wire.nextField(end)) {
+      const { field, wireType } = wire;
+      if (field === 1 && wireType === WireType.Sized) {
+        this.keyStart = wire.valueStart;
+        this.keyEnd = wire.position;
       } else if (this.isDeletion) continue;
-      else if (field === 2) this.createRevision = fields.number;
-      else if (field === 4) this.version = fields.number;
-      else if (field === 6) this.lease = fields.int64;
-      else if (field === 5 && wire === Wire.Bytes) {
-        this.valueStart = fields.start;
-        this.valueEnd = fields.end;
+      else if (field === 2) this.createRevision = wire.number;
+      else if (field === 4) this.version = wire.number;
+      else if (field === 6) this.lease = wire.int64;
+      else if (field === 5 && wireType === WireType.Sized) {
+        this.valueStart = wire.valueStart;
+        this.valueEnd = wire.position;
       }
     }
   }

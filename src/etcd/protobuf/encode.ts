@@ -8,6 +8,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { type Field, Kind, type Message, type MessageType } from './schema.ts';
+import { HIGH_WORD, WireType } from './wire.ts';
 
 const START_BYTES = 1024;
 
@@ -19,10 +20,6 @@ const RETAINED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Up to this size, a loop copies faster than a call into the engine. */
 const COPY_LOOP_BYTES_MAX = 24;
-
-const WIRE_VARINT = 0;
-const WIRE_SIZED = 2;
-const HIGH_WORD = 0x1_0000_0000;
 
 /** Splits a bigint into words. Arithmetic would allocate three more bigints. */
 const wide = new DataView(new ArrayBuffer(8));
@@ -45,7 +42,7 @@ class ReverseWriter {
   }
 
   /**
-   * Returns the written bytes, preceded by `capacityBytes` of free space, in a buffer that the
+   * Returns the written bytes, preceded by `headroomBytes` of free space, in a buffer that the
    * caller owns. Large messages tend to come in similar sizes, so the replacement buffer is as
    * large.
    */
@@ -148,7 +145,7 @@ export function encodeBorrowed<T>(type: MessageType<T>, message: T): Buffer {
 }
 
 /**
- * Encodes a message. @returns a caller-owned buffer that starts with `capacityBytes` of free space
+ * Encodes a message. @returns a caller-owned buffer that starts with `headroomBytes` of free space
  */
 export function encode<T>(type: MessageType<T>, message: T, headroomBytes = 0): Buffer {
   writer.clear();
@@ -192,7 +189,7 @@ function writeRepeated(field: Field, values: readonly unknown[]): void {
   const before = writer.count;
   for (let slot = values.length - 1; slot >= 0; slot -= 1) writeScalar(field.kind, values[slot]);
   writer.varint(writer.count - before);
-  writer.varint((field.number << 3) | WIRE_SIZED);
+  writer.varint((field.number << 3) | WireType.Sized);
 }
 
 function writeField(field: Field, value: unknown, isZeroWritten: boolean): void {
@@ -200,7 +197,7 @@ function writeField(field: Field, value: unknown, isZeroWritten: boolean): void 
   if (kind < Kind.String) {
     if (!isZeroWritten && (value === 0 || value === false || value === 0n)) return;
     writeScalar(kind, value);
-    writer.varint((number << 3) | WIRE_VARINT);
+    writer.varint((number << 3) | WireType.Varint);
     return;
   }
   const before = writer.count;
@@ -211,7 +208,7 @@ function writeField(field: Field, value: unknown, isZeroWritten: boolean): void 
     else writer.text(value as string);
   }
   writer.varint(writer.count - before);
-  writer.varint((number << 3) | WIRE_SIZED);
+  writer.varint((number << 3) | WireType.Sized);
 }
 
 function writeScalar(kind: Kind, value: unknown): void {

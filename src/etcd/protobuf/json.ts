@@ -5,8 +5,8 @@
  * fields are ignored.
  */
 
-import { MESSAGE_DEPTH_MAX } from './decode.ts';
 import { type EnumType, type Field, Kind, type Message, type MessageType } from './schema.ts';
+import { MESSAGE_DEPTH_MAX } from './wire.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 const INT64_MIN = -(2n ** 63n);

@@ -10,9 +10,9 @@
  */
 
 import { type ByteSource, WAL_RECORD_BYTES_MAX } from '../../../include/etcd-files.ts';
-import { corruptFileError } from '../corruption.ts';
+import { corruptFileError, decodeRecord } from '../corruption.ts';
 import { crc32c } from '../crc32c.ts';
-import { FieldReader } from '../database/fields.ts';
+import { HardState, RaftEntry, WalRecord } from '../schema/storage.ts';
 
 /** The WAL record types. */
 const Kind = { Metadata: 1, Entry: 2, State: 3, Checksum: 4, Snapshot: 5 } as const;
@@ -41,8 +41,6 @@ export type EtcdLog = {
   commit: number;
 };
 
-const fields = new FieldReader();
-
 /** Creates an empty log. */
 export function createLog(): EtcdLog {
   return { entries: new Map(), lastIndex: 0, term: 0, commit: 0 };
@@ -57,10 +55,10 @@ export function createLog(): EtcdLog {
 export function readSegment(log: EtcdLog, source: ByteSource, name: string, after: number): void {
   const records = new Records(source, name);
   const first = records.next();
-  if (first?.kind !== Kind.Checksum) throw corruptFileError(`${name} does not begin as a log does`);
+  if (first?.type !== Kind.Checksum) throw corruptFileError(`${name} does not begin as a log does`);
   let checksum = first.crc;
   for (let record = records.next(); record !== undefined; record = records.next()) {
-    const { kind, crc, data } = record;
+    const { type: kind, crc, data } = record;
     checksum = crc32c(data, checksum);
     if (checksum !== crc)
       throw corruptFileError(`${name} has a wrong checksum at ${records.offset}`);
@@ -73,29 +71,17 @@ export function readSegment(log: EtcdLog, source: ByteSource, name: string, afte
 }
 
 function applyEntryRecord(log: EtcdLog, bytes: Buffer, after: number): void {
-  let type = 0;
-  let term = 0;
-  let index = 0;
-  let data: Buffer = Buffer.alloc(0);
-  fields.open(bytes);
-  while (fields.next()) {
-    if (fields.field === 1) type = fields.number;
-    else if (fields.field === 2) term = fields.number;
-    else if (fields.field === 3) index = fields.number;
-    else if (fields.field === 4) data = Buffer.from(fields.bytes);
-  }
+  const { type, term, index, data } = decodeRecord(RaftEntry, bytes);
   // An entry that a new leader overwrote is dropped, along with all entries after it.
   for (let lost = log.lastIndex; lost > index; lost -= 1) log.entries.delete(lost);
   log.lastIndex = index;
-  if (index > after) log.entries.set(index, { index, term, type, data });
+  if (index > after) log.entries.set(index, { index, term, type, data: Buffer.from(data) });
 }
 
 function applyStateRecord(log: EtcdLog, bytes: Buffer): void {
-  fields.open(bytes);
-  while (fields.next()) {
-    if (fields.field === 1) log.term = fields.number;
-    else if (fields.field === 3) log.commit = fields.number;
-  }
+  const { term, commit } = decodeRecord(HardState, bytes);
+  log.term = term;
+  log.commit = commit;
 }
 
 /** Iterates over the records of a segment. */
@@ -112,7 +98,7 @@ class Records {
   }
 
   /** Returns the next record, or undefined at the end of the file or of its written part. */
-  next(): { readonly kind: number; readonly crc: number; readonly data: Buffer } | undefined {
+  next(): WalRecord | undefined {
     if (this.offset + FRAME_BYTES > this.#source.sizeBytes) return undefined;
     const head = this.#at(this.offset, FRAME_BYTES);
     const recordBytes = head.readUInt32LE(0) + (head.readUInt32LE(4) & 0xff_ffff) * 0x1_0000_0000;
@@ -124,16 +110,7 @@ class Records {
     }
     const record = this.#at(this.offset + FRAME_BYTES, recordBytes);
     this.offset = end;
-    let kind = 0;
-    let crc = 0;
-    let data: Buffer = Buffer.alloc(0);
-    fields.open(record);
-    while (fields.next()) {
-      if (fields.field === 1) kind = fields.number;
-      else if (fields.field === 2) crc = fields.number;
-      else if (fields.field === 3) data = fields.bytes;
-    }
-    return { kind, crc, data };
+    return decodeRecord(WalRecord, record);
   }
 
   /** Returns a view of a byte range, which must be within the file. */

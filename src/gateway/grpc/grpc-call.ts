@@ -8,8 +8,9 @@
 import { GrpcCode, type RpcStatus } from '../../../include/gateway.ts';
 import type { ForwardedPrincipal } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
-import { decode, ProtobufError } from '../../etcd/protobuf/decode.ts';
+import { decode } from '../../etcd/protobuf/decode.ts';
 import { encode } from '../../etcd/protobuf/encode.ts';
+import { ProtobufError } from '../../etcd/protobuf/wire.ts';
 import { BacklogGuard, UNREAD } from '../calls/backlog-guard.ts';
 import type { Budget } from '../calls/budget.ts';
 import { type Call, OK, type Receiver, RpcError } from '../calls/call.ts';

@@ -1,5 +1,6 @@
 /** Best-effort decoding of protobuf messages without a schema. */
 
+import { ProtobufError, WireReader, WireType } from '../../etcd/protobuf/wire.ts';
 import { textOf } from '../key-text.ts';
 
 /** A field: a number, or bytes that may be a string or a nested message. */
@@ -11,49 +12,22 @@ const DEPTH_MAX = 16;
 /** Returns a message's fields in order, or undefined if the bytes are not a valid message. */
 export function readFields(bytes: Uint8Array): readonly Field[] | undefined {
   const fields: Field[] = [];
-  const reader = { bytes, offset: 0 };
-  while (reader.offset < bytes.length) {
-    const tag = readVarint(reader);
-    if (tag === undefined || tag < 8n || tag > 0xffff_ffffn) return undefined;
-    const value = readValue(reader, Number(tag & 7n));
-    if (value === undefined) return undefined;
-    fields.push({ number: Number(tag >> 3n), value });
+  const wire = new WireReader(bytes);
+  try {
+    while (wire.nextField(bytes.length))
+      fields.push({ number: wire.field, value: fieldValue(wire) });
+  } catch (error) {
+    if (error instanceof ProtobufError) return undefined;
+    throw error;
   }
   return fields;
 }
 
-type Reader = { readonly bytes: Uint8Array; offset: number };
-
-function readValue(reader: Reader, kind: number): bigint | Uint8Array | undefined {
-  if (kind === 0) return readVarint(reader);
-  if (kind === 1) return readFixed(reader, 8);
-  if (kind === 5) return readFixed(reader, 4);
-  const length = kind === 2 ? readVarint(reader) : undefined;
-  return length === undefined ? undefined : take(reader, Number(length));
-}
-
-function take(reader: Reader, count: number): Uint8Array | undefined {
-  const end = reader.offset + count;
-  if (end > reader.bytes.length) return undefined;
-  const taken = reader.bytes.subarray(reader.offset, end);
-  reader.offset = end;
-  return taken;
-}
-
-function readFixed(reader: Reader, count: number): bigint | undefined {
-  return take(reader, count)?.reduceRight((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
-}
-
-function readVarint(reader: Reader): bigint | undefined {
-  let value = 0n;
-  for (let shift = 0n; shift < 70n; shift += 7n) {
-    const byte = reader.bytes[reader.offset];
-    if (byte === undefined) return undefined;
-    reader.offset += 1;
-    value |= BigInt(byte & 0x7f) << shift;
-    if (byte < 0x80) return value;
-  }
-  return undefined;
+function fieldValue(wire: WireReader): Field['value'] {
+  if (wire.wireType === WireType.Varint) return wire.uint64;
+  const bytes = wire.bytes.subarray(wire.valueStart, wire.position);
+  if (wire.wireType === WireType.Sized) return bytes;
+  return bytes.reduceRight((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
 }
 
 /** Guesses a field's type. Returns a number, a string, fields by number, or its size in bytes. */

@@ -4,9 +4,10 @@ import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import t from 'tap';
 import { createRandom } from '../../../src/base/random.ts';
-import { decode, ProtobufError } from '../../../src/etcd/protobuf/decode.ts';
+import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import { encode, encodeField } from '../../../src/etcd/protobuf/encode.ts';
 import { fromJson, JsonError, toJson, toJsonPieces } from '../../../src/etcd/protobuf/json.ts';
+import { ProtobufError } from '../../../src/etcd/protobuf/wire.ts';
 import {
   Compare,
   PutRequest,

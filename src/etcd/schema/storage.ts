@@ -1,0 +1,170 @@
+/**
+ * Records in etcd's database and WAL, which are not part of the API.
+ * Generated from proto/storage.proto by scripts/schema.ts. Do not edit.
+ */
+
+import { field, Kind, MessageType } from '../protobuf/schema.ts';
+
+const NO_BYTES: Buffer = Buffer.alloc(0);
+
+export type StoredLease = {
+  ID: bigint;
+  TTL: number;
+  RemainingTTL: number;
+};
+
+export const StoredLease: MessageType<StoredLease> = new MessageType(
+  'storage.StoredLease',
+  () => ({ ID: 0n, TTL: 0, RemainingTTL: 0 }),
+  () => [
+    field(1, 'ID', Kind.Int64),
+    field(2, 'TTL', Kind.Int64Number),
+    field(3, 'RemainingTTL', Kind.Int64Number),
+  ],
+);
+
+export type StoredUser = {
+  name: string;
+  password: string;
+  roles: string[];
+  options: StoredUserOptions | undefined;
+};
+
+export const StoredUser: MessageType<StoredUser> = new MessageType(
+  'storage.StoredUser',
+  () => ({ name: '', password: '', roles: [], options: undefined }),
+  () => [
+    field(1, 'name', Kind.String),
+    field(2, 'password', Kind.String),
+    field(3, 'roles', Kind.String, { isRepeated: true }),
+    field(4, 'options', Kind.Message, { message: StoredUserOptions }),
+  ],
+);
+
+export type StoredUserOptions = {
+  no_password: boolean;
+};
+
+export const StoredUserOptions: MessageType<StoredUserOptions> = new MessageType(
+  'storage.StoredUserOptions',
+  () => ({ no_password: false }),
+  () => [field(1, 'no_password', Kind.Bool)],
+);
+
+export type StoredRole = {
+  name: string;
+  keyPermission: StoredPermission[];
+};
+
+export const StoredRole: MessageType<StoredRole> = new MessageType(
+  'storage.StoredRole',
+  () => ({ name: '', keyPermission: [] }),
+  () => [
+    field(1, 'name', Kind.String),
+    field(2, 'keyPermission', Kind.Message, { message: StoredPermission, isRepeated: true }),
+  ],
+);
+
+export type StoredPermission = {
+  permType: number;
+  key: Buffer | undefined;
+  range_end: Buffer;
+};
+
+export const StoredPermission: MessageType<StoredPermission> = new MessageType(
+  'storage.StoredPermission',
+  () => ({ permType: 0, key: undefined, range_end: NO_BYTES }),
+  () => [
+    field(1, 'permType', Kind.Uint32),
+    field(2, 'key', Kind.Bytes, { oneof: '_key' }),
+    field(3, 'range_end', Kind.Bytes),
+  ],
+);
+
+export type StoredAlarm = {
+  memberID: bigint | undefined;
+  alarm: number;
+};
+
+export const StoredAlarm: MessageType<StoredAlarm> = new MessageType(
+  'storage.StoredAlarm',
+  () => ({ memberID: undefined, alarm: 0 }),
+  () => [field(1, 'memberID', Kind.Int64, { oneof: '_memberID' }), field(2, 'alarm', Kind.Uint32)],
+);
+
+export type WalRecord = {
+  type: number;
+  crc: number;
+  data: Buffer;
+};
+
+export const WalRecord: MessageType<WalRecord> = new MessageType(
+  'storage.WalRecord',
+  () => ({ type: 0, crc: 0, data: NO_BYTES }),
+  () => [
+    field(1, 'type', Kind.Uint64Number),
+    field(2, 'crc', Kind.Uint32),
+    field(3, 'data', Kind.Bytes),
+  ],
+);
+
+export type RaftEntry = {
+  type: number;
+  term: number;
+  index: number;
+  data: Buffer;
+};
+
+export const RaftEntry: MessageType<RaftEntry> = new MessageType(
+  'storage.RaftEntry',
+  () => ({ type: 0, term: 0, index: 0, data: NO_BYTES }),
+  () => [
+    field(1, 'type', Kind.Uint32),
+    field(2, 'term', Kind.Uint64Number),
+    field(3, 'index', Kind.Uint64Number),
+    field(4, 'data', Kind.Bytes),
+  ],
+);
+
+export type HardState = {
+  term: number;
+  commit: number;
+};
+
+export const HardState: MessageType<HardState> = new MessageType(
+  'storage.HardState',
+  () => ({ term: 0, commit: 0 }),
+  () => [field(1, 'term', Kind.Uint64Number), field(3, 'commit', Kind.Uint64Number)],
+);
+
+export type RequestHeader = {
+  username: string;
+  auth_revision: number;
+};
+
+export const RequestHeader: MessageType<RequestHeader> = new MessageType(
+  'storage.RequestHeader',
+  () => ({ username: '', auth_revision: 0 }),
+  () => [field(2, 'username', Kind.String), field(3, 'auth_revision', Kind.Uint64Number)],
+);
+
+export type LeaseCheckpointRequest = {
+  checkpoints: LeaseCheckpoint[];
+};
+
+export const LeaseCheckpointRequest: MessageType<LeaseCheckpointRequest> = new MessageType(
+  'storage.LeaseCheckpointRequest',
+  () => ({ checkpoints: [] }),
+  () => [field(1, 'checkpoints', Kind.Message, { message: LeaseCheckpoint, isRepeated: true })],
+);
+
+export type LeaseCheckpoint = {
+  ID: bigint;
+  remaining_TTL: number;
+};
+
+export const LeaseCheckpoint: MessageType<LeaseCheckpoint> = new MessageType(
+  'storage.LeaseCheckpoint',
+  () => ({ ID: 0n, remaining_TTL: 0 }),
+  () => [field(1, 'ID', Kind.Int64), field(2, 'remaining_TTL', Kind.Int64Number)],
+);
