@@ -1,13 +1,18 @@
 /** A line-based diff of two texts. */
 
+import { diffArrays } from 'diff';
+
 /** A diff line: unchanged, added, removed, or a count of omitted lines. */
 export type DiffLine = { readonly sign: ' ' | '+' | '-' | '…'; readonly text: string };
 
 /** Lines of context around each change. */
 const CONTEXT_LINES = 2;
 
-/** Maximum line pairs compared. Above it, everything between the common ends counts as changed. */
-const PAIRS_MAX = 1_000_000;
+/**
+ * Limits a diff's work, which is at most its lines times its edits. Above the limit, everything
+ * between the common first and last lines counts as changed.
+ */
+const COMPARISONS_MAX = 4_000_000;
 
 /** Maximum lines shown, and characters per line. */
 const SHOWN_MAX = 200;
@@ -40,35 +45,13 @@ function signed(sign: DiffLine['sign'], lines: readonly string[]): DiffLine[] {
   return lines.map((text) => ({ sign, text }));
 }
 
-/** Diffs lines by their longest common subsequence (LCS). */
-function compareLines(from: readonly string[], to: readonly string[]): DiffLine[] {
-  if (from.length * to.length > PAIRS_MAX) return [...signed('-', from), ...signed('+', to)];
-  const width = to.length + 1;
-  /** LCS length of the suffixes that start at each pair of positions. */
-  const common = new Uint32Array((from.length + 1) * width);
-  for (let row = from.length - 1; row >= 0; row -= 1) {
-    for (let column = to.length - 1; column >= 0; column -= 1) {
-      const place = row * width + column;
-      common[place] =
-        from[row] === to[column]
-          ? common[place + width + 1]! + 1
-          : Math.max(common[place + width]!, common[place + 1]!);
-    }
-  }
-  const lines: DiffLine[] = [];
-  let [row, column] = [0, 0];
-  while (row < from.length || column < to.length) {
-    const place = row * width + column;
-    const isBoth = row < from.length && from[row] === to[column];
-    const isGone =
-      column === to.length || (row < from.length && common[place + width]! >= common[place + 1]!);
-    if (isBoth) lines.push({ sign: ' ', text: from[row]! });
-    else if (isGone) lines.push({ sign: '-', text: from[row]! });
-    else lines.push({ sign: '+', text: to[column]! });
-    if (isBoth || isGone) row += 1;
-    if (isBoth || !isGone) column += 1;
-  }
-  return lines;
+function compareLines(from: string[], to: string[]): DiffLine[] {
+  const maxEditLength = Math.floor(COMPARISONS_MAX / (from.length + to.length));
+  const changes = diffArrays(from, to, { maxEditLength });
+  if (changes === undefined) return [...signed('-', from), ...signed('+', to)];
+  return changes.flatMap(({ added, removed, value }) =>
+    signed(added ? '+' : removed ? '-' : ' ', value),
+  );
 }
 
 /** Collapses unchanged lines, except for the context around changes. */

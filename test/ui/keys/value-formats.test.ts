@@ -112,6 +112,11 @@ t.test('two values are diffed line by line', async (t) => {
   t.equal(show(json(80), json(81)), ' {|-  "port": 80|+  "port": 81| }');
 });
 
+t.test('a few changes far apart in a long value are found', async (t) => {
+  const middle = Array.from({ length: 5_000 }, (_, line) => line).join('\n');
+  t.equal(show(`a\n${middle}\na`, `b\n${middle}\nb`), '-a|+b| 0| 1|…4996 lines| 4998| 4999|-a|+b');
+});
+
 t.test('a diff that is too expensive treats all lines as changed', async (t) => {
   const lines = (name: string): string => `${`${name}\nsame\n`.repeat(1_000)}${name}`;
   const shown = diffLines(lines('a'), lines('b'));

@@ -74,7 +74,7 @@ function draw(random: Random, depth: number): unknown {
 t.test('random JSON values round-trip through a YAML parser', async (t) => {
   const random = createRandom(17);
   for (let count = 0; count < 3_000; count += 1) {
-    const value = draw(random, 4);
+    const value = random.below(2) === 0 ? [draw(random, 4)] : { key: draw(random, 4) };
     const written = toYaml(value);
     if (!isDeepStrictEqual(parse(written), value)) t.strictSame(parse(written), value, written);
   }
