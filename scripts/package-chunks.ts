@@ -11,8 +11,8 @@ import { build, type Plugin } from 'esbuild';
 const ADDON_FINDER = 'node-gyp-build-optional-packages';
 
 /**
- * Substitutes the binary's own thread starter, string width and lmdb addon loader. msgpackr runs
- * without its addon.
+ * Substitutes the binary's own thread starter, string width and lmdb addon loader. msgpackr and
+ * ws run without their optional addons.
  */
 const replaced: Plugin = {
   name: 'replaced',
@@ -25,6 +25,14 @@ const replaced: Plugin = {
         ? ours('package-addon.ts')
         : { path: importer, namespace: 'absent' },
     );
+    // Otherwise ws would look for these packages in the working directory.
+    esbuild.onResolve({ filter: /^(?:bufferutil|utf-8-validate)$/ }, ({ path }) => ({
+      path,
+      namespace: 'missing',
+    }));
+    esbuild.onLoad({ filter: /./, namespace: 'missing' }, () => ({
+      contents: "module.exports = undefined; throw new Error('no addon');",
+    }));
     esbuild.onLoad({ filter: /./, namespace: 'absent' }, ({ path }) => ({
       contents: `module.exports = () => { throw new Error('no addon'); }; // ${path}`,
     }));

@@ -9,11 +9,6 @@ import { fromJson, JsonError, toJson } from '../../src/etcd/protobuf/json.ts';
 import { ProtobufError } from '../../src/etcd/protobuf/wire.ts';
 import { Outboxes } from '../../src/gateway/calls/outbox.ts';
 import { JsonSplitter } from '../../src/gateway/http/json-splitter.ts';
-import {
-  WebSocketError,
-  WebSocketOp,
-  WebSocketReader,
-} from '../../src/gateway/http/web-socket-reader.ts';
 import { Http2Connection } from '../../src/gateway/http2/connection.ts';
 import { H2Flag, H2Frame } from '../../src/gateway/http2/frames.ts';
 import {
@@ -24,7 +19,6 @@ import {
 } from '../../src/gateway/http2/hpack.ts';
 import { SegmentPool } from '../../src/rpc/frames/segment-pool.ts';
 import { drawMessage, MESSAGE_TYPES } from '../etcd/protobuf/draw-messages.ts';
-import { clientFrame } from '../gateway/http/web-socket-client.ts';
 import { frame, headersFrame, OPENING, REQUEST, u32 } from '../gateway/http2/raw-http2.ts';
 import { readOrRefuse, type Target } from './target.ts';
 
@@ -57,24 +51,6 @@ const splitter: Target = {
       split.push(bytes.subarray(offset, offset + 7));
     }
     return true;
-  },
-};
-
-const webSocket: Target = {
-  name: 'WebSocket',
-  draw: (random) => {
-    const size = [0, 5, 125, 126, 70_000][random.below(5)]!;
-    const first = clientFrame(WebSocketOp.Text, 'a'.repeat(size), { isLast: false });
-    const rest = [clientFrame(WebSocketOp.Ping, 'b'), clientFrame(WebSocketOp.Continuation, 'c')];
-    return Buffer.concat([first, ...rest, clientFrame(WebSocketOp.Close, '')]);
-  },
-  read: (bytes) => {
-    const reader = new WebSocketReader({
-      onPiece: () => {},
-      onMessageEnd: () => {},
-      onControl: () => {},
-    });
-    return readOrRefuse(() => reader.push(bytes), [WebSocketError]);
   },
 };
 
@@ -141,7 +117,4 @@ const http2: Target = {
 };
 
 /** All of them. */
-export const GATEWAY_TARGETS: readonly Target[] = [
-  ...protobuf,
-  ...[splitter, webSocket, hpack, http2],
-];
+export const GATEWAY_TARGETS: readonly Target[] = [...protobuf, ...[splitter, hpack, http2]];

@@ -96,6 +96,21 @@ t.test('partial gRPC messages share one memory budget', async (t) => {
   t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 10, 'all was given back');
 });
 
+t.test(
+  'bytes that a WebSocket holds count against the budget, even after the request',
+  async (t) => {
+    const budget = { heldBytes: UNFINISHED_BYTES_MAX - 10 };
+    const { exchange, open } = jsonCall(budget);
+    const call = open('/v3/kv/put');
+    call.onBuffered(4);
+    t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 6);
+    call.onBody(Buffer.from('{"key":"YQ=="}'));
+    call.onBuffered(11);
+    t.match(exchange.text, 'kvorum: too many unfinished requests');
+    t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 10);
+  },
+);
+
 t.test('partial JSON bodies share one memory budget', async (t) => {
   const budget = { heldBytes: UNFINISHED_BYTES_MAX - 10 };
   const { exchange, open } = jsonCall(budget);

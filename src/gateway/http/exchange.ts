@@ -8,6 +8,8 @@ import type { Outbox } from '../calls/outbox.ts';
 /** Receives an exchange's events. */
 export type ExchangeListener = {
   readonly onBody: (chunk: Buffer) => void;
+  /** Called with the number of body bytes that the transport holds and has not passed on yet. */
+  readonly onBuffered?: (bytes: number) => void;
   /** Called when the request is complete. */
   readonly onEnd: () => void;
   /** Called if the client disconnects before the response is complete. */

@@ -11,7 +11,15 @@ import {
   type RequestTimeouts,
   type TimedConnection,
 } from './request-timeouts.ts';
-import { openWebSocket, type WebSocket, wantsWebSocket } from './web-socket.ts';
+import type { WebSocketExchange } from './web-socket.ts';
+
+/** Returns true for a WebSocket upgrade on a JSON gateway path. No other path supports one. */
+function wantsWebSocket({ method, url = '', headers }: IncomingMessage): boolean {
+  const isRequested = headers.upgrade?.toLowerCase() === 'websocket' && method === 'GET';
+  return (
+    isRequested && /^\/v3(beta)?\//.test(url) && !/\/\/|\/\.\.?(\/|$)/.test(splitTarget(url).path)
+  );
+}
 
 /**
  * A request that is upgraded only to a WebSocket. Any other upgrade offer, such as the h2c of
@@ -34,7 +42,7 @@ class GatewayRequest extends IncomingMessage {
 /** An HTTP/1.1 server without a port of its own. */
 export class Http1Server {
   readonly #server: Server;
-  readonly #webSockets: Set<WebSocket> = new Set();
+  readonly #webSockets: Set<WebSocketExchange> = new Set();
   readonly #outboxes: Outboxes;
   readonly #timeouts: RequestTimeouts;
   readonly #pipelines: Map<Socket, Pipeline> = new Map();
@@ -56,13 +64,15 @@ export class Http1Server {
       },
     );
     this.#server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
-      const webSocket = openWebSocket(request, socket, outboxes);
-      if (webSocket === undefined) return;
-      this.#forget(socket);
-      this.#webSockets.add(webSocket);
-      socket.once('close', () => this.#webSockets.delete(webSocket));
-      onExchange(webSocket);
-      webSocket.start(head);
+      socket.on('error', () => undefined); // 'close' follows
+      void import('./web-socket.ts').then(({ openWebSocket }) => {
+        openWebSocket(request, socket, head, outboxes, (webSocket) => {
+          this.#forget(socket);
+          this.#webSockets.add(webSocket);
+          socket.once('close', () => this.#webSockets.delete(webSocket));
+          onExchange(webSocket);
+        });
+      });
     });
     this.#server.keepAliveTimeout = IDLE_MS;
     this.#server.requestTimeout = 0; // a watch's request can last for days

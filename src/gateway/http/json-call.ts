@@ -150,7 +150,11 @@ export class JsonCall implements Call, ExchangeListener {
       if (!this.#isDone()) this.#dispatch(text);
     }
     if (this.#isDone()) this.#share.hold(0);
-    else this.#checkBuffered();
+    else this.#checkBuffered(0);
+  }
+
+  onBuffered(bytes: number): void {
+    if (!this.#isEnded) this.#checkBuffered(bytes);
   }
 
   onEnd(): void {
@@ -180,10 +184,15 @@ export class JsonCall implements Call, ExchangeListener {
     this.onEnded?.();
   }
 
-  /** Checks a partial body against the size limit and the memory budget. */
-  #checkBuffered(): void {
-    const { bufferedBytes } = this.#splitter;
-    if (Math.max(bufferedBytes, this.#bodyBytes) > BODY_FACTOR_MAX * this.#share.messageBytesMax) {
+  /**
+   * Checks a partial body against the size limit and the memory budget.
+   * @param transportBytes bytes that the transport holds, which count even if input is ignored
+   */
+  #checkBuffered(transportBytes: number): void {
+    const isDone = this.#isDone();
+    const bufferedBytes = transportBytes + (isDone ? 0 : this.#splitter.bufferedBytes);
+    const bodyBytes = isDone ? 0 : this.#bodyBytes;
+    if (Math.max(bufferedBytes, bodyBytes) > BODY_FACTOR_MAX * this.#share.messageBytesMax) {
       this.#rejectTooLarge();
       return;
     }

@@ -4,73 +4,79 @@
  * connection. This lets a browser watch keys and keep leases alive.
  *
  * The token goes in a header that a browser can set: `Sec-WebSocket-Protocol: Bearer, TOKEN`.
+ *
+ * The `ws` package does the handshake and the framing. It buffers a message until it is complete,
+ * so those bytes are reported to the call, which applies its size limit and the shared budget.
+ * This module is loaded on the first upgrade.
  */
 
-import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { type WebSocket, WebSocketServer } from 'ws';
 import { STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { type Exchange, type ExchangeListener, splitTarget } from './exchange.ts';
-import {
-  CONTROL_BYTES_MAX,
-  WebSocketClose,
-  WebSocketError,
-  WebSocketOp,
-  WebSocketReader,
-  webSocketFrame,
-} from './web-socket-reader.ts';
 
-/** The GUID that the server appends to the client's key before hashing (RFC 6455 section 1.3). */
-const KEY_SUFFIX = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
+/** Close status codes (RFC 6455 section 7.4.1). */
+const CloseCode = { Normal: 1_000, GoingAway: 1_001 } as const;
 
-/** 16 bytes in base64. */
-const KEY = /^[A-Za-z0-9+/]{22}==$/;
+const PROTOCOL_HEADER = 'sec-websocket-protocol';
 
 /** Appended to each message to delimit it from the next. */
 const LINE_END: Buffer = Buffer.from('\n');
 
-/** Returns true for a WebSocket upgrade on a JSON gateway path. No other path supports one. */
-export function wantsWebSocket({ method, url = '', headers }: IncomingMessage): boolean {
-  const isRequested = headers.upgrade?.toLowerCase() === 'websocket' && method === 'GET';
-  return (
-    isRequested && /^\/v3(beta)?\//.test(url) && !/\/\/|\/\.\.?(\/|$)/.test(splitTarget(url).path)
-  );
-}
+const SERVER_OPTIONS = {
+  noServer: true,
+  clientTracking: false,
+  perMessageDeflate: false,
+  // The call enforces the size limit, with the same error as for a POST.
+  maxPayload: 0,
+  // As in a POST, invalid UTF-8 is left to the JSON parser.
+  skipUTF8Validation: true,
+  autoPong: false,
+  // The longest timer: a slow client may finish reading its response. Outboxes bounds the memory.
+  closeTimeout: 2 ** 31 - 1,
+};
+
+const server = new WebSocketServer(SERVER_OPTIONS);
+server.on('wsClientError', (_error, socket) => rejectHandshake(socket));
 
 /**
  * Performs the WebSocket handshake.
  *
- * @returns undefined if the handshake is rejected
+ * @param head bytes that followed the request
+ * @param onOpen called before any message is read, unless the handshake fails
  */
 export function openWebSocket(
   request: IncomingMessage,
   socket: Socket,
+  head: Buffer,
   outboxes: Outboxes,
-): WebSocket | undefined {
+  onOpen: (exchange: WebSocketExchange) => void,
+): void {
   const { headers } = request;
-  const key = headers['sec-websocket-key'] ?? '';
-  socket.on('error', () => undefined); // 'close' follows
-  if (headers['sec-websocket-version'] !== '13' || !KEY.test(key)) {
-    const lines = ['HTTP/1.1 400 Bad Request', 'Sec-WebSocket-Version: 13', 'Content-Length: 0'];
-    socket.write([...lines, 'Connection: close', '', ''].join('\r\n'));
-    socket.destroySoon();
-    return undefined;
+  // `ws` also accepts version 8, a draft.
+  if (headers['sec-websocket-version'] !== '13') return rejectHandshake(socket);
+  const token = /^Bearer, *(\S+)$/.exec(headers[PROTOCOL_HEADER] ?? '')?.[1];
+  // `ws` selects the first subprotocol offered, and a token need not be a valid subprotocol name.
+  if (token === undefined) delete headers[PROTOCOL_HEADER];
+  else {
+    headers[PROTOCOL_HEADER] = 'Bearer';
+    headers.authorization = `Bearer ${token}`;
   }
-  const accept = createHash('sha1').update(`${key}${KEY_SUFFIX}`).digest('base64');
-  const lines = ['HTTP/1.1 101 Switching Protocols', 'Upgrade: websocket', 'Connection: Upgrade'];
-  lines.push(`Sec-WebSocket-Accept: ${accept}`);
-  if (tokenOf(headers) !== undefined) lines.push('Sec-WebSocket-Protocol: Bearer');
-  socket.write(`${lines.join('\r\n')}\r\n\r\n`);
-  return new WebSocket(request, socket, outboxes);
+  server.handleUpgrade(request, socket, head, (webSocket) => {
+    onOpen(new WebSocketExchange(request, socket, webSocket, outboxes));
+  });
 }
 
-function tokenOf(headers: IncomingMessage['headers']): string | undefined {
-  return /^Bearer, *(\S+)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1];
+function rejectHandshake(socket: Duplex): void {
+  const lines = ['HTTP/1.1 400 Bad Request', 'Sec-WebSocket-Version: 13', 'Content-Length: 0'];
+  socket.end([...lines, 'Connection: close', '', ''].join('\r\n'), () => socket.destroy());
 }
 
 /** A WebSocket that carries one call. */
-export class WebSocket implements Exchange {
+export class WebSocketExchange implements Exchange {
   readonly method = 'POST';
   readonly path: string;
   readonly search: string;
@@ -78,14 +84,20 @@ export class WebSocket implements Exchange {
   readonly outbox: Outbox;
   readonly #request: IncomingMessage;
   readonly #socket: Socket;
+  readonly #webSocket: WebSocket;
+  /** An upper bound on the bytes that `ws` holds of an incomplete message. */
+  #bufferedBytes = 0;
+  /** Whether a message ended in the current chunk. */
+  #hasEndedMessage = false;
   #isClosing = false;
 
-  constructor(request: IncomingMessage, socket: Socket, outboxes: Outboxes) {
+  constructor(request: IncomingMessage, socket: Socket, webSocket: WebSocket, outboxes: Outboxes) {
     const { path, search } = splitTarget(request.url ?? '/');
     this.path = path;
     this.search = search;
     this.#request = request;
     this.#socket = socket;
+    this.#webSocket = webSocket;
     this.outbox = new Outbox(outboxes, () => socket.destroy());
     socket.on('drain', () => {
       this.outbox.setQueuedBytes(this.queuedBytes);
@@ -95,6 +107,13 @@ export class WebSocket implements Exchange {
       this.outbox.close();
       this.listener?.onClosed();
     });
+    // `ws` listens first, so it has parsed each chunk before #afterChunk sees it.
+    socket.on('data', (chunk: Buffer) => this.#afterChunk(chunk));
+    webSocket.on('message', (message: Buffer) => this.#onMessage(message));
+    webSocket.on('ping', (payload) => this.#onPing(payload));
+    webSocket.on('pong', (payload) => this.#release(payload));
+    // `ws` has already sent a close frame with the status for the protocol error.
+    webSocket.on('error', () => this.#abort());
   }
 
   get queuedBytes(): number {
@@ -106,36 +125,8 @@ export class WebSocket implements Exchange {
   }
 
   header(name: string): string | undefined {
-    const { headers } = this.#request;
-    const token = name === 'authorization' ? tokenOf(headers) : undefined;
-    if (token !== undefined) return `Bearer ${token}`;
-    const value = headers[name];
+    const value = this.#request.headers[name];
     return Array.isArray(value) ? value[0] : value;
-  }
-
-  /** Starts reading, after the listener is set. @param head bytes that followed the handshake */
-  start(head: Buffer): void {
-    const reader = new WebSocketReader({
-      onPiece: (piece) => {
-        if (!this.#isClosing) this.listener?.onBody(piece);
-      },
-      onMessageEnd: () => {
-        if (!this.#isClosing) this.listener?.onBody(LINE_END);
-      },
-      onControl: (op, payload) => this.#onControl(op, payload),
-    });
-    const read = (chunk: Buffer): void => {
-      if (this.#isClosing) return;
-      try {
-        reader.push(chunk);
-      } catch (error) {
-        if (!(error instanceof WebSocketError)) throw error;
-        this.#close(WebSocketClose.Protocol, error.message);
-        this.listener?.onClosed();
-      }
-    };
-    this.#socket.on('data', read);
-    if (head.length > 0) read(head);
   }
 
   /** Does nothing: the upgrade response was already sent, so there is no place for a status. */
@@ -143,39 +134,64 @@ export class WebSocket implements Exchange {
 
   write(text: string): void {
     if (this.#isClosing) return;
-    this.#socket.write(webSocketFrame(WebSocketOp.Text, Buffer.from(text.replace(/\n$/, ''))));
+    // A socket would count the characters of a string as queued, not its bytes.
+    this.#webSocket.send(Buffer.from(text.replace(/\n$/, '')), { binary: false });
     this.outbox.setQueuedBytes(this.queuedBytes);
   }
 
   end(): void {
-    this.#close(WebSocketClose.Normal, '');
+    this.#close(CloseCode.Normal);
   }
 
   /** Closes the WebSocket because the gateway is stopping. */
   shutdown(): void {
-    this.#close(WebSocketClose.GoingAway, '');
+    this.#close(CloseCode.GoingAway);
     this.listener?.onClosed();
   }
 
-  #onControl(op: WebSocketOp, payload: Buffer): void {
-    if (this.#isClosing) return;
-    if (op === WebSocketOp.Close) {
-      const code = payload.length >= 2 ? payload.readUInt16BE(0) : WebSocketClose.Normal;
-      this.#close(code, '');
-      this.listener?.onClosed();
-    } else if (op === WebSocketOp.Ping && this.queuedBytes <= STREAM_QUEUED_BYTES_MAX) {
-      // A client that does not read gets no pong, since pongs would accumulate without bound.
-      this.#socket.write(webSocketFrame(WebSocketOp.Pong, payload));
-    }
+  #afterChunk(chunk: Buffer): void {
+    // The client sent a close frame, and `ws` has replied to it.
+    if (this.#webSocket.readyState !== this.#webSocket.OPEN) return this.#abort();
+    this.#bufferedBytes += chunk.length;
+    // #release cannot see the headers of fragments. Whatever follows a message is in this chunk.
+    if (this.#hasEndedMessage) this.#bufferedBytes = Math.min(this.#bufferedBytes, chunk.length);
+    this.#hasEndedMessage = false;
+    this.listener?.onBuffered?.(this.#bufferedBytes);
   }
 
-  #close(code: number, reason: string): void {
+  #onMessage(message: Buffer): void {
+    this.#release(message);
+    this.#hasEndedMessage = true;
+    if (!this.#isClosing) this.listener?.onBody(message);
+    if (!this.#isClosing) this.listener?.onBody(LINE_END);
+  }
+
+  #onPing(payload: Buffer): void {
+    this.#release(payload);
+    // A client that does not read gets no pong, since pongs would accumulate without bound.
+    if (!this.#isClosing && this.queuedBytes <= STREAM_QUEUED_BYTES_MAX)
+      this.#webSocket.pong(payload);
+  }
+
+  /** Stops counting a payload and the smallest masked header for it (RFC 6455 section 5.2). */
+  #release({ length }: Buffer): void {
+    const headerBytes = length < 126 ? 6 : length < 0x1_0000 ? 8 : 14;
+    this.#bufferedBytes -= headerBytes + length;
+  }
+
+  /** Ends the call because the client closed the WebSocket or violated the protocol. */
+  #abort(): void {
+    this.#close(CloseCode.Normal);
+    this.listener?.onClosed();
+  }
+
+  /** Sends a close frame unless one was sent, and disconnects without waiting for the client's. */
+  #close(code: number): void {
     if (this.#isClosing) return;
     this.#isClosing = true;
-    const payload = Buffer.alloc(2 + Math.min(Buffer.byteLength(reason), CONTROL_BYTES_MAX - 2));
-    payload.writeUInt16BE(code, 0);
-    payload.write(reason, 2);
-    this.#socket.write(webSocketFrame(WebSocketOp.Close, payload));
+    this.#webSocket.close(code);
+    // Discard further input, which `ws` would buffer outside the budget.
+    this.#socket.removeAllListeners('data').resume();
     this.#socket.destroySoon();
   }
 }

@@ -1,78 +1,20 @@
 /** JSON gateway calls over WebSockets: framing, streams, limits and closing. */
 
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect, type Socket } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { MESSAGE_BYTES_MAX } from '../../../include/gateway.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
+import type { Exchange } from '../../../src/gateway/http/exchange.ts';
 import { BODY_FACTOR_MAX } from '../../../src/gateway/http/json-call.ts';
-import {
-  WebSocketError,
-  WebSocketOp,
-  WebSocketReader,
-  webSocketFrame,
-} from '../../../src/gateway/http/web-socket-reader.ts';
+import { openWebSocket } from '../../../src/gateway/http/web-socket.ts';
 import { startInProcess } from '../in-process.ts';
-import { clientFrame } from './web-socket-client.ts';
-
-/** What a reader says of bytes: pieces joined, messages ended by `|`. */
-function read(chunks: readonly Buffer[]): string {
-  let told = '';
-  const reader = new WebSocketReader({
-    onPiece: (piece) => {
-      told += piece.toString();
-    },
-    onMessageEnd: () => {
-      told += '|';
-    },
-    onControl: (op, payload) => {
-      told += `<${op} ${payload}>`;
-    },
-  });
-  // It unmasks in place: each reader has bytes of its own.
-  for (const chunk of chunks) reader.push(Buffer.from(chunk));
-  return told;
-}
+import { clientFrame, WebSocketOp } from './web-socket-client.ts';
 
 const { Text, Continuation, Ping, Close, Binary, Pong } = WebSocketOp;
-
-t.test('frames parse the same wherever the input is split', async (t) => {
-  const bytes = Buffer.concat([
-    clientFrame(Text, 'one'),
-    clientFrame(Text, ''),
-    clientFrame(Text, 'two,', { isLast: false }),
-    clientFrame(Ping, 'in between'),
-    clientFrame(Continuation, 'three', { isLast: false }),
-    clientFrame(Continuation, ''),
-    clientFrame(Binary, 'x'.repeat(200)),
-    clientFrame(Pong, ''),
-    clientFrame(Close, ''),
-  ]);
-  const told = `one||two,<9 in between>three|${'x'.repeat(200)}|<10 ><8 >`;
-  for (let cut = 0; cut <= bytes.length; cut += 1) {
-    t.equal(read([bytes.subarray(0, cut), bytes.subarray(cut)]), told);
-  }
-  t.equal(read([...bytes].map((byte) => Buffer.from([byte]))), told);
-  const large = clientFrame(Text, 'y'.repeat(70_000));
-  t.equal(read([large]), `${'y'.repeat(70_000)}|`);
-});
-
-t.test('frames that violate RFC 6455 are rejected', async (t) => {
-  const unmasked = webSocketFrame(Text, Buffer.from('a'));
-  const reserved = clientFrame(Text, 'a');
-  reserved[0] = reserved[0]! | 0x40;
-  const endless = Buffer.concat([Buffer.from([0x81, 0xff]), Buffer.alloc(12, 0xff)]);
-  const table: readonly [string, readonly Buffer[]][] = [
-    ['a frame without a mask', [unmasked]],
-    ['a reserved bit', [reserved]],
-    ['an opcode that is none', [Buffer.from([0x83, 0x80])]],
-    ['a control frame in pieces', [clientFrame(Ping, 'a', { isLast: false })]],
-    ['a long control frame', [clientFrame(Ping, 'a'.repeat(126))]],
-    ['a continuation of nothing', [clientFrame(Continuation, 'a')]],
-    ['a message in a message', [clientFrame(Text, 'a', { isLast: false }), clientFrame(Text, 'b')]],
-    ['a length beyond all numbers', [endless]],
-  ];
-  for (const [name, chunks] of table) t.throws(() => read(chunks), WebSocketError, name);
-});
 
 /** Opens a WebSocket as browsers do; tells its messages one by one. */
 async function open(t: Test, port: number, path: string) {
@@ -167,15 +109,84 @@ t.test('the handshake follows RFC 6455, and an invalid one gets 400', async (t) 
   }
 });
 
-t.test('an invalid frame closes the connection with 1002', async (t) => {
+t.test('a frame that violates RFC 6455 closes the connection with 1002', async (t) => {
+  const { port } = await startInProcess(t);
+  const reserved = clientFrame(Text, 'a');
+  reserved[0] = reserved[0]! | 0x40;
+  const table: readonly [string, readonly Buffer[]][] = [
+    ['a frame without a mask', [Buffer.from('\x81\x02{}', 'latin1')]],
+    ['a reserved bit', [reserved]],
+    ['an unknown opcode', [Buffer.from([0x83, 0x80])]],
+    ['a fragmented control frame', [clientFrame(Ping, 'a', { isLast: false })]],
+    ['a long control frame', [clientFrame(Ping, 'a'.repeat(126))]],
+    ['a continuation without a message', [clientFrame(Continuation, 'a')]],
+    ['a message in a message', [clientFrame(Text, 'a', { isLast: false }), clientFrame(Text, 'b')]],
+  ];
+  for (const [name, frames] of table) {
+    const socket = await openRaw(t, port);
+    socket.write(Buffer.concat(frames));
+    t.ok((await readAll(socket)).endsWith('\r\n\r\n\x88\x02\x03\xea'), name);
+  }
+});
+
+t.test('a frame longer than 2^53 bytes closes the connection with 1009', async (t) => {
   const { port } = await startInProcess(t);
   const socket = await openRaw(t, port);
-  socket.write(webSocketFrame(Text, Buffer.from('{}')));
-  const closing = webSocketFrame(
-    Close,
-    Buffer.from('\x03\xeaa frame of a client is masked', 'latin1'),
-  );
-  t.ok((await readAll(socket)).endsWith(closing.toString('latin1')));
+  socket.write(Buffer.concat([Buffer.from([0x81, 0xff]), Buffer.alloc(12, 0xff)]));
+  t.ok((await readAll(socket)).endsWith('\x88\x02\x03\xf1'));
+});
+
+t.test('fragments form one request, and a ping between them is answered', async (t) => {
+  const { port } = await startInProcess(t);
+  const socket = await openRaw(t, port);
+  socket.write(clientFrame(Binary, '{"create_request":', { isLast: false }));
+  socket.write(clientFrame(Ping, 'in between'));
+  socket.write(clientFrame(Continuation, '{"key":"YQ=="}}'));
+  let text = '';
+  for await (const chunk of socket) {
+    text += chunk.toString('latin1');
+    if (text.includes('"created":true')) break;
+  }
+  t.match(text, /\x8a.in between.*"created":true/s);
+});
+
+t.test('the bytes of an incomplete message are reported until it is complete', async (t) => {
+  let bufferedBytes = 0;
+  let messageCount = 0;
+  const listen = (exchange: Exchange): void => {
+    exchange.listener = {
+      onBody: (chunk) => {
+        if (chunk.toString() === '\n') messageCount += 1;
+      },
+      onBuffered: (bytes) => {
+        bufferedBytes = bytes;
+      },
+      onEnd() {},
+      onClosed() {},
+      onDrain() {},
+    };
+  };
+  const outboxes = new Outboxes(createSystemClock());
+  const server = createServer().on('upgrade', (request, socket: Socket, head) => {
+    openWebSocket(request, socket, head, outboxes, listen);
+  });
+  t.teardown(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const socket = await openRaw(t, (server.address() as AddressInfo).port);
+  await once(socket, 'data');
+
+  const large = clientFrame(Text, 'a'.repeat(200_000));
+  const small = [
+    clientFrame(Ping, 'a'),
+    clientFrame(Pong, 'b'),
+    clientFrame(Text, 'c'.repeat(200)),
+  ];
+  socket.write(Buffer.concat([...small, large.subarray(0, -1)]));
+  while (bufferedBytes < large.length - 1) await nextTurn();
+  t.equal(bufferedBytes, large.length - 1);
+  socket.write(large.subarray(-1));
+  while (messageCount < 2) await nextTurn();
+  t.equal(bufferedBytes, 0);
 });
 
 t.test('an unfinished message is rejected at the body size limit', async (t) => {
