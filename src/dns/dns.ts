@@ -7,10 +7,11 @@
 
 import type { Member } from '../../include/client.ts';
 import { DNS_CONFIRM_MS, DNS_DOMAIN, DNS_STALE_MS, SKYDNS_PREFIX } from '../../include/dns.ts';
+import type { NodeId } from '../../include/node.ts';
 import { SERVICES_PREFIX } from '../../include/recipes.ts';
 import { FrameType } from '../../include/rpc.ts';
 import { membersOf } from '../client/operations/members.ts';
-import { NodeClient, type NodeClientOptions } from '../gateway/calls/node-client.ts';
+import { MemberClient, type MemberClientOptions } from '../client/routing/member-client.ts';
 import { readMember, readService, readSkydns } from './entries.ts';
 import { type DnsAddress, openPort } from './listener.ts';
 import { NameTable } from './name-table.ts';
@@ -24,7 +25,8 @@ const MEMBER = '\0member/';
 const CONFIRM_TIMEOUT_MS = 2_000;
 
 /** Options for starting the DNS server. */
-export type DnsOptions = NodeClientOptions & {
+export type DnsOptions = MemberClientOptions & {
+  readonly nodeId: NodeId;
   readonly place: DnsAddress;
   /** Zones served from SkyDNS keys. If omitted or empty, they are derived from the keys. */
   readonly zones?: readonly string[] | undefined;
@@ -41,7 +43,7 @@ export type Dns = {
 /** Starts the DNS server. Rejects if its port cannot be opened. */
 export async function startDns(options: DnsOptions): Promise<Dns> {
   const { clock, log, zones = [], staleMs = DNS_STALE_MS } = options;
-  const node = new NodeClient(options);
+  const node = new MemberClient(options);
   const table = new NameTable(() => responder.clearCache());
   const follow = { node, table, log };
   const followers = [

@@ -11,7 +11,7 @@ import type { Log } from '../../include/log.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../include/rpc.ts';
 import { ResumableWatch, type WatchSink } from '../client/operations/resumable-watch.ts';
 import { rangeRequest, watchRequest } from '../client/requests/key-requests.ts';
-import type { NodeClient } from '../gateway/calls/node-client.ts';
+import type { MemberClient } from '../client/routing/member-client.ts';
 import type { NamedEntry, Pair } from './entries.ts';
 import type { NameTable } from './name-table.ts';
 
@@ -22,7 +22,7 @@ const ONE_ZERO: Buffer = Buffer.from([0]);
 
 /** Options for following a prefix. */
 export type PrefixMirrorOptions = {
-  readonly node: NodeClient;
+  readonly node: MemberClient;
   readonly table: NameTable;
   readonly prefix: string;
   /** Returns the entries that a key registers. */

@@ -24,10 +24,13 @@ const LOCAL = { host: '127.0.0.1', port: 0 };
 t.test('DNS records follow registrations and removals', async (t) => {
   const { endpoint, client } = await startOneNode(t);
   await client.put('/skydns/com/example/www', '{"host":"1.1.1.1"}');
-  const { clusterId } = await client.status();
   const dns = await startDns({
-    ...{ endpoint, clusterId, nodeId: 0, log: NO_LOG, place: LOCAL },
-    ...{ clock: createSystemClock(), random: createRandom(1) },
+    endpoint,
+    nodeId: 0,
+    log: NO_LOG,
+    place: LOCAL,
+    clock: createSystemClock(),
+    random: createRandom(1),
   });
   t.teardown(() => dns.stop());
   const resolver = new Resolver({ timeout: 1_000 });

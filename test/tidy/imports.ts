@@ -22,7 +22,7 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   node: ['base', 'tls', 'rpc', 'kvstore', 'node/raft'],
   client: ['base', 'tls', 'rpc'],
   gateway: ['base', 'tls', 'rpc', 'client', 'etcd'],
-  dns: ['base', 'rpc', 'client', 'gateway'],
+  dns: ['base', 'rpc', 'client'],
   commands: [
     'base',
     'tls',

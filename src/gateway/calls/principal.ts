@@ -7,17 +7,14 @@
 
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
+import type { Sender } from '../../client/routing/member-client.ts';
 import type { PendingRequests } from './pending-requests.ts';
 
 /** Optional prefix of a token in `authorization`, as recent etcd releases accept. */
 const BEARER = 'Bearer ';
 
 /** The caller on whose behalf the gateway sends a request to the node. */
-export type Caller = {
-  /** The principal; undefined for an anonymous caller. */
-  readonly principal: ForwardedPrincipal | undefined;
-  /** The client's IP address. Omitted for the gateway's own requests. */
-  readonly origin?: string;
+export type Caller = Sender & {
   /** The call's pending requests, cancelled when it ends. Omit to prevent cancellation. */
   readonly pendingRequests?: PendingRequests;
 };

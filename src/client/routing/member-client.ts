@@ -1,0 +1,148 @@
+/**
+ * A client that runs inside a member, as the gateway and the DNS server do. It authenticates to its
+ * node with the member's secret, and sends requests as the member or on behalf of a client.
+ */
+
+import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
+import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
+import { CLUSTER } from '../../../include/kvstore.ts';
+import { LIMITS, type Limits } from '../../../include/limits.ts';
+import {
+  type ForwardedPrincipal,
+  FrameType,
+  type OwnRequest,
+  type Reply,
+  type Request,
+} from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Random } from '../../base/random.ts';
+import type { OpenStream } from '../../rpc/connections/dial.ts';
+import { gatewayCredentials, withPrincipal } from './credentials.ts';
+import { type Endpoint, parseEndpoint } from './endpoint.ts';
+import { type MemberTransportOptions, openMemberTransport } from './member-transport.ts';
+import { Router } from './router.ts';
+import type { ClientTransport } from './transport.ts';
+
+/** Watch IDs range from 1 to this value. */
+const WATCH_ID_MAX = 0xffff_ffff;
+
+const ANONYMOUS: ForwardedPrincipal = { user: '', authRevision: 0, isVouchedFor: true };
+
+/** The party on whose behalf a request is sent. */
+export type Sender = {
+  /** The principal; undefined for an anonymous client. */
+  readonly principal: ForwardedPrincipal | undefined;
+  /** The client's IP address. Omitted for the member's own requests. */
+  readonly origin?: string;
+};
+
+const MEMBER_SENDER: Sender = { principal: CLUSTER };
+
+/** Options for connecting to the local node. */
+export type MemberClientOptions = MemberTransportOptions & {
+  /** `host:port` of the node's native port. */
+  readonly endpoint: string;
+  readonly random: Random;
+  /** Secret that authenticates this client to its node. The client is anonymous if omitted. */
+  readonly secret?: string | undefined;
+  /** Whether to forward client addresses to nodes, for their audit log. */
+  readonly forwardsOrigins?: boolean | undefined;
+  /** Defaults to LIMITS. */
+  readonly limits?: Limits | undefined;
+};
+
+/** Reply bodies by frame type. */
+export type Replies = { readonly [Each in Reply as Each['type']]: Each['body'] };
+
+/** Requests by frame type. */
+export type Requests = { readonly [Each in Request as Each['type']]: Each };
+
+/** Request types whose reply has the same frame type. */
+export type RequestType = keyof Replies & keyof Requests;
+
+/** A client of the local node. */
+export class MemberClient {
+  readonly clock: Clock;
+  /** Opens a connection to a node. */
+  readonly openStream: OpenStream;
+  readonly router: Router;
+  /** The local node's endpoint, regardless of which node is the leader. */
+  readonly endpoint: Endpoint;
+  /** The node's configured limits. */
+  readonly limits: Limits;
+  readonly #dialer: ClientTransport;
+  readonly #forwardsOrigins: boolean;
+  #watchId = 0;
+
+  constructor(options: MemberClientOptions) {
+    const { clock, random, secret, limits = LIMITS, forwardsOrigins = false } = options;
+    this.clock = clock;
+    this.limits = limits;
+    this.endpoint = parseEndpoint(options.endpoint);
+    this.#dialer = openMemberTransport(this.endpoint, options);
+    this.openStream = this.#dialer.open;
+    this.#forwardsOrigins = forwardsOrigins;
+    this.router = new Router({
+      endpoints: [this.endpoint],
+      dialTimeoutMs: DIAL_TIMEOUT_MS,
+      hasSessions: true,
+      requestBytesMax: limits.requestBytesMax,
+      clock,
+      random,
+      openStream: this.openStream,
+      credentials:
+        secret === undefined ? undefined : gatewayCredentials(this.endpoint, Buffer.from(secret)),
+      onEvent: () => {},
+    });
+  }
+
+  /**
+   * Sends a request to the local node without following redirects. Rejects on timeout.
+   * @param caller defaults to the member's own identity
+   */
+  requestLocal<Type extends RequestType>(
+    request: { readonly type: Type } & Requests[Type],
+    timeoutMs: number = GATEWAY_TIMEOUT_MS,
+    caller: Sender = MEMBER_SENDER,
+  ): Promise<Replies[Type]> {
+    return this.requestAt<Type>(this.endpoint, request, timeoutMs, caller);
+  }
+
+  /** Sends a request to one member without following redirects. Rejects on timeout. */
+  requestAt<Type extends RequestType>(
+    endpoint: Endpoint,
+    request: { readonly type: Type } & Requests[Type],
+    timeoutMs: number,
+    caller: Sender = MEMBER_SENDER,
+  ): Promise<Replies[Type]> {
+    return new Promise((resolve, reject) => {
+      const settle = (reply: Reply): void => {
+        assert(reply.type === request.type, 'an answer is that of its request', reply.type);
+        resolve(reply.body as Replies[Type]);
+      };
+      this.router.start(this.withCaller(caller, request), endpoint, timeoutMs, settle, reject);
+    });
+  }
+
+  /** Returns a watch ID unique in this client. Bound, so that watches can share the function. */
+  readonly nextWatchId = (): number => {
+    this.#watchId = (this.#watchId % WATCH_ID_MAX) + 1;
+    return this.#watchId;
+  };
+
+  /** Fails in-flight requests and closes the connections. */
+  close(): void {
+    this.router.close();
+    this.#dialer.close();
+  }
+
+  /** Wraps a request with its principal and origin. A login carries its own identity. */
+  protected withCaller(caller: Sender, request: OwnRequest): Request {
+    const { principal } = caller;
+    if (request.type === FrameType.Login) return request;
+    const origin = this.#forwardsOrigins ? caller.origin : undefined;
+    if (origin === undefined) return withPrincipal(principal, request);
+    return { type: FrameType.As, principal: principal ?? ANONYMOUS, origin, request };
+  }
+}
