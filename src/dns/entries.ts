@@ -130,7 +130,14 @@ function entryOf(host: string, port: number, metadata: Partial<Entry>): Entry {
   const bare = family === 0 ? trimDot(host) : host;
   const target = family === 0 ? bare : `${hexOf(host)}.addr.${DNS_DOMAIN}`;
   return {
-    ...{ host: bare, family, port, target, text: '', isMail: false, group: '', ...metadata },
+    host: bare,
+    family,
+    port,
+    target,
+    text: '',
+    isMail: false,
+    group: '',
+    ...metadata,
     priority: metadata.priority || PRIORITY,
     weight: metadata.weight || WEIGHT,
     ttlSeconds: metadata.ttlSeconds || DNS_TTL_SECONDS,

@@ -234,7 +234,9 @@ class Search {
     }
     const targets = given.length > 0 ? new Set(given.map(({ target }) => target)) : [self];
     return [...targets].map((data) => ({
-      ...{ type: 'NS', name: this.#zone, ttl: DNS_TTL_SECONDS },
+      type: 'NS',
+      name: this.#zone,
+      ttl: DNS_TTL_SECONDS,
       data,
     }));
   }

@@ -288,8 +288,14 @@ function targetOf(record: Answer): string {
 function optionOf({ isDnssec }: Edns, rcode: Rcode): Buffer {
   const flags = isDnssec ? 0x8000 : 0;
   const option: Answer = {
-    ...{ type: 'OPT', name: '.', udpPayloadSize: DNS_UDP_BYTES_MAX, options: [] },
-    ...{ extendedRcode: rcode >> 4, ednsVersion: 0, flags, flag_do: isDnssec },
+    type: 'OPT',
+    name: '.',
+    udpPayloadSize: DNS_UDP_BYTES_MAX,
+    options: [],
+    extendedRcode: rcode >> 4,
+    ednsVersion: 0,
+    flags,
+    flag_do: isDnssec,
   };
   return encode({ additionals: [option] }).subarray(HEADER_BYTES);
 }

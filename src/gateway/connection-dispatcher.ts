@@ -168,7 +168,8 @@ export class ConnectionDispatcher {
       peer: undefined,
       applicationProtocols: APPLICATION_PROTOCOLS,
       handshakesMax: Math.ceil(TLS_HANDSHAKES_MAX / threadCount),
-      ...{ clock, log },
+      clock,
+      log,
       onAccepted: (accepted) => this.#onTlsAccepted(accepted),
       onFailed: (reason, stream) => {
         const error = new KvorumError(ErrorCode.CertificateRefused, reason);

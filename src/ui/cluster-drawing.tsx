@@ -59,7 +59,8 @@ export function Ring({
       {pairsOf(members).map(([a, b]) => (
         <Link
           key={`${a}-${b}`}
-          {...{ a, b }}
+          a={a}
+          b={b}
           from={points.get(a)!}
           to={points.get(b)!}
           isCut={cut.some(([low, high]) => low === a && high === b)}
@@ -69,13 +70,15 @@ export function Ring({
       {members.flatMap(({ id, snapshots }) =>
         snapshots.map(({ to, share }) => {
           const [start, end] = [points.get(id), points.get(to)];
-          return start && end && <Snapshot key={`${id}-${to}`} {...{ start, end, share }} />;
+          return (
+            start && end && <Snapshot key={`${id}-${to}`} start={start} end={end} share={share} />
+          );
         }),
       )}
       {flights.map((flight) => {
         const from = points.get(flight.from);
         const to = points.get(flight.to);
-        return from && to && <Dot key={flight.key} {...{ flight, from, to }} />;
+        return from && to && <Dot key={flight.key} flight={flight} from={from} to={to} />;
       })}
       {members.map((member) => (
         <Member

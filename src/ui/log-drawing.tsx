@@ -49,7 +49,7 @@ export function Logs({ members, columns }: LogsProps) {
             <tr key={member.id}>
               <th scope="row">{member.id}</th>
               {indexes.map((index) => (
-                <Entry key={index} {...{ index, member }} entry={entryAt(member, index)} />
+                <Entry key={index} index={index} member={member} entry={entryAt(member, index)} />
               ))}
             </tr>
           ))}

@@ -95,7 +95,9 @@ function slowOf(logs: readonly MemberLog[]): readonly Slow[] {
     events
       .filter(({ event }) => event === 'slow request' || event === 'request timed out')
       .map(({ atMs, event, fields }) => ({
-        ...{ atMs: atMs - aheadMs, nodeId, isGivenUp: event !== 'slow request' },
+        atMs: atMs - aheadMs,
+        nodeId,
+        isGivenUp: event !== 'slow request',
         fields: JSON.parse(fields) as Slow['fields'],
       })),
   );

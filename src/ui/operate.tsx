@@ -144,7 +144,12 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
             {hasStarted(member) && <span class="quiet">{addressOf(member)}</span>}
             <span>{roleOf(member, leader)}</span>
             <span class="steps">
-              <MemberActions {...{ member, leader, voterCount, attempt }} />
+              <MemberActions
+                member={member}
+                leader={leader}
+                voterCount={voterCount}
+                attempt={attempt}
+              />
               {members.length > 1 && hasStarted(member) && (
                 <NewMember
                   label="Replace"

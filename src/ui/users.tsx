@@ -61,7 +61,7 @@ export function Users() {
           <h2>Users</h2>
           <ul class="rows">
             {now.users.map((user) => (
-              <UserRow key={user.name} {...{ user, roles: now.roles, attempt }} />
+              <UserRow key={user.name} user={user} roles={now.roles} attempt={attempt} />
             ))}
           </ul>
           <Form
@@ -74,7 +74,7 @@ export function Users() {
           <h2>Roles</h2>
           <ul class="rows">
             {now.roles.map((role) => (
-              <RoleRow key={role.name} {...{ role, attempt }} />
+              <RoleRow key={role.name} role={role} attempt={attempt} />
             ))}
           </ul>
           <Form

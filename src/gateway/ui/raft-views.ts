@@ -73,8 +73,17 @@ export class RaftViews {
 
 /** The view of an unreachable member, without its ID. */
 export const UNREACHABLE_VIEW = {
-  ...{ role: 'unreachable', term: 0, log: [], commitIndex: 0, appliedIndex: 0, readRounds: 0 },
-  ...{ receivedCount: 0, unreached: [], voters: [], outgoing: [], snapshots: [] },
+  role: 'unreachable',
+  term: 0,
+  log: [],
+  commitIndex: 0,
+  appliedIndex: 0,
+  readRounds: 0,
+  receivedCount: 0,
+  unreached: [],
+  voters: [],
+  outgoing: [],
+  snapshots: [],
 } as const;
 
 /** Returns the leader with the highest term. A partitioned leader may not know it is deposed. */

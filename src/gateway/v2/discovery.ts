@@ -39,9 +39,17 @@ export async function createDiscoveryToken(
   const token = randomBytes(TOKEN_BYTES).toString('hex');
   const path = `${REGISTRY}/${token}`;
   const body: V2WriteRequest = {
-    ...{ method: V2Method.Put, path: `${path}/_config/size`, value: Buffer.from(size) },
-    ...{ isDirectory: false, isRecursive: false, isRefresh: false, prevExist: false },
-    ...{ prevValue: Buffer.alloc(0), prevIndex: 0, ttlSeconds: undefined, time: NO_V2_TIME },
+    method: V2Method.Put,
+    path: `${path}/_config/size`,
+    value: Buffer.from(size),
+    isDirectory: false,
+    isRecursive: false,
+    isRefresh: false,
+    prevExist: false,
+    prevValue: Buffer.alloc(0),
+    prevIndex: 0,
+    ttlSeconds: undefined,
+    time: NO_V2_TIME,
   };
   await node.request({ type: FrameType.V2Write, body }, caller);
   const host = exchange.header('host') ?? exchange.header(':authority') ?? 'localhost';

@@ -15,11 +15,21 @@ export async function probeRead(
   timeoutMs: number,
 ): Promise<void> {
   const body = {
-    ...{ key: HEALTH_KEY, rangeEnd: NO_RANGE_END, limit: 0, revision: 0 },
+    key: HEALTH_KEY,
+    rangeEnd: NO_RANGE_END,
+    limit: 0,
+    revision: 0,
     serializable: how === 'serializable',
-    ...{ sortOrder: SortOrder.None, sortTarget: SortTarget.Key },
-    ...{ keysOnly: true, countOnly: false, pageBytes: 0, uncounted: true },
-    ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
+    sortOrder: SortOrder.None,
+    sortTarget: SortTarget.Key,
+    keysOnly: true,
+    countOnly: false,
+    pageBytes: 0,
+    uncounted: true,
+    minModRevision: 0,
+    maxModRevision: 0,
+    minCreateRevision: 0,
+    maxCreateRevision: 0,
   };
   await node.requestLocal({ type: FrameType.Range, body }, timeoutMs);
 }

@@ -259,11 +259,21 @@ function firstByCreation(prefix: Buffer, how: Partial<RangeRequest>): RangeReque
 function rangeOf(key: Buffer, rangeEnd: Buffer, how: Partial<RangeRequest>): RangeRequest {
   if (key.length === 0) throw new KvorumError(ErrorCode.KeyEmpty);
   return {
-    ...{ key, rangeEnd, limit: 0, revision: 0 },
-    ...{ sortOrder: SortOrder.None, sortTarget: SortTarget.Key },
-    ...{ serializable: false, keysOnly: false, countOnly: false },
-    ...{ minModRevision: 0, maxModRevision: 0, minCreateRevision: 0, maxCreateRevision: 0 },
-    ...{ pageBytes: 0, uncounted: false },
+    key,
+    rangeEnd,
+    limit: 0,
+    revision: 0,
+    sortOrder: SortOrder.None,
+    sortTarget: SortTarget.Key,
+    serializable: false,
+    keysOnly: false,
+    countOnly: false,
+    minModRevision: 0,
+    maxModRevision: 0,
+    minCreateRevision: 0,
+    maxCreateRevision: 0,
+    pageBytes: 0,
+    uncounted: false,
     ...how,
   };
 }

@@ -34,8 +34,12 @@ const PROBE: Command = {
       {
         kind: OpKind.Put,
         request: {
-          ...{ key: Buffer.from('probe'), value: Buffer.alloc(0), lease: 0n },
-          ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
+          key: Buffer.from('probe'),
+          value: Buffer.alloc(0),
+          lease: 0n,
+          prevKv: false,
+          ignoreValue: false,
+          ignoreLease: false,
         },
       },
     ],

@@ -204,8 +204,12 @@ export function nodeText(node: V2Node): string {
 
 function directory(path: string, index: number): Node {
   return {
-    ...{ path, children: new Map<string, Node>(), value: '' },
-    ...{ modified: index, created: index, expires: undefined },
+    path,
+    children: new Map<string, Node>(),
+    value: '',
+    modified: index,
+    created: index,
+    expires: undefined,
   };
 }
 

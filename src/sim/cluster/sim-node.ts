@@ -278,7 +278,8 @@ export class SimNode {
           logKept,
           watchProgressMs,
           maintenance: { corruptCheckMs: 4_000 },
-          ...{ listens: false, gate: { passwords: PLAIN_PASSWORDS } },
+          listens: false,
+          gate: { passwords: PLAIN_PASSWORDS },
         },
         this.#machine(process),
       );

@@ -185,12 +185,22 @@ export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, inject }) => (
 export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
   return {
     plan: {
-      ...{ nodeCount, spareCount: 0, changePauseMs: undefined, clientCount: 1 },
-      ...{ heartbeatMs: 100, electionMs: 1_000, diskMs: 1, faultPauseMs: 300 },
+      nodeCount,
+      spareCount: 0,
+      changePauseMs: undefined,
+      clientCount: 1,
+      heartbeatMs: 100,
+      electionMs: 1_000,
+      diskMs: 1,
+      faultPauseMs: 300,
       logEntriesKept: 10_000,
       networkProfile: {
-        ...{ latencyMs: 0.5, jitterMs: 0.1, sendBufferBytes: 64_000 },
-        ...{ isFrameWise: false, lostPermille: 0, duplicatedPermille: 0 },
+        latencyMs: 0.5,
+        jitterMs: 0.1,
+        sendBufferBytes: 64_000,
+        isFrameWise: false,
+        lostPermille: 0,
+        duplicatedPermille: 0,
       },
     },
     load: { workers: 1, pauseMs: 200, watchers: 1, leaseHolders: 0, adminRequestOneIn: 2 ** 30 },

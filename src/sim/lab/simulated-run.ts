@@ -27,23 +27,34 @@ function quietCluster(nodeCount: number): Scenario {
     isEndless: true,
     faults: [],
     plan: {
-      ...{ nodeCount, spareCount: 0, changePauseMs: undefined, clientCount: 1 },
+      nodeCount,
+      spareCount: 0,
+      changePauseMs: undefined,
+      clientCount: 1,
       networkProfile: {
-        ...{
-          latencyMs: 30,
-          jitterMs: 30,
-          isFrameWise: true,
-          lostPermille: 0,
-          duplicatedPermille: 0,
-        },
+        latencyMs: 30,
+        jitterMs: 30,
+        isFrameWise: true,
+        lostPermille: 0,
+        duplicatedPermille: 0,
         sendBufferBytes: 1_000_000,
       },
-      ...{ heartbeatMs: 100, electionMs: 1_000, logEntriesKept: 10_000, diskMs: 5 },
-      ...{ segmentBytes: 256 * 1_024, watchProgressMs: 3_600_000 },
+      heartbeatMs: 100,
+      electionMs: 1_000,
+      logEntriesKept: 10_000,
+      diskMs: 5,
+      segmentBytes: 256 * 1_024,
+      watchProgressMs: 3_600_000,
     },
     load: {
-      ...{ keyCount: 5, workers: 1, pauseMs: 1_000, watchers: 0, leaseHolders: 0 },
-      ...{ requestTimeoutMs: 5_000, adminRequestOneIn: 2 ** 32, paddingBytes: 0 },
+      keyCount: 5,
+      workers: 1,
+      pauseMs: 1_000,
+      watchers: 0,
+      leaseHolders: 0,
+      requestTimeoutMs: 5_000,
+      adminRequestOneIn: 2 ** 32,
+      paddingBytes: 0,
     },
   };
 }
@@ -148,7 +159,11 @@ export class SimulatedRun {
         .map((other) => [node.id, other.id] as const),
     );
     return {
-      ...{ step: this.step, atMs: this.atMs, hash: world.trace.hash, notes, cut },
+      step: this.step,
+      atMs: this.atMs,
+      hash: world.trace.hash,
+      notes,
+      cut,
       members: nodes.map(viewNode),
       messages: this.#flights.view().map((message) => {
         const isHeld = cut.some((link) => link.includes(message.from) && link.includes(message.to));

@@ -28,7 +28,12 @@ export function viewMember(
   const entries = newestEntries(raft, OBSERVED_ENTRIES_MAX);
   return {
     ...UNREACHABLE_VIEW,
-    ...{ id, term, commitIndex, appliedIndex, voters, outgoing },
+    id,
+    term,
+    commitIndex,
+    appliedIndex,
+    voters,
+    outgoing,
     role: isLearner ? 'learner' : ROLE_NAMES[role],
     ...(vote === NO_NODE ? {} : { vote }),
     ...(ticks === 0 ? {} : timer),

@@ -55,7 +55,14 @@ export function Keys() {
   const isSingleColumn = isNarrow.value;
   const isFolder = kind === 'folder';
   const root = isSingleColumn && isFolder ? path : prefix.value;
-  const detailPane = <DetailPane open={open.value} {...{ onOpen, onOpenFolder, onChanged }} />;
+  const detailPane = (
+    <DetailPane
+      open={open.value}
+      onOpen={onOpen}
+      onOpenFolder={onOpenFolder}
+      onChanged={onChanged}
+    />
+  );
   return (
     <main class="keys">
       <section>
@@ -75,7 +82,9 @@ export function Keys() {
             edition={edition.value}
             current={isSingleColumn ? left.value : bytes}
             isFlat={isSingleColumn}
-            {...{ onOpen, onOpenFolder, onFind }}
+            onOpen={onOpen}
+            onOpenFolder={onOpenFolder}
+            onFind={onFind}
           />
         )}
         {(!isSingleColumn || (isFolder && path.length === 0)) && (
@@ -126,12 +135,18 @@ function DetailPane({ open: { kind, path }, onOpen, onOpenFolder, onChanged }: D
         />
       );
     case 'key':
-      return <KeyView key={toBase64(path)} {...{ path, onChanged }} />;
+      return <KeyView key={toBase64(path)} path={path} onChanged={onChanged} />;
     case 'v2':
       return <V2File key={path} path={path} />;
     case 'folder':
       return (
-        <FolderView key={toBase64(path)} prefix={path} {...{ onOpen, onOpenFolder, onChanged }} />
+        <FolderView
+          key={toBase64(path)}
+          prefix={path}
+          onOpen={onOpen}
+          onOpenFolder={onOpenFolder}
+          onChanged={onChanged}
+        />
       );
   }
 }

@@ -48,7 +48,7 @@ export function V2Tree({ path, onOpen }: V2TreeProps) {
       {path === '/' && <h2>Keys of v2</h2>}
       <ul>
         {nodes.value.map((node) => (
-          <Item key={node.key} {...{ node, path, onOpen }} />
+          <Item key={node.key} node={node} path={path} onOpen={onOpen} />
         ))}
       </ul>
     </>

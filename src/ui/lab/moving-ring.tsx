@@ -22,7 +22,9 @@ export function MovingRing({ player }: { player: Player }) {
   };
   return (
     <Ring
-      {...{ members, cut, frozen }}
+      members={members}
+      cut={cut}
+      frozen={frozen}
       flights={messages.map((message) => flightOf(message, atMs))}
       chosen={isScene ? undefined : player.chosen.value}
       {...(isScene ? {} : { onMember: choose, onLink: toggleLink })}

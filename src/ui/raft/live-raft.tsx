@@ -58,7 +58,12 @@ export function LiveRaft() {
       <div class="live">
         {canInjectFaults && view.members.length >= TOUR_MEMBERS_MIN && <Tour view={view} />}
         <div class="ringed">
-          <MovingRing {...{ playing, chosen, canInjectFaults, onBreak }} />
+          <MovingRing
+            playing={playing}
+            chosen={chosen}
+            canInjectFaults={canInjectFaults}
+            onBreak={onBreak}
+          />
           <Legend />
           <LastSecond view={view} />
           <ErrorAlert text={faultError.value} />
@@ -66,7 +71,7 @@ export function LiveRaft() {
         <div class="wide">
           <Logs members={view.members} columns={columnsOf(innerWidth)} />
         </div>
-        {canInjectFaults && <Faults {...{ view, chosen, onBreak }} />}
+        {canInjectFaults && <Faults view={view} chosen={chosen} onBreak={onBreak} />}
       </div>
       <ReplayBar history={history} playing={playing} newestMs={newest.value?.atMs ?? 0} />
     </main>
@@ -119,7 +124,9 @@ function MovingRing({ playing, chosen, canInjectFaults, onBreak }: MovingRingPro
   };
   return (
     <Ring
-      {...{ members, cut, frozen }}
+      members={members}
+      cut={cut}
+      frozen={frozen}
       flights={history.flightsAt(atMs, REDUCED_MOTION.matches)}
       chosen={canInjectFaults ? chosen.value : undefined}
       {...(canInjectFaults ? { onMember: choose, onLink: toggleLink } : {})}
