@@ -3,7 +3,8 @@
  * backslash is doubled. Input in this notation is parsed back to the same bytes.
  */
 
-const decoder = new TextDecoder('utf-8', { fatal: true });
+/** `ignoreBOM` keeps a leading byte order mark, so that saving the text keeps it too. */
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** Decodes bytes as text. Returns undefined for binary data. */
 export function textOf(bytes: Uint8Array): string | undefined {
@@ -19,7 +20,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
 /** Formats a key on one line. */
 export function showKey(bytes: Uint8Array): string {
   const text = textOf(bytes);
-  if (text !== undefined && !/[\\\n\r\t]/.test(text)) return text;
+  if (text !== undefined && !/[\\\n\r\t\ufeff]/.test(text)) return text;
   let shown = '';
   for (const byte of bytes) {
     if (byte === 0x5c) shown += '\\\\';

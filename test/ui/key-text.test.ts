@@ -19,6 +19,13 @@ t.test('a displayed key parses back to the same bytes', async (t) => {
   t.strictSame(readKey('a\\b'), new TextEncoder().encode('a\\b'), 'a lone backslash is one');
 });
 
+t.test('a byte order mark is kept in a value and is visible in a key', async (t) => {
+  const marked = bytes(0xef, 0xbb, 0xbf, 0x61);
+  t.equal(textOf(marked), '\ufeffa');
+  t.equal(showKey(marked), '\\xef\\xbb\\xbfa');
+  t.strictSame(readKey(showKey(marked)), marked);
+});
+
 t.test('binary data is not treated as text and is shown as a hex dump', async (t) => {
   t.equal(textOf(bytes(0xff)), undefined);
   t.equal(textOf(bytes(0x61, 0)), undefined);

@@ -87,7 +87,7 @@ export function V2File({ path }: { path: string }) {
   const { value = '', ttl, modifiedIndex, createdIndex } = node.value ?? {};
   const url = `${urlOf(path)}?prevIndex=${modifiedIndex}`;
   const save = (bytes: Uint8Array): Promise<void> => {
-    const form = { value: new TextDecoder().decode(bytes) };
+    const form = { value: new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes) };
     // Resend the TTL, or the file would never expire.
     return sendPut(url, ttl === undefined ? form : { ...form, ttl: String(ttl) });
   };

@@ -112,6 +112,10 @@ t.test('two values are diffed line by line', async (t) => {
   t.equal(show(json(80), json(81)), ' {|-  "port": 80|+  "port": 81| }');
 });
 
+t.test('JSON after a byte order mark is still formatted as JSON', async (t) => {
+  t.equal(linesOf(text('\ufeff[1]')), '[\n  1\n]');
+});
+
 t.test('a few changes far apart in a long value are found', async (t) => {
   const middle = Array.from({ length: 5_000 }, (_, line) => line).join('\n');
   t.equal(show(`a\n${middle}\na`, `b\n${middle}\nb`), '-a|+b| 0| 1|…4996 lines| 4998| 4999|-a|+b');
