@@ -82,7 +82,9 @@ export class KeyModel {
 
   #write(revision: string, value: Uint8Array): Promise<boolean> {
     return this.#attempt(async () => {
-      await write(this.#key, revision, { request_put: { key: this.#key, value: toBase64(value) } });
+      // An existing key stays attached to its lease. `ignore_lease` is an error for a missing key.
+      const put = { key: this.#key, value: toBase64(value), ignore_lease: revision !== '0' };
+      await write(this.#key, revision, { request_put: put });
       this.#isEdited = false;
       // The watch may already have delivered this write.
       const { kvs = [] } = await this.#read();

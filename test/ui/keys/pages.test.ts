@@ -94,6 +94,24 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     t.equal(String((await client.get('past'))?.value), '{"port":80,"host":"a"}');
   });
 
+  await t.test('saving or restoring a value keeps the key attached to its lease', async (t) => {
+    const { id: lease } = await client.grantLease(3_600);
+    await client.put('leased', 'first', { lease });
+    const page = await open(t);
+    const button = buttonsOf(page);
+    await button('leased').click();
+    await page.getByLabel('Value').fill('second');
+    await button('Save').click();
+    await page.getByText(/revision \d+, version 2/).waitFor();
+    t.equal((await client.get('leased'))?.lease, lease);
+
+    await button('History').click();
+    const first = page.getByRole('listitem').filter({ hasText: 'Version 1' });
+    await first.getByRole('button', { name: 'Make it this again' }).click();
+    await page.getByText(/revision \d+, version 3/).waitFor();
+    t.equal((await client.get('leased'))?.lease, lease);
+  });
+
   await t.test('changes under a prefix are shown live, and its keys can be deleted', async (t) => {
     for (const number of [1, 2, 3]) await client.put(`jobs/${number}`, 'wait');
     const page = await open(t);
