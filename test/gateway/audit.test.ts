@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { NO_LOG } from '../../include/log.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
 import { createRandom } from '../../src/base/random.ts';
@@ -12,7 +12,8 @@ import { openAuditFile } from '../../src/node/audit/audit-file.ts';
 import { addUser, clientOf, enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
 import { LoneMember } from '../node/lone-member.ts';
 
-t.test('audit lines have the user and client address, for native and JSON clients', async (t) => {
+/** Starts a node that audits writes, and its gateway. */
+async function startAudited(t: Test) {
   const directory = mkdtempSync(join(tmpdir(), 'kvorum-audit-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
   const path = join(directory, 'audit.log');
@@ -26,11 +27,32 @@ t.test('audit lines have the user and client address, for native and JSON client
   });
   const { endpoint, member } = lone;
   const gateway = await startGateway({
-    ...{ endpoint, clusterId: member.options.clusterId, nodeId: 0, secret, forwardsOrigins: true },
+    ...{
+      endpoint,
+      clusterId: member.options.clusterId,
+      nodeId: 0,
+      secret,
+      forwardsOrigins: true,
+      hasV2: true,
+      hasUi: true,
+    },
     ...{ clock, random: createRandom(1), log: NO_LOG },
     listens: [{ host: '127.0.0.1', port: 0 }],
   });
   t.teardown(() => gateway.stop());
+  return { lone, gateway, path };
+}
+
+function parseLines(text: string): Record<string, unknown>[] {
+  return text
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+}
+
+t.test('audit lines have the user and client address, for native and JSON clients', async (t) => {
+  const { lone, gateway, path } = await startAudited(t);
+  const { endpoint } = lone;
   const put = async (key: string, authorization = ''): Promise<number> => {
     const body = JSON.stringify({ key: Buffer.from(key).toString('base64'), value: 'U0VDUkVU' });
     const url = `http://127.0.0.1:${gateway.ports[0]}/v3/kv/put`;
@@ -54,10 +76,7 @@ t.test('audit lines have the user and client address, for native and JSON client
 
   const text = readFileSync(path, 'utf8');
   t.notMatch(text, new RegExp(`SECRET|U0VD|${PASSWORD}|${token}|\\$2a`));
-  const lines: Record<string, unknown>[] = text
-    .trimEnd()
-    .split('\n')
-    .map((line) => JSON.parse(line));
+  const lines = parseLines(text);
   const puts = lines.filter(({ method }) => method === 'put');
   const native = /^127\.0\.0\.1:\d+$/;
   t.match(puts, [
@@ -73,4 +92,41 @@ t.test('audit lines have the user and client address, for native and JSON client
     [undefined, undefined, 'ann', 'ann', undefined, undefined],
   );
   t.ok(lines.some(({ method, name }) => method === 'user-add' && name === 'ann'));
+});
+
+t.test('locks, elections, membership and log level changes have the client address', async (t) => {
+  const { lone, gateway, path } = await startAudited(t);
+  const send = async (method: string, target: string, body: object = {}): Promise<unknown> => {
+    const url = `http://127.0.0.1:${gateway.ports[0]}${target}`;
+    const headers = { 'content-type': 'application/json' };
+    const text = await (await fetch(url, { method, headers, body: JSON.stringify(body) })).text();
+    return text === '' ? undefined : JSON.parse(text);
+  };
+  await send(
+    'POST',
+    '/v3/lock/unlock',
+    (await send('POST', '/v3/lock/lock', { name: 'YQ==' })) as object,
+  );
+  const won = (await send('POST', '/v3/election/campaign', { name: 'Yg==' })) as object;
+  await send('POST', '/v3/election/resign', won);
+  await send('PUT', '/config/local/log', { Level: 'INFO' });
+  await send('PUT', '/ui/log?level=info');
+  // Each of these changes is rejected, because the node itself has the address.
+  const peerURLs = [`http://${lone.endpoint}`];
+  await send('POST', '/v3/cluster/member/add', { peerURLs });
+  await send('POST', '/v2/members', { peerURLs });
+  await send('PUT', `/ui/member?at=${lone.endpoint}`);
+  await lone.stop();
+
+  const methods = [
+    ...['lease-grant', 'txn', 'del', 'lease-grant', 'txn', 'txn', 'log-level', 'log-level'],
+    ...['member-change', 'member-change', 'member-change'],
+  ];
+  const lines = parseLines(readFileSync(path, 'utf8'));
+  t.strictSame(
+    lines
+      .filter(({ method }) => methods.includes(String(method)))
+      .map(({ method, from }) => [method, from]),
+    methods.map((method) => [method, '127.0.0.1']),
+  );
 });

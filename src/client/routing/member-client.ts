@@ -34,7 +34,7 @@ export type Sender = {
   /** The principal; undefined for an anonymous client. */
   readonly principal: ForwardedPrincipal | undefined;
   /** The client's IP address. Omitted for the member's own requests. */
-  readonly origin?: string;
+  readonly origin?: string | undefined;
 };
 
 const MEMBER_SENDER: Sender = { principal: CLUSTER };

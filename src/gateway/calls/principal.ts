@@ -30,6 +30,11 @@ export type ConnectionIdentity = {
 /** The gateway's own identity, used to query the state of its node. */
 export const GATEWAY_CALLER: Caller = { principal: CLUSTER };
 
+/** Returns a caller's principal and address, for a request that continues if its call ends. */
+export function senderOf({ principal, origin }: Caller): Sender {
+  return { principal, origin };
+}
+
 /**
  * Returns the identity of a connection.
  * @param commonName of the client certificate, if one was required

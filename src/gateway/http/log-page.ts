@@ -39,6 +39,7 @@ async function applyLevel(node: NodeClient, exchange: Exchange, level: LogLevel)
     const principal = principalFromToken(undefined, exchange.header('authorization'));
     await node.requestLocal({ type: FrameType.LogLevel, body: { level } }, GATEWAY_TIMEOUT_MS, {
       principal,
+      origin: exchange.origin,
     });
     respondWith(exchange, 204, {}, '');
   } catch (error) {

@@ -12,7 +12,7 @@ import { FrameType, type MemberStep, MemberStepKind } from '../../../include/rpc
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import type { Caller } from '../calls/principal.ts';
+import { type Caller, senderOf } from '../calls/principal.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import { NO_STEP, nodeIdOf } from '../v3/cluster.ts';
@@ -31,7 +31,7 @@ export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> 
  * new one can vote.
  */
 export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
-  return handleAsRoot(node, exchange, async (parameters, { principal }) => {
+  return handleAsRoot(node, exchange, async (parameters, caller) => {
     const { host: address, port } = parseEndpoint(parameters.get('at') ?? '');
     const steps: MemberStep[] = [{ ...NO_STEP, kind: MemberStepKind.Add, address, port }];
     if (parameters.has('replace')) {
@@ -41,7 +41,7 @@ export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
     // The change continues even if the client disconnects.
     await node.request(
       { type: FrameType.MemberChange, body: { steps, force: false } },
-      { principal },
+      senderOf(caller),
     );
   });
 }
@@ -52,12 +52,14 @@ export function setLevel(
   exchange: Exchange,
   findAddresses: () => Promise<readonly string[]>,
 ): Promise<void> {
-  return handleAsRoot(node, exchange, async (parameters) => {
+  return handleAsRoot(node, exchange, async (parameters, caller) => {
     const level = LOG_LEVELS.find((each) => each === parameters.get('level'));
     if (level === undefined) throw new RpcError(GrpcCode.InvalidArgument, 'level: not a level');
     const request = { type: FrameType.LogLevel, body: { level } } as const;
     const endpoints = (await findAddresses()).map((place) => parseEndpoint(place));
-    await Promise.all(endpoints.map((place) => node.requestAt(place, request, GATEWAY_TIMEOUT_MS)));
+    await Promise.all(
+      endpoints.map((place) => node.requestAt(place, request, GATEWAY_TIMEOUT_MS, caller)),
+    );
   });
 }
 

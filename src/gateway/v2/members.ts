@@ -4,7 +4,6 @@ import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { NodeId } from '../../../include/node.ts';
 import {
   ErrorCode,
-  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   MemberStepKind,
@@ -15,7 +14,7 @@ import type { Member } from '../../etcd/schema/cluster.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { GATEWAY_CALLER } from '../calls/principal.ts';
+import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import { changeMembers, membersOf, NO_STEP, peerAddressOf, rosterOf } from '../v3/cluster.ts';
 import { MessageError } from './messages.ts';
@@ -50,14 +49,10 @@ export async function getLeader(node: NodeClient): Promise<string> {
 }
 
 /** Adds a member and returns it as JSON. */
-export async function addMember(
-  node: NodeClient,
-  principal: ForwardedPrincipal | undefined,
-  body: string,
-): Promise<string> {
+export async function addMember(node: NodeClient, caller: Caller, body: string): Promise<string> {
   const place = peerAddressIn(body);
   const step = { ...NO_STEP, kind: MemberStepKind.Add, ...place };
-  const reply = await changeMembers(node, principal, step).catch(rethrowUrlExists);
+  const reply = await changeMembers(node, caller, step).catch(rethrowUrlExists);
   const id = memberIdOf(node.clusterId, reply.added[0] ?? -1);
   const member = membersOf(node, reply).find((each) => each.ID === id);
   if (member === undefined) throw new MessageError(500, 'Internal Server Error');
@@ -67,25 +62,21 @@ export async function addMember(
 /** Updates a member's peer URL. */
 export async function updateMember(
   node: NodeClient,
-  principal: ForwardedPrincipal | undefined,
+  caller: Caller,
   name: string,
   body: string,
 ): Promise<void> {
   const place = peerAddressIn(body);
-  await checkRoot(node, { principal });
+  await checkRoot(node, caller);
   const step = { ...NO_STEP, kind: MemberStepKind.Update, id: await find(node, name), ...place };
-  await changeMembers(node, principal, step).catch(rethrowUrlExists);
+  await changeMembers(node, caller, step).catch(rethrowUrlExists);
 }
 
 /** Removes a member permanently. */
-export async function removeMember(
-  node: NodeClient,
-  principal: ForwardedPrincipal | undefined,
-  name: string,
-): Promise<void> {
-  await checkRoot(node, { principal });
+export async function removeMember(node: NodeClient, caller: Caller, name: string): Promise<void> {
+  await checkRoot(node, caller);
   const id = await find(node, name);
-  await changeMembers(node, principal, { ...NO_STEP, kind: MemberStepKind.Remove, id });
+  await changeMembers(node, caller, { ...NO_STEP, kind: MemberStepKind.Remove, id });
 }
 
 function report(node: NodeClient): Promise<MembersReport> {

@@ -131,7 +131,7 @@ export class V2Api {
       respondText(exchange, 405, 'Method Not Allowed\n', this.#clusterHeader);
       return;
     }
-    this.#respond(exchange, rest, this.#clusterHeader, async ({ caller: { principal }, body }) => {
+    this.#respond(exchange, rest, this.#clusterHeader, async ({ caller, body }) => {
       const node = this.#node;
       if (method === 'GET') {
         if (rest === '') return { text: await members.listMembers(node) };
@@ -139,14 +139,14 @@ export class V2Api {
         throw new MessageError(404, 'Not found');
       }
       if (method === 'DELETE') {
-        await members.removeMember(node, principal, rest);
+        await members.removeMember(node, caller, rest);
         return { status: 204, text: '' };
       }
       checkJson(exchange);
       if (method === 'POST') {
-        return { status: 201, text: await members.addMember(node, principal, body) };
+        return { status: 201, text: await members.addMember(node, caller, body) };
       }
-      await members.updateMember(node, principal, rest, body);
+      await members.updateMember(node, caller, rest, body);
       return { status: 204, text: '' };
     });
   }

@@ -10,7 +10,6 @@ import {
 } from '../../../include/node.ts';
 import {
   ErrorCode,
-  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   type MemberStep,
@@ -25,7 +24,7 @@ import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { GATEWAY_CALLER } from '../calls/principal.ts';
+import { type Caller, GATEWAY_CALLER, senderOf } from '../calls/principal.ts';
 import { checkRoot } from './check-root.ts';
 
 /** Default values for the fields of a membership change step. */
@@ -45,35 +44,35 @@ export function addCluster(methods: Methods, node: NodeClient): void {
     const reply = await node.request({ type: FrameType.MemberList, body }, call);
     return { header: headerOf(node, reply), members: membersOf(node, reply) };
   });
-  methods.unaryAsync(ClusterService.MemberAdd, async ({ peerURLs, isLearner }, { principal }) => {
+  methods.unaryAsync(ClusterService.MemberAdd, async ({ peerURLs, isLearner }, call) => {
     const step = { ...NO_STEP, kind: MemberStepKind.Add, ...peerAddressOf(peerURLs), isLearner };
-    const reply = await changeMembers(node, principal, step);
+    const reply = await changeMembers(node, call, step);
     const members = membersOf(node, reply);
     const id = memberIdOf(node.clusterId, reply.added[0] ?? NO_NODE);
     const member = members.find((each) => each.ID === id);
     return { header: headerOf(node, reply), member, members };
   });
-  methods.unaryAsync(ClusterService.MemberRemove, async ({ ID: id }, { principal }) => {
-    await checkRoot(node, { principal });
+  methods.unaryAsync(ClusterService.MemberRemove, async ({ ID: id }, call) => {
+    await checkRoot(node, senderOf(call));
     const kind = MemberStepKind.Remove;
-    const reply = await changeMembers(node, principal, {
+    const reply = await changeMembers(node, call, {
       ...NO_STEP,
       kind,
       id: await nodeIdOf(node, id),
     });
     return { header: headerOf(node, reply), members: membersOf(node, reply) };
   });
-  methods.unaryAsync(ClusterService.MemberUpdate, async ({ ID: id, peerURLs }, { principal }) => {
-    await checkRoot(node, { principal });
+  methods.unaryAsync(ClusterService.MemberUpdate, async ({ ID: id, peerURLs }, call) => {
+    await checkRoot(node, senderOf(call));
     const kind = MemberStepKind.Update;
     const named = { ...NO_STEP, kind, id: await nodeIdOf(node, id) };
-    const reply = await changeMembers(node, principal, { ...named, ...peerAddressOf(peerURLs) });
+    const reply = await changeMembers(node, call, { ...named, ...peerAddressOf(peerURLs) });
     return { header: headerOf(node, reply), members: membersOf(node, reply) };
   });
-  methods.unaryAsync(ClusterService.MemberPromote, async ({ ID: id }, { principal }) => {
-    await checkRoot(node, { principal });
+  methods.unaryAsync(ClusterService.MemberPromote, async ({ ID: id }, call) => {
+    await checkRoot(node, senderOf(call));
     const kind = MemberStepKind.Promote;
-    const reply = await changeMembers(node, principal, {
+    const reply = await changeMembers(node, call, {
       ...NO_STEP,
       kind,
       id: await nodeIdOf(node, id),
@@ -93,14 +92,10 @@ export async function nodeIdOf(node: NodeClient, memberId: bigint): Promise<Node
 }
 
 /** Requests a membership change of one step. */
-export function changeMembers(
-  node: NodeClient,
-  principal: ForwardedPrincipal | undefined,
-  step: MemberStep,
-) {
+export function changeMembers(node: NodeClient, caller: Caller, step: MemberStep) {
   const body = { steps: [step], force: false };
   // The change continues even if the client disconnects.
-  return node.request({ type: FrameType.MemberChange, body }, { principal });
+  return node.request({ type: FrameType.MemberChange, body }, senderOf(caller));
 }
 
 /** Builds the header of a Cluster response, which carries no revision. */

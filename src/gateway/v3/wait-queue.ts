@@ -21,7 +21,6 @@ import {
 } from '../../../include/kvstore.ts';
 import {
   ErrorCode,
-  type ForwardedPrincipal,
   FrameType,
   KvorumError,
   type RangeReply,
@@ -30,6 +29,7 @@ import {
 } from '../../../include/rpc.ts';
 import { IterableWatch } from '../../client/operations/watcher.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
+import type { Sender } from '../../client/routing/member-client.ts';
 import { type Call, RpcError, statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
@@ -38,11 +38,8 @@ const LEASE_SECONDS = 60;
 
 const NO_BYTES: Buffer = Buffer.alloc(0);
 
-/** A contender's principal and the node that serves it. */
-export type Contender = {
-  readonly node: NodeClient;
-  readonly principal: ForwardedPrincipal | undefined;
-};
+/** A contender's principal and address, and the node that serves it. */
+export type Contender = Sender & { readonly node: NodeClient };
 
 /** A contender's key in the queue of a lock or an election. */
 export type Claim = {
@@ -125,11 +122,7 @@ function readPredecessor(contender: Contender, own: Claim, call: Call<never>): P
   });
   const success = [{ kind: OpKind.Range, request }];
   const body = { compares: [createdAt(key, createRevision)], success, failure: [] };
-  const { principal, node } = contender;
-  return node.request(
-    { type: FrameType.Txn, body },
-    { principal, pendingRequests: call.pendingRequests },
-  );
+  return contender.node.request({ type: FrameType.Txn, body }, call);
 }
 
 /**
@@ -160,11 +153,7 @@ export async function readOldest(
   call: Call<never>,
 ): Promise<RangeReply> {
   const body = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
-  const { principal, node } = contender;
-  return node.request(
-    { type: FrameType.Range, body },
-    { principal, pendingRequests: call.pendingRequests },
-  );
+  return contender.node.request({ type: FrameType.Range, body }, call);
 }
 
 /** Runs a transaction conditional on a key's create revision. 0 means that the key is absent. */
@@ -232,7 +221,7 @@ export function runAsContender(
   call: Call<never>,
   run: (contender: Contender) => Promise<void>,
 ): void {
-  run({ node, principal: call.principal }).catch((error) => {
+  run({ node, principal: call.principal, origin: call.origin }).catch((error) => {
     const { message } = statusOfError(error);
     call.end({ code: GrpcCode.Unknown, message });
   });
