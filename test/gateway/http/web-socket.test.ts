@@ -201,6 +201,17 @@ t.test('an unfinished message is rejected at the body size limit', async (t) => 
   t.match(await readAll(socket), 'Request Entity Too Large');
 });
 
+t.test('an upgrade to another protocol is ignored', async (t) => {
+  const { port } = await startInProcess(t);
+  const socket = connect(port, '127.0.0.1');
+  t.teardown(() => socket.destroy());
+  socket.write(
+    'GET /version HTTP/1.1\r\nHost: a\r\nConnection: Upgrade, close\r\nUpgrade: h2c\r\n\r\n',
+  );
+  const changed = 'node:http decides on upgrades differently: update GatewayRequest in http1.ts';
+  t.match(await readAll(socket), /^HTTP\/1.1 200 .*etcdserver/s, changed);
+});
+
 t.test('a stopping gateway closes its WebSockets with 1001', async (t) => {
   const { port, stop } = await startInProcess(t);
   const { send, next, closed } = await open(t, port, '/v3/watch');

@@ -30,11 +30,17 @@ function gather(): {
   };
 }
 
+const CHANGED = "Node's socket internals have changed: update src/rpc/connections/read-socket.ts";
+
 t.test('this Node version supports reading into the shared buffer', async (t) => {
-  t.ok(
-    isDirect,
-    'a Node that keeps `onread` elsewhere: look at src/rpc/connections/read-socket.ts',
-  );
+  t.ok(isDirect, CHANGED);
+  const [near, far] = await openPair(t);
+  const { take, until } = gather();
+  readSocket(far, take);
+  t.equal(far.listenerCount('data'), 0, CHANGED);
+  const emitted = once(far, 'data').then(() => 'a data event');
+  near.write('direct');
+  t.equal(String(await Promise.race([until(6), emitted])), 'direct', CHANGED);
 });
 
 t.test('both ends read all bytes, and later reads leave earlier chunks intact', async (t) => {

@@ -15,7 +15,9 @@ const PARTS = [Buffer.from('ab'), Buffer.from('c'), Buffer.from('def')];
 
 t.test('this Node version supports direct writes, and their bytes are counted', async (t) => {
   const [near, far] = await openPair(t);
-  t.equal(writeAtOnce(far, PARTS), 6);
+  const changed =
+    "Node's socket internals have changed: update src/rpc/connections/write-socket.ts";
+  t.equal(writeAtOnce(far, PARTS), 6, changed);
   far.end('g');
   t.equal(writeAtOnce(far, PARTS), 0, 'none behind the end');
   t.equal(sentBytesOf(far), 7);
