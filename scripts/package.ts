@@ -36,7 +36,7 @@ import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import pkg from '@yao-pkg/pkg/lib-es5/sea.js';
 import { buildSync } from 'esbuild';
-import { NODE_FLAGS } from '../src/commands/server/heap.ts';
+import { NODE_FLAGS } from '../src/server/threads/heap.ts';
 import { writeChunks } from './package-chunks.ts';
 import { record } from './package-record.ts';
 import { strip } from './package-strip.ts';
@@ -52,9 +52,9 @@ const { default: sea } = pkg;
 /** The entry point of each thread. */
 const ENTRIES = {
   main: join(built, 'main.js'),
-  'dns-thread': join(built, 'commands', 'server', 'dns-thread.js'),
-  'gateway-thread': join(built, 'commands', 'server', 'gateway-thread.js'),
-  'node-thread': join(built, 'commands', 'server', 'node-thread.js'),
+  'dns-thread': join(built, 'server', 'threads', 'dns-thread.js'),
+  'gateway-thread': join(built, 'server', 'threads', 'gateway-thread.js'),
+  'node-thread': join(built, 'server', 'dev', 'node-thread.js'),
   'writer-thread': join(built, 'kvstore', 'lmdb', 'writer-thread.js'),
   'password-thread': join(built, 'base', 'passwords', 'password-thread.js'),
 };

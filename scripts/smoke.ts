@@ -12,7 +12,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { NODE_FLAGS } from '../src/commands/server/heap.ts';
+import { NODE_FLAGS } from '../src/server/threads/heap.ts';
 import { freePorts } from '../test/free-ports.ts';
 
 const NODE_COUNT = 3;

@@ -120,7 +120,7 @@ async function discovered(
   const domain = flags.get('discovery-srv') ?? environment.ETCDCTL_DISCOVERY_SRV ?? '';
   if (domain === '') return {};
   const service = flags.get('discovery-srv-name') ?? environment.ETCDCTL_DISCOVERY_SRV_NAME;
-  const { findClientEndpoints } = await import('./discovery/client-records.ts');
+  const { findClientEndpoints } = await import('./line/client-records.ts');
   return { KVORUM_ENDPOINTS: (await findClientEndpoints(domain, service)).join() };
 }
 

@@ -4,7 +4,7 @@
  */
 
 import type { ArgumentsCamelCase, CommandModule, InferredOptionTypes } from 'yargs';
-import type { JsonGatewayOptions } from './discovery/json-gateway.ts';
+import type { JsonGatewayOptions } from '../server/discovery/json-gateway.ts';
 import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, completeLogin, openInvocation } from './line/context.ts';
 import { CommandError, ExitCode, ReportedFailure, rejectArguments } from './line/errors.ts';

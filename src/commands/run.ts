@@ -27,12 +27,12 @@ const EXIT_BROKEN_PIPE = 141;
 
 /** Entry modules of the worker threads that a server starts. */
 const WORKER_ENTRY_POINTS = {
-  dns: new URL('./server/dns-thread.ts', import.meta.url),
-  gateway: new URL('./server/gateway-thread.ts', import.meta.url),
-  node: new URL('./server/node-thread.ts', import.meta.url),
+  dns: new URL('../server/threads/dns-thread.ts', import.meta.url),
+  gateway: new URL('../server/threads/gateway-thread.ts', import.meta.url),
+  node: new URL('../server/dev/node-thread.ts', import.meta.url),
 } as const;
 
-/** Workers' young generation size if Node lacks server/heap.ts's flags. V8 uses 1.5 times this. */
+/** Workers' young generation size if Node lacks threads/heap.ts's flags. V8 uses 1.5 times this. */
 const resourceLimits = { maxYoungGenerationSizeMb: 24 };
 
 const startWorker: StartWorker = (data) =>

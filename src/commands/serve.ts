@@ -6,7 +6,7 @@ import type { CommandContext } from './line/context.ts';
 import type { Flags } from './line/settings.ts';
 import { DISCOVERY_FLAGS } from './server/discovery.ts';
 import { SERVER_FLAGS } from './server/flags.ts';
-import { JOIN_FLAGS } from './server/join.ts';
+import { JOIN_FLAGS } from '../server/bootstrap/join.ts';
 
 /** Flags of `kvorum serve`. */
 export const SERVE_FLAGS = {

@@ -3,7 +3,7 @@
  * is a separate process so that formatting tables and reading logs never delays a request.
  */
 
-import { Ballast, tuneHeap } from '../../src/commands/server/heap.ts';
+import { Ballast, tuneHeap } from '../../src/server/threads/heap.ts';
 import { type FanOutJob, type FanOutResult, runFanOut } from './fan-out.ts';
 import { type LoadJob, type LoadResult, runLoad } from './load.ts';
 import { type NodesJob, type NodesResult, runNodes } from './nodes-load.ts';

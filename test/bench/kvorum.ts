@@ -11,7 +11,7 @@ import {
   type Reply,
   type Request,
 } from '../../include/rpc.ts';
-import { NODE_FLAGS } from '../../src/commands/server/heap.ts';
+import { NODE_FLAGS } from '../../src/server/threads/heap.ts';
 import { decodeError } from '../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';

@@ -5,7 +5,7 @@
 
 import { readFileSync } from 'node:fs';
 import { createSystemClock } from '../../src/base/clock.ts';
-import { createServerLog } from '../../src/commands/server/log.ts';
+import { createServerLog } from '../../src/server/log/log.ts';
 import { startNode } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 

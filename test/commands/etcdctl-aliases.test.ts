@@ -1,8 +1,8 @@
 /** `kvorum etcdctl` and `kvorum etcdutl`: kvorum under the names of etcd's programs. */
 
 import t from 'tap';
-import { findClientEndpoints } from '../../src/commands/discovery/client-records.ts';
 import { readEtcdctl } from '../../src/commands/etcdctl.ts';
+import { findClientEndpoints } from '../../src/commands/line/client-records.ts';
 import { createProtobufPrinter } from '../../src/commands/printers/protobuf-printer.ts';
 import { decode } from '../../src/etcd/protobuf/decode.ts';
 import { RangeResponse } from '../../src/etcd/schema/kv.ts';

@@ -3,7 +3,7 @@
 import { StoreError } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { createRandom, type Random } from '../../src/base/random.ts';
-import { alarmChangeOf, changeOf, principalOf } from '../../src/commands/etcd/raft-request.ts';
+import { alarmChangeOf, changeOf, principalOf } from '../../src/server/etcd-import/raft-request.ts';
 import { BoltReader } from '../../src/etcd/bbolt/reader.ts';
 import { importEtcdDatabase } from '../../src/etcd/store/import.ts';
 import { createLog, readSegment } from '../../src/etcd/wal/read-log.ts';

@@ -4,7 +4,7 @@
  */
 
 import { parseGoDuration } from '../../base/go-duration.ts';
-import type { TlsFiles } from '../discovery/http-client.ts';
+import type { TlsFiles } from '../../server/discovery/http-client.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { invalidFlagsError } from './urls.ts';
 

@@ -2,7 +2,7 @@
 
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
 import { parseBoolean } from '../line/flag-values.ts';
-import type { LogRotation } from '../server/log-file.ts';
+import type { LogRotation } from '../../server/log/log-file.ts';
 import type { GivenFlags } from './go-flags.ts';
 import { optionOf } from './options.ts';
 import { invalidFlagsError } from './urls.ts';

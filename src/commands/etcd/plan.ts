@@ -21,7 +21,7 @@ import type { Tracing } from '../../../include/tracing.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
 import type { AuthenticatorOptions } from '../../node/admit/authenticator.ts';
 import type { MemberAddress } from '../../node/node.ts';
-import { newClusterOf } from '../discovery/new-cluster.ts';
+import { newClusterOf } from '../../server/discovery/new-cluster.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { readAccess } from '../server/access-flags.ts';
 import { readAudit } from '../server/audit-flags.ts';

@@ -7,11 +7,11 @@ import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { LevelledLog } from '../../node/member/levelled-log.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
 import type { CommandContext } from '../line/context.ts';
-import { checkPortsFree } from '../server/busy-ports.ts';
-import { type Joined, joinCluster, type Publication, publishMember } from '../server/join.ts';
-import { createServerLog } from '../server/log.ts';
-import { LogFile } from '../server/log-file.ts';
-import type { OwnNode } from '../server/member-client.ts';
+import { checkPortsFree } from '../../server/threads/busy-ports.ts';
+import { type Joined, joinCluster, type Publication, publishMember } from '../../server/bootstrap/join.ts';
+import { createServerLog } from '../../server/log/log.ts';
+import { LogFile } from '../../server/log/log-file.ts';
+import type { OwnNode } from '../../server/bootstrap/member-client.ts';
 import { dnsOf, generateSecret, runServer } from '../server/run-server.ts';
 import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import { type EtcdPlan, initialCluster, memberPlace, otherPeerUrls } from './plan.ts';
@@ -84,7 +84,7 @@ export async function runEtcd(given: EtcdPlan, context: CommandContext): Promise
 }
 
 async function makeTls(plan: EtcdPlan): Promise<TlsNodeSettings | undefined> {
-  const { withSelfSigned } = await import('./self-signed.ts');
+  const { withSelfSigned } = await import('../../server/self-signed.ts');
   return withSelfSigned(plan);
 }
 
@@ -101,7 +101,7 @@ async function findSelf(
     return { id, cluster: { path: dataDir, nodes: [], clusterId } };
   }
   if (discovery !== undefined) {
-    const { discover } = await import('./discovery.ts');
+    const { discover } = await import('../../server/discovery/discover.ts');
     return discover(discovery, plan, writeError);
   }
   if (!isExisting) {
@@ -137,7 +137,7 @@ async function importEtcdDataIfPresent(plan: EtcdPlan, terminal: Terminal): Prom
   const hasEtcd = existsSync(join(dataDir, ETCD_MEMBER_DIRECTORY));
   if (!isImported && !hasEtcd) return plan;
   if (hasEtcd) {
-    const { checkOrigin, importDataDir } = await import('./import-data-dir.ts');
+    const { checkOrigin, importDataDir } = await import('../../server/etcd-import/import-data-dir.ts');
     if (isImported) await checkOrigin(dataDir, own);
     else await importDataDir(plan, own, terminal);
   }

@@ -2,8 +2,8 @@
 
 import { WatchError } from '../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
-import { ResponseTooLongError, unavailableError } from '../discovery/http-client.ts';
-import { JsonGateway, type JsonGatewayOptions } from '../discovery/json-gateway.ts';
+import { ResponseTooLongError, unavailableError } from '../../server/discovery/http-client.ts';
+import { JsonGateway, type JsonGatewayOptions } from '../../server/discovery/json-gateway.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { readFileLines } from '../transfer/file-lines.ts';
 import { FIRST_KEY, type Guard, keyAfter, type Side, type SidePage, type Write } from './side.ts';

@@ -5,7 +5,7 @@ import type { AuthenticatorOptions } from '../../node/admit/authenticator.ts';
 import { TOKEN_TTL_MS } from '../../node/identity/token-expiry.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
-import { readAuthToken } from './auth-token.ts';
+import { readAuthToken } from '../../server/settings/auth-token.ts';
 
 /** Authentication flags of `kvorum serve` and `kvorum dev`. */
 export const AUTH_FLAGS = {

@@ -8,12 +8,12 @@ import type { ClusterConfig } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
-import { type NewMember, newClusterOf } from '../discovery/new-cluster.ts';
+import { type NewMember, newClusterOf } from '../../server/discovery/new-cluster.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type FlagReader, readPort } from './flags.ts';
-import type { Joined } from './join.ts';
+import type { Joined } from '../../server/bootstrap/join.ts';
 
 /** The cluster discovery flags. */
 export const DISCOVERY_FLAGS = {
@@ -63,13 +63,13 @@ export async function discoverCluster(
     return { id: known.nodeId, cluster, self: node };
   }
   if (url === undefined) {
-    const { resolveSrvMembers } = await import('../discovery/srv-records.ts');
+    const { resolveSrvMembers } = await import('../../server/discovery/srv-records.ts');
     const query = { name: `_kvorum._tcp.${source}`, server: flag('discovery-dns') };
     const { members, self: named } = await resolveSrvMembers(query, self);
     return joinedAs(newClusterOf(members, source, source), { ...self, name: named.name });
   }
-  const { openRegistry } = await import('../discovery/open-registry.ts');
-  const { registerAndWait } = await import('../discovery/bootstrap.ts');
+  const { openRegistry } = await import('../../server/discovery/open-registry.ts');
+  const { registerAndWait } = await import('../../server/discovery/bootstrap.ts');
   const registry = openRegistry(url, {
     caFile: flag('trusted-ca-file'),
     certFile: flag('cert-file'),

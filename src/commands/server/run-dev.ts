@@ -10,12 +10,12 @@ import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { isTtyStream, logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import { readDevCluster } from './conf-file.ts';
-import { serveFaultChannel } from './dev-fault-channel.ts';
-import { FaultInjector } from './dev-faults.ts';
-import { startMember } from './dev-member.ts';
+import { serveFaultChannel } from '../../server/threads/fault-channel.ts';
+import { FaultInjector } from '../../server/dev/dev-faults.ts';
+import { startMember } from '../../server/dev/dev-member.ts';
 import { readDns } from './dns-flags.ts';
 import { flagReader, readServerSettings, type ServerSettings } from './flags.ts';
-import { connectAsMember } from './member-client.ts';
+import { connectAsMember } from '../../server/bootstrap/member-client.ts';
 import { generateSecret } from './run-server.ts';
 
 /**

@@ -34,7 +34,7 @@ import type {
 } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { isTtyStream, logStyleOf } from '../terminal/terminal.ts';
-import { checkPortsFree } from './busy-ports.ts';
+import { checkPortsFree } from '../../server/threads/busy-ports.ts';
 import { singleNode } from './conf-file.ts';
 import { discoverCluster } from './discovery.ts';
 import type { DnsSettings } from './dns-flags.ts';
@@ -49,13 +49,13 @@ import {
   type ServerSettings,
 } from './flags.ts';
 import { readForceFlags } from './force-flags.ts';
-import type { ConnectToNode, FrontendThread, GatewaySettings } from './frontend-supervisor.ts';
-import { Ballast, tuneHeap } from './heap.ts';
-import { joinCluster, publishMemberName, readJoinSettings, showProgress } from './join.ts';
-import { KeptEvents } from './kept-events.ts';
-import { createServerLog } from './log.ts';
-import { LogFile } from './log-file.ts';
-import { findServiceManager } from './service-manager.ts';
+import type { ConnectToNode, FrontendThread, GatewaySettings } from '../../server/threads/frontend-supervisor.ts';
+import { Ballast, tuneHeap } from '../../server/threads/heap.ts';
+import { joinCluster, publishMemberName, readJoinSettings, showProgress } from '../../server/bootstrap/join.ts';
+import { KeptEvents } from '../../server/log/kept-events.ts';
+import { createServerLog } from '../../server/log/log.ts';
+import { LogFile } from '../../server/log/log-file.ts';
+import { findServiceManager } from '../../server/service-manager.ts';
 
 /** A node's settings, apart from its id. */
 export type NodeSettings = Pick<
@@ -332,10 +332,10 @@ export async function createFrontend(
 ): Promise<FrontendThread | undefined> {
   if (data === undefined || startWorker === undefined) return undefined;
   if (data.kind === 'gateway') {
-    const { startGatewayThreads } = await import('./gateway-threads.ts');
+    const { startGatewayThreads } = await import('../../server/threads/gateway-threads.ts');
     return startGatewayThreads(startWorker, data, log, connect);
   }
-  const { startFrontendThread } = await import('./frontend-supervisor.ts');
+  const { startFrontendThread } = await import('../../server/threads/frontend-supervisor.ts');
   return startFrontendThread(startWorker, data, log, connect);
 }
 

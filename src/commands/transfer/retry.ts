@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { KvorumError, Retry } from '../../../include/errors.ts';
-import { UnavailableError } from '../discovery/registry.ts';
+import { UnavailableError } from '../../server/discovery/registry.ts';
 
 /** Delay between retries, in milliseconds. */
 const RETRY_PAUSE_MS = 500;

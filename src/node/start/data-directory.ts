@@ -11,7 +11,7 @@
  *   wal/       the write-ahead log (docs/internals/storage.md#write-ahead-log)
  *   store/     the applied state
  *   set-aside-TIME/  a discarded WAL and store; kvorum never deletes them
- *   events     the server's recent log events (commands/server/kept-events.ts)
+ *   events     the server's recent log events (server/log/kept-events.ts)
  *
  * Invariant: an identity file or a store means that the member has run, so its WAL must exist,
  * because the WAL is created before both. A member that lost its WAL has forgotten its vote (Raft

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { UnavailableError } from '../../../src/commands/discovery/registry.ts';
+import { UnavailableError } from '../../../src/server/discovery/registry.ts';
 import { RevisionWriter } from '../../../src/commands/migrate/revision-writer.ts';
 import type { Guard, Side, TxnOutcome, Write } from '../../../src/commands/migrate/side.ts';
 import { isTransient } from '../../../src/commands/transfer/retry.ts';

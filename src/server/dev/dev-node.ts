@@ -1,0 +1,115 @@
+/**
+ * Main loop of a node's thread in a development cluster. It runs until the parent stops it, and
+ * carries out fault-injection orders: freeze, partition and write.
+ */
+
+import { join } from 'node:path';
+import { Duplex } from 'node:stream';
+import { parentPort } from 'node:worker_threads';
+import { CLUSTER } from '../../../include/kvstore.ts';
+import type { NodeConfig, NodeId } from '../../../include/node.ts';
+import { FrameType } from '../../../include/rpc.ts';
+import { handleWrite } from '../../node/admit/handlers.ts';
+import type { Node } from '../../node/node.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../node/respond/responder.ts';
+import { encodeCommand } from '../../rpc/codecs/command.ts';
+import { type OpenStream, openTcp } from '../../rpc/connections/dial.ts';
+import { End, openEnd, type PairMemory } from '../../rpc/connections/memory-pair.ts';
+import {
+  type NodeThreadMessage,
+  type NodeWorkerData,
+  StartedMessage,
+  StopMessage,
+} from '../../commands/line/context.ts';
+import { auditOfNode } from '../../commands/server/audit-flags.ts';
+import { readServerSettings } from '../../commands/server/flags.ts';
+import { Ballast, tuneHeap } from '../threads/heap.ts';
+import { createServerLog } from '../log/log.ts';
+import { openNode } from '../../commands/server/run-server.ts';
+
+/** Runs one node and notifies the parent thread once it has started. */
+export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
+  const settings = readServerSettings(data.argv, process.env, data.cluster);
+  const log = createServerLog(data.id, settings.logLevel, data.logStyle);
+  const dialer = new PartitionableDialer(settings.cluster.nodes);
+  let node: Node | undefined;
+  const stopped = new Promise<void>((resolve) => {
+    parentPort?.on('message', (order: NodeThreadMessage | typeof StopMessage) => {
+      if (order === StopMessage) resolve();
+      else if (order.kind === 'freeze') Atomics.wait(new Int32Array(data.frozen), 0, 1);
+      else if (order.kind === 'cut') dialer.cut(order.off);
+      else if (order.kind === 'connect') connect(node, order.memory);
+      else if (node !== undefined) write(node, order.key);
+    });
+  });
+  const dataDir = join(settings.dataDir, `node-${data.id}`);
+  const audit = settings.audit && auditOfNode(settings.audit, data.id);
+  const own = { ...settings, dataDir, audit, secret: data.secret };
+  node = await openNode(data.id, own, log, { openStream: dialer.open });
+  tuneHeap(Ballast.Node);
+  parentPort?.postMessage(StartedMessage);
+  await stopped;
+  // No leadership transfer: either all nodes are stopping, or this simulates a crash.
+  await node.stop({ handsOver: false });
+  parentPort?.close();
+}
+
+/** Accepts a front-end thread's connection, or closes it if the node has not started yet. */
+function connect(node: Node | undefined, memory: PairMemory): void {
+  const end = openEnd(memory, End.Second);
+  if (node === undefined) end.destroy();
+  else node.adopt(end, 'this process');
+}
+
+/** Proposes one write as a client would, but ignores the response and does not retry. */
+function write({ member }: Node, key: string): void {
+  const ignore = (): void => undefined;
+  const responder: Responder = {
+    ...NO_FLOW_CONTROL,
+    principal: CLUSTER,
+    respond: ignore,
+    reject: ignore,
+    redirect: ignore,
+  };
+  const body = {
+    ...{ key: Buffer.from(key), value: Buffer.from(key), lease: 0n },
+    ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
+  };
+  const command = { type: FrameType.Put, body } as const;
+  handleWrite(member, responder, 0, encodeCommand(command), command);
+}
+
+/** A dialer for peer connections that can simulate network partitions. */
+class PartitionableDialer {
+  readonly #nodes: readonly NodeConfig[];
+  readonly #streams: Map<Duplex, NodeId | undefined> = new Map();
+  #blocked: readonly NodeId[] = [];
+
+  constructor(nodes: readonly NodeConfig[]) {
+    this.#nodes = nodes;
+  }
+
+  readonly open: OpenStream = (address, port) => {
+    const to = this.#nodes.find((node) => node.address === address && node.port === port)?.id;
+    if (to !== undefined && this.#blocked.includes(to)) return openFailingStream();
+    const stream = openTcp(address, port);
+    this.#streams.set(stream, to);
+    stream.once('close', () => this.#streams.delete(stream));
+    return stream;
+  };
+
+  /** Partitions this node from exactly these members. */
+  cut(off: readonly NodeId[]): void {
+    this.#blocked = off;
+    for (const [stream, to] of this.#streams) {
+      if (to !== undefined && off.includes(to)) stream.destroy();
+    }
+  }
+}
+
+/** Returns a stream that fails immediately. */
+function openFailingStream(): Duplex {
+  const stream = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
+  setImmediate(() => stream.destroy(new Error('the link is cut')));
+  return stream;
+}

@@ -1,0 +1,120 @@
+/**
+ * Client for the v3 JSON gateway of etcd and kvorum. In its encoding, numbers are strings, bytes
+ * are base64 and zero values are omitted.
+ */
+
+import type { Agent, IncomingMessage } from 'node:http';
+import { CommandError, ExitCode } from '../../commands/line/errors.ts';
+import {
+  type HttpRequest,
+  type HttpResponse,
+  openResponse,
+  readResponse,
+  sendHttpRequest,
+  type TlsFiles,
+  unavailableError,
+} from './http-client.ts';
+import { UnavailableError } from './registry.ts';
+
+/** Idle time before TCP keepalive probes, which tell a dead host from a quiet one. */
+const KEEP_ALIVE_MS = 10_000;
+
+/** Connection options for a JSON gateway. */
+export type JsonGatewayOptions = {
+  /** Origins in the form `http://host:port`. Each is used until it fails. */
+  readonly origins: readonly string[];
+  readonly files?: TlsFiles;
+  readonly login?: { readonly user: string; readonly password: string } | undefined;
+  readonly timeoutMs?: number;
+  /** Agent for connection reuse. */
+  readonly agent?: Agent;
+  /** Name of the server in error messages. Defaults to `the registry`. */
+  readonly serverName?: string;
+};
+
+/**
+ * Sends requests to a JSON gateway. A transient failure rejects with UnavailableError, and the next
+ * request goes to the next origin. The caller decides whether to retry.
+ */
+export class JsonGateway {
+  readonly #options: JsonGatewayOptions;
+  #originIndex = 0;
+  #bearer: string | undefined;
+
+  constructor(options: JsonGatewayOptions) {
+    this.#options = options;
+  }
+
+  /** Sends a unary request. @throws CommandError if the server rejects it */
+  request(path: string, body: object): Promise<unknown> {
+    return this.#withFailover(async () => {
+      const httpRequest = await this.#authenticatedRequest(path, body);
+      return JSON.parse(this.#bodyOrThrow(await sendHttpRequest(httpRequest)));
+    });
+  }
+
+  /** Opens a streaming response, which carries one line of JSON per message. */
+  open(path: string, body: object, signal: AbortSignal): Promise<IncomingMessage> {
+    return this.#withFailover(async () => {
+      const httpRequest = await this.#authenticatedRequest(path, body);
+      const response = await openResponse(httpRequest, signal).catch((cause: unknown) => {
+        throw unavailableError(httpRequest, cause);
+      });
+      response.socket.setKeepAlive(true, KEEP_ALIVE_MS);
+      if (response.statusCode === 200) return response;
+      const reply = await readResponse(response);
+      if (reply.status >= 500) throw unavailableError(httpRequest, reply.text.trim());
+      this.#bodyOrThrow(reply);
+      return response;
+    });
+  }
+
+  async #withFailover<T>(attempt: () => Promise<T>): Promise<T> {
+    const slot = this.#originIndex;
+    try {
+      return await attempt();
+    } catch (cause) {
+      // Advance from the saved slot, so that concurrent failures skip only one origin.
+      if (cause instanceof UnavailableError) this.#originIndex = slot + 1;
+      throw cause;
+    }
+  }
+
+  /** Builds a request. If a user is configured and has no token yet, authenticates first. */
+  async #authenticatedRequest(path: string, body: object): Promise<HttpRequest> {
+    const { login } = this.#options;
+    if (login !== undefined && this.#bearer === undefined) {
+      const { user: name, password } = login;
+      const httpRequest = this.#buildRequest('/v3/auth/authenticate', { name, password });
+      const parsed = JSON.parse(this.#bodyOrThrow(await sendHttpRequest(httpRequest)));
+      this.#bearer = String((parsed as { readonly token?: string }).token);
+    }
+    return this.#buildRequest(path, body);
+  }
+
+  #buildRequest(path: string, body: object): HttpRequest {
+    const { origins, files = {}, timeoutMs, agent, serverName } = this.#options;
+    return {
+      method: 'POST',
+      url: `${origins[this.#originIndex % origins.length]}${path}`,
+      headers: this.#bearer === undefined ? {} : { authorization: this.#bearer },
+      body: JSON.stringify(body),
+      ...{ files, agent },
+      ...(timeoutMs === undefined ? {} : { timeoutMs }),
+      ...(serverName === undefined ? {} : { serverName }),
+    };
+  }
+
+  /** Returns the body of a successful response, or throws. */
+  #bodyOrThrow({ status, text }: HttpResponse): string {
+    if (status === 200) return text;
+    const { origins, serverName = 'the registry' } = this.#options;
+    const what = `${serverName} at ${origins}: ${status} ${text.trim()}`;
+    if (status === 401 && this.#bearer !== undefined) {
+      // The token may have expired. Drop it so that a retry authenticates again.
+      this.#bearer = undefined;
+      throw new UnavailableError(what);
+    }
+    throw new CommandError(ExitCode.Error, what);
+  }
+}

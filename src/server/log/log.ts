@@ -1,0 +1,54 @@
+/**
+ * Server logging: human-readable lines on a TTY, and one JSON object per line otherwise. The main
+ * thread, which has the terminal, chooses the style and passes it to the other threads.
+ *
+ * Lines are written synchronously on the logging thread, so a crashing node's last lines are kept.
+ */
+
+import pino, { type DestinationStream } from 'pino';
+import type { Log, LogEvent, LogLevel } from '../../../include/log.ts';
+import type { NodeId } from '../../../include/node.ts';
+import { createLevelledLog, type LevelledLog } from '../../node/member/levelled-log.ts';
+import type { LogStyle } from '../../commands/terminal/terminal.ts';
+import { createLineFormat } from './log-lines.ts';
+
+/** A log destination: a stream, or the descriptor of stdout or stderr. */
+export type LogDestination = DestinationStream | 1 | 2;
+
+/** Creates the log of one node. */
+export function createServerLog(
+  nodeId: NodeId,
+  level: LogLevel,
+  style: LogStyle,
+  place: LogDestination = 1,
+): LevelledLog {
+  const stream = typeof place === 'number' ? pino.destination({ dest: place, sync: true }) : place;
+  const log = style === 'json' ? jsonLog(nodeId, stream) : lineLog(nodeId, style, stream);
+  return createLevelledLog(log, level, Date.now);
+}
+
+function jsonLog(nodeId: NodeId, stream: DestinationStream): Log {
+  const options = {
+    level: 'debug',
+    base: { node: nodeId },
+    messageKey: 'event',
+    timestamp: pino.stdTimeFunctions.isoTime,
+    formatters: { level: (label: string) => ({ level: label }) },
+  };
+  const logger = pino(options, stream);
+  return {
+    debug: (event, fields) => logger.debug(fields ?? {}, event),
+    info: (event, fields) => logger.info(fields ?? {}, event),
+    warn: (event, fields) => logger.warn(fields ?? {}, event),
+    error: (event, fields) => logger.error(fields ?? {}, event),
+  };
+}
+
+function lineLog(nodeId: NodeId, style: 'plain' | 'coloured', stream: DestinationStream): Log {
+  const format = createLineFormat(nodeId, style);
+  const at =
+    (level: LogLevel): LogEvent =>
+    (event, fields = {}) =>
+      stream.write(format(level, event, fields, new Date()));
+  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
+}

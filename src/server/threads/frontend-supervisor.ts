@@ -1,0 +1,148 @@
+/**
+ * Supervises a node's front-end threads: the gateway and the DNS server. Each runs in its own
+ * worker thread, so that client traffic cannot delay a heartbeat.
+ *
+ * A thread that crashes is logged and restarted. The node keeps running meanwhile.
+ */
+
+import type { Worker } from 'node:worker_threads';
+import type { Log, LogFields } from '../../../include/log.ts';
+import { End, type PairMemory, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
+import {
+  type ConnectMessage,
+  type FrontendWorkerData,
+  type GatewayWorkerData,
+  OpenMessage,
+  type StartWorker,
+  StopMessage,
+} from '../../commands/line/context.ts';
+import { CommandError, ExitCode } from '../../commands/line/errors.ts';
+
+/** Log event for a crashed thread, by kind. */
+const FAILED = { dns: 'DNS failed', gateway: 'gateway failed' } as const;
+
+/** Restart delay in milliseconds. It doubles after each consecutive failure. */
+const RESTART_MIN_MS = 100;
+const RESTART_MAX_MS = 10_000;
+
+/** Messages from a front-end thread to its parent. */
+export type ThreadMessage =
+  | { readonly kind: 'started' }
+  | ConnectMessage
+  | {
+      readonly kind: 'event';
+      readonly level: keyof Log;
+      readonly event: string;
+      readonly fields: LogFields;
+    };
+
+/** A handle on a node's gateway or DNS thread. */
+export type FrontendThread = {
+  /**
+   * Tells the thread to open its port; call it once the node is ready. Resolves when it serves.
+   *
+   * @throws CommandError if the port cannot be opened
+   */
+  readonly open: () => Promise<void>;
+  /** Closes the thread's connections gracefully. Resolves when the thread has exited. */
+  readonly stop: () => Promise<void>;
+};
+
+/** Settings of a node's gateway. */
+export type GatewaySettings = Omit<GatewayWorkerData, 'kind'>;
+
+/** Hands an in-process connection to the node. The client holds its first end. */
+export type ConnectToNode = (memory: PairMemory) => void;
+
+/** Starts a front-end thread, which loads its modules while the node starts. */
+export function startFrontendThread(
+  startWorker: StartWorker,
+  data: FrontendWorkerData,
+  log: Log,
+  connect: ConnectToNode,
+): FrontendThread {
+  return new ThreadSupervisor(startWorker, data, log, connect);
+}
+
+/** One run of a worker thread. */
+type Thread = {
+  readonly worker: Worker;
+  readonly started: Promise<undefined>;
+  /** Resolves with the error message on exit; empty after a requested stop. */
+  readonly ended: Promise<string>;
+};
+
+/** Runs a front-end thread and restarts it after a crash. */
+class ThreadSupervisor implements FrontendThread {
+  readonly #startWorker: StartWorker;
+  readonly #data: FrontendWorkerData;
+  readonly #log: Log;
+  readonly #connect: ConnectToNode;
+  #thread: Thread;
+  #isStopping = false;
+  #pauseMs = RESTART_MIN_MS;
+
+  constructor(
+    startWorker: StartWorker,
+    data: FrontendWorkerData,
+    log: Log,
+    connect: ConnectToNode,
+  ) {
+    this.#startWorker = startWorker;
+    this.#data = data;
+    this.#log = log;
+    this.#connect = connect;
+    this.#thread = this.#start();
+  }
+
+  async open(): Promise<void> {
+    const { worker, started, ended } = this.#thread;
+    worker.postMessage(OpenMessage);
+    const reason = await Promise.race([started, ended]);
+    if (reason !== undefined) throw new CommandError(ExitCode.Error, reason);
+    this.#pauseMs = RESTART_MIN_MS;
+    void ended.then((reason) => this.#restart(reason));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    this.#thread.worker.postMessage(StopMessage);
+    await this.#thread.ended;
+  }
+
+  #start(): Thread {
+    const worker = this.#startWorker(this.#data);
+    let reason = '';
+    worker.on('error', (cause) => {
+      reason = cause.message;
+    });
+    const connections = new ThreadConnections(End.First);
+    const ended = new Promise<string>((resolve) => {
+      worker.once('exit', () => {
+        connections.hangUp();
+        resolve(reason);
+      });
+    });
+    const started = new Promise<undefined>((resolve) => {
+      worker.on('message', (message: ThreadMessage) => {
+        if (message.kind === 'started') resolve(undefined);
+        else if (message.kind === 'connect') {
+          connections.add(message.memory);
+          this.#connect(message.memory);
+        } else this.#log[message.level](message.event, message.fields);
+      });
+    });
+    return { worker, started, ended };
+  }
+
+  async #restart(reason: string): Promise<void> {
+    if (this.#isStopping) return;
+    const thread = this.#data.kind === 'gateway' ? this.#data.place?.number : undefined;
+    this.#log.error(FAILED[this.#data.kind], { reason, againMs: this.#pauseMs, thread });
+    await new Promise((resolve) => setTimeout(resolve, this.#pauseMs));
+    this.#pauseMs = Math.min(this.#pauseMs * 2, RESTART_MAX_MS);
+    if (this.#isStopping) return;
+    this.#thread = this.#start();
+    await this.open().catch((cause: Error) => this.#restart(cause.message));
+  }
+}

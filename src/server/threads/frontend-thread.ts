@@ -1,0 +1,62 @@
+/**
+ * Main loop of a node's front-end thread (frontend-supervisor.ts), which serves between the
+ * parent's open and stop messages. The thread logs through its node's log and connects to the node
+ * through shared memory.
+ */
+
+import type { Duplex } from 'node:stream';
+import { parentPort } from 'node:worker_threads';
+import type { Log, LogEvent } from '../../../include/log.ts';
+import { createPairMemory, End, openEnd } from '../../rpc/connections/memory-pair.ts';
+import { OpenMessage } from '../../commands/line/context.ts';
+import type { ThreadMessage } from './frontend-supervisor.ts';
+import { Ballast, tuneHeap } from './heap.ts';
+
+/** Services that the parent thread provides. */
+export type FrontendServices = {
+  readonly log: Log;
+  /** Connects to the node. */
+  readonly openOwn: () => Duplex;
+};
+
+/** Calls `start` on the parent's open message, and stops the result on the next message. */
+export async function runFrontendThread(
+  start: (services: FrontendServices) => Promise<{ readonly stop: () => Promise<void> }>,
+): Promise<void> {
+  const log = createThreadLog();
+  // Messages sent while this thread loads are queued until it listens.
+  if ((await nextMessage()) !== OpenMessage) return;
+  const started = await start({ log, openOwn });
+  tuneHeap(Ballast.Frontend);
+  postToParent({ kind: 'started' });
+  await nextMessage();
+  await started.stop();
+}
+
+function nextMessage(): Promise<unknown> {
+  return new Promise((resolve) => parentPort?.once('message', resolve));
+}
+
+/** Creates a log that forwards events to the parent, which writes them to the node's log. */
+function createThreadLog(): Log {
+  const forward =
+    (level: keyof Log): LogEvent =>
+    (event, fields = {}) =>
+      postToParent({ kind: 'event', level, event, fields });
+  return {
+    debug: forward('debug'),
+    info: forward('info'),
+    warn: forward('warn'),
+    error: forward('error'),
+  };
+}
+
+function openOwn(): Duplex {
+  const memory = createPairMemory();
+  postToParent({ kind: 'connect', memory });
+  return openEnd(memory, End.First);
+}
+
+function postToParent(message: ThreadMessage): void {
+  parentPort?.postMessage(message);
+}

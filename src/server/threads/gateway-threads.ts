@@ -1,0 +1,97 @@
+/**
+ * Runs a node's gateway on several threads. They listen on the same ports, and the kernel
+ * distributes connections among them (SO_REUSEPORT). The first thread also owns the listeners that
+ * cannot be shared: Unix sockets, metrics ports and OS-assigned ports.
+ *
+ * Another process of the same user could share a port in the same way and receive some of the
+ * connections. Each port is therefore briefly bound exclusively just before the threads bind it, so
+ * a port in use is reported just as it would be with one thread.
+ */
+
+import { randomBytes } from 'node:crypto';
+import { createServer } from 'node:net';
+import { availableParallelism } from 'node:os';
+import type { Log } from '../../../include/log.ts';
+import { type ListenAddress, listen } from '../../gateway/connections/listen.ts';
+import { createThreadSlots } from '../../gateway/threads/shared-counters.ts';
+import { unixPath } from '../../rpc/connections/unix-path.ts';
+import type { GatewayWorkerData, StartWorker } from '../../commands/line/context.ts';
+import { checkPortsFree } from './busy-ports.ts';
+import {
+  type ConnectToNode,
+  type FrontendThread,
+  startFrontendThread,
+} from './frontend-supervisor.ts';
+
+/** Starts a gateway's threads: `data.threadCount`, or a number based on the core count. */
+export async function startGatewayThreads(
+  startWorker: StartWorker,
+  data: GatewayWorkerData,
+  log: Log,
+  connect: ConnectToNode,
+): Promise<FrontendThread> {
+  const sharable = data.listens.filter(isSharable);
+  const count = await countThreads(data.threadCount, sharable, log);
+  if (count === 1) return startFrontendThread(startWorker, data, log, connect);
+  const shared = sharable.map((place) => ({ ...place, isShared: true }));
+  const listens = [...shared, ...data.listens.filter((place) => !isSharable(place))];
+  const threads = createThreadSlots(count, randomBytes(16).toString('hex')).map((place) => {
+    const own = { ...data, place, listens: place.number === 0 ? listens : shared };
+    return startFrontendThread(startWorker, own, log, connect);
+  });
+  return {
+    open: async () => {
+      await checkPortsFree(sharable);
+      // Open the first thread last, because it reports that the gateway has started.
+      for (const thread of threads.toReversed()) await thread.open();
+    },
+    stop: async () => {
+      await Promise.all(threads.map((thread) => thread.stop()));
+    },
+  };
+}
+
+/**
+ * Returns the default number of gateway threads for a core count. A node can serve about three
+ * times as many reads as one thread can forward, and needs cores itself. See
+ * docs/reference/performance.md.
+ */
+export function threadsFor(coreCount: number): number {
+  if (coreCount < 4) return 1;
+  return coreCount < 8 ? 2 : 3;
+}
+
+function isSharable({ host, port, isForMetrics }: ListenAddress): boolean {
+  return unixPath(host) === undefined && port > 0 && isForMetrics !== true;
+}
+
+async function countThreads(
+  asked: number | undefined,
+  places: readonly ListenAddress[],
+  log: Log,
+): Promise<number> {
+  const count = asked ?? threadsFor(availableParallelism());
+  const [place] = places;
+  if (count === 1 || place === undefined) return 1;
+  if (await canShare(place.host)) return count;
+  if (asked !== undefined) {
+    const reason = 'threads cannot share a port here: it takes Linux, and Node 24 or later';
+    log.warn('the gateway has one thread', { asked, reason });
+  }
+  return 1;
+}
+
+/** Tests whether two sockets can share a port. Older Node versions ignore the option. */
+async function canShare(host: string): Promise<boolean> {
+  const [one, other] = [createServer(), createServer()];
+  try {
+    const port = await listen(one, { host, port: 0, isShared: true });
+    await listen(other, { host, port, isShared: true });
+    return true;
+  } catch {
+    return false;
+  } finally {
+    one.close();
+    other.close();
+  }
+}
