@@ -27,6 +27,8 @@ export type ClusterMember = {
   readonly port: number;
   /** Default: `voter`. */
   readonly role?: 'voter' | 'learner';
+  /** The port for etcd clients and the web UI; `client=` in nodes.conf. Default: none. */
+  readonly clientPort?: number;
 };
 
 /** Selects whether a node runs standalone or as a cluster member. */
@@ -53,6 +55,12 @@ export type CreateNodeOptions = NodePlace & {
   readonly reads?: ReadMode;
   /** TLS settings for the node's port and its peer connections. Default: plaintext. */
   readonly tls?: TlsNodeSettings;
+  /**
+   * Whether the node serves the client port that `cluster` gives it, in a worker thread. If true, a
+   * port that cannot be opened fails the start. If false, the port stays closed. By default the
+   * node serves the port if it can, and otherwise logs a warning.
+   */
+  readonly servesClientPort?: boolean;
   /** The logger. Default: no logging. */
   readonly log?: Log;
   /**

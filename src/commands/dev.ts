@@ -1,21 +1,23 @@
 /** `kvorum dev`: runs a development cluster in one process, with a worker thread per node. */
 
 import type { CommandModule } from 'yargs';
+import { DNS_DEV_PORT } from '../../include/dns.ts';
+import { parseGoBoolean } from '../base/go-boolean.ts';
+import { SETTING_NAMES, settingOf } from '../server/settings/table.ts';
 import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
-import type { Flags } from './line/settings.ts';
-import { DEV_DNS_FLAG } from './server/dns-flags.ts';
-import { flagReader, readBooleanFlag, SERVER_FLAGS } from './server/flags.ts';
+import { CommandError, ExitCode } from './line/errors.ts';
+import { type Flags, flagReader } from './line/settings.ts';
+import { flagsOf, readServerSettings } from './server/flags.ts';
+
+const SHARED_FLAGS = flagsOf(SETTING_NAMES.filter((name) => settingOf(name).isServeOnly !== true));
 
 /** Flags of `kvorum dev`. */
-export const DEV_FLAGS = {
-  tls: {
-    type: 'boolean',
-    describe: 'TLS on all ports, with certificates that it makes by itself',
-  },
-  ...SERVER_FLAGS,
-  'listen-dns': DEV_DNS_FLAG,
-} as const satisfies Flags;
+export const DEV_FLAGS: Flags = {
+  tls: { type: 'boolean', describe: 'Use TLS on all ports, with generated certificates' },
+  ...SHARED_FLAGS,
+  'listen-dns': { ...SHARED_FLAGS['listen-dns'], defaultDescription: `127.0.0.1:${DNS_DEV_PORT}` },
+};
 
 const USAGE = `$0 dev
 
@@ -31,11 +33,24 @@ export function devCommand(context: CommandContext): CommandModule {
     handler: async (argv) => {
       rejectPositionals(argv);
       const { runDev } = await import('./server/run-dev.ts');
-      const flag = flagReader(argv, context.terminal.environment);
-      if (!readBooleanFlag(argv, flag, 'tls')) return runDev(argv, context);
+      const { terminal } = context;
+      const { environment } = terminal;
+      const settings = readServerSettings(argv, environment);
+      if (!wantsTls(argv, environment)) return runDev(settings, terminal);
       const { createDevCertificates } = await import('./cert/development.ts');
-      const { flags, clientFlags } = await createDevCertificates(argv, context.terminal);
-      await runDev({ ...argv, ...flags }, context, clientFlags);
+      const { flags, clientFlags } = await createDevCertificates(settings, terminal);
+      await runDev(readServerSettings({ ...argv, ...flags }, environment), terminal, clientFlags);
     },
   };
+}
+
+/** Reads `--tls` or its variable. @throws CommandError for a word that is not a boolean */
+function wantsTls(
+  argv: Readonly<Record<string, unknown>>,
+  environment: Readonly<Record<string, string | undefined>>,
+): boolean {
+  const text = String(argv.tls ?? flagReader(argv, environment)('tls') ?? false);
+  const isOn = parseGoBoolean(text);
+  if (isOn !== undefined) return isOn;
+  throw new CommandError(ExitCode.Error, `KVORUM_TLS "${text}": expected true or false`);
 }

@@ -39,22 +39,22 @@ export async function etcdCommand(args: readonly string[], context: CommandConte
   }
   if (args.some((word) => HELP_ARGS.includes(word))) return write(helpText());
   const { optionOf, readOptions } = await import('./etcd/options.ts');
-  const { given, warnings } = await readOptions(args, environment);
-  if (parseBoolean(optionOf(given, 'version'))) {
+  const options = await readOptions(args, environment);
+  if (parseBoolean(optionOf(options.given, 'version'))) {
     return write(`etcd Version: ${ETCD_VERSION}\nkvorum Version: ${RELEASE}\n`);
   }
-  const { readPlan } = await import('./etcd/plan.ts');
-  const plan = readPlan(given);
-  const { runEtcd } = await import('./etcd/run-etcd.ts');
-  await runEtcd({ ...plan, warnings: [...warnings, ...plan.warnings] }, context);
+  const { readEtcdConfig } = await import('./etcd/server-config.ts');
+  const config = readEtcdConfig(options, context.terminal);
+  const { runServer } = await import('./server/run-server.ts');
+  await runServer(config, context.terminal);
 }
 
 function helpText(): string {
   const lines = [
     'usage: kvorum etcd [flags]',
     '',
-    'Starts a node by the flags of etcd. Each is also a variable, ETCD_DATA_DIR for --data-dir, or',
-    'a line of the file that --config-file names.',
+    'Starts a node from the flags of etcd. Each is also a variable, ETCD_DATA_DIR for --data-dir,',
+    'and a key of the file that --config-file names.',
     '',
   ];
   const shown = [...ETCD_FLAGS].filter(([, { fate }]) => fate === 'used');

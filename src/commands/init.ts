@@ -5,9 +5,8 @@ import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
-import { type Flags, NODES_CONF_DEFAULT } from './line/settings.ts';
+import { type Flags, flagReader, NODES_CONF_DEFAULT } from './line/settings.ts';
 import { DEV_NODES_CONF } from './server/conf-file.ts';
-import { flagReader } from './server/flags.ts';
 
 /** Flags of `kvorum init`. */
 export const INIT_FLAGS = {

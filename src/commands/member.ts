@@ -6,11 +6,10 @@ import { parseEndpoint } from '../client/routing/endpoint.ts';
 import { commandArguments, rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { rejectArguments } from './line/errors.ts';
-import { parseNodeId } from './line/flag-values.ts';
+import { parseNodeId, readPort } from './line/flag-values.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
 import type { MemberChanged } from './printers/printer.ts';
-import { readPort } from './server/flags.ts';
 import { awaitVoters } from './terminal/member-progress.ts';
 
 const FORCE_FLAGS = {

@@ -5,8 +5,7 @@
 
 import { basename } from 'node:path';
 import type { Argv } from 'yargs';
-import { startThread } from '../base/thread.ts';
-import { type CommandContext, closeClients, type StartWorker } from './line/context.ts';
+import { type CommandContext, closeClients } from './line/context.ts';
 import { ExitCode, exitCodeOf, ReportedFailure, UsageError } from './line/errors.ts';
 import {
   bindBooleanFlags,
@@ -24,19 +23,6 @@ const HELP_COLUMNS_MAX = 100;
 
 /** Exit code when stdout's reader has closed the pipe: 128 + SIGPIPE, as for a C program. */
 const EXIT_BROKEN_PIPE = 141;
-
-/** Entry modules of the worker threads that a server starts. */
-const WORKER_ENTRY_POINTS = {
-  dns: new URL('../server/threads/dns-thread.ts', import.meta.url),
-  gateway: new URL('../server/threads/gateway-thread.ts', import.meta.url),
-  node: new URL('../server/dev/node-thread.ts', import.meta.url),
-} as const;
-
-/** Workers' young generation size if Node lacks threads/heap.ts's flags. V8 uses 1.5 times this. */
-const resourceLimits = { maxYoungGenerationSizeMb: 24 };
-
-const startWorker: StartWorker = (data) =>
-  startThread(WORKER_ENTRY_POINTS[data.kind], { workerData: data, resourceLimits });
 
 /** Runs the command line of this process and sets its exit code. */
 export async function runProcess(): Promise<void> {
@@ -58,7 +44,6 @@ export async function runProcess(): Promise<void> {
     terminal: createTerminal(streams, process.env),
     run,
     clients: new Map(),
-    startWorker,
   };
   // When invoked through a link named etcd, etcdctl or etcdutl, act as that program.
   const name = basename(process.argv0);

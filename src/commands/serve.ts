@@ -1,46 +1,34 @@
 /** `kvorum serve`: runs one node in the foreground until a signal or a fatal error stops it. */
 
 import type { CommandModule } from 'yargs';
+import { SETTING_NAMES } from '../server/settings/table.ts';
 import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
-import type { Flags } from './line/settings.ts';
-import { DISCOVERY_FLAGS } from './server/discovery.ts';
-import { SERVER_FLAGS } from './server/flags.ts';
-import { JOIN_FLAGS } from '../server/bootstrap/join.ts';
+import { type Flags, flagReader } from './line/settings.ts';
+import { flagsOf, readServerSettings } from './server/flags.ts';
 
 /** Flags of `kvorum serve`. */
-export const SERVE_FLAGS = {
-  id: { type: 'string', requiresArg: true, describe: 'which node of nodes.conf this is' },
-  ...JOIN_FLAGS,
-  ...DISCOVERY_FLAGS,
-  'force-new-cluster': {
-    type: 'boolean',
-    describe: 'go on without the other members, which are lost for good',
-  },
-  'bump-revision': {
+export const SERVE_FLAGS: Flags = {
+  config: {
     type: 'string',
     requiresArg: true,
-    describe: 'with --force-new-cluster: add this to the revision, so that none is reused',
+    describe: 'YAML config file; its keys are the names of the other server flags',
+    group: 'Config file:',
   },
-  'mark-compacted': {
-    type: 'boolean',
-    describe: 'required with --bump-revision: compact history, which ends older watches',
-  },
-  ...SERVER_FLAGS,
-  'log-file': {
-    type: 'string',
-    requiresArg: true,
-    describe: 'where events are written; SIGHUP reopens it',
-    defaultDescription: 'standard output',
-  },
-} as const satisfies Flags;
+  ...flagsOf(SETTING_NAMES),
+};
 
 const USAGE = `$0 serve
 $0 serve --id N
 $0 serve --join host:port --listen host:port
+$0 serve --config FILE
 
 Without --id and without a nodes.conf, runs a single node at 127.0.0.1:7001
-that serves etcd clients on port 2379.`;
+that serves etcd clients on port 2379.
+
+Each flag is also a variable (KVORUM_DATA_DIR for --data-dir) and a key of the
+config file. A flag overrides a variable, which overrides the file. Sizes accept
+units, such as 500MB or 8GiB.`;
 
 /** Creates the `kvorum serve` command. */
 export function serveCommand(context: CommandContext): CommandModule {
@@ -50,8 +38,24 @@ export function serveCommand(context: CommandContext): CommandModule {
     builder: (yargs) => yargs.usage(USAGE).options(SERVE_FLAGS),
     handler: async (argv) => {
       rejectPositionals(argv);
-      const { serve } = await import('./server/run-server.ts');
       await serve(argv, context);
     },
   };
+}
+
+async function serve(
+  argv: Readonly<Record<string, unknown>>,
+  { terminal }: CommandContext,
+): Promise<void> {
+  const { environment } = terminal;
+  const path = flagReader(argv, environment)('config');
+  const file =
+    path === undefined ? undefined : (await import('./server/config-file.ts')).readConfigFile(path);
+  const { readServeConfig } = await import('./server/serve-config.ts');
+  const config = readServeConfig(readServerSettings(argv, environment, file), terminal);
+  const { runServer } = await import('./server/run-server.ts');
+  const { showOwnJoining } = await import('./terminal/member-progress.ts');
+  await runServer(config, terminal, {
+    onJoined: (client, id, stopped) => showOwnJoining(client, terminal, id, stopped),
+  });
 }

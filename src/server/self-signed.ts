@@ -1,47 +1,56 @@
 /**
- * Self-signed certificates for `--auto-tls` and `--peer-auto-tls`. They encrypt traffic but
+ * Self-signed certificates, as with etcd's automatic TLS. They encrypt traffic but
  * authenticate no one. They are stored in the data directory and reused on the next start.
  */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import type { SelfSignedConfig, ServerConfig } from '../../include/server.ts';
 import type { TlsNodeSettings } from '../../include/tls.ts';
 import { daysLeft, describeCertificate } from '../tls/certificates/describe.ts';
 import { issueCertificate } from '../tls/certificates/issue.ts';
-import type { EtcdPlan } from '../commands/etcd/plan.ts';
+import { listenPeerUrl } from './urls.ts';
 
 const YEAR_DAYS = 365;
 
 /** Creates missing or expired certificates. Returns the TLS settings with their paths. */
-export async function withSelfSigned(plan: EtcdPlan): Promise<TlsNodeSettings | undefined> {
-  const { settings, selfSigned } = plan.tls;
-  if (settings === undefined || selfSigned.length === 0) return settings;
+export async function withSelfSigned(
+  config: ServerConfig,
+  { sides, validYears }: SelfSignedConfig,
+): Promise<TlsNodeSettings | undefined> {
+  const settings = config.tls;
+  if (settings === undefined) return settings;
   let { client, peer } = settings;
-  for (const side of selfSigned) {
-    const files = await makePair(side, plan);
+  for (const side of sides) {
+    const files = await makePair(side, config, validYears);
     if (side === 'client' && client !== undefined) client = { ...client, ...files };
     if (side === 'peer' && peer !== undefined) peer = { ...peer, ...files };
   }
   return { ...settings, client, peer };
 }
 
-async function makePair(side: 'client' | 'peer', plan: EtcdPlan) {
-  const directory = join(plan.dataDir, 'fixtures');
+async function makePair(side: 'client' | 'peer', config: ServerConfig, validYears: number) {
+  const directory = join(config.dataDir, 'fixtures');
   const files = {
     certFile: join(directory, `${side}.crt`),
     keyFile: join(directory, `${side}.key`),
   };
   if (isUnexpired(files.certFile)) return files;
-  const places = [plan.peer, plan.client, plan.listenPeers, ...plan.listenClients];
-  const hosts = new Set(['localhost', '127.0.0.1', hostname(), ...places.map(({ host }) => host)]);
+  const urls = [
+    ...config.advertisePeerUrls,
+    listenPeerUrl(config),
+    ...config.advertiseClientUrls,
+    ...config.listenClientUrls,
+  ].filter((url) => url !== undefined);
+  const hosts = new Set(['localhost', '127.0.0.1', hostname(), ...urls.map(({ host }) => host)]);
   const { certificate, key } = await issueCertificate(
     {
-      commonName: plan.name,
+      commonName: config.name ?? 'kvorum',
       hosts: [...hosts].filter((host) => !host.startsWith('unix:')),
       usages: ['server', 'client'],
     },
-    { nowMs: Date.now(), days: plan.tls.selfSignedYears * YEAR_DAYS },
+    { nowMs: Date.now(), days: validYears * YEAR_DAYS },
   );
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   writeFileSync(files.keyFile, key, { mode: 0o600 });

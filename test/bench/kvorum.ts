@@ -11,10 +11,10 @@ import {
   type Reply,
   type Request,
 } from '../../include/rpc.ts';
-import { NODE_FLAGS } from '../../src/server/threads/heap.ts';
 import { decodeError } from '../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
+import { NODE_FLAGS } from '../../src/server/threads/heap.ts';
 import { type Certificates, openSocket } from './certificates.ts';
 import { framesOf, helloFrame } from './kvorum-frames.ts';
 import { plainRange } from './kvorum-wire.ts';

@@ -190,7 +190,7 @@ t.test('a node that cannot join reports the reason', async (t) => {
   t.equal(placeless.code, 1);
   t.match(placeless.errorOutput, 'Error: --join needs --listen: host:port');
   const odd = await serve('--listen', 'nowhere');
-  t.match(odd.errorOutput, 'Error: bad endpoint "nowhere"');
+  t.match(odd.errorOutput, 'Error: --listen: bad endpoint "nowhere"');
   const twin = await serve('--listen', endpoint);
   t.equal(twin.code, 1);
   t.match(twin.errorOutput, `cannot listen on ${endpoint}`);

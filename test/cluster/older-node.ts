@@ -5,9 +5,9 @@
 
 import { readFileSync } from 'node:fs';
 import { createSystemClock } from '../../src/base/clock.ts';
-import { createServerLog } from '../../src/server/log/log.ts';
 import { startNode } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
+import { createServerLog } from '../../src/server/log/log.ts';
 
 const [id = '', conf = '', dataDir = '', protocolVersion = ''] = process.argv.slice(2);
 

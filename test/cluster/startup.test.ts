@@ -6,7 +6,7 @@ import { createCluster, NodeProcess, runCommand, startCluster } from './processe
 
 const refused: readonly (readonly [name: string, args: readonly string[], message: RegExp])[] = [
   ['an id that is not given', [], /--id is not given: expected the number of a node/],
-  ['an id that is no number', ['--id', 'x'], /--id "x" is not a node id/],
+  ['an id that is no number', ['--id', 'x'], /--id "x": expected a node id/],
   ['an id that is not listed', ['--id', '7'], /nodes\.conf: no node with id 7; choose one of 0/],
   [
     'a nodes.conf that is not there',

@@ -7,12 +7,11 @@ import { connect } from '../../src/client/connect.ts';
 import { chooseDefaultEndpoints } from '../../src/commands/line/default-endpoints.ts';
 import { readSettings } from '../../src/commands/line/settings.ts';
 import { readCluster, readDevCluster } from '../../src/commands/server/conf-file.ts';
+import { DEFAULT_SETTINGS } from '../../src/server/settings/settings.ts';
 import { NodeProcess } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { runCommand } from './fake-terminal.ts';
 import { startOneNode } from './one-node.ts';
-
-const NO_FLAGS = (): undefined => undefined;
 
 /** Changes into an empty directory until the test ends. */
 function enterEmptyDirectory(t: Test): string {
@@ -43,10 +42,10 @@ t.setTimeout(300_000);
 
 t.test('init writes the cluster that dev runs without a file, and never overwrites', async (t) => {
   enterEmptyDirectory(t);
-  const builtIn = readDevCluster(NO_FLAGS);
+  const builtIn = readDevCluster(DEFAULT_SETTINGS);
   t.equal(builtIn.nodes.length, 3);
   t.match(await runCommand(['init']), { exitCode: 0, out: /^Wrote nodes.conf/ });
-  t.strictSame({ ...readCluster(NO_FLAGS), path: '' }, { ...builtIn, path: '' });
+  t.strictSame({ ...readCluster(DEFAULT_SETTINGS), path: '' }, { ...builtIn, path: '' });
   const checkedIn = readFileSync(join(import.meta.dirname, '../../nodes.conf'), 'utf8');
   t.equal(readFileSync('nodes.conf', 'utf8'), checkedIn);
 
@@ -64,7 +63,7 @@ t.test('a nodes.conf that is expected but unreadable is an error, not a new clus
   t.match(await runCommand(['serve', '--learner']), { exitCode: 1, err: /add --join/ });
   symlinkSync('unmounted/nodes.conf', 'nodes.conf');
   t.match(await runCommand(['serve']), unreadable);
-  t.throws(() => readDevCluster(NO_FLAGS), /cannot read nodes.conf/);
+  t.throws(() => readDevCluster(DEFAULT_SETTINGS), /cannot read nodes.conf/);
   t.notOk(existsSync('data'));
 });
 

@@ -62,7 +62,7 @@ t.test('get loads the client and the parser, but no server code or other command
   t.ok(loads.includes('src/client/connect.ts'));
   t.ok(loads.includes('yargs'));
   t.strictSame(
-    loads.filter((name) => /^src\/(node|kvstore|gateway|dns|etcd)\//.test(name)),
+    loads.filter((name) => /^src\/(server|node|kvstore|gateway|dns|etcd)\//.test(name)),
     [],
   );
   t.strictSame(
@@ -105,7 +105,7 @@ t.test('a busy client port is found before anything is started or written', asyn
   );
   t.notOk(existsSync(dataDir));
 
-  t.ok(loads.includes('src/commands/server/run-server.ts'));
+  t.ok(loads.includes('src/server/server.ts'));
   const otherSource = /^src\/((gateway|dns)\/(?!.*listen)|kvstore\/|commands\/(get|put|serve)\.ts)/;
   t.strictSame(
     loads.filter((name) => otherSource.test(name) || /^(yargs|yaml)/.test(name)),

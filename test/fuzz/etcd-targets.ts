@@ -3,11 +3,11 @@
 import { StoreError } from '../../include/kvstore.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { createRandom, type Random } from '../../src/base/random.ts';
-import { alarmChangeOf, changeOf, principalOf } from '../../src/server/etcd-import/raft-request.ts';
 import { BoltReader } from '../../src/etcd/bbolt/reader.ts';
 import { importEtcdDatabase } from '../../src/etcd/store/import.ts';
 import { createLog, readSegment } from '../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../src/kvstore/store.ts';
+import { alarmChangeOf, changeOf, principalOf } from '../../src/server/etcd-import/raft-request.ts';
 import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
 import { type EntryText, segmentOf } from '../etcd/log-bytes.ts';
 import { savedFor, sourceOf } from '../etcd/memory-source.ts';

@@ -45,11 +45,11 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'rpc/connections/check-tls-role',
     'tls/{credentials,acceptor,names}',
   ],
-  cluster: ['cluster/*', 'client/recipes/failover', 'commands/server/join'],
+  cluster: ['cluster/*', 'client/recipes/failover', 'server/bootstrap/join'],
   // Files that take more than about 4 s of CPU time, most of them to start many nodes or stores.
   integration: [
     'client/{operations/watch,recipes/transact}',
-    'commands/{etcdctl-aliases,process,server/gateway-threads,snapshot/snapshot,transfer/transfer}',
+    'commands/{etcdctl-aliases,process,snapshot/snapshot,transfer/transfer}',
     'gateway/{any-request,cancellation,streams,users,http/release}',
     'gateway/{ui/live,ui/pages,v2/keys,v2/pages}',
     'gateway/v3/{watch-order,fields/request-fields}',
@@ -60,6 +60,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'node/admit/{authorization,client-connection,overload,tokens}',
     'node/{identity/jwt,membership/membership,peers/versions,member/serving,start/bump-revision}',
     'node/maintenance/{hash-check,member-alarms,repair}',
+    'server/{embedded,threads/gateway-threads}',
   ],
 };
 

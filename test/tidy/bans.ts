@@ -23,6 +23,8 @@ const isOurs = (path: string): boolean => /^(src|include)\//.test(path);
 /** Only these make a real clock or real chance; the rest gets them as arguments. */
 const makesReal = (path: string): boolean =>
   ['src/base/clock.ts', 'src/base/random.ts', 'src/ui/main.tsx'].includes(path) ||
+  path.startsWith('src/server/log/') ||
+  path === 'src/server/self-signed.ts' ||
   path.startsWith('src/commands/');
 
 /** A name of the global scope: not a property, a key, or part of a longer name. */

@@ -23,6 +23,7 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   client: ['base', 'tls', 'rpc'],
   gateway: ['base', 'tls', 'rpc', 'client', 'etcd'],
   dns: ['base', 'rpc', 'client'],
+  server: ['base', 'tls', 'rpc', 'kvstore', 'etcd', 'node', 'client', 'gateway', 'dns'],
   commands: [
     'base',
     'tls',
@@ -34,11 +35,12 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
     'client',
     'gateway',
     'dns',
+    'server',
   ],
   ui: ['etcd'],
   sim: ['base', 'rpc', 'kvstore', 'node', 'node/raft', 'client', 'gateway'],
   main: ['commands'],
-  kvorum: ['base', 'rpc', 'node', 'client'],
+  kvorum: ['client', 'server'],
   raft: ['base', 'node/raft'],
 };
 

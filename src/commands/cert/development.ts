@@ -5,9 +5,9 @@
 
 import { join } from 'node:path';
 import { AUTHORITY_DAYS, CERTIFICATE_DAYS } from '../../../include/certificates.ts';
+import type { ServerSettings } from '../../server/settings/settings.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { readDevCluster } from '../server/conf-file.ts';
-import { flagReader, readBooleanFlag, readDataDir } from '../server/flags.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { AUTHORITY, certificateExists, certificatePath, keyPath } from './files.ts';
 import { initAuthority, issueCertificates } from './issue.ts';
@@ -30,14 +30,13 @@ export type DevCertificates = {
  * @throws CommandError, NodeFault
  */
 export async function createDevCertificates(
-  argv: Readonly<Record<string, unknown>>,
+  settings: ServerSettings,
   terminal: Terminal,
 ): Promise<DevCertificates> {
-  const flag = flagReader(argv, terminal.environment);
-  const given = ['cert-file', 'key-file', 'trusted-ca-file'].find((name) => flag(name));
+  const given = (['cert-file', 'key-file', 'trusted-ca-file'] as const).find(settings.isGiven);
   if (given !== undefined) rejectArguments(`--tls creates its own certificates: remove --${given}`);
-  const { nodes } = readDevCluster(flag);
-  const dir = join(readDataDir(flag), 'certs');
+  const { nodes } = readDevCluster(settings);
+  const dir = join(settings.get('data-dir'), 'certs');
   const silent = { ...terminal, write: () => {} };
   const nowMs = Date.now();
   if (!certificateExists(dir, AUTHORITY)) {
@@ -54,7 +53,7 @@ export async function createDevCertificates(
     'trusted-ca-file': caFile,
   };
   const clientFlags = ` --cacert ${caFile}`;
-  if (!readBooleanFlag(argv, flag, 'client-cert-auth')) return { flags, clientFlags };
+  if (!settings.get('client-cert-auth')) return { flags, clientFlags };
   await issueCertificates(silent, { ...issueOptions, client: CLIENT });
   const certFlags = ` --cert ${certificatePath(dir, CLIENT)} --key ${keyPath(dir, CLIENT)}`;
   return { flags, clientFlags: `${clientFlags}${certFlags}` };

@@ -12,8 +12,8 @@ import { isAddress, nodeOf } from '../../node/peers/nodes-conf.ts';
 import { daysLeft, describeCertificate, isSignedBy } from '../../tls/certificates/describe.ts';
 import { createAuthority, issueCertificate } from '../../tls/certificates/issue.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
-import { readCluster } from '../server/conf-file.ts';
-import { flagReader, readNodeId } from '../server/flags.ts';
+import { readCluster, readNodeId } from '../server/conf-file.ts';
+import { readServerSettings } from '../server/flags.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import {
   AUTHORITY,
@@ -124,8 +124,9 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
     }
     return [request(fileName('server', server), [])];
   }
-  const cluster = readCluster(flagReader({ conf }, terminal.environment));
-  const nodes = id === undefined ? cluster.nodes : [nodeOf(cluster, readNodeId(id))];
+  const settings = readServerSettings({ conf, id }, terminal.environment);
+  const cluster = readCluster(settings);
+  const nodes = id === undefined ? cluster.nodes : [nodeOf(cluster, readNodeId(settings))];
   return nodes.map((node) => request(`node-${node.id}`, [node.address]));
 }
 

@@ -3,31 +3,15 @@
  * `--discovery-endpoints` (v3 keys, since 3.6), and `--discovery-srv` (DNS).
  */
 
+import type { Discovery, RegistryConfig } from '../../../include/server.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
-import type { TlsFiles } from '../../server/discovery/http-client.ts';
+import { formatUrl } from '../../server/urls.ts';
 import { parseBoolean } from '../line/flag-values.ts';
+import type { InitialFlags } from './initial-cluster.ts';
 import { invalidFlagsError } from './urls.ts';
 
 /** Reads a flag, or its default. */
 type Option = (name: string) => string;
-
-/** The discovery method and its settings. */
-export type EtcdDiscovery =
-  | { readonly kind: 'v2'; readonly url: string }
-  | {
-      readonly kind: 'v3';
-      readonly token: string;
-      readonly origins: readonly string[];
-      readonly files: TlsFiles;
-      readonly login: { readonly user: string; readonly password: string } | undefined;
-      readonly timeoutMs: number;
-    }
-  | {
-      readonly kind: 'srv';
-      readonly domain: string;
-      readonly service: string;
-      readonly server: string | undefined;
-    };
 
 /** Mutually exclusive flags that define the members of a new cluster. */
 const BOOTSTRAP_FLAGS = ['initial-cluster', 'discovery', 'discovery-endpoints', 'discovery-srv'];
@@ -37,7 +21,7 @@ const BOOTSTRAP_FLAGS = ['initial-cluster', 'discovery', 'discovery-endpoints', 
  *
  * @throws CommandError with etcd's wording
  */
-export function readDiscovery(option: Option): EtcdDiscovery | undefined {
+export function readDiscovery(option: Option, initial: InitialFlags): Discovery | undefined {
   const given = BOOTSTRAP_FLAGS.filter((name) => option(name) !== '');
   if (given.length > 1) {
     const choices = '"initial-cluster", "discovery", "discovery-endpoints" or "discovery-srv"';
@@ -48,13 +32,23 @@ export function readDiscovery(option: Option): EtcdDiscovery | undefined {
   const token = option('discovery-token');
   if ((token === '') !== (option('discovery-endpoints') === ''))
     throw invalidFlagsError('--discovery-token and --discovery-endpoints go together');
-  if (token !== '') return readV3Discovery(option, token);
+  const peerUrls = initial.peers.map(formatUrl);
+  if (token !== '') return { kind: 'registry', registry: readV3Registry(option, token), peerUrls };
   const url = option('discovery');
-  if (url !== '') return { kind: 'v2', url: checkUrl(url) };
+  if (url !== '') {
+    const registry = { protocol: 'v2', url: checkUrl(url), files: {} } as const;
+    return { kind: 'registry', registry, peerUrls };
+  }
   const domain = option('discovery-srv');
   if (domain === '') return undefined;
-  const server = option('discovery-dns') || undefined;
-  return { kind: 'srv', domain, service: option('discovery-srv-name'), server };
+  const words = ['_etcd-server', initial.peers[0].isSecure && 'ssl', option('discovery-srv-name')];
+  const record = `${words.filter(Boolean).join('-')}._tcp.${domain}`;
+  return {
+    kind: 'srv',
+    record,
+    token: initial.token,
+    server: option('discovery-dns') || undefined,
+  };
 }
 
 function checkUrl(url: string): string {
@@ -62,7 +56,7 @@ function checkUrl(url: string): string {
   throw invalidFlagsError(`--discovery has "${url}": expected http://host:port/v2/keys/…/TOKEN`);
 }
 
-function readV3Discovery(option: Option, token: string): EtcdDiscovery {
+function readV3Registry(option: Option, token: string): RegistryConfig {
   const files = {
     caFile: option('discovery-cacert'),
     certFile: option('discovery-cert'),
@@ -80,7 +74,7 @@ function readV3Discovery(option: Option, token: string): EtcdDiscovery {
     throw invalidFlagsError(`--discovery-endpoints has "${invalid}": expected host:port`);
   const waits = ['discovery-dial-timeout', 'discovery-request-timeout'];
   const timeoutMs = waits.reduce((sum, name) => sum + parseGoDuration(option(name)), 0);
-  return { kind: 'v3', token, origins, files, login: readLogin(option), timeoutMs };
+  return { protocol: 'v3', token, origins, files, login: readLogin(option), timeoutMs };
 }
 
 function readLogin(option: Option) {

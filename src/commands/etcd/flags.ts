@@ -8,9 +8,7 @@
  *   non-default value stops the start-up.
  */
 
-import { AUDIT_FILE_BYTES, AUDIT_FILES } from '../../../include/node.ts';
-import { COLLECTOR_ADDRESS } from '../../../include/tracing.ts';
-import { LIMIT_FLAGS } from '../server/limit-flags.ts';
+import { type SettingName, settingOf } from '../../server/settings/table.ts';
 
 /** The type of a flag's value. A list flag may be repeated. */
 export type FlagKind = 'string' | 'list' | 'boolean' | 'integer' | 'duration';
@@ -51,175 +49,202 @@ function flagGroup(
   );
 }
 
-const USED: [string, EtcdFlag][] = [
+/** Flags that are read exactly like the server settings of the same name. */
+export const SHARED_SETTINGS: readonly SettingName[] = [
+  'auto-compaction-mode',
+  'auto-compaction-retention',
+  'reads',
+  'raft-read-timeout',
+  'raft-write-timeout',
+  'max-learners',
+  'max-request-bytes',
+  'max-txn-ops',
+  'memory-limit-bytes',
+  'listen-ui',
+  'no-ui',
+  'report-version',
+  'gateway-threads',
+  'cors',
+  'host-whitelist',
+  'max-concurrent-streams',
+  'grpc-keepalive-min-time',
+  'grpc-keepalive-interval',
+  'grpc-keepalive-timeout',
+  'auth-token',
+  'auth-token-ttl',
+  'bcrypt-cost',
+  'audit-log',
+  'audit-log-level',
+  'audit-log-size',
+  'audit-log-files',
+  'listen-dns',
+  'dns-zones',
+  'dns-stale',
+  'warning-unary-request-duration',
+  'warning-apply-duration',
+  'enable-distributed-tracing',
+  'distributed-tracing-address',
+  'distributed-tracing-service-name',
+  'distributed-tracing-instance-id',
+  'distributed-tracing-sampling-rate',
+];
+
+/** Flags with the type, default and description of a server setting, but etcd's own rules. */
+const DESCRIBED_SETTINGS: readonly SettingName[] = [
+  'heartbeat-interval',
+  'election-timeout',
+  'corrupt-check-time',
+  'force-new-cluster',
+  'listen-metrics-urls',
+  'discovery-dns',
+  'key-file',
+  'peer-key-file',
+  'peer-trusted-ca-file',
+  'client-cert-auth',
+];
+
+/** Defines a flag from a server setting. As in etcd, a size is an integer and a list is text. */
+function fromSetting(name: SettingName): [string, EtcdFlag] {
+  const { type, default: value, whenUnset, description } = settingOf(name);
+  const kind = type.kind === 'size' ? 'integer' : type.kind === 'list' ? 'string' : type.kind;
+  const format = kind === 'integer' ? String : type.format;
+  const initial = value === undefined ? '' : format(value);
+  // `kvorum etcd` never falls back from one TLS file to another.
+  const hasNote = whenUnset !== undefined && !name.endsWith('-file');
+  const text = hasNote ? `${description} (default: ${whenUnset})` : description;
+  return [name, { kind, initial, fate: 'used', text }];
+}
+
+/** The member, its storage and its log. */
+const GENERAL: [string, EtcdFlag][] = [
   ...flags('string', 'used', [
-    ['name', 'default', 'what this member is called'],
-    ['data-dir', '', 'where log and store are kept; NAME.etcd if left out'],
-    ['listen-peer-urls', 'http://localhost:2380', 'where to listen for peers and native clients'],
-    ['listen-client-urls', 'http://localhost:2379', 'where to listen for clients of etcd'],
-    ['initial-advertise-peer-urls', 'http://localhost:2380', 'where the others reach this member'],
-    ['advertise-client-urls', 'http://localhost:2379', 'where clients reach this member'],
-    ['initial-cluster', '', 'the members a cluster is born with: NAME=URL,NAME=URL'],
-    ['initial-cluster-state', 'new', 'new, or existing for a member that was added'],
-    ['initial-cluster-token', 'etcd-cluster', 'tells clusters with the same members apart'],
-    ['log-level', 'info', 'debug, info, warn, error, panic or fatal'],
-    ['log-outputs', 'default', 'stderr (default), stdout or a file'],
-    ['log-format', 'json', 'json, or console: lines for people, as a terminal has them anyhow'],
-    ['log-rotation-config-json', '{"maxsize": 100}', 'MB a file; maxage (days), maxbackups'],
-    ['auto-compaction-mode', 'periodic', 'periodic, or revision'],
-    ['auto-compaction-retention', '0', 'how old revisions are compacted, or how many are left'],
-    ['config-file', '', 'YAML with all flags; others, and the environment, do not count then'],
-  ]),
-  ...flags('string', 'used', [
-    ['auth-token', 'simple', 'or jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m'],
-    ['audit-log', '', 'a file that gets a line for each request; only kvorum has it'],
-    ['audit-log-level', 'writes', 'refusals, writes (those too), or reads (all)'],
-    ['reads', 'quorum', 'how reads are confirmed; lease: by the clock; only kvorum has it'],
-    ['report-version', '', 'the release of etcd that the client ports claim; only kvorum has it'],
-    ['listen-dns', 'none', 'host:port for DNS; only kvorum has it'],
-    ['dns-zones', '', 'domains whose /skydns/ keys are served; all there are when empty'],
-    ['dns-stale', '5m', 'how long names are answered while there is no majority'],
-  ]),
-  ...flags('string', 'used', [
-    ['cors', '*', 'whose pages may ask over HTTP, such as https://example.com'],
-    ['host-whitelist', '*', 'by which names the node may be asked over HTTP without TLS'],
+    ['name', 'default', 'Name of this member'],
+    ['data-dir', '', 'Directory that holds the write-ahead log and the store (default: NAME.etcd)'],
+    ['listen-peer-urls', 'http://localhost:2380', 'URL to listen on for peers and native clients'],
+    ['listen-client-urls', 'http://localhost:2379', 'URLs to listen on for etcd clients'],
+    ['listen-client-http-urls', '', 'More URLs to listen on for clients; all serve gRPC and HTTP'],
+    ['initial-advertise-peer-urls', 'http://localhost:2380', 'URL that peers dial for this member'],
+    ['advertise-client-urls', 'http://localhost:2379', 'URL at which clients reach this member'],
+    ['initial-cluster', '', 'Members of a new cluster: NAME=URL,NAME=URL'],
+    ['initial-cluster-state', 'new', 'new, or existing for a member added to a running cluster'],
+    ['initial-cluster-token', 'etcd-cluster', 'Distinguishes clusters that have the same members'],
+    ['log-level', 'info', 'Lowest level to log: debug, info, warn, error, panic or fatal'],
+    ['log-outputs', 'default', 'Where the log is written: stderr (default), stdout or a file'],
+    ['log-format', 'json', 'Log format: json, or console, which is the default on a terminal'],
+    [
+      'log-rotation-config-json',
+      '{"maxsize": 100}',
+      'Log rotation: maxsize (MB), maxage (days) and maxbackups',
+    ],
+    ['config-file', '', 'YAML file with all settings; other flags and variables are then ignored'],
   ]),
   ...flags('list', 'used', [
-    ['feature-gates', '', 'InitialCorruptCheck=true, CompactHashCheck=true; others are known'],
+    ['feature-gates', '', 'Feature gates; only InitialCorruptCheck and CompactHashCheck apply'],
   ]),
   ...flags('integer', 'used', [
-    ['audit-log-size', String(AUDIT_FILE_BYTES), 'bytes from which on that file is put aside'],
-    ['audit-log-files', String(AUDIT_FILES), 'how many of those are kept'],
-    ['heartbeat-interval', '100', "milliseconds between a leader's heartbeats"],
-    ['election-timeout', '1000', 'milliseconds without a leader before an election'],
-    ['snapshot-count', '100000', 'log entries kept for members that lag'],
-    ['quota-backend-bytes', '0', 'bytes of the store in use above which it is full; 0: 64 GiB'],
-    ['bcrypt-cost', '10', 'how much work hashes of new passwords are, 4 to 31'],
-    ['auth-token-ttl', '300', 'seconds that a simple token is good for after its last use'],
-    ['gateway-threads', '', 'threads that serve clients, 1 to 16; by cores; only kvorum has it'],
+    ['snapshot-count', '100000', settingOf('log-entries-kept').description],
+    ['quota-backend-bytes', '0', settingOf('quota-bytes').description],
   ]),
   ...flags('duration', 'used', [
-    ['experimental-watch-progress-notify-interval', '10m', 'how often quiet watches hear progress'],
-    ['watch-progress-notify-interval', '10m', 'the same, as 3.6 calls it'],
-    ['experimental-warning-unary-request-duration', '300ms', 'from when on a request is logged'],
-    ['warning-unary-request-duration', '300ms', 'the same, as 3.6 calls it'],
-    ['experimental-corrupt-check-time', '1h', 'how often the members compare their stores; 0: not'],
-    ['corrupt-check-time', '1h', 'the same, as 3.6 calls it'],
-    ['experimental-compact-hash-check-time', '1m', 'the same, with the gate CompactHashCheck'],
-    ['compact-hash-check-time', '1m', 'the same, as 3.6 calls it'],
+    ['watch-progress-notify-interval', '10m', 'Interval of progress notifications to idle watches'],
+    ['compact-hash-check-time', '1m', 'Interval of corruption checks with gate CompactHashCheck'],
   ]),
   ...flags('boolean', 'used', [
-    ['enable-grpc-gateway', 'true', 'serve the API as JSON, too'],
-    ['enable-v2', 'false', "serve etcd's v2 API on the client ports"],
-    ['force-new-cluster', 'false', 'go on without the other members, which are lost for good'],
-    ['enable-log-rotation', 'false', 'begin a new log file when one is full'],
-    ['experimental-initial-corrupt-check', 'false', 'the gate InitialCorruptCheck, before 3.6'],
-    ['experimental-compact-hash-check-enabled', 'false', 'the gate CompactHashCheck, before 3.6'],
-    ['unsafe-no-fsync', 'false', 'answer before a write is on the disk: a power failure loses it'],
-    ['no-ui', 'false', 'serve no pages for people at /ui/; only kvorum has it'],
-    ['version', 'false', 'print the version'],
+    ['enable-grpc-gateway', 'true', 'Also serve the v3 API as JSON over HTTP'],
+    ['enable-v2', 'false', "Serve etcd's v2 API on the client ports"],
+    ['enable-log-rotation', 'false', 'Rotate the log file when it reaches its maximum size'],
+    ['experimental-initial-corrupt-check', 'false', 'Enable the feature gate InitialCorruptCheck'],
+    [
+      'experimental-compact-hash-check-enabled',
+      'false',
+      'Enable the feature gate CompactHashCheck',
+    ],
+    ['unsafe-no-fsync', 'false', 'Acknowledge writes without fsync; a power failure loses them'],
+    ['version', 'false', 'Print the version and exit'],
   ]),
 ];
-
-/** Limits and timeouts. */
-const LIMIT_ENTRIES: [string, EtcdFlag][] = [
-  ...Object.entries(LIMIT_FLAGS).map(([name, { kind, initial, text }]): [string, EtcdFlag] => {
-    return [name, { kind, initial, fate: 'used', text }];
-  }),
-  ...flags('integer', 'used', [['experimental-max-learners', '', 'the same, as 3.5 calls it']]),
-  ...flags('duration', 'used', [
-    ['experimental-warning-apply-duration', '', 'the same, as 3.5 calls it'],
-  ]),
-];
-
-/** Distributed tracing. */
-const TRACING: [string, EtcdFlag][] = [
-  ...flags('boolean', 'used', [
-    ['enable-distributed-tracing', 'false', 'tell a collector of requests, by OpenTelemetry'],
-  ]),
-  ...flags('string', 'used', [
-    ['distributed-tracing-address', COLLECTOR_ADDRESS, 'the collector, OTLP by gRPC'],
-    ['distributed-tracing-service-name', 'etcd', 'what all members are called there'],
-    ['distributed-tracing-instance-id', '', 'what this one is called'],
-  ]),
-  ...flags('integer', 'used', [
-    ['distributed-tracing-sampling-rate', '0', 'of a million requests, if clients do not decide'],
-  ]),
-];
-
-/** The tracing flags under their etcd 3.5 names. */
-const TRACING_EXPERIMENTAL: [string, EtcdFlag][] = TRACING.map(([name, flag]) => [
-  `experimental-${name}`,
-  { ...flag, text: `--${name}, as 3.5 calls it` },
-]);
 
 /** TLS for clients and peers, and settings common to both. */
 const TLS: [string, EtcdFlag][] = [
   ...flags('string', 'used', [
-    ['cert-file', '', 'the certificate to show to clients'],
-    ['key-file', '', 'its key'],
-    ['trusted-ca-file', '', 'whose certificates clients must show; with it they must have one'],
-    ['client-crl-file', '', 'revoked certificates of clients'],
-    ['client-cert-file', '', "shown to other members' client ports, if not --cert-file"],
-    ['client-key-file', '', 'its key'],
-    ['client-cert-allowed-cn', '', 'allowed client certificate CNs; etcd has it only in YAML'],
-    ['client-cert-allowed-hostname', '', 'host names that clients must have one of'],
-    ['peer-cert-file', '', 'the certificate to show to members'],
-    ['peer-key-file', '', 'its key'],
-    ['peer-trusted-ca-file', '', 'whose certificates members must show'],
-    ['peer-crl-file', '', 'revoked certificates of members'],
-    ['peer-client-cert-file', '', 'shown to members that are dialled, if not --peer-cert-file'],
-    ['peer-client-key-file', '', 'its key'],
-    ['peer-cert-allowed-cn', '', 'common names that members must have one of'],
-    ['peer-cert-allowed-hostname', '', 'host names that members must have one of'],
-    ['cipher-suites', '', 'for TLS 1.2, by the names of Go; a safe choice if left out'],
-    ['tls-min-version', 'TLS1.2', 'TLS1.2 or TLS1.3'],
-    ['tls-max-version', '', 'TLS1.2 or TLS1.3'],
-    ['listen-client-http-urls', '', 'more of --listen-client-urls: all of them serve both'],
-    ['listen-metrics-urls', '', 'where metrics and health are served besides'],
-    [
-      'listen-ui',
-      '',
-      'host:port where the pages for people are served besides; only kvorum has it',
-    ],
+    ['cert-file', '', 'Certificate (PEM) presented to clients on https URLs'],
+    ['trusted-ca-file', '', 'CA bundle used to verify client certificates; makes them mandatory'],
+    ['client-crl-file', '', 'Certificate revocation list (CRL) for client certificates'],
+    ['client-cert-file', '', "Certificate presented to other members' client ports"],
+    ['client-key-file', '', 'Private key of --client-cert-file'],
+    ['client-cert-allowed-cn', '', 'Common names of which a client certificate must have one'],
+    ['client-cert-allowed-hostname', '', 'Host names of which a client certificate must have one'],
+    ['peer-cert-file', '', 'Certificate (PEM) presented to peers on https URLs'],
+    ['peer-crl-file', '', 'Certificate revocation list (CRL) for peer certificates'],
+    ['peer-client-cert-file', '', 'Certificate presented when dialling a peer'],
+    ['peer-client-key-file', '', 'Private key of --peer-client-cert-file'],
+    ['peer-cert-allowed-cn', '', 'Common names of which a peer certificate must have one'],
+    ['peer-cert-allowed-hostname', '', 'Host names of which a peer certificate must have one'],
+    ['cipher-suites', '', "TLS 1.2 cipher suites, by Go's names (default: a safe selection)"],
+    ['tls-min-version', 'TLS1.2', settingOf('tls-min-version').description],
+    ['tls-max-version', '', 'Newest TLS version to accept: TLS1.2 or TLS1.3'],
   ]),
   ...flags('boolean', 'used', [
-    ['client-cert-auth', 'false', 'clients must show a certificate'],
-    ['peer-client-cert-auth', 'false', 'members must show a certificate; they always must'],
-    ['auto-tls', 'false', 'TLS for clients with a certificate that is made at the start'],
-    ['peer-auto-tls', 'false', 'the same for members: nobody is verified'],
-    ['experimental-peer-skip-client-san-verification', 'false', 'members may be anywhere'],
-    ['peer-skip-client-san-verification', 'false', 'the same, as 3.6 calls it'],
+    ['peer-client-cert-auth', 'false', 'Require a certificate from peers; kvorum always does'],
+    ['auto-tls', 'false', 'Use TLS for clients, with a generated self-signed certificate'],
+    ['peer-auto-tls', 'false', 'Use TLS for peers, with self-signed, unverified certificates'],
+    [
+      'peer-skip-client-san-verification',
+      'false',
+      "Do not match a peer's certificate to its address",
+    ],
   ]),
   ...flags('integer', 'used', [
-    ['self-signed-cert-validity', '1', 'years that certificates made at the start are valid'],
+    ['self-signed-cert-validity', '1', 'Years for which a generated certificate is valid'],
   ]),
 ];
 
 /** Cluster discovery. */
 const DISCOVERY: [string, EtcdFlag][] = [
   ...flags('string', 'used', [
-    ['discovery', '', 'URL of v2 keys where the members of a new cluster meet, with its token'],
-    ['discovery-token', '', 'the same by v3 keys, as of 3.6: what tells that cluster from others'],
-    ['discovery-endpoints', '', 'who keeps those keys: host:port, comma separated'],
-    ['discovery-cert', '', 'the certificate to show them'],
-    ['discovery-key', '', 'its key'],
-    ['discovery-cacert', '', 'whose certificates they must show'],
-    ['discovery-user', '', 'the user to ask them as: NAME, or NAME:PASSWORD'],
-    ['discovery-password', '', 'his password'],
-    ['discovery-srv', '', 'domain whose records _etcd-server._tcp name the members'],
-    ['discovery-srv-name', '', 'asks for _etcd-server-NAME._tcp instead'],
-    ['discovery-dns', '', 'the DNS server to ask, address:port; only kvorum has it'],
+    ['discovery', '', 'URL of a v2 discovery registry, including the token'],
+    ['discovery-token', '', "The new cluster's token in a v3 discovery registry"],
+    ['discovery-endpoints', '', 'Endpoints (host:port) of the v3 discovery registry'],
+    ['discovery-cert', '', 'Client certificate presented to the discovery registry'],
+    ['discovery-key', '', 'Private key of --discovery-cert'],
+    ['discovery-cacert', '', "CA bundle used to verify the discovery registry's certificate"],
+    ['discovery-user', '', 'User for the discovery registry: NAME or NAME:PASSWORD'],
+    ['discovery-password', '', 'Password of --discovery-user'],
+    ['discovery-srv', '', 'Domain whose _etcd-server._tcp SRV records list the initial members'],
+    ['discovery-srv-name', '', 'Suffix of the SRV service name: _etcd-server-NAME._tcp'],
   ]),
   ...flags('duration', 'used', [
-    ['discovery-dial-timeout', '2s', 'how long an endpoint has to take a connection'],
-    ['discovery-request-timeout', '5s', 'how long it has to answer then'],
+    ['discovery-dial-timeout', '2s', 'Timeout for connecting to the discovery registry'],
+    ['discovery-request-timeout', '5s', 'Timeout for a request to the discovery registry'],
   ]),
   ...flags('boolean', 'used', [
-    ['discovery-insecure-transport', 'true', 'false: by TLS, without a file of --discovery too'],
-    ['discovery-insecure-skip-tls-verify', 'false', 'believe any endpoint (for tests)'],
+    ['discovery-insecure-transport', 'true', 'If false, always use TLS for the discovery registry'],
+    ['discovery-insecure-skip-tls-verify', 'false', "Do not verify the registry's certificate"],
   ]),
 ];
+
+const USED: ReadonlyMap<string, EtcdFlag> = new Map([
+  ...GENERAL,
+  ...SHARED_SETTINGS.map(fromSetting),
+  ...DESCRIBED_SETTINGS.map(fromSetting),
+  ...TLS,
+  ...DISCOVERY,
+]);
+
+/** Used flags that had the prefix `experimental-` before etcd 3.6. */
+const EXPERIMENTAL: [string, EtcdFlag][] = [
+  'watch-progress-notify-interval',
+  'warning-unary-request-duration',
+  'warning-apply-duration',
+  'corrupt-check-time',
+  'compact-hash-check-time',
+  'max-learners',
+  'peer-skip-client-san-verification',
+  ...SHARED_SETTINGS.filter((name) => name.includes('distributed-tracing')),
+].map((name) => [
+  `experimental-${name}`,
+  { ...USED.get(name)!, text: `The name of --${name} before etcd 3.6` },
+]);
 
 const REJECTED: [string, EtcdFlag][] = [
   ...flagGroup('string', 'refused', 'the registry is asked without a proxy', {
@@ -304,11 +329,7 @@ const IGNORED: [string, EtcdFlag][] = [
 /** All etcd server flags, by name. */
 export const ETCD_FLAGS: ReadonlyMap<string, EtcdFlag> = new Map([
   ...USED,
-  ...LIMIT_ENTRIES,
-  ...TRACING,
-  ...TRACING_EXPERIMENTAL,
-  ...TLS,
-  ...DISCOVERY,
+  ...EXPERIMENTAL,
   ...REJECTED,
   ...IGNORED,
 ]);

@@ -1,8 +1,9 @@
 /** Parses the logging flags of `kvorum etcd`: level, output, format and rotation. */
 
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
+import type { LogConfig, LogRotation } from '../../../include/server.ts';
 import { parseBoolean } from '../line/flag-values.ts';
-import type { LogRotation } from '../../server/log/log-file.ts';
+import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import type { GivenFlags } from './go-flags.ts';
 import { optionOf } from './options.ts';
 import { invalidFlagsError } from './urls.ts';
@@ -12,25 +13,23 @@ const FATAL_LEVELS = ['panic', 'fatal', 'dpanic'];
 
 const BYTES_PER_MB = 1024 * 1024;
 
-/** Logging settings from etcd's flags. */
-export type EtcdLogPlan = {
-  readonly logLevel: LogLevel;
-  /** `stderr`, `stdout` or a file. */
-  readonly logOutput: string;
-  /** Undefined selects human-readable lines on a TTY and JSON otherwise. */
-  readonly logFormat: 'json' | 'console' | undefined;
-  readonly logRotation: LogRotation | undefined;
-};
-
-/** Reads the logging flags. @throws CommandError */
-export function readEtcdLog(given: GivenFlags): EtcdLogPlan {
-  const logOutput = readOutput(optionOf(given, 'log-outputs'));
-  return {
-    logLevel: readLevel(optionOf(given, 'log-level')),
-    logOutput,
-    logFormat: readFormat(given.get('log-format')),
-    logRotation: readRotation(given, logOutput),
-  };
+/**
+ * Reads the logging flags. Without a format, a TTY gets human-readable lines and all else JSON.
+ *
+ * @throws CommandError
+ */
+export function readEtcdLog(given: GivenFlags, terminal: Terminal): LogConfig {
+  const output = readOutput(optionOf(given, 'log-outputs'));
+  const level = readLevel(optionOf(given, 'log-level'));
+  const format = readFormat(given.get('log-format'));
+  const rotation = readRotation(given, output);
+  if (output !== 'stderr' && output !== 'stdout') {
+    const style = format === 'console' ? 'plain' : 'json';
+    return { level, style, output: { path: output, rotation } };
+  }
+  if (format === 'json') return { level, style: 'json', output };
+  const style = logStyleOf(output === 'stdout' ? terminal.output : terminal.errorOutput, terminal);
+  return { level, style: format === 'console' && style === 'json' ? 'plain' : style, output };
 }
 
 function readLevel(text: string): LogLevel {
@@ -47,7 +46,7 @@ function readOutput(text: string): string {
   return first === 'default' || first === '' ? 'stderr' : first;
 }
 
-function readFormat(text: string | undefined): EtcdLogPlan['logFormat'] {
+function readFormat(text: string | undefined): 'json' | 'console' | undefined {
   if (text === undefined || text === 'json' || text === 'console') return text;
   throw invalidFlagsError(`--log-format "${text}": expected json or console`);
 }

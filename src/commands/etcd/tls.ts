@@ -1,15 +1,19 @@
 /** Converts etcd's TLS flags into node settings. The listen URLs' schemes decide if TLS is used. */
 
+import type { SelfSignedConfig, ServerUrl } from '../../../include/server.ts';
 import {
   ClientCertificates,
+  TLS_VERSIONS,
   type TlsNodeSettings,
   type TlsPeerSettings,
   type TlsProtocol,
   type TlsServerSettings,
+  type TlsVersion,
 } from '../../../include/tls.ts';
+import { formatUrl } from '../../server/urls.ts';
 import { parseBoolean } from '../line/flag-values.ts';
-import { readVersion } from '../server/tls-flags.ts';
-import { formatUrl, invalidFlagsError, type UrlAddress } from './urls.ts';
+import { startupError } from './options.ts';
+import { invalidFlagsError } from './urls.ts';
 
 /** Reads a flag, or its default. */
 type Option = (name: string) => string;
@@ -18,26 +22,25 @@ type Option = (name: string) => string;
 export type EtcdTls = {
   /** Undefined when no URL is `https://`. */
   readonly settings: TlsNodeSettings | undefined;
-  /** The sides that need a self-signed certificate at start-up. */
-  readonly selfSigned: readonly ('client' | 'peer')[];
-  readonly selfSignedYears: number;
+  /** Undefined if no side needs a self-signed certificate. */
+  readonly selfSigned: SelfSignedConfig | undefined;
   readonly warnings: readonly string[];
 };
 
 /** Reads the TLS flags. `listenClients` includes the metrics listeners. @throws CommandError */
 export function readEtcdTls(
   option: Option,
-  listenClients: readonly UrlAddress[],
-  listenPeers: readonly UrlAddress[],
+  listenClients: readonly ServerUrl[],
+  listenPeers: readonly ServerUrl[],
 ): EtcdTls {
   const protocol: TlsProtocol = {
-    minVersion: readVersion('tls-min-version', option('tls-min-version')),
-    maxVersion: readVersion('tls-max-version', option('tls-max-version')),
+    minVersion: readVersion(option, 'tls-min-version'),
+    maxVersion: readVersion(option, 'tls-max-version'),
     cipherSuites: listOf(option('cipher-suites')),
   };
   const warnings: string[] = [];
-  const selfSigned: ('client' | 'peer')[] = [];
-  const isWanted = (side: 'client' | 'peer', places: readonly UrlAddress[]): boolean => {
+  const sides: ('client' | 'peer')[] = [];
+  const isWanted = (side: 'client' | 'peer', places: readonly ServerUrl[]): boolean => {
     const prefix = side === 'peer' ? 'peer-' : '';
     const hasPair = option(`${prefix}cert-file`) !== '' && option(`${prefix}key-file`) !== '';
     const isAuto = !hasPair && parseBoolean(option(`${prefix}auto-tls`));
@@ -47,7 +50,7 @@ export function readEtcdTls(
       if (hasPair || isAuto) warnings.push(lost);
       return false;
     }
-    if (isAuto) selfSigned.push(side);
+    if (isAuto) sides.push(side);
     if (hasPair || isAuto) return true;
     const files = `--${prefix}cert-file, --${prefix}key-file`;
     throw invalidFlagsError(
@@ -62,8 +65,15 @@ export function readEtcdTls(
     if (reason !== undefined) warnings.push(...checkUnverified(option, side, reason));
   }
   const settings = client === undefined && peer === undefined ? undefined : { client, peer };
-  const selfSignedYears = Number(option('self-signed-cert-validity'));
-  return { settings, selfSigned, selfSignedYears, warnings };
+  const validYears = Number(option('self-signed-cert-validity'));
+  return { settings, selfSigned: sides.length === 0 ? undefined : { sides, validYears }, warnings };
+}
+
+function readVersion(option: Option, name: string): TlsVersion | undefined {
+  const text = option(name);
+  const version = TLS_VERSIONS.find((each) => each === text);
+  if (version !== undefined || text === '') return version;
+  throw startupError(`--${name} "${text}": expected ${TLS_VERSIONS.join(' or ')}`);
 }
 
 /** Returns why client certificates are not verified, or undefined if they are. */

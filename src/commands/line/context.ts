@@ -1,24 +1,11 @@
 /**
  * The context that commands run in: a terminal and a cache of clients, which lets the lines of a
- * shell share connections. There is one context per process or shell. Also defines the data and
- * messages for a server's worker threads.
+ * shell share connections. There is one context per process or shell.
  */
 
-import type { Worker } from 'node:worker_threads';
 import type { ClientEvent, ClientOptions, ConnectedClient } from '../../../include/client.ts';
-import type { AccessRules, EtcdRelease } from '../../../include/gateway.ts';
-import type { Limits } from '../../../include/limits.ts';
-import type { ClusterConfig, NodeId } from '../../../include/node.ts';
-import type { TlsNodeSettings } from '../../../include/tls.ts';
-import type { Tracing } from '../../../include/tracing.ts';
 import { connect } from '../../client/connect.ts';
 import { usesTls } from '../../client/routing/transport.ts';
-import type { DnsAddress } from '../../dns/listener.ts';
-import type { ListenAddress } from '../../gateway/connections/listen.ts';
-import type { ThreadSlot } from '../../gateway/threads/shared-counters.ts';
-import type { PairMemory } from '../../rpc/connections/memory-pair.ts';
-import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
-import type { StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import { createFieldsPrinter } from '../printers/fields-printer.ts';
 import { createJsonPrinter } from '../printers/json-printer.ts';
@@ -31,111 +18,12 @@ import {
 } from '../printers/printer.ts';
 import { createSimplePrinter } from '../printers/simple-printer.ts';
 import { createTablePrinter } from '../printers/table-printer.ts';
-import type { LogStyle, Terminal } from '../terminal/terminal.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 import { chooseDefaultEndpoints } from './default-endpoints.ts';
 import { CommandError, ExitCode } from './errors.ts';
 import type { Interrupts } from './interrupts.ts';
 import { readSettings, type Settings } from './settings.ts';
 import { TLS_FILE_FLAGS } from './tls-flags.ts';
-
-/** Start-up data for a worker thread that runs a node. */
-export type NodeWorkerData = {
-  readonly kind: 'node';
-  readonly id: NodeId;
-  /** Log format. The parent chooses it, because a worker thread cannot inspect the terminal. */
-  readonly logStyle: LogStyle;
-  readonly cluster: ClusterConfig;
-  /** The flags of the command that started it. */
-  readonly argv: Readonly<Record<string, unknown>>;
-  /** Secret that the node's gateway presents when it connects. */
-  readonly secret: string;
-  /** A shared flag. After a `freeze` order, the thread blocks while the flag is 1. */
-  readonly frozen: SharedArrayBuffer;
-};
-
-/** Start-up data for a worker thread that runs a gateway. */
-export type GatewayWorkerData = {
-  readonly kind: 'gateway';
-  /** Id of the gateway's node. */
-  readonly id: NodeId;
-  readonly clusterId: bigint;
-  readonly listens: readonly ListenAddress[];
-  /** Number of gateway threads. Defaults to a number based on the core count. */
-  readonly threadCount?: number | undefined;
-  /** This thread's position among the gateway threads. Omitted if it is the only one. */
-  readonly place?: ThreadSlot;
-  /** The node's listen address, `host:port`. */
-  readonly endpoint: string;
-  /** TLS settings. Plaintext if omitted. */
-  readonly tls?: TlsNodeSettings | undefined;
-  /** Secret that authenticates the gateway to its node. */
-  readonly secret?: string | undefined;
-  /** Shared memory in which the node signals state changes, if available. */
-  readonly mark?: StateVersionMemory | undefined;
-  /** Connection limits. The defaults apply if omitted. */
-  readonly connectionsMax?: ConnectionsMax;
-  readonly electionMs?: number;
-  readonly limits?: Limits | undefined;
-  /** HTTP access rules. All requests are allowed if omitted. */
-  readonly access?: AccessRules | undefined;
-  /** Tracing settings. Tracing is off if omitted. */
-  readonly tracing?: Tracing | undefined;
-  readonly bcryptCost?: number | undefined;
-  /** Whether to serve the web UI at /ui/. Defaults to false. */
-  readonly hasUi?: boolean | undefined;
-  /** Whether to also serve etcd's v2 API. Defaults to false. */
-  readonly hasV2?: boolean | undefined;
-  /** The etcd version to report. Defaults to ETCD_VERSION. */
-  readonly release?: EtcdRelease | undefined;
-  /** Whether to forward client addresses to the node, for the audit log. */
-  readonly forwardsOrigins?: boolean;
-  /** Whether the web UI can inject faults into the cluster, as under `kvorum dev`. */
-  readonly canBreak?: boolean;
-};
-
-/** Start-up data for a worker thread that serves DNS. */
-export type DnsWorkerData = Pick<
-  GatewayWorkerData,
-  'id' | 'clusterId' | 'endpoint' | 'tls' | 'secret'
-> & {
-  readonly kind: 'dns';
-  readonly place: DnsAddress;
-  /** Zones served from keys in SkyDNS format. If empty, all zones are served. */
-  readonly zones: readonly string[];
-  /** How long stale records are served without a quorum, in milliseconds. */
-  readonly staleMs: number;
-};
-
-/** Start-up data for a front-end thread of a node: a gateway or the DNS server. */
-export type FrontendWorkerData = GatewayWorkerData | DnsWorkerData;
-
-/** Start-up data for any worker thread. */
-export type WorkerData = NodeWorkerData | FrontendWorkerData;
-
-/** Sent by a node's worker thread once the node has started. */
-export const StartedMessage = 'started';
-
-/** Tells a front-end thread that its node is ready, so it may open its port. */
-export const OpenMessage = 'open';
-
-/** Tells a worker thread to shut down. */
-export const StopMessage = 'stop';
-
-/** Asks a node to accept an in-process connection, whose first end the client holds. */
-export type ConnectMessage = { readonly kind: 'connect'; readonly memory: PairMemory };
-
-/** Other messages to a node's worker thread. */
-export type NodeThreadMessage =
-  | ConnectMessage
-  /** Blocks the thread until the shared `frozen` flag is 0. */
-  | { readonly kind: 'freeze' }
-  /** Partitions the node from the listed members only. */
-  | { readonly kind: 'cut'; readonly off: readonly NodeId[] }
-  /** Writes a key if the node is the leader. */
-  | { readonly kind: 'write'; readonly key: string };
-
-/** Starts a worker thread of a server. */
-export type StartWorker = (data: WorkerData) => Worker;
 
 /** The terminal, clients and hooks that a command runs with. */
 export type CommandContext = {
@@ -146,8 +34,6 @@ export type CommandContext = {
   readonly clients: Map<string, ConnectedClient>;
   /** Source of interrupts in a shell. If absent, interrupts are process signals. */
   readonly interrupts?: Interrupts;
-  /** Absent in a shell, which cannot start servers. */
-  readonly startWorker?: StartWorker;
   /** True under `kvorum etcdctl` and `etcdutl`, which read boolean flags as Go programs do. */
   readonly isEtcdctl?: boolean;
 };
@@ -229,7 +115,9 @@ export function openClient(
   };
   const client = connect(
     {
-      ...{ endpoints, ...limits, tls },
+      endpoints,
+      ...limits,
+      tls,
       ...credentialsOf(settings),
       ...(verbose ? { onEvent } : {}),
     },

@@ -1,8 +1,9 @@
 /** Command errors: each has a message for stderr and etcdctl's exit code. */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { ServerError } from '../../../include/server.ts';
 
-/** The process's exit codes (etcdctl's). */
+/** The process's exit codes (etcdctl's). A server also uses ServerExitCode. */
 export const ExitCode = {
   Success: 0,
   /** A node rejected or failed the request, an unknown command or flag, an unhealthy endpoint. */
@@ -17,8 +18,6 @@ export const ExitCode = {
   Interrupted: 5,
   /** A file cannot be read. */
   BadFile: 6,
-  /** A node was removed from its cluster. */
-  Removed: 7,
   /** Wrong arguments. */
   BadArguments: 128,
 } as const;
@@ -80,7 +79,7 @@ const EXIT_CODES: ReadonlyMap<ErrorCode, ExitCode> = new Map([
 
 /** Returns the process exit code for a command's failure. */
 export function exitCodeOf(failure: unknown): ExitCode {
-  if (failure instanceof CommandError) return failure.exitCode;
+  if (failure instanceof CommandError || failure instanceof ServerError) return failure.exitCode;
   if (failure instanceof KvorumError) {
     return EXIT_CODES.get(failure.code) ?? ExitCode.Error;
   }

@@ -5,8 +5,9 @@
  */
 
 import { NODE_ID_MAX } from '../../../include/node.ts';
+import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
-import { rejectArguments, UsageError } from './errors.ts';
+import { CommandError, ExitCode, rejectArguments, UsageError } from './errors.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 
@@ -32,8 +33,8 @@ export function durationFlag(name: string): (text: string) => number {
 
 /** Parses a boolean from a flag or an environment variable, like Go's strconv.ParseBool. */
 export function parseBoolean(text: string): boolean {
-  if (['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text)) return true;
-  if (['0', 'f', 'F', 'FALSE', 'false', 'False'].includes(text)) return false;
+  const value = parseGoBoolean(text);
+  if (value !== undefined) return value;
   throw new Error(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
 }
 
@@ -45,6 +46,15 @@ export function parseInteger(text: string): number {
   if (!/^[+-]?\d+$/.test(text)) return fail('invalid syntax');
   const value = Number(text);
   return Number.isSafeInteger(value) ? value : fail('value out of range');
+}
+
+/** Reads the port that a flag gives; undefined if it is not set. @throws CommandError */
+export function readPort(name: string, text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const port = Number(text);
+  if (/^\d{1,5}$/.test(text) && port >= 1 && port <= 65_535) return port;
+  const expected = 'expected a port, a number from 1 to 65535';
+  throw new CommandError(ExitCode.Error, `--${name} "${text}": ${expected}`);
 }
 
 /** Parses a lease id given in a flag: hex, below 2^63. */

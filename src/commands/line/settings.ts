@@ -8,6 +8,7 @@ import { DIAL_TIMEOUT_MS, ENDPOINT_DEFAULT } from '../../../include/client.ts';
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../include/rpc.ts';
 import type { TlsClientSettings } from '../../../include/tls.ts';
+import { parseByteSize } from '../../base/byte-size.ts';
 import { CommandError, ExitCode } from './errors.ts';
 import { durationFlag, parseBoolean, readFlag, sizeFlag } from './flag-values.ts';
 import { readTls, TLS_FLAGS } from './tls-flags.ts';
@@ -146,8 +147,11 @@ export function readSettings(
     hex: boolean('hex'),
     dialTimeoutMs: duration('dial-timeout', DIAL_TIMEOUT_MS),
     requestTimeoutMs: duration('command-timeout', REQUEST_TIMEOUT_MS),
+    // Servers read the same variable, so it may have a unit.
     requestBytesMax:
-      given === undefined ? REQUEST_BYTES_MAX : sizeFlag(MAX_REQUEST_BYTES_FLAG)(given),
+      given === undefined
+        ? REQUEST_BYTES_MAX
+        : (parseByteSize(given) ?? sizeFlag(MAX_REQUEST_BYTES_FLAG)(given)),
     tls: readTls((name) => {
       const flag = argv[name];
       if (typeof flag === 'string' || typeof flag === 'boolean') return flag;
@@ -186,6 +190,20 @@ export function readLogin(
 /** Returns the name of the environment variable for a flag. */
 export function environmentName(flag: string): string {
   return `KVORUM_${flag.toUpperCase().replaceAll('-', '_')}`;
+}
+
+/** Returns the value of a flag or its environment variable, or undefined if neither is set. */
+export type FlagReader = (name: string) => string | undefined;
+
+/** Creates a FlagReader over parsed arguments and an environment. An empty value is unset. */
+export function flagReader(
+  argv: Readonly<Record<string, unknown>>,
+  environment: Readonly<Record<string, string | undefined>>,
+): FlagReader {
+  return (name) => {
+    const flag = argv[name];
+    return (typeof flag === 'string' ? flag : environment[environmentName(name)]) || undefined;
+  };
 }
 
 /** Returns the environment variables that pass a login to nested commands. */

@@ -2,14 +2,12 @@
 
 import { lstatSync, readFileSync } from 'node:fs';
 import { ENDPOINT_DEFAULT } from '../../../include/client.ts';
-import type { ClusterConfig, NodeConfig } from '../../../include/node.ts';
+import type { ClusterConfig, NodeConfig, NodeId } from '../../../include/node.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { parseNodesConf } from '../../node/peers/nodes-conf.ts';
+import type { ServerSettings } from '../../server/settings/settings.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { NODES_CONF_DEFAULT } from '../line/settings.ts';
-
-/** Returns the value of a flag or of its variable. */
-type Flag = (name: string) => string | undefined;
 
 /** What `kvorum init` writes, and the cluster of `kvorum dev` when there is no nodes.conf. */
 export const DEV_NODES_CONF = `# The initial members of a kvorum cluster.
@@ -41,14 +39,16 @@ const CLIENT_PORT_DEFAULT = 2379;
  *
  * @throws CommandError, NodeFault
  */
-export function readCluster(flag: Flag): ClusterConfig {
-  const path = flag('conf') ?? NODES_CONF_DEFAULT;
+export function readCluster(settings: ServerSettings): ClusterConfig {
+  const path = settings.get('conf') ?? NODES_CONF_DEFAULT;
   return parseNodesConf(path, readText(path));
 }
 
 /** Like `readCluster`, but returns three local nodes if there is no file. */
-export function readDevCluster(flag: Flag): ClusterConfig {
-  return hasConf(flag) ? readCluster(flag) : parseNodesConf('built-in cluster', DEV_NODES_CONF);
+export function readDevCluster(settings: ServerSettings): ClusterConfig {
+  return hasConf(settings)
+    ? readCluster(settings)
+    : parseNodesConf('built-in cluster', DEV_NODES_CONF);
 }
 
 /**
@@ -56,22 +56,32 @@ export function readDevCluster(flag: Flag): ClusterConfig {
  * With `--id`, a missing file stays an error, so that a member of a larger cluster that is started
  * in the wrong directory does not form a cluster of its own.
  *
- * @param clientPort the value of `--client-port`
  * @throws KvorumError, NodeFault if `--listen` is not a valid address
  */
 export function singleNode(
-  flag: Flag,
-  clientPort = CLIENT_PORT_DEFAULT,
+  settings: ServerSettings,
 ): { readonly cluster: ClusterConfig; readonly self: NodeConfig } | undefined {
-  if (flag('id') !== undefined || hasConf(flag)) return undefined;
-  const { host, port } = parseEndpoint(flag('listen') ?? ENDPOINT_DEFAULT);
-  const cluster = parseNodesConf('--listen', `0 ${host} ${port} client=${clientPort}`);
+  if (settings.isGiven('id') || hasConf(settings)) return undefined;
+  const { host, port } = settings.get('listen') ?? parseEndpoint(ENDPOINT_DEFAULT);
+  const clientPort = settings.get('client-port') ?? CLIENT_PORT_DEFAULT;
+  const cluster = parseNodesConf(
+    settings.label('listen'),
+    `0 ${host} ${port} client=${clientPort}`,
+  );
   return { cluster, self: cluster.nodes[0]! };
 }
 
+/** Returns the id of the node in nodes.conf that a command is about. @throws CommandError */
+export function readNodeId({ get, label }: ServerSettings): NodeId {
+  const id = get('id');
+  if (id !== undefined) return id;
+  const expected = 'expected the number of a node in nodes.conf';
+  throw new CommandError(ExitCode.Error, `${label('id')} is not given: ${expected}`);
+}
+
 /** Returns true if a nodes.conf is named or exists. A broken link counts, so reading it fails. */
-function hasConf(flag: Flag): boolean {
-  if (flag('conf') !== undefined) return true;
+function hasConf(settings: ServerSettings): boolean {
+  if (settings.isGiven('conf')) return true;
   return lstatSync(NODES_CONF_DEFAULT, { throwIfNoEntry: false }) !== undefined;
 }
 

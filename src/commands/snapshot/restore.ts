@@ -4,11 +4,13 @@ import type { ClusterConfig, NodeConfig } from '../../../include/node.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
 import { restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
+import type { ServerSettings } from '../../server/settings/settings.ts';
 import { checkBump } from '../line/check-bump.ts';
 import type { CommandContext } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { readCluster, singleNode } from '../server/conf-file.ts';
-import { type FlagReader, flagReader, readDataDir, readNodeId } from '../server/flags.ts';
+import { type FlagReader, flagReader } from '../line/settings.ts';
+import { readCluster, readNodeId, singleNode } from '../server/conf-file.ts';
+import { readServerSettings } from '../server/flags.ts';
 import { ProgressLine, progressBar } from '../terminal/progress-line.ts';
 import { openSnapshot } from './open-snapshot.ts';
 
@@ -32,10 +34,11 @@ export async function restoreSnapshot(
 ): Promise<void> {
   checkBump(bumpRevision, marksCompacted);
   const flag = flagReader(argv, terminal.environment);
-  const { cluster: initial, self } = await readMembers(argv, flag, isEtcdctl);
+  const settings = readServerSettings(argv, terminal.environment);
+  const { cluster: initial, self } = await readMembers(argv, flag, settings, isEtcdctl);
   const { nodes, clusterId: bornId } = initial;
   const nodeId = self.id;
-  const dataDir = readDataDir(flag);
+  const dataDir = settings.get('data-dir');
 
   const line = new ProgressLine(terminal);
   const show = (what: string, doneBytes: number, sizeBytes: number): void => {
@@ -61,22 +64,23 @@ export async function restoreSnapshot(
 async function readMembers(
   argv: Readonly<Record<string, unknown>>,
   flag: FlagReader,
+  settings: ServerSettings,
   isEtcdctl: boolean,
 ): Promise<{ readonly cluster: ClusterConfig; readonly self: NodeConfig }> {
   if (flag('initial-cluster') === undefined) {
     const namesEtcdMember =
       isEtcdctl || (flag('name') ?? flag('initial-advertise-peer-urls')) !== undefined;
-    const single = namesEtcdMember ? undefined : singleNode(flag);
+    const single = namesEtcdMember ? undefined : singleNode(settings);
     if (single !== undefined) return single;
     if (argv.listen !== undefined)
       rejectArguments('--listen applies only to a single node without a nodes.conf');
-    const cluster = readCluster(flag);
-    return { cluster, self: nodeOf(cluster, readNodeId(flag('id'))) };
+    const cluster = readCluster(settings);
+    return { cluster, self: nodeOf(cluster, readNodeId(settings)) };
   }
   if (argv.id !== undefined || argv.conf !== undefined) {
     rejectArguments('--initial-cluster cannot be combined with --id or --conf');
   }
-  const { initialCluster, readInitialPlan } = await import('../etcd/plan.ts');
+  const { initialCluster, readInitialFlags } = await import('../etcd/initial-cluster.ts');
   const { optionOf } = await import('../etcd/options.ts');
-  return initialCluster(readInitialPlan((name) => optionOf({ get: flag }, name)));
+  return initialCluster(readInitialFlags((name) => optionOf({ get: flag }, name)));
 }

@@ -7,6 +7,7 @@
 
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
+import type { LogStyle } from '../../../include/server.ts';
 import { LineQueue } from './line-queue.ts';
 
 /** The streams and environment of a command. */
@@ -47,9 +48,6 @@ export function hasColours(
   const { NO_COLOR: noColor = '', TERM: name } = environment;
   return isTtyStream(stream) && noColor === '' && name !== 'dumb';
 }
-
-/** The format of log lines. */
-export type LogStyle = 'json' | 'plain' | 'coloured';
 
 /** Chooses the log format for a stream of the main thread. */
 export function logStyleOf(output: Writable, { environment }: Terminal): LogStyle {

@@ -6,7 +6,7 @@
  * next record starts on a new line. Files are rotated only between writes.
  */
 
-import { type FileHandle, open, rename } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
 import type { Log } from '../../../include/log.ts';
 import {
   AUDIT_CLOSE_MS,
@@ -20,6 +20,7 @@ import {
   NodeFault,
 } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { rotateLog } from '../../base/log-rotation.ts';
 import { AuditBuffer } from './audit-buffer.ts';
 import type { AuditTrail } from './connection-audit.ts';
 
@@ -179,25 +180,15 @@ export class AuditFile implements AuditTrail {
 
   /** Rotates the file. On failure, keeps the current file until it has grown by the limit again. */
   async #rotate(): Promise<void> {
-    const { path } = this.#settings;
+    const { path, filesMax } = this.#settings;
     this.#sizeBytes = 0;
     try {
-      await this.#shiftFiles();
+      await rotateLog(path, { naming: 'numbered', filesMax }, this.#clock.wallMs());
       const next = await open(path, 'a', FILE_MODE);
       await this.#file.close();
       this.#file = next;
     } catch (cause) {
       this.#log.warn('audit log not put aside', { path, reason: reasonOf(cause) });
-    }
-  }
-
-  async #shiftFiles(): Promise<void> {
-    const { path, filesMax } = this.#settings;
-    for (let number = filesMax; number > 0; number -= 1) {
-      const from = number === 1 ? path : `${path}.${number - 1}`;
-      await rename(from, `${path}.${number}`).catch((cause: unknown) => {
-        if (reasonOf(cause) !== 'ENOENT') throw cause;
-      });
     }
   }
 

@@ -1,6 +1,5 @@
 /**
- * Joins an existing cluster with `serve --join`. A node with an empty data directory gets its
- * member id from the cluster. A node with existing data keeps its identity and contacts no one.
+ * Joins a running cluster: a node with an empty data directory gets its member id from it.
  *
  * A member that was added with `member add` is found by its address; otherwise it is added now. If
  * it has run before, it has lost its directory and rejoins without a vote. Once running, it
@@ -12,18 +11,13 @@
 
 import type { Member, MembersReply, MemberUpdate } from '../../../include/client.ts';
 import type { Log } from '../../../include/log.ts';
-import type { ClusterConfig, NodeConfig, NodeId } from '../../../include/node.ts';
+import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
+import { ServerError } from '../../../include/server.ts';
+import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { MemberAddress } from '../../node/node.ts';
 import { isAt } from '../../node/peers/roster.ts';
-import { readIdentity } from '../../node/start/data-directory.ts';
-import { CommandError, ExitCode } from '../../commands/line/errors.ts';
-import type { Flags } from '../../commands/line/settings.ts';
-import { showOwnJoining } from '../../commands/terminal/member-progress.ts';
-import type { Terminal } from '../../commands/terminal/terminal.ts';
 import { awaitPeer } from './await-peer.ts';
-import { type FlagReader, readBooleanFlag, readPort } from '../../commands/server/flags.ts';
 import {
   connectAsJoiner,
   connectAsMember,
@@ -32,49 +26,24 @@ import {
   type MemberCredentials,
   type OwnNode,
 } from './member-client.ts';
-import { readServerTls } from '../../commands/server/tls-flags.ts';
 
-/** The flags of a node that joins. */
-export const JOIN_FLAGS = {
-  join: {
-    type: 'string',
-    requiresArg: true,
-    describe: 'members of the cluster to join, comma separated: takes the place of --id and --conf',
-  },
-  listen: {
-    type: 'string',
-    requiresArg: true,
-    describe: 'with --join, or for a single node: host:port where this node listens and is reached',
-  },
-  'client-port': {
-    type: 'string',
-    requiresArg: true,
-    describe: 'with --join, or for a single node: the port for etcd clients',
-  },
-  name: { type: 'string', requiresArg: true, describe: 'with --join: what the member is called' },
-  learner: { type: 'boolean', describe: 'with --join: receive the log, but never vote' },
-} as const satisfies Flags;
-
-/** Settings from the flags of a joining node. */
+/** Settings of a joining node. */
 export type JoinSettings = {
   readonly endpoints: readonly string[];
   readonly place: MemberAddress;
   /** The listen address, if it differs from the advertised `place`. */
   readonly listen?: MemberAddress;
   readonly clientPort: number | undefined;
-  readonly name: string | undefined;
   readonly isLearner: boolean;
   readonly credentials: MemberCredentials;
   /** If true, the cluster must already know the member, and it is not added automatically. */
   readonly isAdded?: boolean;
 };
 
-/** The identity of a node that has joined a cluster. */
-export type Joined = {
+/** Which member of which cluster a server is. */
+export type MemberIdentity = {
   readonly id: NodeId;
   readonly cluster: ClusterConfig;
-  /** This node's entry as it would appear in nodes.conf, for its gateway. */
-  readonly self: NodeConfig;
   /** The member has run, but not in this directory. */
   readonly hasRunBefore?: boolean;
 };
@@ -82,33 +51,8 @@ export type Joined = {
 /** Delay before a failed attempt to publish the member's name is retried, in milliseconds. */
 const PUBLISH_RETRY_MS = 1_000;
 
-/** Reads the join flags; undefined without --join. @throws CommandError, KvorumError BadEndpoint */
-export function readJoinSettings(
-  argv: Readonly<Record<string, unknown>>,
-  flag: FlagReader,
-): JoinSettings | undefined {
-  const join = flag('join');
-  if (join === undefined) return undefined;
-  const listen = flag('listen');
-  if (listen === undefined) {
-    const what = '--join needs --listen: host:port where the others reach this node';
-    throw new CommandError(ExitCode.Error, what);
-  }
-  const { host: address, port } = parseEndpoint(listen);
-  const clientPort = readPort('client-port', flag('client-port'));
-  const name = flag('name');
-  const isLearner = readBooleanFlag(argv, flag, 'learner');
-  const credentials = { tls: readServerTls(flag, (each) => readBooleanFlag(argv, flag, each)) };
-  const place = { address, port };
-  return { endpoints: join.split(','), place, clientPort, name, isLearner, credentials };
-}
-
 /** Determines this node's identity, adding it to the cluster if needed. @throws KvorumError */
-export async function joinCluster(settings: JoinSettings, dataDir: string): Promise<Joined> {
-  const known = readIdentity(dataDir);
-  if (known !== undefined) {
-    return joinedAs(known.nodeId, known.clusterId, settings);
-  }
+export async function joinCluster(settings: JoinSettings): Promise<MemberIdentity> {
   const { endpoints, credentials, place, clientPort, isLearner, isAdded = false } = settings;
   const options = { endpoints, requestTimeoutMs: MEMBER_REQUEST_TIMEOUT_MS };
   const client = connectAsMember(options, credentials);
@@ -156,7 +100,7 @@ async function listAsJoiner({
 }
 
 /** Waits for a peer to dial this address, as peers do if a member here has lost its directory. */
-async function rejoinUnlisted(settings: JoinSettings): Promise<Joined> {
+async function rejoinUnlisted(settings: JoinSettings): Promise<MemberIdentity> {
   const { place, listen = place, credentials } = settings;
   const hello = await awaitPeer(listen, credentials.tls);
   if (hello !== undefined) {
@@ -164,50 +108,15 @@ async function rejoinUnlisted(settings: JoinSettings): Promise<Joined> {
   }
   const at = formatEndpoint(place.address, place.port);
   const what = `authentication is enabled, and the cluster has no member at ${at}`;
-  throw new CommandError(ExitCode.Error, `${what}: as root, add it with member add`);
+  throw new ServerError(`${what}: as root, add it with member add`);
 }
 
 function hasCode(cause: unknown, code: ErrorCode): boolean {
   return cause instanceof KvorumError && cause.code === code;
 }
 
-function joinedAs(id: NodeId, clusterId: bigint, settings: JoinSettings): Joined {
-  const { place, clientPort, endpoints } = settings;
-  return {
-    id,
-    cluster: { path: endpoints.join(), nodes: [], clusterId },
-    self: { id, ...place, clientPort, role: 'voter', line: 0 },
-  };
-}
-
-/** Publishes this member's name, which marks it as started. Retries until it succeeds. */
-export async function publishMemberName(
-  { id }: Joined,
-  settings: JoinSettings,
-  node: OwnNode,
-  log: Log,
-  stopped: AbortSignal,
-): Promise<void> {
-  const { name = `node-${id}`, clientPort } = settings;
-  const facts = { name, ...(clientPort === undefined ? {} : { clientPort }) };
-  const isDue = (own: Member): boolean => own.name === '';
-  await publishMember({ node, id, facts, isDue }, log, stopped);
-}
-
-/** Shows this member's progress on a terminal until it votes, unless authentication is enabled. */
-export async function showProgress(
-  { id }: Joined,
-  { endpoints, credentials }: JoinSettings,
-  terminal: Terminal,
-  stopped: AbortSignal,
-): Promise<void> {
-  const client = connectAsMember(
-    { endpoints, requestTimeoutMs: MEMBER_REQUEST_TIMEOUT_MS },
-    credentials,
-  );
-  stopped.addEventListener('abort', () => void client.close(), { once: true });
-  await showOwnJoining(client, terminal, id, stopped);
-  await client.close();
+function joinedAs(id: NodeId, clusterId: bigint, { endpoints }: JoinSettings): MemberIdentity {
+  return { id, cluster: { path: endpoints.join(), nodes: [], clusterId } };
 }
 
 /** Attributes that a member publishes about itself. */
@@ -242,7 +151,7 @@ export async function publishMember(
   await client.close();
 }
 
-function notAdded({ address, port }: MemberAddress): CommandError {
+function notAdded({ address, port }: MemberAddress): ServerError {
   const what = `the cluster has no member at http://${formatEndpoint(address, port)}`;
-  return new CommandError(ExitCode.Error, `${what}: add it first, with member add`);
+  return new ServerError(`${what}: add it first, with member add`);
 }

@@ -3,7 +3,7 @@
 import type { NodeId } from '../../../include/node.ts';
 import type { Fault, FaultsView } from '../../../include/raft-view.ts';
 import type { FaultSwitch } from '../../gateway/ui/faults-page.ts';
-import type { NodeThreadMessage } from '../../commands/line/context.ts';
+import type { NodeThreadMessage } from './dev-messages.ts';
 
 /** A member into which faults can be injected. */
 export type FaultTarget = {

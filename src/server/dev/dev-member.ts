@@ -5,24 +5,16 @@
  */
 
 import type { Worker } from 'node:worker_threads';
-import type { Log } from '../../../include/log.ts';
-import type { NodeConfig } from '../../../include/node.ts';
-import { formatEndpoint } from '../../client/routing/endpoint.ts';
-import { nodeOf } from '../../node/peers/nodes-conf.ts';
+import { ServerExitCode } from '../../../include/server.ts';
+import { startThread } from '../../base/thread.ts';
 import { End, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
-import {
-  type NodeThreadMessage,
-  type NodeWorkerData,
-  type StartWorker,
-  StopMessage,
-} from '../../commands/line/context.ts';
-import { ExitCode } from '../../commands/line/errors.ts';
-import type { Terminal } from '../../commands/terminal/terminal.ts';
+import { openServerLog } from '../log/log.ts';
+import type { ConnectToNode } from '../threads/frontend-supervisor.ts';
+import { createFrontends, generateSecret } from '../threads/frontends.ts';
+import { WORKER_LIMITS } from '../threads/heap.ts';
+import { StopMessage } from '../threads/messages.ts';
 import type { FaultTarget } from './dev-faults.ts';
-import type { ServerSettings } from '../../commands/server/flags.ts';
-import type { ConnectToNode, FrontendThread } from '../threads/frontend-supervisor.ts';
-import { createServerLog } from '../log/log.ts';
-import { createFrontend, dnsOf, gatewayOf } from '../../commands/server/run-server.ts';
+import type { DevConfig, NodeThreadMessage, NodeWorkerData } from './dev-messages.ts';
 
 /** A node and its front-end threads. */
 export type DevMember = FaultTarget & {
@@ -34,77 +26,43 @@ export type DevMember = FaultTarget & {
 };
 
 /** Starts a member's threads. The gateway opens its port once the node has started. */
-export function startMember(
-  data: NodeWorkerData,
-  settings: ServerSettings,
-  startWorker: StartWorker,
-  { writeError }: Terminal,
-): DevMember {
-  const { id, logStyle } = data;
-  const thread = new NodeThread(data, startWorker, writeError);
-  const log = createServerLog(id, settings.logLevel, logStyle);
-  const self = nodeOf(settings.cluster, id);
-  const gatewaySettings = gatewayOf(self, settings, data.secret);
-  const threadCount = settings.gatewayThreads ?? 1; // the nodes share the cores
-  const created = createFrontend(
-    gatewaySettings && { kind: 'gateway', ...gatewaySettings, threadCount, canBreak: true },
-    startWorker,
-    log,
-    thread.connect,
-  );
-  const dns = startDns(self, data, settings, startWorker, log, thread.connect);
-  const hasStarted = thread.started;
-  const opened = hasStarted.then(async (isRunning) => {
-    const gateway = await created;
-    if (isRunning) await gateway?.open();
-    if (isRunning) await (await dns)?.open();
-    return gateway;
+export function startMember(config: DevConfig, writeError: (text: string) => void): DevMember {
+  const { id, cluster } = config.bootstrap;
+  const secret = generateSecret();
+  const thread = new NodeThread({ config, secret, frozen: new SharedArrayBuffer(4) }, writeError);
+  const created = createFrontends(config, {
+    id,
+    clusterId: cluster.clusterId,
+    secret,
+    log: openServerLog(id, config.log).log,
+    connect: thread.connect,
+    isEmbedded: false,
+    canBreak: true,
   });
-  let gatewayCode: number = ExitCode.Success;
-  const started = Promise.all([hasStarted, opened]).then(
-    ([isRunning]) => isRunning,
-    () => false,
-  );
-  const gateway = opened.catch((cause: Error) => {
-    writeError(`Error: node ${id}: ${cause.message}\n`);
-    gatewayCode = ExitCode.Error;
-    thread.stop();
-    return undefined;
-  });
+  let frontendCode = 0;
+  const started = thread.started
+    .then(async (isRunning) => {
+      if (isRunning) await (await created).open();
+      return isRunning;
+    })
+    .catch((cause: Error) => {
+      writeError(`Error: node ${id}: ${cause.message}\n`);
+      frontendCode = ServerExitCode.Failed;
+      thread.stop();
+      return false;
+    });
   const ended = thread.run().then(async (code) => {
-    await (await gateway)?.stop();
-    await (await dns)?.stop();
-    return code === 0 ? gatewayCode : code;
+    await started;
+    await (await created).stop();
+    return code === 0 ? frontendCode : code;
   });
   const { stop, send, kill, restart, freeze, thaw } = thread;
   return { id, stop, send, kill, restart, freeze, thaw, started, ended };
 }
 
-/**
- * Starts DNS on the first node only. Unless DNS was explicitly requested, a port that is in use (by
- * another development cluster, for example) is not an error.
- */
-async function startDns(
-  { id, address, port }: NodeConfig,
-  { secret }: NodeWorkerData,
-  { dns, tls, cluster: { nodes, clusterId } }: ServerSettings,
-  startWorker: StartWorker,
-  log: Log,
-  connect: ConnectToNode,
-): Promise<FrontendThread | undefined> {
-  if (id !== nodes[0]?.id) return undefined;
-  const node = { id, clusterId, tls, secret, endpoint: formatEndpoint(address, port) };
-  const front = await createFrontend(dnsOf(dns, node), startWorker, log, connect);
-  if (front === undefined || dns?.isExplicit === true) return front;
-  const open = (): Promise<void> =>
-    front.open().catch((cause: Error) => log.info('no DNS', { reason: cause.message }));
-  return { ...front, open, stop: () => front.stop() };
-}
-
 /** A node's worker thread, which is replaced when the node is killed and restarted. */
 class NodeThread {
   readonly #data: NodeWorkerData;
-  readonly #startWorker: StartWorker;
   readonly #writeError: (text: string) => void;
   readonly #frozen: Int32Array;
   #worker: Worker;
@@ -119,9 +77,8 @@ class NodeThread {
   #isStopping = false;
   #resume = (): void => undefined;
 
-  constructor(data: NodeWorkerData, startWorker: StartWorker, writeError: (text: string) => void) {
+  constructor(data: NodeWorkerData, writeError: (text: string) => void) {
     this.#data = data;
-    this.#startWorker = startWorker;
     this.#writeError = writeError;
     this.#frozen = new Int32Array(data.frozen);
     [this.#worker, this.started, this.#ended] = this.#start();
@@ -135,7 +92,7 @@ class NodeThread {
       await new Promise<void>((resolve) => {
         this.#resume = resolve;
       });
-      if (this.#isStopping) return ExitCode.Success;
+      if (this.#isStopping) return 0;
     }
   }
 
@@ -185,8 +142,11 @@ class NodeThread {
   };
 
   #start(): [Worker, Promise<boolean>, Promise<number>] {
-    const { id } = this.#data;
-    const worker = this.#startWorker(this.#data);
+    const { id } = this.#data.config.bootstrap;
+    const worker = startThread(new URL('./node-thread.ts', import.meta.url), {
+      workerData: this.#data,
+      resourceLimits: WORKER_LIMITS,
+    });
     worker.postMessage(this.#partition);
     this.#hasEnded = false;
     const started = new Promise<boolean>((resolve) => {

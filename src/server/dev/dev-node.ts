@@ -3,7 +3,6 @@
  * carries out fault-injection orders: freeze, partition and write.
  */
 
-import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { parentPort } from 'node:worker_threads';
 import { CLUSTER } from '../../../include/kvstore.ts';
@@ -15,23 +14,16 @@ import { NO_FLOW_CONTROL, type Responder } from '../../node/respond/responder.ts
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { type OpenStream, openTcp } from '../../rpc/connections/dial.ts';
 import { End, openEnd, type PairMemory } from '../../rpc/connections/memory-pair.ts';
-import {
-  type NodeThreadMessage,
-  type NodeWorkerData,
-  StartedMessage,
-  StopMessage,
-} from '../../commands/line/context.ts';
-import { auditOfNode } from '../../commands/server/audit-flags.ts';
-import { readServerSettings } from '../../commands/server/flags.ts';
+import { exitOnFatal } from '../foreground.ts';
+import { startServer } from '../server.ts';
 import { Ballast, tuneHeap } from '../threads/heap.ts';
-import { createServerLog } from '../log/log.ts';
-import { openNode } from '../../commands/server/run-server.ts';
+import { StopMessage } from '../threads/messages.ts';
+import { type NodeThreadMessage, type NodeWorkerData, StartedMessage } from './dev-messages.ts';
 
 /** Runs one node and notifies the parent thread once it has started. */
 export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
-  const settings = readServerSettings(data.argv, process.env, data.cluster);
-  const log = createServerLog(data.id, settings.logLevel, data.logStyle);
-  const dialer = new PartitionableDialer(settings.cluster.nodes);
+  const { config, secret } = data;
+  const dialer = new PartitionableDialer(config.bootstrap.cluster.nodes);
   let node: Node | undefined;
   const stopped = new Promise<void>((resolve) => {
     parentPort?.on('message', (order: NodeThreadMessage | typeof StopMessage) => {
@@ -42,15 +34,15 @@ export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
       else if (node !== undefined) write(node, order.key);
     });
   });
-  const dataDir = join(settings.dataDir, `node-${data.id}`);
-  const audit = settings.audit && auditOfNode(settings.audit, data.id);
-  const own = { ...settings, dataDir, audit, secret: data.secret };
-  node = await openNode(data.id, own, log, { openStream: dialer.open });
+  // The main thread runs the front ends, so that they outlive a node that is killed.
+  const nodeOnly = { ...config, listenClientUrls: [], listenMetricsUrls: [], dns: undefined };
+  const server = await startServer(nodeOnly, { secret, dial: dialer.open, onFatal: exitOnFatal });
+  node = server.node();
   tuneHeap(Ballast.Node);
   parentPort?.postMessage(StartedMessage);
   await stopped;
   // No leadership transfer: either all nodes are stopping, or this simulates a crash.
-  await node.stop({ handsOver: false });
+  await server.stop({ handsOver: false });
   parentPort?.close();
 }
 
@@ -72,8 +64,12 @@ function write({ member }: Node, key: string): void {
     redirect: ignore,
   };
   const body = {
-    ...{ key: Buffer.from(key), value: Buffer.from(key), lease: 0n },
-    ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
+    key: Buffer.from(key),
+    value: Buffer.from(key),
+    lease: 0n,
+    prevKv: false,
+    ignoreValue: false,
+    ignoreLease: false,
   };
   const command = { type: FrameType.Put, body } as const;
   handleWrite(member, responder, 0, encodeCommand(command), command);

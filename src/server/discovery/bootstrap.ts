@@ -10,9 +10,9 @@
 import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { MEMBER_NAME_BYTES_MAX } from '../../../include/node.ts';
+import { ServerError } from '../../../include/server.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { isAddress, NODES_MAX } from '../../node/peers/nodes-conf.ts';
-import { CommandError, ExitCode } from '../../commands/line/errors.ts';
 import type { NewMember } from './new-cluster.ts';
 import { type Registration, type Registry, UnavailableError } from './registry.ts';
 
@@ -43,7 +43,7 @@ export function registrationId(urls: readonly string[], token: string): string {
  * Registers a member and waits for the others.
  *
  * @returns all members in registration order
- * @throws CommandError if the cluster is full or the registry's contents are invalid
+ * @throws ServerError if the cluster is full or the registry's contents are invalid
  */
 export async function registerAndWait(
   registry: Registry,
@@ -107,7 +107,7 @@ function readSize(text: string | undefined): number {
 /**
  * Returns true if the member has already registered.
  *
- * @throws CommandError if the cluster is full or the member's id or name is taken
+ * @throws ServerError if the cluster is full or the member's id or name is taken
  */
 function isRegistered(before: readonly Registration[], own: Registration, size: number): boolean {
   const existing = before.find(({ id }) => id === own.id);
@@ -146,7 +146,7 @@ function readMember(value: string): NewMember {
   );
 }
 
-function clusterFullError(members: readonly Registration[]): CommandError {
+function clusterFullError(members: readonly Registration[]): ServerError {
   const remedy = 'a further member is added to it and joins';
   return discoveryError(`cluster is full: it has ${valuesOf(members)}; ${remedy}`);
 }
@@ -155,6 +155,6 @@ function valuesOf(members: readonly Registration[]): string {
   return members.map(({ value }) => value).join(', ');
 }
 
-function discoveryError(text: string): CommandError {
-  return new CommandError(ExitCode.Error, `discovery: ${text}`);
+function discoveryError(text: string): ServerError {
+  return new ServerError(`discovery: ${text}`);
 }

@@ -1,54 +1,50 @@
-/** Runs cluster discovery for a new member that was started with etcd's flags. */
+/**
+ * Finds the members of a new cluster, through DNS SRV records or a registry that waits for the
+ * expected number of members. All members arrive at the same ordered list, which takes the place of
+ * nodes.conf.
+ */
 
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
+import { type Discovery, type ServerConfig, ServerError } from '../../../include/server.ts';
+import { formatEndpoint } from '../../client/routing/endpoint.ts';
+import type { StartObserver } from '../start-observer.ts';
+import { memberAddress } from '../urls.ts';
 import { registerAndWait } from './bootstrap.ts';
 import { newClusterOf } from './new-cluster.ts';
-import { registryRoot } from './open-registry.ts';
-import type { Registry } from './registry.ts';
-import type { EtcdDiscovery } from '../../commands/etcd/discovery-flags.ts';
-import type { EtcdPlan } from '../../commands/etcd/plan.ts';
-import { formatUrl, invalidFlagsError } from '../../commands/etcd/urls.ts';
+import { openRegistry } from './open-registry.ts';
 
-/** Finds the members of a new cluster, and which of them this one is. @throws CommandError */
+/** A new cluster, and which of its members this server is. */
+type Discovered = { readonly id: NodeId; readonly cluster: ClusterConfig };
+
+/** Discovers the cluster. @throws ServerError, KvorumError */
 export async function discover(
-  discovery: EtcdDiscovery,
-  plan: EtcdPlan,
-  write: (text: string) => void,
-): Promise<{ readonly id: NodeId; readonly cluster: ClusterConfig }> {
-  if (discovery.kind === 'srv') return lookUp(discovery, plan);
-  const registry = await open(discovery);
+  discovery: Discovery,
+  config: ServerConfig,
+  { onNotice: write = () => {} }: StartObserver,
+): Promise<Discovered> {
+  const own = memberAddress(config.advertisePeerUrls[0]);
+  if (discovery.kind === 'srv') {
+    const { resolveSrvMembers } = await import('./srv-records.ts');
+    const { record, server, token } = discovery;
+    const { members, self } = await resolveSrvMembers({ name: record, server }, own);
+    return findSelf(newClusterOf(members, token, record), self.name, config);
+  }
+  const { name = formatEndpoint(own.address, own.port) } = config;
+  const registry = await openRegistry(discovery.registry);
   try {
-    const self = { name: plan.name, urls: plan.peers.map(formatUrl) };
-    const members = await registerAndWait(registry, self, { write });
-    return findSelfIn(newClusterOf(members, registry.token, 'the registry'), plan.name);
+    const members = await registerAndWait(registry, { name, urls: discovery.peerUrls }, { write });
+    return findSelf(newClusterOf(members, registry.token, 'the registry'), name, config);
   } finally {
     await registry.close();
   }
 }
 
-async function open(discovery: Exclude<EtcdDiscovery, { kind: 'srv' }>): Promise<Registry> {
-  if (discovery.kind === 'v2') {
-    const { openV2Registry } = await import('./v2-registry.ts');
-    return openV2Registry(discovery.url);
-  }
-  const { openJsonRegistry } = await import('./json-registry.ts');
-  return openJsonRegistry({ ...discovery, root: registryRoot(discovery.token) });
-}
-
-async function lookUp(
-  { domain, service, server }: Extract<EtcdDiscovery, { kind: 'srv' }>,
-  { peer, token }: EtcdPlan,
-) {
-  const { resolveSrvMembers } = await import('./srv-records.ts');
-  const words = ['_etcd-server', ...(peer.isSecure ? ['ssl'] : []), ...(service ? [service] : [])];
-  const query = { name: `${words.join('-')}._tcp.${domain}`, server };
-  const own = { address: peer.host, port: peer.port };
-  const { members, self } = await resolveSrvMembers(query, own);
-  return findSelfIn(newClusterOf(members, token, query.name), self.name);
-}
-
-function findSelfIn(cluster: ClusterConfig, name: string) {
+function findSelf(cluster: ClusterConfig, name: string, config: ServerConfig): Discovered {
   const self = cluster.nodes.find((node) => node.name === name);
-  if (self === undefined) throw invalidFlagsError(`the registry does not have ${name} any more`);
-  return { id: self.id, cluster };
+  if (self === undefined) throw new ServerError(`discovery: the registry no longer has ${name}`);
+  if (config.publishes !== 'never') return { id: self.id, cluster };
+  // A member that will not publish its client port lists it from the start.
+  const clientPort = config.advertiseClientUrls[0]?.port;
+  const nodes = cluster.nodes.map((node) => (node === self ? { ...node, clientPort } : node));
+  return { id: self.id, cluster: { ...cluster, nodes } };
 }

@@ -4,20 +4,12 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { Agent, IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
+import type { TlsFiles } from '../../../include/server.ts';
 import { assert } from '../../base/assert.ts';
 import { REGISTRY_TIMEOUT_MS, UnavailableError } from './registry.ts';
 
 /** Maximum response size, far above the member list of the largest cluster. */
 const RESPONSE_BYTES_MAX = 4 * 1024 * 1024;
-
-/** TLS files for a registry: the CA to trust and the client certificate. */
-export type TlsFiles = {
-  readonly caFile?: string | undefined;
-  readonly certFile?: string | undefined;
-  readonly keyFile?: string | undefined;
-  /** Skips verification of the registry's certificate. */
-  readonly skipVerify?: boolean;
-};
 
 /** An HTTP request. */
 export type HttpRequest = {

@@ -4,14 +4,14 @@
  */
 
 import type { Agent, IncomingMessage } from 'node:http';
-import { CommandError, ExitCode } from '../../commands/line/errors.ts';
+import type { TlsFiles } from '../../../include/server.ts';
+import { ServerError } from '../../../include/server.ts';
 import {
   type HttpRequest,
   type HttpResponse,
   openResponse,
   readResponse,
   sendHttpRequest,
-  type TlsFiles,
   unavailableError,
 } from './http-client.ts';
 import { UnavailableError } from './registry.ts';
@@ -45,7 +45,7 @@ export class JsonGateway {
     this.#options = options;
   }
 
-  /** Sends a unary request. @throws CommandError if the server rejects it */
+  /** Sends a unary request. @throws ServerError if the server rejects it */
   request(path: string, body: object): Promise<unknown> {
     return this.#withFailover(async () => {
       const httpRequest = await this.#authenticatedRequest(path, body);
@@ -115,6 +115,6 @@ export class JsonGateway {
       this.#bearer = undefined;
       throw new UnavailableError(what);
     }
-    throw new CommandError(ExitCode.Error, what);
+    throw new ServerError(what);
   }
 }

@@ -1,8 +1,8 @@
 /** Discovers the members of a new cluster through DNS SRV records. */
 
 import { lookup, Resolver } from 'node:dns/promises';
+import { ServerError } from '../../../include/server.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
-import { CommandError, ExitCode } from '../../commands/line/errors.ts';
 import type { NewMember } from './new-cluster.ts';
 
 /** The members found in DNS, each named `host:port`, and which of them is this node. */
@@ -23,7 +23,7 @@ export type SrvQuery = {
  * Looks up the members in DNS.
  *
  * @param own this node's peer address; its record is found by host name or by resolved IP
- * @throws CommandError
+ * @throws ServerError
  */
 export async function resolveSrvMembers(
   { name, server }: SrvQuery,
@@ -67,6 +67,6 @@ async function addressesOf(host: string): Promise<string[]> {
   return found.map(({ address }) => address);
 }
 
-function discoveryError(text: string): CommandError {
-  return new CommandError(ExitCode.Error, text);
+function discoveryError(text: string): ServerError {
+  return new ServerError(text);
 }

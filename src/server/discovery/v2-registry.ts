@@ -1,8 +1,9 @@
 /** A discovery registry in a v2 directory, as named by etcd's `--discovery URL`. */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { CommandError, ExitCode } from '../../commands/line/errors.ts';
-import { type HttpResponse, sendHttpRequest, type TlsFiles } from './http-client.ts';
+import type { TlsFiles } from '../../../include/server.ts';
+import { ServerError } from '../../../include/server.ts';
+import { type HttpResponse, sendHttpRequest } from './http-client.ts';
 import { POLL_MS, type Registry } from './registry.ts';
 
 /** Long-poll timeout, after which the member list is read again, in milliseconds. */
@@ -85,6 +86,6 @@ function nodeOrThrow({ node, errorCode, message }: V2Response, url: string): Nod
   );
 }
 
-function discoveryError(url: string, reason: string): CommandError {
-  return new CommandError(ExitCode.Error, `${url}: ${reason}`);
+function discoveryError(url: string, reason: string): ServerError {
+  return new ServerError(`${url}: ${reason}`);
 }

@@ -10,7 +10,7 @@
  * lose the writes made to etcd meanwhile, so the operator must choose which state to keep.
  *
  * The WAL of a single-member cluster holds every acknowledged write. A member of a larger cluster
- * may lack some, so it is rejected unless `--force-new-cluster` is set.
+ * may lack some, so it is rejected unless a new cluster is forced.
  */
 
 import { createHash } from 'node:crypto';
@@ -19,6 +19,7 @@ import { join } from 'node:path';
 import type { EtcdAlarm, EtcdMeta } from '../../../include/etcd-files.ts';
 import { AlarmKind } from '../../../include/kvstore.ts';
 import { KvorumError } from '../../../include/rpc.ts';
+import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import { BoltReader } from '../../etcd/bbolt/reader.ts';
 import { corruptFileError } from '../../etcd/corruption.ts';
 import { countMembers, readAlarms, readMeta } from '../../etcd/database/database.ts';
@@ -27,10 +28,9 @@ import { importEtcdFile } from '../../etcd/store/import.ts';
 import { createLog, type EtcdLog, type LoggedEntry, readSegment } from '../../etcd/wal/read-log.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
 import { ORIGIN_NAME, restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
-import { ProgressLine, progressBar } from '../../commands/terminal/progress-line.ts';
-import type { Terminal } from '../../commands/terminal/terminal.ts';
-import { startupError } from '../../commands/etcd/options.ts';
-import { type EtcdPlan, initialCluster } from '../../commands/etcd/plan.ts';
+import { newClusterOf } from '../discovery/new-cluster.ts';
+import type { StartObserver } from '../start-observer.ts';
+import { memberAddress } from '../urls.ts';
 import { alarmsAt, replay } from './replay.ts';
 
 const SEGMENT_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
@@ -49,21 +49,22 @@ type DatabaseInfo = {
 /**
  * Creates a node's data directory from etcd's.
  *
+ * @param token the token of the new single-member cluster
  * @param targetDir the directory to create
- * @throws CommandError with the reason and an alternative if the import is not possible
+ * @throws ServerError with the reason and an alternative if the import is not possible
  */
 export async function importDataDir(
-  plan: EtcdPlan,
+  config: ServerConfig,
+  token: string,
   targetDir: string,
-  terminal: Terminal,
+  observer: StartObserver,
 ): Promise<void> {
-  const { dataDir, forcesNewCluster } = plan;
+  const { dataDir, name = 'default' } = config;
   const path = databaseOf(dataDir);
-  const line = new ProgressLine(terminal);
   try {
     checkEtcdStopped(path);
     const { meta, memberCount, alarms: stored, transaction } = await inspectDatabase(path);
-    if (memberCount > 1 && !forcesNewCluster) {
+    if (memberCount > 1 && config.forceNewCluster === undefined) {
       throw importError(
         dataDir,
         `it is one of ${memberCount} members, and may lack what others have`,
@@ -77,34 +78,35 @@ export async function importDataDir(
       memberCount > 1 ? log.commit : undefined,
     );
     let alarms = alarmsAt(log, meta.consistentIndex, stored);
-    const members = [{ name: plan.name, places: plan.peers }];
-    const { cluster, self } = initialCluster({ ...plan, members });
+    const self = { name, ...memberAddress(config.advertisePeerUrls[0]) };
+    const cluster = newClusterOf([self], token, dataDir);
     const sha256 = createHash('sha256').update(`etcd ${transaction} ${log.lastIndex}`).digest();
     const { revision } = await restoreDirectory({
       dataDir: targetDir,
-      nodeId: self.id,
+      nodeId: cluster.nodes[0]!.id,
       bornId: cluster.clusterId,
-      clusterId: restoredClusterId(cluster.clusterId, sha256, plan.token),
+      clusterId: restoredClusterId(cluster.clusterId, sha256, token),
       configuration: firstConfiguration(cluster.nodes),
-      ...{ bumpRevision: 0, marksCompacted: false, origin: originOf(transaction) },
+      bumpRevision: 0,
+      marksCompacted: false,
+      origin: originOf(transaction),
       fill: async (fill, to) => {
-        const map = await importEtcdFile(fill, path, to, (done, size) => {
-          if (line.isTty) line.show(`taking over ${progressBar(done, size)}`);
-        });
+        const map = await importEtcdFile(fill, path, to, (done, size) =>
+          observer.onImportProgress?.(done, size),
+        );
         alarms = await replay(map, to, entries, alarms);
         return map;
       },
     });
-    line.show(`Took over ${join(dataDir, 'member')}, which stays as it is: revision ${revision}`);
-    line.end();
-    if (alarms.some(({ kind }) => kind === AlarmKind.Corrupt)) terminal.writeError(CORRUPT_WARNING);
+    observer.onImported?.(join(dataDir, 'member'), revision);
+    if (alarms.some(({ kind }) => kind === AlarmKind.Corrupt)) observer.onNotice?.(CORRUPT_WARNING);
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
     throw importError(dataDir, cause.message);
   }
 }
 
-/** Refuses to start if etcd has written to its database since the import. @throws CommandError */
+/** Refuses to start if etcd has written to its database since the import. @throws ServerError */
 export async function checkOrigin(dataDir: string, targetDir: string): Promise<void> {
   const path = databaseOf(dataDir);
   if (!existsSync(path)) return;
@@ -114,7 +116,7 @@ export async function checkOrigin(dataDir: string, targetDir: string): Promise<v
   const what = `etcd has run in ${dataDir} since kvorum took it over`;
   const etcdDir = join(dataDir, 'member');
   const choice = `move ${targetDir} away to take it over again, or ${etcdDir} to go on`;
-  throw startupError(`${what}: ${choice} without what was written to etcd`);
+  throw new ServerError(`${what}: ${choice} without what was written to etcd`);
 }
 
 function databaseOf(dataDir: string): string {
@@ -164,7 +166,7 @@ function entriesAfter(log: EtcdLog, index: number, to = log.lastIndex): LoggedEn
 /** Throws if etcd is running, which shows as a lock on its database in /proc/locks. */
 function checkEtcdStopped(path: string): void {
   if (!existsSync(path))
-    throw startupError(`there is no ${path}: is it another directory of etcd's?`);
+    throw new ServerError(`there is no ${path}: is it another directory of etcd's?`);
   const { ino, dev } = statSync(path);
   const hex = (number: number): string => number.toString(16).padStart(2, '0');
   const file = `${hex((dev >> 8) & 0xfff)}:${hex((dev & 0xff) | ((dev >> 12) & 0xfff00))}:${ino}`;
@@ -172,13 +174,13 @@ function checkEtcdStopped(path: string): void {
   const lock = locks.split('\n').find((text) => text.includes(` ${file} `));
   if (lock === undefined) return;
   const pid = /WRITE +(-?\d+)/.exec(lock)?.[1];
-  throw startupError(`etcd runs there (process ${pid}) and holds ${path}: stop it first`);
+  throw new ServerError(`etcd runs there (process ${pid}) and holds ${path}: stop it first`);
 }
 
 function importError(dataDir: string, reason: string): Error {
   const what = `the data of etcd in ${dataDir} cannot be taken over: ${reason}`;
   const save = 'save it while etcd runs with `etcdctl snapshot save FILE`';
-  return startupError(
+  return new ServerError(
     `${what}; ${save}, and make each member's directory with \`kvorum snapshot restore FILE\``,
   );
 }

@@ -6,30 +6,10 @@
  * and counted: a full log disk must not stop a node whose data is on another disk.
  */
 
-import {
-  closeSync,
-  fstatSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  unlinkSync,
-  writeSync,
-} from 'node:fs';
-import { join, parse } from 'node:path';
+import { closeSync, existsSync, fstatSync, openSync, writeSync } from 'node:fs';
 import type { Log } from '../../../include/log.ts';
-import { CommandError, ExitCode } from '../../commands/line/errors.ts';
-
-const DAY_MS = 24 * 3_600_000;
-
-/** The timestamp in a rotated file's name: `kvorum-2026-12-23T01-30-00.000.log`. */
-const ROTATED_TIME = /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/;
-
-/** Rotation size and retention. A `daysMax` or `filesMax` of 0 means no limit. */
-export type LogRotation = {
-  readonly bytesMax: number;
-  readonly daysMax: number;
-  readonly filesMax: number;
-};
+import { type LogRotation, ServerError } from '../../../include/server.ts';
+import { rotateLogSync } from '../../base/log-rotation.ts';
 
 /** An append-only log file. */
 export class LogFile {
@@ -39,7 +19,7 @@ export class LogFile {
   #sizeBytes = 0;
   #droppedLines = 0;
 
-  /** Opens the file for appending. @throws CommandError if it cannot be opened */
+  /** Opens the file for appending. @throws ServerError if it cannot be opened */
   constructor(path: string, rotation?: LogRotation) {
     this.path = path;
     this.#rotation = rotation;
@@ -48,7 +28,7 @@ export class LogFile {
       this.#sizeBytes = fstatSync(this.#descriptor).size;
     } catch (cause) {
       const reason = `cannot open the log file ${path} (${reasonOf(cause)})`;
-      throw new CommandError(ExitCode.Error, `${reason}: give a file in a directory to write to`);
+      throw new ServerError(`${reason}: give a file in a directory to write to`);
     }
   }
 
@@ -59,7 +39,7 @@ export class LogFile {
     try {
       const rotation = this.#rotation;
       if (rotation !== undefined && this.#sizeBytes + bytes.length > rotation.bytesMax) {
-        this.#rotate(rotation, new Date());
+        this.#rotate(rotation);
       }
       this.#sizeBytes += bytes.length;
       while (offset < bytes.length) offset += writeSync(this.#descriptor, bytes, offset);
@@ -76,20 +56,19 @@ export class LogFile {
   }
 
   /** Rotates the file. On failure, keeps using it and retries after another `bytesMax`. */
-  #rotate(rotation: LogRotation, now: Date): void {
+  #rotate({ filesMax, daysMax }: LogRotation): void {
     this.#sizeBytes = 0;
-    const { dir, name, ext } = parse(this.path);
-    const time = now.toISOString().slice(0, -1).replaceAll(':', '-');
     try {
-      renameSync(this.path, join(dir, `${name}-${time}${ext}`));
-      this.#reopenFile();
-      const old = listRotatedFiles(this.path).filter(({ atMs }, place) => {
-        const isOver = rotation.filesMax > 0 && place >= rotation.filesMax;
-        return isOver || (rotation.daysMax > 0 && now.getTime() - atMs > rotation.daysMax * DAY_MS);
-      });
-      for (const { path } of old) unlinkSync(path);
+      try {
+        rotateLogSync(this.path, { naming: 'timestamped', filesMax, daysMax }, Date.now());
+      } finally {
+        // The file has been renamed even if an old one could not be deleted.
+        if (!existsSync(this.path)) this.#reopenFile();
+      }
     } catch (cause) {
-      process.stderr.write(`cannot put ${this.path} aside (${reasonOf(cause)}): it grows on\n`);
+      process.stderr.write(
+        `cannot rotate ${this.path} (${reasonOf(cause)}): check its directory\n`,
+      );
     }
   }
 
@@ -113,20 +92,6 @@ export class LogFile {
     this.#droppedLines = 0;
     log.info('log file reopened', { path: this.path, droppedLines });
   }
-}
-
-/** Lists a log's rotated files, newest first. */
-function listRotatedFiles(path: string): { readonly path: string; readonly atMs: number }[] {
-  const { dir, name: stem, ext } = parse(path);
-  return readdirSync(dir === '' ? '.' : dir)
-    .filter((name) => name.startsWith(`${stem}-`) && name.endsWith(ext))
-    .map((name) => ({ name, time: name.slice(stem.length + 1, name.length - ext.length) }))
-    .filter(({ time }) => ROTATED_TIME.test(time))
-    .sort((a, b) => (a.time < b.time ? 1 : -1))
-    .map(({ name, time }) => {
-      const [day, hour = ''] = time.split('T');
-      return { path: join(dir, name), atMs: Date.parse(`${day}T${hour.replaceAll('-', ':')}Z`) };
-    });
 }
 
 function reasonOf(cause: unknown): string {

@@ -1,6 +1,5 @@
 /**
- * Server logging: human-readable lines on a TTY, and one JSON object per line otherwise. The main
- * thread, which has the terminal, chooses the style and passes it to the other threads.
+ * Server logging: human-readable lines, or one JSON object per line.
  *
  * Lines are written synchronously on the logging thread, so a crashing node's last lines are kept.
  */
@@ -8,12 +7,27 @@
 import pino, { type DestinationStream } from 'pino';
 import type { Log, LogEvent, LogLevel } from '../../../include/log.ts';
 import type { NodeId } from '../../../include/node.ts';
+import type { LogConfig, LogStyle } from '../../../include/server.ts';
 import { createLevelledLog, type LevelledLog } from '../../node/member/levelled-log.ts';
-import type { LogStyle } from '../../commands/terminal/terminal.ts';
+import { LogFile } from './log-file.ts';
 import { createLineFormat } from './log-lines.ts';
 
 /** A log destination: a stream, or the descriptor of stdout or stderr. */
 export type LogDestination = DestinationStream | 1 | 2;
+
+/** A server's open log. */
+export type ServerLog = {
+  readonly log: LevelledLog;
+  /** Reopens the log file after external rotation. Does nothing if the log is not a file. */
+  readonly reopen: () => void;
+};
+
+/** Opens the log that a server's configuration describes. @throws ServerError */
+export function openServerLog(nodeId: NodeId, { level, style, output }: LogConfig): ServerLog {
+  const file = typeof output === 'object' ? new LogFile(output.path, output.rotation) : undefined;
+  const log = createServerLog(nodeId, level, style, file ?? (output === 'stderr' ? 2 : 1));
+  return { log, reopen: () => file?.reopen(log) };
+}
 
 /** Creates the log of one node. */
 export function createServerLog(

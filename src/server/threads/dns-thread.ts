@@ -4,8 +4,8 @@ import { workerData } from 'node:worker_threads';
 import { createSystemClock } from '../../base/clock.ts';
 import { createRandom, generateSeed } from '../../base/random.ts';
 import { startDns } from '../../dns/dns.ts';
-import type { DnsWorkerData } from '../../commands/line/context.ts';
 import { runFrontendThread } from './frontend-thread.ts';
+import type { DnsWorkerData } from './messages.ts';
 
 const { kind: _, id: nodeId, ...settings } = workerData as DnsWorkerData;
 void runFrontendThread((services) => {

@@ -7,16 +7,15 @@
 
 import type { Worker } from 'node:worker_threads';
 import type { Log, LogFields } from '../../../include/log.ts';
+import { ServerError } from '../../../include/server.ts';
 import { End, type PairMemory, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
 import {
   type ConnectMessage,
   type FrontendWorkerData,
-  type GatewayWorkerData,
   OpenMessage,
   type StartWorker,
   StopMessage,
-} from '../../commands/line/context.ts';
-import { CommandError, ExitCode } from '../../commands/line/errors.ts';
+} from './messages.ts';
 
 /** Log event for a crashed thread, by kind. */
 const FAILED = { dns: 'DNS failed', gateway: 'gateway failed' } as const;
@@ -41,15 +40,12 @@ export type FrontendThread = {
   /**
    * Tells the thread to open its port; call it once the node is ready. Resolves when it serves.
    *
-   * @throws CommandError if the port cannot be opened
+   * @throws ServerError if the port cannot be opened
    */
   readonly open: () => Promise<void>;
   /** Closes the thread's connections gracefully. Resolves when the thread has exited. */
   readonly stop: () => Promise<void>;
 };
-
-/** Settings of a node's gateway. */
-export type GatewaySettings = Omit<GatewayWorkerData, 'kind'>;
 
 /** Hands an in-process connection to the node. The client holds its first end. */
 export type ConnectToNode = (memory: PairMemory) => void;
@@ -99,7 +95,7 @@ class ThreadSupervisor implements FrontendThread {
     const { worker, started, ended } = this.#thread;
     worker.postMessage(OpenMessage);
     const reason = await Promise.race([started, ended]);
-    if (reason !== undefined) throw new CommandError(ExitCode.Error, reason);
+    if (reason !== undefined) throw new ServerError(reason);
     this.#pauseMs = RESTART_MIN_MS;
     void ended.then((reason) => this.#restart(reason));
   }

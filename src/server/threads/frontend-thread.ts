@@ -5,12 +5,12 @@
  */
 
 import type { Duplex } from 'node:stream';
-import { parentPort } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
 import type { Log, LogEvent } from '../../../include/log.ts';
 import { createPairMemory, End, openEnd } from '../../rpc/connections/memory-pair.ts';
-import { OpenMessage } from '../../commands/line/context.ts';
 import type { ThreadMessage } from './frontend-supervisor.ts';
 import { Ballast, tuneHeap } from './heap.ts';
+import { type FrontendData, OpenMessage } from './messages.ts';
 
 /** Services that the parent thread provides. */
 export type FrontendServices = {
@@ -27,7 +27,7 @@ export async function runFrontendThread(
   // Messages sent while this thread loads are queued until it listens.
   if ((await nextMessage()) !== OpenMessage) return;
   const started = await start({ log, openOwn });
-  tuneHeap(Ballast.Frontend);
+  if ((workerData as FrontendData).isEmbedded !== true) tuneHeap(Ballast.Frontend);
   postToParent({ kind: 'started' });
   await nextMessage();
   await started.stop();

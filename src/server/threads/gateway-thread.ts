@@ -4,8 +4,8 @@ import { workerData } from 'node:worker_threads';
 import { createSystemClock } from '../../base/clock.ts';
 import { createRandom, generateSeed } from '../../base/random.ts';
 import { startGateway } from '../../gateway/gateway.ts';
-import type { GatewayWorkerData } from '../../commands/line/context.ts';
 import { runFrontendThread } from './frontend-thread.ts';
+import type { GatewayWorkerData } from './messages.ts';
 
 const { kind: _, id: nodeId, canBreak, tracing, ...settings } = workerData as GatewayWorkerData;
 void runFrontendThread(async (services) => {

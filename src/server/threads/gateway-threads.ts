@@ -15,13 +15,13 @@ import type { Log } from '../../../include/log.ts';
 import { type ListenAddress, listen } from '../../gateway/connections/listen.ts';
 import { createThreadSlots } from '../../gateway/threads/shared-counters.ts';
 import { unixPath } from '../../rpc/connections/unix-path.ts';
-import type { GatewayWorkerData, StartWorker } from '../../commands/line/context.ts';
 import { checkPortsFree } from './busy-ports.ts';
 import {
   type ConnectToNode,
   type FrontendThread,
   startFrontendThread,
 } from './frontend-supervisor.ts';
+import type { GatewayWorkerData, StartWorker } from './messages.ts';
 
 /** Starts a gateway's threads: `data.threadCount`, or a number based on the core count. */
 export async function startGatewayThreads(

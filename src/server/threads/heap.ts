@@ -38,6 +38,9 @@ export const YOUNG_BYTES_MAX = 16 * MIB;
 /** Flags that Node.js must be started with. */
 export const NODE_FLAGS: readonly string[] = [`--max-semi-space-size=${YOUNG_BYTES_MAX / 2 / MIB}`];
 
+/** A worker's young generation size, in case Node lacks NODE_FLAGS. V8 uses 1.5 times this. */
+export const WORKER_LIMITS = { maxYoungGenerationSizeMb: 24 } as const;
+
 /** V8 allows new buffers four times this size. In a running thread it has no other effect. */
 const SCAVENGER_MIB = YOUNG_BYTES_MAX / 4 / MIB;
 

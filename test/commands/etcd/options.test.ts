@@ -5,16 +5,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { readOptions } from '../../../src/commands/etcd/options.ts';
-import { initialCluster, otherPeerUrls, readPlan } from '../../../src/commands/etcd/plan.ts';
 import { runCommand } from '../fake-terminal.ts';
+import { configOf } from './config-of.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'kvorum-etcd-options-'));
 mkdirSync(join(directory, 'member'));
 t.teardown(() => rmSync(directory, { recursive: true }));
 
-/** The plan that a command line comes to. */
-async function planOf(args: string[], environment: Record<string, string> = {}) {
-  return readPlan((await readOptions(args, environment)).given);
+/** Returns the new cluster that a command line describes, and this member's place in it. */
+async function newClusterOf(args: string[]) {
+  const { bootstrap } = await configOf(args);
+  if (bootstrap.kind !== 'new') throw new Error(`expected a new cluster, got ${bootstrap.kind}`);
+  return { cluster: bootstrap.cluster, self: bootstrap.cluster.nodes[bootstrap.id]! };
 }
 
 function yaml(text: string): string {
@@ -24,30 +26,35 @@ function yaml(text: string): string {
 }
 
 t.test('without flags, the settings are the defaults of etcd', async (t) => {
-  const plan = await planOf([]);
-  t.match(plan, {
+  const config = await configOf([]);
+  t.match(config, {
     name: 'default',
     dataDir: 'default.etcd',
-    listenPeers: { host: '127.0.0.1', port: 2380 },
-    listenClients: [{ host: '127.0.0.1', port: 2379 }],
-    peer: { host: 'localhost', port: 2380 },
-    client: { host: 'localhost', port: 2379 },
+    listenPeerUrls: [{ host: '127.0.0.1', port: 2380 }],
+    listenClientUrls: [{ host: '127.0.0.1', port: 2379 }],
+    advertisePeerUrls: [{ host: 'localhost', port: 2380 }],
+    advertiseClientUrls: [{ host: 'localhost', port: 2379 }],
     heartbeatMs: 100,
     electionMs: 1_000,
     watchProgressMs: 600_000,
     slowRequestMs: 300,
-    isExisting: false,
-    logOutput: 'stderr',
+    bootstrap: { kind: 'new' },
+    log: { output: 'stderr' },
     warnings: [],
   });
-  t.match(initialCluster(plan).self, { id: 0, name: 'default', address: 'localhost', port: 2380 });
-  t.equal((await planOf(['--name', 'm1'])).dataDir, 'm1.etcd');
-  t.equal(initialCluster(await planOf(['--name', 'm1'])).self.name, 'm1');
+  t.match((await newClusterOf([])).self, {
+    id: 0,
+    name: 'default',
+    address: 'localhost',
+    port: 2380,
+  });
+  t.equal((await configOf(['--name', 'm1'])).dataDir, 'm1.etcd');
+  t.equal((await newClusterOf(['--name', 'm1'])).self.name, 'm1');
 });
 
 t.test('flags are read as Go reads them', async (t) => {
-  const plan = await planOf(['-name=a', '--data-dir', 'there', '-heartbeat-interval', '50']);
-  t.match(plan, { name: 'a', dataDir: 'there', heartbeatMs: 50 });
+  const config = await configOf(['-name=a', '--data-dir', 'there', '-heartbeat-interval', '50']);
+  t.match(config, { name: 'a', dataDir: 'there', heartbeatMs: 50 });
   t.equal((await readOptions(['--pre-vote', '--name', 'a'], {})).given.get('pre-vote'), 'true');
   t.equal((await readOptions(['--pre-vote=0'], {})).given.get('pre-vote'), '0');
 });
@@ -58,7 +65,7 @@ t.test('all members compute the same cluster, in any --initial-cluster order', a
     const named = order.map((slot) => urls[slot]).join();
     const own = `http://${host}:2380`;
     const flags = ['--name', name, '--initial-cluster', named, '--initial-cluster-token', token];
-    return initialCluster(await planOf([...flags, '--initial-advertise-peer-urls', own]));
+    return newClusterOf([...flags, '--initial-advertise-peer-urls', own]);
   };
   const first = await clusterOf([0, 1, 2], 'a', '10.0.0.1');
   const second = await clusterOf([2, 0, 1], 'b', '10.0.0.2');
@@ -70,13 +77,24 @@ t.test('all members compute the same cluster, in any --initial-cluster order', a
 
 t.test('a joining member uses the peer URLs of the other members', async (t) => {
   const named = 'a=http://h1:2380,b=http://h2:2380,a=http://h3:2380';
-  const plan = await planOf(['--name', 'b', '--initial-cluster', named]);
-  t.strictSame(otherPeerUrls(plan), ['http://h1:2380', 'http://h3:2380']);
+  const config = await configOf([
+    '--name',
+    'b',
+    '--initial-cluster',
+    named,
+    '--initial-cluster-state=existing',
+  ]);
+  const endpoints = ['http://h1:2380', 'http://h3:2380'];
+  t.strictSame(config.bootstrap, { kind: 'join', endpoints, isLearner: false, isAdded: true });
 });
 
 t.test('ETCD_ variables set flags, and an unknown one causes a warning', async (t) => {
-  const plan = await planOf([], { ETCD_NAME: 'm', ETCD_INITIAL_CLUSTER_STATE: 'existing' });
-  t.match(plan, { name: 'm', isExisting: true });
+  const config = await configOf([], {
+    ETCD_NAME: 'm',
+    ETCD_INITIAL_CLUSTER_STATE: 'existing',
+    ETCD_INITIAL_CLUSTER: 'a=http://h1:2380',
+  });
+  t.match(config, { name: 'm', bootstrap: { kind: 'join' } });
   const { warnings } = await readOptions([], {
     ETCD_NONSENSE: '1',
     ETCDCTL_API: '3',
@@ -92,34 +110,38 @@ heartbeat-interval: 200
 initial-cluster-token: 'quoted'
 log-outputs: [stdout]
 listen-client-urls: http://127.0.0.1:1,http://127.0.0.1:2
-advertise-client-urls: http://127.0.0.1:1
+advertise-client-urls: http://localhost:1
 auto-tls:
 client-transport-security:
   cert-file: ''
 unheard-of: 1
 `);
-  const { given, warnings } = await readOptions(['--config-file', path, '--name', 'x'], {
+  const config = await configOf(['--config-file', path, '--name', 'x'], {
     ETCD_NAME: 'y',
   });
-  const plan = readPlan(given);
-  t.match(plan, { name: 'from-file', heartbeatMs: 200, token: 'quoted', logOutput: 'stdout' });
-  t.equal(plan.listenClients.length, 2);
-  t.strictSame(warnings, [`unknown key unheard-of in ${path}`]);
-  t.equal((await planOf([], { ETCD_CONFIG_FILE: path })).name, 'from-file');
+  t.match(config, {
+    name: 'from-file',
+    heartbeatMs: 200,
+    etcdImport: { token: 'quoted' },
+    log: { output: 'stdout' },
+  });
+  t.equal(config.listenClientUrls.length, 2);
+  t.strictSame(config.warnings, [`unknown key unheard-of in ${path}`]);
+  t.equal((await configOf([], { ETCD_CONFIG_FILE: path })).name, 'from-file');
 });
 
 t.test('JWT tokens can be configured by flag, variable or config file', async (t) => {
   const secret = join(directory, 'secret');
   writeFileSync(secret, 'some bytes');
   const value = `jwt,priv-key=${secret},sign-method=HS256`;
-  t.equal((await planOf([])).gate.jwt, undefined);
+  t.equal((await configOf([])).auth.jwt, undefined);
   const path = yaml(`auth-token: '${value}'`);
-  for (const plan of [
-    await planOf(['--auth-token', value]),
-    await planOf([], { ETCD_AUTH_TOKEN: value }),
-    await planOf(['--config-file', path]),
+  for (const config of [
+    await configOf(['--auth-token', value]),
+    await configOf([], { ETCD_AUTH_TOKEN: value }),
+    await configOf(['--config-file', path]),
   ]) {
-    t.ok(plan.gate.jwt);
+    t.ok(config.auth.jwt);
   }
 });
 
@@ -141,17 +163,16 @@ t.test('the flags of the kubeadm manifest are accepted without a warning', async
     '--watch-progress-notify-interval=5s',
     ...[...files, 'peer-trusted-ca-file'].map((name) => `--${name}=/pki/${name}`),
   ];
-  const { given, warnings } = await readOptions(manifest, {});
-  t.strictSame(warnings, []);
-  t.match(readPlan(given), {
-    warnings: [],
+  const config = await configOf(manifest);
+  t.strictSame(config.warnings, []);
+  t.match(config, {
     watchProgressMs: 5_000,
-    listenMetrics: [{ port: 2381 }],
+    listenMetricsUrls: [{ port: 2381 }],
   });
 });
 
 t.test('feature gates can be repeated and set the corruption check interval', async (t) => {
-  const checkMs = async (...args: string[]) => (await planOf(args)).maintenance.corruptCheckMs;
+  const checkMs = async (...args: string[]) => (await configOf(args)).maintenance.corruptCheckMs;
   const [hour, minute] = [3_600_000, 60_000];
   t.equal(await checkMs(), hour);
   t.equal(await checkMs('--corrupt-check-time=0'), 0);
@@ -165,10 +186,17 @@ t.test('feature gates can be repeated and set the corruption check interval', as
 });
 
 t.test('the log format and rotation flags are parsed', async (t) => {
-  t.match(await planOf(['--log-format=console']), { logFormat: 'console', logRotation: undefined });
+  t.strictSame((await configOf(['--log-format=console'])).log, {
+    level: 'info',
+    style: 'plain',
+    output: 'stderr',
+  });
   const rotation = '--log-rotation-config-json={"maxsize":1,"maxbackups":3}';
-  const plan = await planOf(['--log-outputs=a.log', '--enable-log-rotation', rotation]);
-  t.strictSame(plan.logRotation, { bytesMax: 1_048_576, daysMax: 0, filesMax: 3 });
+  const config = await configOf(['--log-outputs=a.log', '--enable-log-rotation', rotation]);
+  t.strictSame(config.log?.output, {
+    path: 'a.log',
+    rotation: { bytesMax: 1_048_576, daysMax: 0, filesMax: 3 },
+  });
 });
 
 t.test('an ignored flag causes a warning unless it has its default value', async (t) => {
@@ -288,37 +316,37 @@ t.test('a config file that is not a YAML map is rejected', async (t) => {
 
 t.test('flags are also accepted under their older experimental names', async (t) => {
   for (const flag of ['max-learners', 'experimental-max-learners']) {
-    t.equal((await planOf([`--${flag}=2`])).limits.learnersMax, 2);
+    t.equal((await configOf([`--${flag}=2`])).limits.learnersMax, 2);
   }
-  t.equal((await planOf(['--experimental-warning-apply-duration=1s'])).limits.slowApplyMs, 1_000);
+  t.equal((await configOf(['--experimental-warning-apply-duration=1s'])).limits.slowApplyMs, 1_000);
 });
 
 t.test('limits outside their valid range are rejected', async (t) => {
   for (const [flag, message] of [
-    ['max-request-bytes=10485761', 'expected a whole number from 1 to 10485760'],
+    ['max-request-bytes=10485761', 'expected bytes from 1 to 10485760'],
     ['max-txn-ops=8193', 'expected a whole number from 1 to 8192'],
     ['raft-read-timeout=100ms', 'expected a time such as 5s, from 1000 ms'],
   ] as const) {
-    await t.rejects(planOf([`--${flag}`]), { message: new RegExp(message) });
+    await t.rejects(configOf([`--${flag}`]), { message: new RegExp(message) });
   }
 });
 
 t.test('listen URLs may be Unix sockets or use port 0, advertised URLs may not', async (t) => {
-  const plan = await planOf([
+  const config = await configOf([
     '--listen-client-urls=unix:///run/k.sock,unix://k.sock,http://127.0.0.1:0,http://[::1]:0',
     '--listen-peer-urls=http://localhost:0',
     '--advertise-client-urls=http://127.0.0.1:2379',
   ]);
-  t.strictSame(plan.listenClients, [
+  t.strictSame(config.listenClientUrls, [
     { host: 'unix:/run/k.sock', port: 0 },
     { host: 'unix:k.sock', port: 0 },
     { host: '127.0.0.1', port: 0 },
     { host: '::1', port: 0 },
   ]);
-  t.strictSame(plan.listenPeers, { host: '127.0.0.1', port: 0 });
+  t.strictSame(config.listenPeerUrls, [{ host: '127.0.0.1', port: 0 }]);
   for (const flag of ['advertise-client-urls', 'initial-advertise-peer-urls']) {
     for (const url of ['unix:///run/k.sock', 'http://127.0.0.1:0']) {
-      await t.rejects(planOf([`--${flag}=${url}`]), { message: /expected http:\/\/host:port/ });
+      await t.rejects(configOf([`--${flag}=${url}`]), { message: /expected http:\/\/host:port/ });
     }
   }
 });

@@ -1,18 +1,18 @@
 /** Boolean server settings, from flags and from the environment. */
 
 import t from 'tap';
-import { flagReader, readBooleanFlag } from '../../../src/commands/server/flags.ts';
+import { readServerSettings } from '../../../src/commands/server/flags.ts';
 
 const NAME = 'client-cert-auth';
 
 function read(variable: string | undefined, argv = {}): boolean {
-  return readBooleanFlag(argv, flagReader(argv, { KVORUM_CLIENT_CERT_AUTH: variable }), NAME);
+  return readServerSettings(argv, { KVORUM_CLIENT_CERT_AUTH: variable }).get(NAME);
 }
 
 t.test('a variable is understood or rejected, never ignored', async (t) => {
   for (const word of ['true', 'TRUE', '1']) t.equal(read(word), true, word);
   for (const word of ['false', '0', '', undefined]) t.equal(read(word), false, `${word}`);
-  t.throws(() => read('yes'), { message: /KVORUM_CLIENT_CERT_AUTH is "yes": set it to true/ });
+  t.throws(() => read('yes'), { message: /KVORUM_CLIENT_CERT_AUTH "yes": expected true or false/ });
 });
 
 t.test('a flag overrides its variable', async (t) => {

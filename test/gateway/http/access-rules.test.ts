@@ -6,9 +6,9 @@ import t from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { readAccess } from '../../../src/commands/server/access-flags.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
 import { LoneMember } from '../../node/lone-member.ts';
+import { tuningOf } from '../../server/given-settings.ts';
 
 t.test('a gateway allows only the configured origins and host names', async (t) => {
   const lone = await LoneMember.start(t);
@@ -17,7 +17,7 @@ t.test('a gateway allows only the configured origins and host names', async (t) 
       ...{ listens: [{ host: '127.0.0.1', port: 0 }], endpoint: lone.endpoint, nodeId: 0 },
       ...{ clusterId: lone.member.options.clusterId, random: createRandom(1), log: NO_LOG },
       clock: createSystemClock(),
-      access: readAccess((name) => flags[name], hasJson),
+      access: { ...tuningOf(flags).gateway.access, hasJson },
     });
     t.teardown(() => gateway.stop());
     return async (path: string, headers: Readonly<Record<string, string>>) => {

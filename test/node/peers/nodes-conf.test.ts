@@ -1,8 +1,9 @@
 import t from 'tap';
 import { NodeFault } from '../../../include/node.ts';
-import { gatewayOf } from '../../../src/commands/server/run-server.ts';
 import { nodeOf, parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
 import { rosterOfNodes } from '../../../src/node/peers/roster.ts';
+import { readAddresses } from '../../../src/server/settings/addresses.ts';
+import { DEFAULT_SETTINGS } from '../../../src/server/settings/settings.ts';
 
 const refused: readonly (readonly [name: string, text: string, message: string])[] = [
   ['a line of two fields', '0 127.0.0.1', 'c:1: 2 of 3 fields'],
@@ -57,8 +58,6 @@ for (const [name, text, message] of refused) {
   });
 }
 
-const NO_LIMITS = { clientPortConnectionsMax: { inAll: 9, perAddress: 9 } };
-
 t.test(
   'nodes are sorted by id with their attributes; comments and blanks are ignored',
   async (t) => {
@@ -99,8 +98,7 @@ t.test('several nodes may have client port 0, which is not advertised', async (t
 t.test('the client address may be a Unix socket', async (t) => {
   const { nodes } = parseNodesConf('c', '0 h 7000 client=unix:///run/k.sock\n');
   t.match(nodes, [{ clientPath: '/run/k.sock', clientPort: undefined }]);
-  const settings = { cluster: { path: 'c', nodes, clusterId: 7n }, electionMs: 1_000 };
-  const { listens } = gatewayOf(nodes[0]!, { ...settings, ...NO_LIMITS })!;
-  t.strictSame(listens, [{ host: 'unix:/run/k.sock', port: 0 }]);
+  const { listenClientUrls } = readAddresses(DEFAULT_SETTINGS, nodes[0]!, undefined);
+  t.strictSame(listenClientUrls, [{ host: 'unix:/run/k.sock', port: 0 }]);
   t.throws(() => parseNodesConf('c', '0 h 7000 client=unix://\n'), NodeFault);
 });

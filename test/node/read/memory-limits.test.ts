@@ -6,12 +6,12 @@ import { MEMORY_SHARE_BYTES_MIN, READS_GATHERED_BYTES_MAX } from '../../../inclu
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { memoryBudget } from '../../../src/base/memory.ts';
-import { readLimits } from '../../../src/commands/server/limit-flags.ts';
 import { handleRead } from '../../../src/node/admit/handlers.ts';
 import { LongReads } from '../../../src/node/read/long-reads.ts';
 import type { ReadRequest } from '../../../src/node/read/read-index-queue.ts';
 import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
 import { deleteOf, putOf, rangeOf, rangeOp, txnOf } from '../../kvstore/store-requests.ts';
+import { tuningOf } from '../../server/given-settings.ts';
 import { LoneMember } from '../lone-member.ts';
 
 const MIB = 1024 * 1024;
@@ -24,7 +24,7 @@ t.test('limits grow with memory, between a minimum and their constants', async (
 });
 
 t.test("the flag overrides the cgroup's limit, which overrides the machine's memory", async (t) => {
-  const flag = (text: string) => readLimits((name) => (name === 'memory-limit-bytes' ? text : ''));
+  const flag = (text: string) => tuningOf({ 'memory-limit-bytes': text }).limits;
   t.intercept(process, 'constrainedMemory', { value: () => 300 * MIB });
   t.equal(memoryBudget(LIMITS).memoryBytes, 300 * MIB);
   t.equal(memoryBudget(flag(String(900 * MIB))).memoryBytes, 900 * MIB);

@@ -6,7 +6,8 @@ import t, { type Test } from 'tap';
 import { DELETE_AT_ONCE_KEYS_MAX } from '../../../include/kvstore.ts';
 import { type Log, NO_LOG } from '../../../include/log.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { readForceFlags } from '../../../src/commands/server/force-flags.ts';
+import { readServerSettings } from '../../../src/commands/server/flags.ts';
+import { readForceNewCluster } from '../../../src/commands/server/serve-config.ts';
 import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore, type Store } from '../../../src/kvstore/store.ts';
 import { type NodeOptions, startNode } from '../../../src/node/node.ts';
@@ -102,14 +103,15 @@ t.test('a crash before the flush repeats the bump; one after it needs no flags',
 });
 
 t.test('the flags are accepted only together', async (t) => {
-  const read = (flags: Record<string, string>) => readForceFlags({}, (name) => flags[name]);
+  const read = (flags: Record<string, string>) =>
+    readForceNewCluster(readServerSettings(flags, {}));
   const all = { 'force-new-cluster': 'true', 'bump-revision': '5', 'mark-compacted': 'true' };
-  t.strictSame(read(all), { forcesNewCluster: true, bumpRevision: 5 });
-  t.strictSame(read({}), { forcesNewCluster: false, bumpRevision: 0 });
+  t.strictSame(read(all), { bumpRevision: 5 });
+  t.strictSame(read({}), undefined);
   t.throws(() => read({ ...all, 'force-new-cluster': 'false' }), /require --force-new-cluster/);
   t.throws(() => read({ ...all, 'mark-compacted': 'false' }), /is required with/);
   t.throws(() => read({ ...all, 'bump-revision': '0' }), /with --bump-revision only/);
   for (const text of ['-1', '1.5', 'x', '9'.repeat(16)]) {
-    t.throws(() => read({ ...all, 'bump-revision': text }), /must be an integer/);
+    t.throws(() => read({ ...all, 'bump-revision': text }), /expected a whole number from 0 to/);
   }
 });

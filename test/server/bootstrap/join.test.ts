@@ -8,15 +8,12 @@ import { ErrorCode, FrameType, LoginMethod, type Request } from '../../../includ
 import { ClientCertificates, type TlsNodeSettings } from '../../../include/tls.ts';
 import { changeRequest } from '../../../src/client/operations/members.ts';
 import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
-import {
-  type JoinSettings,
-  joinCluster,
-  publishMemberName,
-} from '../../../src/server/bootstrap/join.ts';
-import { connectAsJoiner } from '../../../src/server/bootstrap/member-client.ts';
 import { decodeError, writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../../src/rpc/codecs/request.ts';
+import { publishAttributes } from '../../../src/server/bootstrap/identity.ts';
+import { type JoinSettings, joinCluster } from '../../../src/server/bootstrap/join.ts';
+import { connectAsJoiner } from '../../../src/server/bootstrap/member-client.ts';
 import { enableAuth } from '../../node/admit/auth-fixture.ts';
 import { GrowingCluster } from '../../node/growing-cluster.ts';
 import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
@@ -45,11 +42,13 @@ async function start(t: Test, tls: TlsNodeSettings | undefined) {
   const root = await enableAuth(t, endpoints, tls?.client === undefined ? {} : { tls: operator });
   const place = { address: HOST, port: await cluster.choosePort() };
   const settings: JoinSettings = {
-    ...{ endpoints, place, clientPort: 2379, name: 'second', isLearner: false },
+    endpoints,
+    place,
+    clientPort: 2379,
+    isLearner: false,
     credentials: { tls },
   };
-  const join = (more: Partial<JoinSettings> = {}) =>
-    joinCluster({ ...settings, ...more }, cluster.directoryOf(1));
+  const join = (more: Partial<JoinSettings> = {}) => joinCluster({ ...settings, ...more });
   return { cluster, root, place, settings, join };
 }
 
@@ -86,7 +85,10 @@ for (const [mode, tls] of Object.entries(MODES)) {
     cluster.ports.set(joined.id, place.port);
     const { openStream: openOwn } = await cluster.startNode(joined.id, { secret: 'second' });
     const own = { endpoint: `${HOST}:${place.port}`, tls, secret: 'second', openOwn };
-    await publishMemberName(joined, settings, own, NO_LOG, AbortSignal.timeout(20_000));
+    await publishAttributes(
+      { name: 'second', advertiseClientUrls: [{ host: HOST, port: 2379 }], publishes: 'once' },
+      { id: joined.id, node: own, log: NO_LOG, stopped: AbortSignal.timeout(20_000) },
+    );
     t.match((await root.members()).members[1], { name: 'second', clientPort: 2379 });
     if (mode in UNPROVEN) return;
     await t.rejects(joiner.members(), { code: ErrorCode.MemberNotFound }, 'the lookup has ended');

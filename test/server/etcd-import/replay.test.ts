@@ -3,12 +3,12 @@
 import t from 'tap';
 import type { EtcdAlarm } from '../../../include/etcd-files.ts';
 import { AlarmKind, type Store, USER_ROLES_MAX } from '../../../include/kvstore.ts';
-import { alarmsAt, replay } from '../../../src/server/etcd-import/replay.ts';
 import { BoltReader } from '../../../src/etcd/bbolt/reader.ts';
 import { Bucket, readAlarms } from '../../../src/etcd/database/database.ts';
 import { encodeAlarm } from '../../../src/etcd/database/encode.ts';
 import { createLog, type LoggedEntry } from '../../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { alarmsAt, replay } from '../../../src/server/etcd-import/replay.ts';
 import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
 import { databaseOf, sourceOf } from '../../etcd/memory-source.ts';
 import { rangeOf } from '../../kvstore/store-requests.ts';

@@ -6,8 +6,8 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { EVENTS_FILE_BYTES_MAX, KeptEvents } from '../../../src/server/log/kept-events.ts';
 import { LogTail } from '../../../src/node/member/log-tail.ts';
+import { EVENTS_FILE_BYTES_MAX, KeptEvents } from '../../../src/server/log/kept-events.ts';
 import { nextTick, startCluster } from '../../cluster/processes.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 

@@ -3,18 +3,22 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
 import t from 'tap';
-import { readBcryptCost, readTokenTtlMs } from '../../../src/commands/server/auth-flags.ts';
-import { readAuthToken } from '../../../src/server/settings/auth-token.ts';
+import { openJwt } from '../../../src/server/open-node.ts';
 import { runCommand } from '../../commands/fake-terminal.ts';
+import { tuningOf } from '../given-settings.ts';
+
+const readBcryptCost = (text: string) => tuningOf({ 'bcrypt-cost': text }).auth.bcryptCost;
+const readTokenTtlMs = (text: string) => tuningOf({ 'auth-token-ttl': text }).auth.tokenTtlMs;
+const readAuthToken = (text: string) => openJwt(tuningOf({ 'auth-token': text }).auth.jwt);
 
 t.test('the bcrypt cost and token TTL have the same defaults as in etcd', async (t) => {
-  t.equal(readBcryptCost(undefined), 10);
-  t.equal(readTokenTtlMs(undefined), 300_000);
+  t.equal(tuningOf({}).auth.bcryptCost, 10);
+  t.equal(tuningOf({}).auth.tokenTtlMs, 300_000);
 });
 
 t.test('the bcrypt cost must be from 4 to 31', async (t) => {
   t.strictSame([readBcryptCost('4'), readBcryptCost('31')], [4, 31]);
-  for (const text of ['3', '32', '', '1e1', 'high']) {
+  for (const text of ['3', '32', ' ', '1e1', 'high']) {
     t.throws(() => readBcryptCost(text), {
       message: /--bcrypt-cost ".*": expected a whole number/,
     });
@@ -38,16 +42,18 @@ t.test('--auth-token selects simple tokens, or JWTs signed with key files', asyn
   const privateField = `priv-key=${join(directory, 'private.pem')}`;
   const publicField = `pub-key=${join(directory, 'public.pem')}`;
   const ann = { user: 'ann', authRevision: 7, isVouchedFor: false };
-  t.equal(readAuthToken(undefined), undefined);
-  t.equal(readAuthToken('simple'), undefined);
+  t.equal(tuningOf({}).auth.jwt, undefined);
+  t.equal(await readAuthToken('simple'), undefined);
 
-  const verifying = readAuthToken(`jwt,${publicField},sign-method=ES256`);
+  const verifying = await readAuthToken(`jwt,${publicField},sign-method=ES256`);
   t.equal(await verifying?.sign(ann, 0), undefined, 'with the public key alone none is made');
   for (const [ttl, endMs] of [
     ['', 300_000],
     [',ttl=10m', 600_000],
   ] as const) {
-    const signing = readAuthToken(`jwt,${publicField},${privateField},sign-method=ES256${ttl}`);
+    const signing = await readAuthToken(
+      `jwt,${publicField},${privateField},sign-method=ES256${ttl}`,
+    );
     const token = (await signing?.sign(ann, 0)) ?? '';
     t.strictSame((await verifying?.read(token, endMs - 1_000))?.identity, ann);
     t.equal(await verifying?.read(token, endMs), undefined);

@@ -6,17 +6,13 @@ import {
   GATEWAY_CONNECTIONS_PER_ADDRESS_MAX,
 } from '../../../include/gateway.ts';
 import { CONNECTIONS_MAX, CONNECTIONS_PER_ADDRESS_MAX } from '../../../include/rpc.ts';
-import {
-  readClientPortConnections,
-  readConnections,
-} from '../../../src/commands/server/connection-flags.ts';
-import { flagReader } from '../../../src/commands/server/flags.ts';
+import { tuningOf } from '../given-settings.ts';
 
 type Given = Readonly<Record<string, string>>;
 
 const read = (argv: Given, environment: Given = {}) => {
-  const flag = flagReader(argv, environment);
-  return [readConnections(flag), readClientPortConnections(flag)];
+  const { connectionsMax, gateway } = tuningOf(argv, environment);
+  return [connectionsMax, gateway.connectionsMax];
 };
 
 t.test('unset connection limits have their defaults', async (t) => {

@@ -4,10 +4,10 @@ import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { startThread } from '../../../src/base/thread.ts';
-import type { GatewayWorkerData, StartWorker } from '../../../src/commands/line/context.ts';
 import { startGatewayThreads, threadsFor } from '../../../src/server/threads/gateway-threads.ts';
-import { readGatewayThreads } from '../../../src/commands/server/thread-flags.ts';
+import type { GatewayWorkerData, StartWorker } from '../../../src/server/threads/messages.ts';
 import { freePorts } from '../../free-ports.ts';
+import { tuningOf } from '../given-settings.ts';
 
 const BODY = new URL('../../../src/server/threads/gateway-thread.ts', import.meta.url);
 
@@ -98,7 +98,9 @@ t.test('a port that another gateway shares is reported as in use', async (t) => 
 });
 
 t.test('--gateway-threads must be 1 to 16, and its default depends on the cores', async (t) => {
-  t.equal(readGatewayThreads(undefined), undefined);
+  const readGatewayThreads = (text: string) =>
+    tuningOf({ 'gateway-threads': text }).gateway.threadCount;
+  t.equal(tuningOf({}).gateway.threadCount, undefined);
   t.equal(readGatewayThreads('16'), 16);
   for (const text of ['0', '17', 'all']) {
     const message = `--gateway-threads "${text}": expected a whole number from 1 to 16`;

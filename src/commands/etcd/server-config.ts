@@ -1,0 +1,209 @@
+/** Builds the configuration of `kvorum etcd` from etcd's flags, with etcd's defaults and errors. */
+
+import { CORRUPT_CHECK_MS } from '../../../include/node.ts';
+import type { Bootstrap, ServerConfig, ServerTuning, ServerUrl } from '../../../include/server.ts';
+import { parseGoDuration } from '../../base/go-duration.ts';
+import { type ServerSettings, settingsFrom } from '../../server/settings/settings.ts';
+import { checkElectionTimeout, readTuning } from '../../server/settings/tuning.ts';
+import { formatUrl, secureIf } from '../../server/urls.ts';
+import { CommandError } from '../line/errors.ts';
+import { parseBoolean } from '../line/flag-values.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { readDiscovery } from './discovery-flags.ts';
+import { readFeatureGates } from './feature-gates.ts';
+import { SHARED_SETTINGS } from './flags.ts';
+import type { GivenFlags } from './go-flags.ts';
+import {
+  type InitialFlags,
+  initialCluster,
+  otherPeerUrls,
+  readInitialFlags,
+} from './initial-cluster.ts';
+import { readEtcdLog } from './log-flags.ts';
+import { type EtcdOptions, optionOf } from './options.ts';
+import { readEtcdTls } from './tls.ts';
+import { invalidFlagsError, readListenUrls, readUrls } from './urls.ts';
+
+/** Reads a flag, or its default. */
+type Option = (name: string) => string;
+
+/** Minimum interval between watch progress notifications, in milliseconds, as in etcd. */
+const PROGRESS_MS_MIN = 100;
+
+const UNSAFE_WARNING = 'WRITES ARE NOT SYNCED: a power failure loses them (--unsafe-no-fsync)';
+
+/** Builds and validates the configuration. @throws CommandError, ServerError, KvorumError */
+export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Terminal): ServerConfig {
+  const option: Option = (name) => optionOf(given, name);
+  const settings = sharedSettings(given);
+  const listenPeers = readListenUrls('listen-peer-urls', option('listen-peer-urls'));
+  const listenClients = readClientListeners(given, option);
+  const listenMetrics = readExtraListenUrls('listen-metrics-urls', option);
+  const initial = readInitialFlags(option);
+  const clients = readUrls('advertise-client-urls', option('advertise-client-urls'));
+  const tuning = readEtcdTuning(given, settings);
+  const tls = readEtcdTls(option, [...listenClients, ...listenMetrics], listenPeers);
+  const ui = settings.get('listen-ui');
+  const uiScheme = secureIf(listenClients[0]?.isSecure === true);
+  const skipsFsync = parseBoolean(option('unsafe-no-fsync'));
+  return {
+    ...tuning,
+    name: initial.name,
+    dataDir: option('data-dir') || `${initial.name}.etcd`,
+    listenPeerUrls: listenPeers,
+    advertisePeerUrls: initial.peers,
+    listenClientUrls: ui === undefined ? listenClients : [...listenClients, { ...ui, ...uiScheme }],
+    advertiseClientUrls: clients,
+    listenMetricsUrls: listenMetrics,
+    bootstrap: readBootstrap(option, initial),
+    publishes: 'always',
+    tls: tls.settings,
+    selfSigned: tls.selfSigned,
+    log: readEtcdLog(given, terminal),
+    etcdImport: { token: initial.token },
+    followsRestore: true,
+    forceNewCluster: parseBoolean(option('force-new-cluster')) ? { bumpRevision: 0 } : undefined,
+    skipsFsync,
+    warnings: [
+      ...warnings,
+      ...urlWarnings(listenPeers, initial.peers, clients),
+      ...tls.warnings,
+      ...(skipsFsync ? [UNSAFE_WARNING] : []),
+    ],
+  };
+}
+
+/** Returns the settings that have the same meaning as in `kvorum serve`. A newer name wins. */
+function sharedSettings(given: GivenFlags): ServerSettings {
+  return settingsFrom({
+    find: (name) => {
+      if (!SHARED_SETTINGS.includes(name) && name !== 'quota-bytes') return undefined;
+      const flags =
+        name === 'quota-bytes' ? ['quota-backend-bytes'] : [name, `experimental-${name}`];
+      const flag = flags.find((each) => given.has(each));
+      const text = flag && given.get(flag);
+      return text ? { text, origin: `--${flag}` } : undefined;
+    },
+    spell: (name) => `--${name}`,
+  });
+}
+
+/** Reads the shared settings, and overrides those for which etcd has its own flag or rule. */
+function readEtcdTuning(given: GivenFlags, settings: ServerSettings): ServerTuning {
+  const option: Option = (name) => optionOf(given, name);
+  const heartbeatMs = readPositive(option, 'heartbeat-interval', 'ms');
+  const electionMs = readPositive(option, 'election-timeout', 'ms');
+  checkElectionTimeout('--election-timeout', electionMs, heartbeatMs);
+  const shared = readTuning(settings);
+  const { maintenance, gateway } = shared;
+  return {
+    ...shared,
+    heartbeatMs,
+    electionMs,
+    logEntriesKept: readPositive(option, 'snapshot-count'),
+    watchProgressMs: readProgress(given),
+    maintenance: { ...maintenance, corruptCheckMs: readCorruptCheck(given) },
+    gateway: {
+      ...gateway,
+      hasV2: parseBoolean(option('enable-v2')),
+      access: { ...gateway.access, hasJson: parseBoolean(option('enable-grpc-gateway')) },
+    },
+  };
+}
+
+function readBootstrap(option: Option, initial: InitialFlags): Bootstrap {
+  const discovery = readDiscovery(option, initial);
+  const state = option('initial-cluster-state');
+  if (state !== 'new' && state !== 'existing') {
+    throw invalidFlagsError(`--initial-cluster-state is "${state}": expected new or existing`);
+  }
+  if (discovery !== undefined) return discovery;
+  try {
+    if (state === 'existing') {
+      return { kind: 'join', endpoints: otherPeerUrls(initial), isLearner: false, isAdded: true };
+    }
+    const { cluster, self } = initialCluster(initial);
+    return { kind: 'new', cluster, id: self.id };
+  } catch (cause) {
+    if (!(cause instanceof CommandError)) throw cause;
+    // As in etcd, a member that has data ignores these flags, even if they contradict each other.
+    return { kind: 'restart-only', reason: cause.message };
+  }
+}
+
+function readClientListeners(given: GivenFlags, option: Option): ServerUrl[] {
+  const urls = [
+    ...readListenUrls('listen-client-urls', option('listen-client-urls')),
+    ...readExtraListenUrls('listen-client-http-urls', option),
+  ];
+  if (given.has('listen-client-urls') && !given.has('advertise-client-urls')) {
+    const what = '--advertise-client-urls is required when --listen-client-urls is set explicitly';
+    throw invalidFlagsError(what);
+  }
+  return urls;
+}
+
+/** Reads an optional flag with additional listen URLs. */
+function readExtraListenUrls(name: string, option: Option): ServerUrl[] {
+  const text = option(name);
+  return text === '' ? [] : readListenUrls(name, text);
+}
+
+function readPositive(option: Option, name: string, unit = ''): number {
+  const value = Number(option(name));
+  if (value > 0) return value;
+  throw invalidFlagsError(`--${name} must be >0 (set to ${value}${unit})`);
+}
+
+/** Returns the corruption check interval: the shortest of etcd's three checks that is enabled. */
+function readCorruptCheck(given: GivenFlags): number {
+  const gates = readFeatureGates(given);
+  const times = [Math.max(0, readRenamedDuration(given, 'corrupt-check-time').ms)];
+  if (gates.has('CompactHashCheck'))
+    times.push(readRenamedDuration(given, 'compact-hash-check-time').ms);
+  if (gates.has('InitialCorruptCheck')) times.push(CORRUPT_CHECK_MS);
+  const wanted = times.filter((ms) => ms > 0);
+  return wanted.length === 0 ? 0 : Math.min(...wanted);
+}
+
+function readProgress(given: GivenFlags): number {
+  const { name, text, ms } = readRenamedDuration(given, 'watch-progress-notify-interval');
+  if (ms >= PROGRESS_MS_MIN) return ms;
+  throw invalidFlagsError(`--${name} must be at least ${PROGRESS_MS_MIN}ms (set to ${text})`);
+}
+
+/** Reads a duration that etcd has under two names: the newer one wins. */
+function readRenamedDuration(
+  given: GivenFlags,
+  newer: string,
+): { name: string; text: string; ms: number } {
+  const name = given.has(newer) ? newer : `experimental-${newer}`;
+  const text = optionOf(given, name);
+  return { name, text, ms: parseGoDuration(text) };
+}
+
+/** Warns about URLs that go unused, because a kvorum member has a single address. */
+function urlWarnings(
+  listenPeers: readonly ServerUrl[],
+  peers: readonly ServerUrl[],
+  clients: readonly ServerUrl[],
+): string[] {
+  const warnings: string[] = [];
+  for (const [flag, places] of [
+    ['listen-peer-urls', listenPeers],
+    ['initial-advertise-peer-urls', peers],
+    ['advertise-client-urls', clients],
+  ] as const) {
+    if (places.length > 1) {
+      warnings.push(`--${flag}: only the first URL is used, ${formatUrl(places[0]!)}`);
+    }
+  }
+  const [peer, client] = [peers[0]!, clients[0]!];
+  if (peer.host !== client.host) {
+    const advertised = formatUrl({ ...client, host: peer.host });
+    warnings.push(
+      `--advertise-client-urls: members are told ${advertised}, with the host of the peers`,
+    );
+  }
+  return warnings;
+}

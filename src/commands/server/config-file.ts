@@ -1,0 +1,141 @@
+/**
+ * Reads the YAML file of `kvorum serve --config`: a flat map whose keys are the names of settings.
+ * Every key and value is checked, even one that a flag overrides, and each error names its line.
+ */
+
+import { readFileSync } from 'node:fs';
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseDocument,
+  type Scalar,
+} from 'yaml';
+import { type GivenSetting, parseSetting } from '../../server/settings/settings.ts';
+import {
+  isSettingName,
+  SETTING_NAMES,
+  type SettingName,
+  settingOf,
+} from '../../server/settings/table.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
+import { closestMatch } from '../line/suggestions.ts';
+import type { FileSettings } from './flags.ts';
+
+/** The booleans of YAML 1.1, which many people and tools still write. */
+const OLDER_BOOLEANS = new Map([
+  ['yes', 'true'],
+  ['on', 'true'],
+  ['no', 'false'],
+  ['off', 'false'],
+]);
+
+/** Reads a config file. @throws CommandError, ServerError, KvorumError */
+export function readConfigFile(path: string): FileSettings {
+  const lineCounter = new LineCounter();
+  const options = { lineCounter, prettyErrors: false, uniqueKeys: false };
+  const document = parseDocument(readText(path), options);
+  const lineAt = (offset = 0): string => `${path}:${lineCounter.linePos(offset).line}`;
+  const [problem] = [...document.errors, ...document.warnings];
+  if (problem !== undefined) {
+    const isSecond = problem.code === 'MULTIPLE_DOCS';
+    const reason = isSecond ? 'a second document starts here; remove the ---' : problem.message;
+    const hint = problem.code === 'BAD_ALIAS' ? "; write '*' in quotes" : '';
+    throw fileError(`${lineAt(problem.pos[0])}: invalid YAML: ${reason}${hint}`);
+  }
+  const { contents } = document;
+  const settings = new Map<SettingName, GivenSetting>();
+  if (contents === null || isEmpty(contents)) return settings;
+  if (!isMap(contents)) {
+    const expected = 'expected lines such as "data-dir: /var/lib/kvorum"';
+    throw fileError(`${lineAt(contents.range[0])}: ${expected}; a nodes.conf goes with --conf`);
+  }
+  const seen = new Map<SettingName, string>();
+  for (const { key, value } of contents.items) {
+    const line = lineAt(isNode(key) ? key.range[0] : undefined);
+    const name = String(key);
+    if (!isSettingName(name)) throw fileError(`${line}: ${describeUnknown(name)}`);
+    const first = seen.get(name);
+    if (first !== undefined)
+      throw fileError(`${line}: ${name} is already set at ${first}; keep one`);
+    seen.set(name, line);
+    const origin = `${line}: ${name}`;
+    const given = { text: textOf(name, resolve(value, document), origin, document), origin };
+    if (given.text === '') continue;
+    parseSetting(name, given);
+    settings.set(name, given);
+  }
+  return settings;
+}
+
+/** Reads UTF-8, or UTF-16 with a byte order mark as Windows PowerShell writes it. */
+function readText(path: string): string {
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(path);
+  } catch (cause) {
+    const reason = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    throw fileError(`cannot read the config file ${path} (${reason}): check --config`);
+  }
+  const mark = bytes.subarray(0, 2).toString('hex');
+  const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[mark] ?? 'utf-8';
+  // The decoder removes the byte order mark.
+  return new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');
+}
+
+/** Returns a value as the text of the equivalent flag, or '' if the key has no value. */
+function textOf(name: SettingName, value: unknown, origin: string, document: Document): string {
+  const { type, default: initial } = settingOf(name);
+  const wrongType = (found: string): CommandError =>
+    fileError(`${origin} is ${found}: expected ${type.expected}`);
+  const scalarText = (node: unknown): string => {
+    if (node === undefined) throw wrongType('an alias without an anchor (quote a leading *)');
+    if (!isScalar(node)) throw wrongType(isSeq(node) ? 'a list' : 'a map');
+    if (typeof node.value === 'boolean' && type.kind !== 'boolean') throw wrongType('a boolean');
+    const text = sourceOf(node);
+    if (text.includes('\ufffd')) throw fileError(`${origin} is not valid UTF-8: save it as UTF-8`);
+    return type.kind === 'boolean' ? (OLDER_BOOLEANS.get(text.toLowerCase()) ?? text) : text;
+  };
+  if (value === null || isEmpty(value)) return '';
+  if (!isSeq(value) || type.kind !== 'list') return scalarText(value);
+  const items = value.items.map((item) => scalarText(resolve(item, document)));
+  const text = items.filter((item) => item !== '').join(',');
+  // Falling back to the default would turn `cors: []` into "allow every origin".
+  if (text === '' && initial !== undefined) throw wrongType('an empty list');
+  return text;
+}
+
+/** Returns a scalar as it was written, so that a name such as `007` or `1.10` stays unchanged. */
+function sourceOf({ value, source }: Scalar): string {
+  if (value === null) return '';
+  return typeof value === 'string' ? value.trim() : (source ?? String(value));
+}
+
+function resolve(node: unknown, document: Document): unknown {
+  return isAlias(node) ? node.resolve(document) : node;
+}
+
+function isEmpty(node: unknown): boolean {
+  return isScalar(node) && node.value === null;
+}
+
+/** Also recognizes `dataDir`, `data_dir`, `--data-dir` and `KVORUM_DATA_DIR`. */
+function describeUnknown(key: string): string {
+  const plain = key
+    .replace(/^(--|KVORUM_)/, '')
+    .replaceAll(/(?<=[a-z])(?=[A-Z])|[_ ]/g, '-')
+    .toLowerCase();
+  const near =
+    closestMatch(plain, SETTING_NAMES) ??
+    SETTING_NAMES.find((name) => name.startsWith(`${plain}-`));
+  const hint = near === undefined ? "see 'kvorum serve --help'" : `did you mean ${near}?`;
+  return `unknown setting ${JSON.stringify(key)}; ${hint}`;
+}
+
+function fileError(text: string): CommandError {
+  return new CommandError(ExitCode.Error, text);
+}

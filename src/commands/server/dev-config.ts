@@ -1,0 +1,48 @@
+/** Builds the configuration of each member of `kvorum dev` from the settings that they share. */
+
+import { basename, dirname, join } from 'node:path';
+import { DNS_DEV_PORT } from '../../../include/dns.ts';
+import type { AuditSettings, NodeId } from '../../../include/node.ts';
+import type { DnsConfig } from '../../../include/server.ts';
+import type { DevConfig } from '../../server/dev/dev-messages.ts';
+import { readAddresses } from '../../server/settings/addresses.ts';
+import type { ServerSettings } from '../../server/settings/settings.ts';
+import { readServerTls } from '../../server/settings/tls.ts';
+import { readDnsAt, readTuning } from '../../server/settings/tuning.ts';
+import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
+import { readDevCluster } from './conf-file.ts';
+import { checkVariables } from './variables.ts';
+
+/** Builds and validates the configurations. @throws CommandError, ServerError, NodeFault */
+export function readDevConfigs(settings: ServerSettings, terminal: Terminal): DevConfig[] {
+  const cluster = readDevCluster(settings);
+  const tuning = readTuning(settings);
+  const tls = readServerTls(settings);
+  const dns = settings.isGiven('listen-dns') ? tuning.dns : defaultDns(settings);
+  const style = logStyleOf(terminal.output, terminal);
+  return cluster.nodes.map((node, slot) => ({
+    ...tuning,
+    ...readAddresses(settings, node, tls),
+    // The nodes share the cores, one DNS port and one environment.
+    gateway: { ...tuning.gateway, threadCount: tuning.gateway.threadCount ?? 1 },
+    dns: slot === 0 ? dns : undefined,
+    warnings: slot === 0 ? checkVariables(terminal.environment) : [],
+    audit: tuning.audit && auditOfNode(tuning.audit, node.id),
+    name: undefined,
+    dataDir: join(settings.get('data-dir'), `node-${node.id}`),
+    bootstrap: { kind: 'listed', cluster, id: node.id },
+    publishes: 'never',
+    tls,
+    log: { level: settings.get('log-level'), style, output: 'stdout' },
+    followsRestore: false,
+  }));
+}
+
+/** DNS is on by default, but optional, because another development cluster may have the port. */
+function defaultDns(settings: ServerSettings): DnsConfig {
+  return { ...readDnsAt(settings, { host: '127.0.0.1', port: DNS_DEV_PORT }), isOptional: true };
+}
+
+function auditOfNode(audit: AuditSettings, id: NodeId): AuditSettings {
+  return { ...audit, path: join(dirname(audit.path), `node-${id}-${basename(audit.path)}`) };
+}

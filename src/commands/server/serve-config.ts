@@ -1,0 +1,140 @@
+/** Builds the configuration of `kvorum serve` from its settings. */
+
+import {
+  type Bootstrap,
+  type LogConfig,
+  type ServerConfig,
+  ServerError,
+  type ServerUrl,
+} from '../../../include/server.ts';
+import { nodeOf } from '../../node/peers/nodes-conf.ts';
+import { type OwnAddress, readAddresses } from '../../server/settings/addresses.ts';
+import type { ServerSettings } from '../../server/settings/settings.ts';
+import { readServerTls } from '../../server/settings/tls.ts';
+import { readTuning } from '../../server/settings/tuning.ts';
+import { formatUrl, memberAddress } from '../../server/urls.ts';
+import { checkBump } from '../line/check-bump.ts';
+import { rejectArguments } from '../line/errors.ts';
+import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
+import { readCluster, readNodeId, singleNode } from './conf-file.ts';
+import { checkVariables } from './variables.ts';
+
+/** How a server finds its cluster, and its own address there. */
+type Membership = { readonly bootstrap: Bootstrap; readonly own: OwnAddress };
+
+/** Builds and validates the configuration. @throws CommandError, ServerError, NodeFault */
+export function readServeConfig(settings: ServerSettings, terminal: Terminal): ServerConfig {
+  const forceNewCluster = readForceNewCluster(settings);
+  const dataDir = settings.get('data-dir');
+  const tuning = readTuning(settings);
+  const tls = readServerTls(settings);
+  const log = readLog(settings, terminal);
+  const { bootstrap, own } = readMembership(settings);
+  return {
+    ...tuning,
+    ...readAddresses(settings, own, tls),
+    name: settings.get('name'),
+    dataDir,
+    bootstrap,
+    publishes: bootstrap.kind === 'join' ? 'once' : 'never',
+    tls,
+    log,
+    followsRestore: true,
+    forceNewCluster,
+    warnings: checkVariables(terminal.environment),
+  };
+}
+
+/** Reads the settings that make the last survivor continue alone. @throws CommandError */
+export function readForceNewCluster({
+  get,
+  label,
+}: ServerSettings): ServerConfig['forceNewCluster'] {
+  const isForced = get('force-new-cluster');
+  const bumpRevision = readBump(get);
+  checkBump(bumpRevision, get('mark-compacted'));
+  if (bumpRevision > 0 && !isForced) {
+    const given = `${label('bump-revision')} and ${label('mark-compacted')}`;
+    rejectArguments(`${given} require ${label('force-new-cluster')}`);
+  }
+  return isForced ? { bumpRevision } : undefined;
+}
+
+/** An invalid bump has the exit code of wrong arguments, as it has in `snapshot restore`. */
+function readBump(get: ServerSettings['get']): number {
+  try {
+    return get('bump-revision');
+  } catch (cause) {
+    if (!(cause instanceof ServerError)) throw cause;
+    return rejectArguments(cause.message);
+  }
+}
+
+function readLog({ get }: ServerSettings, terminal: Terminal): LogConfig {
+  const level = get('log-level');
+  const path = get('log-file');
+  if (path !== undefined) return { level, style: 'json', output: { path } };
+  return { level, style: logStyleOf(terminal.output, terminal), output: 'stdout' };
+}
+
+function readMembership(settings: ServerSettings): Membership {
+  const { get, isGiven, label } = settings;
+  const endpoints = get('join');
+  if (endpoints !== undefined) {
+    const bootstrap = {
+      kind: 'join',
+      endpoints,
+      isLearner: get('learner'),
+      isAdded: false,
+    } as const;
+    return { bootstrap, own: ownAddress(settings, readListen(settings, label('join'))) };
+  }
+  const discovered = readDiscovery(settings);
+  if (discovered !== undefined) return discovered;
+  const single = singleNode(settings);
+  if (single !== undefined && (isGiven('name') || get('learner'))) {
+    const what = `${label('name')} and ${label('learner')} do not apply to a single node`;
+    throw new ServerError(`${what}: add ${label('join')}, or remove them`);
+  }
+  const cluster = single?.cluster ?? readCluster(settings);
+  const own = single?.self ?? nodeOf(cluster, readNodeId(settings));
+  return { bootstrap: { kind: 'listed', cluster, id: own.id }, own };
+}
+
+function readDiscovery(settings: ServerSettings): Membership | undefined {
+  const { get, label } = settings;
+  const registry = get('discovery');
+  const domain = get('discovery-srv');
+  if (registry === undefined && domain === undefined) return undefined;
+  if (registry !== undefined && domain !== undefined) {
+    throw new ServerError(`give ${label('discovery')} or ${label('discovery-srv')}, not both`);
+  }
+  const listen = readListen(settings, 'discovery');
+  const own = ownAddress(settings, listen);
+  if (registry === undefined) {
+    const record = `_kvorum._tcp.${domain}`;
+    return {
+      bootstrap: { kind: 'srv', record, token: domain!, server: get('discovery-dns') },
+      own,
+    };
+  }
+  const files = {
+    caFile: get('trusted-ca-file'),
+    certFile: get('cert-file'),
+    keyFile: get('key-file'),
+  };
+  const peerUrls = [formatUrl(listen)];
+  return { bootstrap: { kind: 'registry', registry: { ...registry, files }, peerUrls }, own };
+}
+
+/** @param user names what needs the address, for the error */
+function readListen({ get, label }: ServerSettings, user: string): ServerUrl {
+  const listen = get('listen');
+  if (listen !== undefined) return listen;
+  const what = `${user} needs ${label('listen')}`;
+  throw new ServerError(`${what}: host:port where the others reach this node`);
+}
+
+function ownAddress({ get }: ServerSettings, listen: ServerUrl): OwnAddress {
+  return { ...memberAddress(listen), clientPort: get('client-port') };
+}

@@ -1,0 +1,85 @@
+/** Finds out which member of which cluster a server is, and announces it once it runs. */
+
+import type { Member } from '../../../include/client.ts';
+import type { Log } from '../../../include/log.ts';
+import type { NodeId } from '../../../include/node.ts';
+import { type ServerConfig, ServerError } from '../../../include/server.ts';
+import { readIdentity } from '../../node/start/data-directory.ts';
+import type { StartObserver } from '../start-observer.ts';
+import { listenPeerUrl, memberAddress } from '../urls.ts';
+import { joinCluster, type MemberIdentity, publishMember } from './join.ts';
+import { connectAsMember, MEMBER_REQUEST_TIMEOUT_MS, type OwnNode } from './member-client.ts';
+
+/** A member whose node has started. */
+export type RunningMember = {
+  readonly id: NodeId;
+  readonly node: OwnNode;
+  readonly log: Log;
+  /** Aborts when the node is about to stop. */
+  readonly stopped: AbortSignal;
+};
+
+/** Determines the member's id and cluster. @throws ServerError, NodeFault, KvorumError */
+export async function findIdentity(
+  config: ServerConfig,
+  observer: StartObserver,
+): Promise<MemberIdentity> {
+  const { bootstrap, dataDir } = config;
+  if (bootstrap.kind === 'listed') {
+    if (!config.followsRestore) return bootstrap;
+    const { restoredCluster } = await import('../../node/start/restore.ts');
+    return { id: bootstrap.id, cluster: restoredCluster(bootstrap.cluster, dataDir) };
+  }
+  const known = readIdentity(dataDir);
+  if (known !== undefined) {
+    return { id: known.nodeId, cluster: { path: dataDir, nodes: [], clusterId: known.clusterId } };
+  }
+  switch (bootstrap.kind) {
+    case 'new':
+      return bootstrap;
+    case 'restart-only':
+      throw new ServerError(bootstrap.reason);
+    case 'join':
+      return joinCluster({
+        ...bootstrap,
+        place: memberAddress(config.advertisePeerUrls[0]),
+        listen: memberAddress(listenPeerUrl(config) ?? config.advertisePeerUrls[0]),
+        clientPort: config.advertiseClientUrls[0]?.port,
+        credentials: { tls: config.tls },
+      });
+    default: {
+      const { discover } = await import('../discovery/discover.ts');
+      return discover(bootstrap, config, observer);
+    }
+  }
+}
+
+/** In the background, publishes the member's attributes and lets the observer follow its join. */
+export function announceMember(
+  config: ServerConfig,
+  member: RunningMember,
+  { onJoined }: StartObserver,
+): void {
+  const { bootstrap, tls } = config;
+  if (config.publishes !== 'never') void publishAttributes(config, member);
+  if (bootstrap.kind !== 'join' || onJoined === undefined) return;
+  const options = { endpoints: bootstrap.endpoints, requestTimeoutMs: MEMBER_REQUEST_TIMEOUT_MS };
+  const client = connectAsMember(options, { tls });
+  member.stopped.addEventListener('abort', () => void client.close(), { once: true });
+  void onJoined(client, member.id, member.stopped).then(() => client.close());
+}
+
+/** Publishes the member's name and client port. A name marks a member as started. */
+export function publishAttributes(
+  config: Pick<ServerConfig, 'name' | 'advertiseClientUrls' | 'publishes'>,
+  { id, node, log, stopped }: RunningMember,
+): Promise<void> {
+  const { name = `node-${id}` } = config;
+  const clientPort = config.advertiseClientUrls[0]?.port;
+  const facts = clientPort === undefined ? { name } : { name, clientPort };
+  const isDue = (own: Member): boolean =>
+    config.publishes === 'once'
+      ? own.name === ''
+      : own.name !== name || own.clientPort !== clientPort;
+  return publishMember({ node, id, facts, isDue }, log, stopped);
+}

@@ -1,0 +1,75 @@
+/**
+ * Runs a server as the main job of this process. SIGTERM and SIGINT shut it down gracefully, SIGHUP
+ * reopens its log file, systemd is notified, and a fatal error ends the process.
+ */
+
+import type { Log } from '../../include/log.ts';
+import { FaultKind, NodeFault } from '../../include/node.ts';
+import { type ServerConfig, ServerError, ServerExitCode } from '../../include/server.ts';
+import { createSystemClock } from '../base/clock.ts';
+import { startServer } from './server.ts';
+import { findServiceManager, type ServiceManager } from './service-manager.ts';
+import type { StartObserver } from './start-observer.ts';
+import { Ballast, tuneHeap } from './threads/heap.ts';
+
+/** Options of a server that owns its process. */
+export type ForegroundOptions = StartObserver & {
+  /** The process's environment, in which systemd names its socket. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Whether SIGHUP reopens the log file. Otherwise it ends the process. */
+  readonly handlesHangup: boolean;
+};
+
+/**
+ * Runs a server until a signal stops it. Resolves when it has stopped.
+ *
+ * @throws ServerError, NodeFault, KvorumError (as rejection) if it cannot start
+ */
+export async function runInForeground(
+  config: ServerConfig,
+  { environment, handlesHangup, ...observer }: ForegroundOptions,
+): Promise<void> {
+  let stopRequested: Promise<void> | undefined;
+  let manager: ServiceManager | undefined;
+  // Until this is called, as during discovery, a signal ends the process at once.
+  const onStarting = (log: Log, reopenLog: () => void): void => {
+    process.on('uncaughtException', (cause) => exitOnFatal(cause, log));
+    if (handlesHangup) process.on('SIGHUP', reopenLog);
+    // A repeated signal ends the process at once.
+    stopRequested = new Promise<void>((resolve) => {
+      process.once('SIGTERM', resolve);
+      process.once('SIGINT', resolve);
+    });
+    manager = findServiceManager(environment, createSystemClock(), log);
+  };
+  const server = await startServer(config, { ...observer, onStarting, onFatal: exitOnFatal }).catch(
+    (cause: unknown) => {
+      // A failure to reach the cluster keeps its own code. A failure of the node has a server's.
+      throw stopRequested === undefined ? cause : new ServerError(textOf(cause), exitCodeOf(cause));
+    },
+  );
+  tuneHeap(Ballast.Node);
+  manager?.ready();
+  await stopRequested;
+  manager?.stopping();
+  await server.stop();
+}
+
+/** Logs a fatal error and ends the process or, in a worker, the thread. */
+export function exitOnFatal(cause: unknown, log: Log): void {
+  const code = exitCodeOf(cause);
+  const reason = textOf(cause);
+  if (code === ServerExitCode.Removed) log.error('node stopped for good', { reason });
+  else
+    log.error('node failed', { reason, stack: cause instanceof Error ? cause.stack : undefined });
+  process.exit(code);
+}
+
+function exitCodeOf(cause: unknown): ServerExitCode {
+  const isRemoved = cause instanceof NodeFault && cause.kind === FaultKind.MemberRemoved;
+  return isRemoved ? ServerExitCode.Removed : ServerExitCode.Failed;
+}
+
+function textOf(cause: unknown): string {
+  return cause instanceof Error ? cause.message : String(cause);
+}

@@ -1,0 +1,110 @@
+/** Starts the node of a server, with its audit log, its JWT keys and its persisted events. */
+
+import type { Log } from '../../include/log.ts';
+import { type AuditSettings, LOG_KEPT_BYTES_MAX } from '../../include/node.ts';
+import { RELEASE } from '../../include/release.ts';
+import type { JwtConfig, ServerConfig } from '../../include/server.ts';
+import { type Clock, createSystemClock } from '../base/clock.ts';
+import type { AuditTrail } from '../node/audit/connection-audit.ts';
+import type { Jwt } from '../node/identity/jwt.ts';
+import type { LogTail } from '../node/member/log-tail.ts';
+import type { Node, NodeOptions } from '../node/node.ts';
+import type { OpenStream } from '../rpc/connections/dial.ts';
+import type { MemberIdentity } from './bootstrap/join.ts';
+import { KeptEvents } from './log/kept-events.ts';
+import { listenPeerUrl, memberAddress } from './urls.ts';
+
+/** What a server has gathered before it starts its node. */
+export type NodeStart = {
+  readonly config: ServerConfig;
+  readonly identity: MemberIdentity;
+  readonly log: Log;
+  /** The recent events of `log`. If given, they are persisted in the data directory. */
+  readonly logTail: LogTail | undefined;
+  readonly jwt: Jwt | undefined;
+  /** The secret with which the node's front-end threads authenticate. */
+  readonly secret: string;
+  readonly dial: OpenStream | undefined;
+  readonly onFatal: (cause: unknown) => void;
+};
+
+/** Reads and checks the JWT keys. Returns undefined for simple tokens. @throws NodeFault */
+export async function openJwt(config: JwtConfig | undefined): Promise<Jwt | undefined> {
+  if (config === undefined) return undefined;
+  const { Jwt, readKeyFile } = await import('../node/identity/jwt.ts');
+  const { signMethod, publicKeyFile, privateKeyFile, ttlMs } = config;
+  return new Jwt({
+    signMethod,
+    publicKey: publicKeyFile === undefined ? undefined : readKeyFile('pub-key', publicKeyFile),
+    privateKey: privateKeyFile === undefined ? undefined : readKeyFile('priv-key', privateKeyFile),
+    ttlMs,
+  });
+}
+
+/** Starts a node on this thread. @throws NodeFault, StoreError, KvorumError (as rejection) */
+export async function openNode(
+  start: NodeStart,
+  run: Pick<NodeOptions, 'mark' | 'onRestored'>,
+): Promise<Node> {
+  // Imported here so that they load in parallel with the gateway thread's modules.
+  const { startNode } = await import('../node/node.ts');
+  const { createSystemDisk } = await import('../node/disk/disk.ts');
+  const { config, log, logTail, jwt, dial } = start;
+  const clock = createSystemClock();
+  const audit = config.audit && (await openAudit(config.audit, clock, log));
+  const gate = { tokenTtlMs: config.auth.tokenTtlMs, jwt, audit };
+  const disk = createSystemDisk(config.skipsFsync !== true);
+  const kept = logTail && (await KeptEvents.open(config.dataDir, logTail, clock));
+  const node = await startNode(
+    { ...nodeOptions(start), ...run, clock, gate },
+    dial === undefined ? { disk } : { disk, openStream: dial },
+  );
+  kept?.begin();
+  return {
+    ...node,
+    get member() {
+      return node.member;
+    },
+    stop: (options) => {
+      const stopped = node.stop(options);
+      // Write the events while this node still owns the data directory.
+      kept?.close();
+      return stopped;
+    },
+  };
+}
+
+function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
+  const { config, identity } = start;
+  const listen = listenPeerUrl(config);
+  return {
+    id: identity.id,
+    cluster: identity.cluster,
+    hasRunBefore: identity.hasRunBefore ?? false,
+    dataDir: config.dataDir,
+    place: memberAddress(config.advertisePeerUrls[0]),
+    ...(listen === undefined ? {} : { listen: memberAddress(listen) }),
+    listens: listen !== undefined || config.listenPeerUrls === 'advertised',
+    forcesNewCluster: config.forceNewCluster !== undefined,
+    bumpRevision: config.forceNewCluster?.bumpRevision ?? 0,
+    heartbeatMs: config.heartbeatMs,
+    electionMs: config.electionMs,
+    reads: config.reads,
+    logKept: { entriesMax: config.logEntriesKept, bytesMax: LOG_KEPT_BYTES_MAX },
+    watchProgressMs: config.watchProgressMs,
+    slowRequestMs: config.slowRequestMs,
+    maintenance: config.maintenance,
+    limits: config.limits,
+    connectionsMax: config.connectionsMax,
+    tls: config.tls,
+    secret: start.secret,
+    version: RELEASE,
+    log: start.log,
+    onFatal: start.onFatal,
+  };
+}
+
+async function openAudit(settings: AuditSettings, clock: Clock, log: Log): Promise<AuditTrail> {
+  const { openAuditFile } = await import('../node/audit/audit-file.ts');
+  return openAuditFile(settings, clock, log);
+}

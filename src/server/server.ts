@@ -1,0 +1,184 @@
+/**
+ * Starts and stops a server: a node and its front-end threads. Every server starts here.
+ *
+ * Start-up first checks what can fail without side effects, then finds the member's identity, which
+ * may add it to a cluster, and then opens the node and its ports. This file installs no signal
+ * handlers and never ends the process; foreground.ts does that.
+ */
+
+import type { Duplex } from 'node:stream';
+import { type Log, NO_LOG } from '../../include/log.ts';
+import type { NodeId } from '../../include/node.ts';
+import type { ServerConfig } from '../../include/server.ts';
+import type { Node, StopOptions } from '../node/node.ts';
+import type { OpenStream } from '../rpc/connections/dial.ts';
+import { End, openEnd } from '../rpc/connections/memory-pair.ts';
+import { createStateVersionMemory } from '../rpc/connections/state-version.ts';
+import { announceMember, findIdentity } from './bootstrap/identity.ts';
+import { prepareDataDir } from './etcd-import/data-dir.ts';
+import type { ServerLog } from './log/log.ts';
+import { type NodeStart, openJwt, openNode } from './open-node.ts';
+import type { StartObserver } from './start-observer.ts';
+import { checkPortsFree } from './threads/busy-ports.ts';
+import { createFrontends, gatewayListeners, generateSecret } from './threads/frontends.ts';
+import { choosePort, listenPeerUrl, ownEndpoint } from './urls.ts';
+
+/** What the caller provides to a server, apart from its configuration. */
+export type ServerHost = StartObserver & {
+  /** Called if the server cannot continue. End the process, or at least the thread. */
+  readonly onFatal: (cause: unknown, log: Log) => void;
+  /** Called when the member's identity is known and its log is open, before the node starts. */
+  readonly onStarting?: (log: Log, reopenLog: () => void) => void;
+  /** Receives the events of a server whose configuration has no log. */
+  readonly log?: Log | undefined;
+  /** True inside another application, whose V8 settings and options the server leaves alone. */
+  readonly isEmbedded?: boolean;
+  /** The secret of front-end threads that the caller runs itself. Default: a random one. */
+  readonly secret?: string;
+  /** Dials other members. Default: TCP. */
+  readonly dial?: OpenStream;
+};
+
+/** A running server. */
+export type Server = {
+  readonly id: NodeId;
+  /** Returns the node. It is a new object after the member has rejoined a restored cluster. */
+  readonly node: () => Node;
+  /** Closes the ports and stops the node. Resolves when the data directory is released. */
+  readonly stop: (options?: StopOptions) => Promise<void>;
+};
+
+/** One run of the node and its front-end threads. */
+type Run = {
+  readonly node: Node;
+  /** Resolves with the new cluster id if peers report that the cluster was restored. */
+  readonly restored: Promise<bigint>;
+  readonly stop: (options?: StopOptions) => Promise<void>;
+};
+
+/**
+ * Starts a server. Resolves when all its ports are open.
+ *
+ * @throws ServerError, NodeFault, StoreError, KvorumError (as rejection); nothing is left running
+ */
+export async function startServer(given: ServerConfig, host: ServerHost): Promise<Server> {
+  const jwt = await openJwt(given.auth.jwt);
+  if (!given.gateway.isOptional) await checkPortsFree(gatewayListeners(given));
+  const prepared = await withCertificates(await prepareDataDir(given, host));
+  const identity = await findIdentity(prepared, host);
+  const config = await withPeerPort(prepared);
+  const ownLog = await openLog(config, identity.id);
+  const log = ownLog?.log ?? host.log ?? NO_LOG;
+  for (const warning of config.warnings) log.warn(warning);
+  host.onStarting?.(log, () => ownLog?.reopen());
+  const start: NodeStart = {
+    config,
+    identity,
+    log,
+    logTail: ownLog?.log.memory,
+    jwt,
+    secret: host.secret ?? generateSecret(),
+    dial: host.dial,
+    onFatal: (cause) => host.onFatal(cause, log),
+  };
+  return supervise(start, host, await startRun(start, host));
+}
+
+async function withCertificates(config: ServerConfig): Promise<ServerConfig> {
+  if (config.selfSigned === undefined) return config;
+  const { withSelfSigned } = await import('./self-signed.ts');
+  return { ...config, tls: await withSelfSigned(config, config.selfSigned) };
+}
+
+async function withPeerPort(config: ServerConfig): Promise<ServerConfig> {
+  const url = listenPeerUrl(config);
+  return url === undefined ? config : { ...config, listenPeerUrls: [await choosePort(url)] };
+}
+
+async function openLog({ log }: ServerConfig, id: NodeId): Promise<ServerLog | undefined> {
+  return log && (await import('./log/log.ts')).openServerLog(id, log);
+}
+
+/** Keeps a server running until it is stopped, and restarts it into a restored cluster. */
+function supervise(first: NodeStart, host: ServerHost, firstRun: Run): Server {
+  let run = firstRun;
+  let isStopping = false;
+  let requestStop: (request: { readonly options: StopOptions | undefined }) => void = () => {};
+  const stopRequested = new Promise<Parameters<typeof requestStop>[0]>((resolve) => {
+    requestStop = resolve;
+  });
+  const runUntilStopped = async (): Promise<void> => {
+    for (let start = first; ; ) {
+      const outcome = await Promise.race([stopRequested, run.restored]);
+      if (typeof outcome !== 'bigint') return run.stop(outcome.options);
+      await run.stop();
+      start = await intoRestoredCluster(start, outcome);
+      run = await startRun(start, host);
+    }
+  };
+  const ended = runUntilStopped();
+  ended.catch((cause: unknown) => {
+    // After a stop request, the caller receives the failure from `stop`.
+    if (!isStopping) first.onFatal(cause);
+  });
+  return {
+    id: first.identity.id,
+    node: () => run.node,
+    stop: (options) => {
+      isStopping = true;
+      requestStop({ options });
+      return ended;
+    },
+  };
+}
+
+/** Prepares an empty member of a restored cluster for a start with that cluster's id. */
+async function intoRestoredCluster(start: NodeStart, clusterId: bigint): Promise<NodeStart> {
+  const { config, identity, log } = start;
+  log.warn('rejoining a restored cluster', { clusterId: clusterId.toString(16) });
+  const { adoptRestoredCluster } = await import('../node/start/restore.ts');
+  await adoptRestoredCluster(config.dataDir, identity.id, identity.cluster.clusterId, clusterId);
+  return { ...start, identity: { ...identity, cluster: { ...identity.cluster, clusterId } } };
+}
+
+/** Starts a node and its front-end threads in parallel. Their ports open after the node's. */
+async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
+  const { config, identity, log, secret } = start;
+  let node: Node | undefined;
+  let onRestored: (clusterId: bigint) => void = () => {};
+  const restored = new Promise<bigint>((resolve) => {
+    onRestored = resolve;
+  });
+  const mark = createStateVersionMemory();
+  const frontends = await createFrontends(config, {
+    id: identity.id,
+    clusterId: identity.cluster.clusterId,
+    secret,
+    mark,
+    log,
+    isEmbedded: host.isEmbedded ?? false,
+    connect: (memory) => node?.adopt(openEnd(memory, End.Second), 'this process'),
+  });
+  try {
+    node = await openNode(start, config.followsRestore ? { mark, onRestored } : { mark });
+    await frontends.open();
+  } catch (cause) {
+    await frontends.stop();
+    await node?.stop();
+    throw cause;
+  }
+  const running = node;
+  const stopping = new AbortController();
+  const openOwn = (): Duplex => running.openStream();
+  const own = { endpoint: ownEndpoint(config), tls: config.tls, secret, openOwn };
+  announceMember(config, { id: identity.id, node: own, log, stopped: stopping.signal }, host);
+  return {
+    node: running,
+    restored,
+    stop: async (options) => {
+      stopping.abort();
+      await frontends.stop();
+      await running.stop(options);
+    },
+  };
+}

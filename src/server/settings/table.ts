@@ -1,0 +1,601 @@
+/**
+ * The definition of every server setting. A setting's name is its flag (`--data-dir`), its key in a
+ * config file (`data-dir`) and, in upper case, its variable (`KVORUM_DATA_DIR`). Validation, help
+ * and the configuration reference are derived from this table.
+ */
+
+import { DNS_STALE_MS } from '../../../include/dns.ts';
+import {
+  ETCD_VERSION,
+  etcdRelease,
+  GATEWAY_CONNECTIONS_MAX,
+  GATEWAY_CONNECTIONS_PER_ADDRESS_MAX,
+  GATEWAY_THREADS_MAX,
+} from '../../../include/gateway.ts';
+import { QUOTA_BYTES } from '../../../include/kvstore.ts';
+import { LIMITS, REQUEST_BYTES_CEILING, TXN_OPS_CEILING } from '../../../include/limits.ts';
+import { LOG_LEVELS } from '../../../include/log.ts';
+import {
+  AUDIT_FILE_BYTES,
+  AUDIT_FILES,
+  AUDIT_LEVELS,
+  CORRUPT_CHECK_MS,
+  ELECTION_MS,
+  HEARTBEAT_MS,
+  LOG_KEPT_ENTRIES_MAX,
+  NODE_ID_MAX,
+  READ_MODES,
+  SCRUB_MS,
+  SLOW_REQUEST_MS,
+  TICK_MS,
+} from '../../../include/node.ts';
+import {
+  CONNECTIONS_MAX,
+  CONNECTIONS_PER_ADDRESS_MAX,
+  PING_INTERVAL_MS,
+} from '../../../include/rpc.ts';
+import { TLS_VERSIONS } from '../../../include/tls.ts';
+import { COLLECTOR_ADDRESS, SAMPLES_MAX } from '../../../include/tracing.ts';
+import { BCRYPT_COST, BCRYPT_COST_MAX, BCRYPT_COST_MIN } from '../../base/passwords/passwords.ts';
+import { TOKEN_TTL_MS } from '../../node/identity/token-expiry.ts';
+import { REGISTRY_URL } from './registry-url.ts';
+import {
+  ADDRESS,
+  ADDRESS_OR_NONE,
+  BOOLEAN,
+  choice,
+  duration,
+  ETCD_RELEASE,
+  FILE,
+  integer,
+  LISTEN_URL,
+  listOf,
+  QUOTA,
+  type SettingType,
+  size,
+  text,
+  timeIn,
+} from './setting-types.ts';
+
+/** The headings under which help and the reference list the settings. */
+export const SettingGroup = {
+  Member: 'Member',
+  Bootstrap: 'Joining and discovery',
+  Recovery: 'Disaster recovery',
+  Raft: 'Raft',
+  Storage: 'Storage',
+  Limits: 'Limits',
+  ClientPort: 'Client port',
+  Tls: 'TLS',
+  Auth: 'Authentication and auditing',
+  Dns: 'DNS',
+  Monitoring: 'Logging, metrics and tracing',
+} as const;
+/** One of the values of SettingGroup. */
+export type SettingGroup = (typeof SettingGroup)[keyof typeof SettingGroup];
+
+/** The definition of one setting. */
+export type Setting<T = unknown> = {
+  readonly group: SettingGroup;
+  readonly type: SettingType<T>;
+  readonly default?: T;
+  /** For a setting without a default value: describes what the server uses instead. */
+  readonly whenUnset?: string;
+  /** Set if the setting is about a single process, so that `kvorum dev` does not have it. */
+  readonly isServeOnly?: true;
+  /** One sentence that makes sense without the neighbouring settings. */
+  readonly description: string;
+};
+
+/** The largest revision bump. Revisions must stay below 2^53, also after many bumps. */
+const BUMP_MAX = 100_000_000_000_000;
+
+/** Minimum peer timeout: two ping intervals, which tolerates one late ping. */
+const PEER_TIMEOUT_MS_MIN = 2 * PING_INTERVAL_MS;
+
+/** Rejects a number that was meant as megabytes. */
+const MEMORY_LIMIT_BYTES_MIN = 64 * 1024 * 1024;
+
+/** Enough for a few lines. */
+const AUDIT_FILE_BYTES_MIN = 10_000;
+
+/** The upper bound is Linux's default ceiling on open files per process. */
+const CONNECTION_COUNT = integer(1, 1_048_576, 'a number of connections,');
+
+/** All settings by name, in the order of the help text. */
+export const SETTINGS = {
+  id: {
+    group: SettingGroup.Member,
+    type: integer(0, NODE_ID_MAX, 'a node id, a number'),
+    isServeOnly: true,
+    description: 'ID of this node in nodes.conf',
+  },
+  conf: {
+    group: SettingGroup.Member,
+    type: FILE,
+    whenUnset: 'nodes.conf',
+    description: 'File that lists the initial members, one "id address port" per line',
+  },
+  'data-dir': {
+    group: SettingGroup.Member,
+    type: text('a directory path'),
+    default: 'data',
+    description: 'Directory that holds the write-ahead log and the store',
+  },
+  name: {
+    group: SettingGroup.Member,
+    type: text('a name'),
+    isServeOnly: true,
+    description: 'Name of a member that joins or discovers its cluster',
+  },
+  listen: {
+    group: SettingGroup.Member,
+    type: ADDRESS,
+    whenUnset: '127.0.0.1:7001 for a single node',
+    isServeOnly: true,
+    description:
+      'Address (host:port) for peers and native clients of a node that has no nodes.conf',
+  },
+  'client-port': {
+    group: SettingGroup.Member,
+    type: integer(1, 65_535, 'a port, a number'),
+    whenUnset: '2379 for a single node',
+    isServeOnly: true,
+    description: 'Port for etcd clients and the web UI of a node that has no nodes.conf',
+  },
+
+  join: {
+    group: SettingGroup.Bootstrap,
+    type: listOf(text('host:port'), 'a list of host:port'),
+    isServeOnly: true,
+    description: 'Addresses of members of a running cluster to join, instead of using a nodes.conf',
+  },
+  learner: {
+    group: SettingGroup.Bootstrap,
+    type: BOOLEAN,
+    default: false,
+    isServeOnly: true,
+    description: 'Join the cluster as a learner, which replicates the log but does not vote',
+  },
+  discovery: {
+    group: SettingGroup.Bootstrap,
+    type: REGISTRY_URL,
+    isServeOnly: true,
+    description:
+      'URL of a discovery registry in which the members of a new cluster find each other',
+  },
+  'discovery-srv': {
+    group: SettingGroup.Bootstrap,
+    type: text('a domain name'),
+    isServeOnly: true,
+    description: 'Domain whose _kvorum._tcp SRV records list the members of a new cluster',
+  },
+  'discovery-dns': {
+    group: SettingGroup.Bootstrap,
+    type: text('address:port'),
+    whenUnset: "the system's servers",
+    isServeOnly: true,
+    description: 'DNS server (address:port) to query for SRV discovery',
+  },
+
+  'force-new-cluster': {
+    group: SettingGroup.Recovery,
+    type: BOOLEAN,
+    default: false,
+    isServeOnly: true,
+    description: 'Continue as a single-member cluster after the other members are permanently lost',
+  },
+  'bump-revision': {
+    group: SettingGroup.Recovery,
+    type: integer(0, BUMP_MAX),
+    default: 0,
+    isServeOnly: true,
+    description:
+      'Amount to add to the revision when forcing a new cluster, so that no revision is reused',
+  },
+  'mark-compacted': {
+    group: SettingGroup.Recovery,
+    type: BOOLEAN,
+    default: false,
+    isServeOnly: true,
+    description:
+      'Compact the history, which ends older watches; required when bumping the revision',
+  },
+
+  'heartbeat-interval': {
+    group: SettingGroup.Raft,
+    type: timeIn('milliseconds', TICK_MS),
+    default: HEARTBEAT_MS,
+    description: "Milliseconds between a leader's heartbeats",
+  },
+  'election-timeout': {
+    group: SettingGroup.Raft,
+    type: timeIn('milliseconds', TICK_MS),
+    default: ELECTION_MS,
+    description:
+      'Milliseconds without a leader before a follower starts an election; at least 5 heartbeats',
+  },
+  reads: {
+    group: SettingGroup.Raft,
+    type: choice(READ_MODES),
+    default: 'quorum',
+    description:
+      'How linearizable reads are confirmed: quorum (a round trip) or lease (relies on clocks)',
+  },
+  'log-entries-kept': {
+    group: SettingGroup.Raft,
+    type: integer(0),
+    default: LOG_KEPT_ENTRIES_MAX,
+    description:
+      'Log entries kept for lagging followers; a follower that lags further gets a snapshot',
+  },
+  'raft-read-timeout': {
+    group: SettingGroup.Raft,
+    type: duration(PEER_TIMEOUT_MS_MIN),
+    default: LIMITS.peerReadMs,
+    description: 'Close a peer connection on which nothing is received for this long',
+  },
+  'raft-write-timeout': {
+    group: SettingGroup.Raft,
+    type: duration(PEER_TIMEOUT_MS_MIN),
+    whenUnset: 'no limit',
+    description: 'Close a peer connection whose peer reads nothing that it is sent for this long',
+  },
+  'max-learners': {
+    group: SettingGroup.Raft,
+    type: integer(1),
+    default: LIMITS.learnersMax,
+    description: 'Maximum number of permanent learners in the cluster',
+  },
+
+  'quota-bytes': {
+    group: SettingGroup.Storage,
+    type: QUOTA,
+    default: QUOTA_BYTES,
+    description:
+      'Store size in use that raises the NOSPACE alarm (0 is the default, negative is the maximum)',
+  },
+  'auto-compaction-mode': {
+    group: SettingGroup.Storage,
+    type: choice(['periodic', 'revision']),
+    default: 'periodic',
+    description:
+      'Whether automatic compaction retains history by age (periodic) or by count (revision)',
+  },
+  'auto-compaction-retention': {
+    group: SettingGroup.Storage,
+    type: text('a time, or a number of hours or revisions'),
+    default: '0',
+    description:
+      'History that automatic compaction retains: a time (5m), hours, or revisions (0 disables)',
+  },
+  'corrupt-check-time': {
+    group: SettingGroup.Storage,
+    type: duration(),
+    default: CORRUPT_CHECK_MS,
+    description:
+      'Interval at which the members compare their stores to detect corruption (0 disables)',
+  },
+  'scrub-time': {
+    group: SettingGroup.Storage,
+    type: duration(),
+    default: SCRUB_MS,
+    description: 'Interval at which a node verifies its whole store file (0 disables)',
+  },
+
+  'max-request-bytes': {
+    group: SettingGroup.Limits,
+    type: size(1, REQUEST_BYTES_CEILING),
+    default: LIMITS.requestBytesMax,
+    description: 'Maximum size of a write request, up to 10MiB; use the same value on all members',
+  },
+  'max-txn-ops': {
+    group: SettingGroup.Limits,
+    type: integer(1, TXN_OPS_CEILING),
+    default: LIMITS.txnOpsMax,
+    description: 'Maximum number of operations in a transaction; use the same value on all members',
+  },
+  'memory-limit-bytes': {
+    group: SettingGroup.Limits,
+    type: size(MEMORY_LIMIT_BYTES_MIN),
+    whenUnset: 'the cgroup limit, or the RAM',
+    description: 'Amount of memory from which response and buffer limits are derived',
+  },
+  'connections-max': {
+    group: SettingGroup.Limits,
+    type: CONNECTION_COUNT,
+    default: CONNECTIONS_MAX,
+    description: 'Maximum number of open connections from native clients',
+  },
+  'connections-per-address-max': {
+    group: SettingGroup.Limits,
+    type: CONNECTION_COUNT,
+    default: CONNECTIONS_PER_ADDRESS_MAX,
+    description: 'Maximum number of open connections from native clients at one IP address',
+  },
+  'client-port-connections-max': {
+    group: SettingGroup.Limits,
+    type: CONNECTION_COUNT,
+    default: GATEWAY_CONNECTIONS_MAX,
+    description: 'Maximum number of open connections to the client port',
+  },
+  'client-port-connections-per-address-max': {
+    group: SettingGroup.Limits,
+    type: CONNECTION_COUNT,
+    default: GATEWAY_CONNECTIONS_PER_ADDRESS_MAX,
+    description: 'Maximum number of open connections to the client port from one IP address',
+  },
+
+  'listen-ui': {
+    group: SettingGroup.ClientPort,
+    type: ADDRESS,
+    description: 'Additional address (host:port) that serves the web UI and the API that it calls',
+  },
+  'no-ui': {
+    group: SettingGroup.ClientPort,
+    type: BOOLEAN,
+    default: false,
+    description: 'Do not serve the web UI at /ui/ on the client port',
+  },
+  'no-v2': {
+    group: SettingGroup.ClientPort,
+    type: BOOLEAN,
+    default: false,
+    description: "Do not serve etcd's v2 API on the client port",
+  },
+  'report-version': {
+    group: SettingGroup.ClientPort,
+    type: ETCD_RELEASE,
+    default: etcdRelease(ETCD_VERSION)!,
+    description: 'Version of etcd that the client port reports to clients',
+  },
+  'gateway-threads': {
+    group: SettingGroup.ClientPort,
+    type: integer(1, GATEWAY_THREADS_MAX),
+    whenUnset: '1 to 3, by core count',
+    description: 'Number of threads that serve the client port',
+  },
+  cors: {
+    group: SettingGroup.ClientPort,
+    type: listOf(text('an origin'), 'a list of origins'),
+    default: ['*'],
+    description:
+      'Origins allowed to make cross-origin (CORS) requests, such as https://example.com',
+  },
+  'host-whitelist': {
+    group: SettingGroup.ClientPort,
+    type: listOf(text('a host name'), 'a list of host names'),
+    default: ['*'],
+    description: 'Host names accepted in the Host header of plaintext HTTP requests',
+  },
+  'max-concurrent-streams': {
+    group: SettingGroup.ClientPort,
+    type: integer(1, 2 ** 32 - 1),
+    default: LIMITS.streamsMax,
+    description: 'Maximum number of concurrent requests per gRPC connection',
+  },
+  'grpc-keepalive-min-time': {
+    group: SettingGroup.ClientPort,
+    type: duration(),
+    default: LIMITS.pingMinMs,
+    description:
+      "Minimum interval between a gRPC client's pings; a client that pings faster is disconnected",
+  },
+  'grpc-keepalive-interval': {
+    group: SettingGroup.ClientPort,
+    type: duration(),
+    default: LIMITS.pingAfterMs,
+    description:
+      'Send a keepalive ping on a gRPC connection that has been idle for this long (0 disables)',
+  },
+  'grpc-keepalive-timeout': {
+    group: SettingGroup.ClientPort,
+    type: duration(),
+    default: LIMITS.pingTimeoutMs,
+    description:
+      'Close a gRPC connection if a keepalive ping is not acknowledged in this time (0 disables)',
+  },
+
+  'cert-file': {
+    group: SettingGroup.Tls,
+    type: FILE,
+    description: 'Server certificate (PEM); enables TLS for clients and peers',
+  },
+  'key-file': {
+    group: SettingGroup.Tls,
+    type: FILE,
+    description: 'Private key (PEM) of the server certificate',
+  },
+  'trusted-ca-file': {
+    group: SettingGroup.Tls,
+    type: FILE,
+    description: 'CA bundle used to verify client and peer certificates',
+  },
+  'crl-file': {
+    group: SettingGroup.Tls,
+    type: FILE,
+    description: 'Certificate revocation list (CRL); the certificates in it are rejected',
+  },
+  'client-cert-auth': {
+    group: SettingGroup.Tls,
+    type: BOOLEAN,
+    default: false,
+    description: 'Require clients to present a certificate signed by a trusted CA (mTLS)',
+  },
+  'peer-cert-file': {
+    group: SettingGroup.Tls,
+    type: FILE,
+    whenUnset: 'the server certificate',
+    description: 'Certificate (PEM) presented to peers',
+  },
+  'peer-key-file': {
+    group: SettingGroup.Tls,
+    type: FILE,
+    description: 'Private key (PEM) of the peer certificate',
+  },
+  'peer-trusted-ca-file': {
+    group: SettingGroup.Tls,
+    type: FILE,
+    whenUnset: 'the CA bundle for clients',
+    description: 'CA bundle used to verify peer certificates',
+  },
+  'tls-min-version': {
+    group: SettingGroup.Tls,
+    type: choice(TLS_VERSIONS),
+    whenUnset: 'TLS1.2',
+    description: 'Oldest TLS version to accept: TLS1.2 or TLS1.3',
+  },
+  'tls-allow-plain': {
+    group: SettingGroup.Tls,
+    type: BOOLEAN,
+    default: false,
+    description: 'Also accept plaintext connections, while a running cluster migrates to TLS',
+  },
+
+  'auth-token': {
+    group: SettingGroup.Auth,
+    type: text('simple, or jwt with its options'),
+    default: 'simple',
+    description:
+      'Type of auth tokens: simple, or jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m',
+  },
+  'auth-token-ttl': {
+    group: SettingGroup.Auth,
+    type: timeIn('seconds', 1),
+    default: TOKEN_TTL_MS / 1_000,
+    description: 'Seconds for which a simple auth token stays valid after its last use',
+  },
+  'bcrypt-cost': {
+    group: SettingGroup.Auth,
+    type: integer(BCRYPT_COST_MIN, BCRYPT_COST_MAX),
+    default: BCRYPT_COST,
+    description: 'bcrypt cost of new password hashes; each step doubles the CPU time',
+  },
+  'audit-log': {
+    group: SettingGroup.Auth,
+    type: FILE,
+    description: 'File to which the audit log is written, one JSON line per request',
+  },
+  'audit-log-level': {
+    group: SettingGroup.Auth,
+    type: choice(AUDIT_LEVELS),
+    default: 'writes',
+    description:
+      'Requests to audit: refusals (rejected ones), writes (also changes) or reads (all)',
+  },
+  'audit-log-size': {
+    group: SettingGroup.Auth,
+    type: size(AUDIT_FILE_BYTES_MIN),
+    default: AUDIT_FILE_BYTES,
+    description: 'Size at which the audit log file is rotated',
+  },
+  'audit-log-files': {
+    group: SettingGroup.Auth,
+    type: integer(1),
+    default: AUDIT_FILES,
+    description: 'Number of rotated audit log files to keep',
+  },
+
+  'listen-dns': {
+    group: SettingGroup.Dns,
+    type: ADDRESS_OR_NONE,
+    default: 'none',
+    description:
+      'Address (host:port, or none) of a DNS server for services, members and /skydns/ keys',
+  },
+  'dns-zones': {
+    group: SettingGroup.Dns,
+    type: listOf(text('a domain name'), 'a list of domain names'),
+    whenUnset: 'all',
+    description: 'Domains whose /skydns/ keys the DNS server serves',
+  },
+  'dns-stale': {
+    group: SettingGroup.Dns,
+    type: duration(),
+    default: DNS_STALE_MS,
+    description: 'How long the DNS server keeps serving its last records while there is no quorum',
+  },
+
+  'log-level': {
+    group: SettingGroup.Monitoring,
+    type: choice(LOG_LEVELS),
+    default: 'info',
+    description: 'Lowest level of events to log: debug, info, warn or error',
+  },
+  'log-file': {
+    group: SettingGroup.Monitoring,
+    type: FILE,
+    whenUnset: 'stdout',
+    isServeOnly: true,
+    description: 'File to which the server log is written; SIGHUP reopens it',
+  },
+  'warning-unary-request-duration': {
+    group: SettingGroup.Monitoring,
+    type: duration(),
+    default: SLOW_REQUEST_MS,
+    description: 'Log a request that takes at least this long, with a breakdown of its latency',
+  },
+  'warning-apply-duration': {
+    group: SettingGroup.Monitoring,
+    type: duration(),
+    default: LIMITS.slowApplyMs,
+    description: 'Count a log entry as slow if applying it takes at least this long',
+  },
+  'listen-metrics-urls': {
+    group: SettingGroup.Monitoring,
+    type: listOf(LISTEN_URL, 'a list of http://host:port or https://host:port'),
+    description: 'Additional URLs (http://host:port) that serve only metrics and health checks',
+  },
+  'enable-distributed-tracing': {
+    group: SettingGroup.Monitoring,
+    type: BOOLEAN,
+    default: false,
+    description: 'Export OpenTelemetry traces of requests to a collector',
+  },
+  'distributed-tracing-address': {
+    group: SettingGroup.Monitoring,
+    type: ADDRESS,
+    default: ADDRESS.parse(COLLECTOR_ADDRESS)!,
+    description:
+      'Address (host:port) of the OpenTelemetry collector, which must accept OTLP over gRPC',
+  },
+  'distributed-tracing-service-name': {
+    group: SettingGroup.Monitoring,
+    type: text('a name'),
+    default: 'etcd',
+    description: 'Service name in exported traces; use the same name on all members',
+  },
+  'distributed-tracing-instance-id': {
+    group: SettingGroup.Monitoring,
+    type: text('a name'),
+    description: 'Service instance ID that identifies this member in exported traces',
+  },
+  'distributed-tracing-sampling-rate': {
+    group: SettingGroup.Monitoring,
+    type: integer(0, SAMPLES_MAX, 'a number'),
+    default: 0,
+    description: 'Spans sampled per million requests that have no parent trace',
+  },
+} as const satisfies Readonly<Record<string, Setting>>;
+
+/** The name of a setting. */
+export type SettingName = keyof typeof SETTINGS;
+
+/** The names of all settings, in the order of the help text. */
+export const SETTING_NAMES = Object.keys(SETTINGS) as readonly SettingName[];
+
+/** Returns true if a setting has this name. */
+export function isSettingName(name: string): name is SettingName {
+  return Object.hasOwn(SETTINGS, name);
+}
+
+/** Returns a setting's definition, for code that treats all settings alike. */
+export function settingOf(name: SettingName): Setting {
+  return SETTINGS[name];
+}
+
+/** Returns a setting's default as users would write it, or what the server uses without one. */
+export function describeDefault(name: SettingName): string | undefined {
+  const { type, default: value, whenUnset } = settingOf(name);
+  return value === undefined ? whenUnset : type.format(value);
+}

@@ -1,0 +1,120 @@
+/** Creates the front-end threads that a server's configuration asks for: the gateway and DNS. */
+
+import { randomBytes } from 'node:crypto';
+import type { Log } from '../../../include/log.ts';
+import type { NodeId } from '../../../include/node.ts';
+import type { ServerAddresses, ServerConfig } from '../../../include/server.ts';
+import { startThread } from '../../base/thread.ts';
+import type { ListenAddress } from '../../gateway/connections/listen.ts';
+import type { StateVersionMemory } from '../../rpc/connections/state-version.ts';
+import { ownEndpoint } from '../urls.ts';
+import type { ConnectToNode, FrontendThread } from './frontend-supervisor.ts';
+import { WORKER_LIMITS } from './heap.ts';
+import type { FrontendData, StartWorker } from './messages.ts';
+
+const ENTRY_POINTS = {
+  dns: new URL('./dns-thread.ts', import.meta.url),
+  gateway: new URL('./gateway-thread.ts', import.meta.url),
+} as const;
+
+/** The node that front-end threads serve. */
+export type FrontendNode = {
+  readonly id: NodeId;
+  readonly clusterId: bigint;
+  readonly secret: string;
+  readonly log: Log;
+  readonly connect: ConnectToNode;
+  /** Shared memory in which the node signals state changes. Without it, nothing is cached. */
+  readonly mark?: StateVersionMemory;
+  readonly isEmbedded: boolean;
+  /** Whether the web UI can inject faults into the cluster. */
+  readonly canBreak?: boolean;
+};
+
+/** Generates the random secret with which front-end threads authenticate to their node. */
+export function generateSecret(): string {
+  return randomBytes(24).toString('base64url');
+}
+
+/** Returns all addresses that a server's gateway listens on. Without any, there is no gateway. */
+export function gatewayListeners(addresses: ServerAddresses): ListenAddress[] {
+  const metrics = addresses.listenMetricsUrls.map((url) => ({ ...url, isForMetrics: true }));
+  return [...addresses.listenClientUrls, ...metrics];
+}
+
+/** Starts the threads, which load their modules while the node starts. Returns one handle. */
+export async function createFrontends(
+  config: ServerConfig,
+  node: FrontendNode,
+): Promise<FrontendThread> {
+  const created = await Promise.all([createGateway(config, node), createDns(config, node)]);
+  const threads = created.filter((thread) => thread !== undefined);
+  return {
+    open: async () => {
+      for (const thread of threads) await thread.open();
+    },
+    stop: async () => {
+      await Promise.all(threads.map((thread) => thread.stop()));
+    },
+  };
+}
+
+async function createGateway(
+  config: ServerConfig,
+  node: FrontendNode,
+): Promise<FrontendThread | undefined> {
+  const listens = gatewayListeners(config);
+  if (listens.length === 0) return undefined;
+  const { startGatewayThreads } = await import('./gateway-threads.ts');
+  const { isOptional, ...gateway } = config.gateway;
+  const data = {
+    ...frontendData(config, node),
+    ...gateway,
+    kind: 'gateway',
+    listens,
+    mark: node.mark,
+    electionMs: config.electionMs,
+    limits: config.limits,
+    bcryptCost: config.auth.bcryptCost,
+    forwardsOrigins: config.audit !== undefined,
+    canBreak: node.canBreak ?? false,
+  } as const;
+  const thread = await startGatewayThreads(startWorker, data, node.log, node.connect);
+  if (!isOptional) return thread;
+  return optional(thread, (reason) => node.log.warn('client port not served', { reason }));
+}
+
+async function createDns(
+  config: ServerConfig,
+  node: FrontendNode,
+): Promise<FrontendThread | undefined> {
+  if (config.dns === undefined) return undefined;
+  const { startFrontendThread } = await import('./frontend-supervisor.ts');
+  const { listen: place, zones, staleMs, isOptional } = config.dns;
+  const data = { ...frontendData(config, node), kind: 'dns', place, zones, staleMs } as const;
+  const thread = startFrontendThread(startWorker, data, node.log, node.connect);
+  return isOptional ? optional(thread, (reason) => node.log.info('no DNS', { reason })) : thread;
+}
+
+function frontendData(
+  config: ServerConfig,
+  { id, clusterId, secret, isEmbedded }: FrontendNode,
+): FrontendData {
+  return { id, clusterId, secret, isEmbedded, endpoint: ownEndpoint(config), tls: config.tls };
+}
+
+/** Wraps a thread so that a failure to open its port is reported and not thrown. */
+function optional(thread: FrontendThread, report: (reason: string) => void): FrontendThread {
+  return {
+    open: () => thread.open().catch((cause: Error) => report(cause.message)),
+    stop: () => thread.stop(),
+  };
+}
+
+/** An application's Node.js options, such as `--input-type`, may be invalid for a worker. */
+const startWorker: StartWorker = (data) =>
+  startThread(ENTRY_POINTS[data.kind], {
+    workerData: data,
+    resourceLimits: WORKER_LIMITS,
+    ...(data.isEmbedded === true ? { execArgv: [] } : {}),
+  });

@@ -1,0 +1,15 @@
+/** Builds the server configuration of a `kvorum etcd` command line, without starting a server. */
+
+import { PassThrough } from 'node:stream';
+import type { ServerConfig } from '../../../include/server.ts';
+import { readOptions } from '../../../src/commands/etcd/options.ts';
+import { readEtcdConfig } from '../../../src/commands/etcd/server-config.ts';
+import { createTerminal } from '../../../src/commands/terminal/terminal.ts';
+
+export async function configOf(
+  args: readonly string[],
+  environment: Readonly<Record<string, string>> = {},
+): Promise<ServerConfig> {
+  const streams = { input: undefined, output: new PassThrough(), errorOutput: new PassThrough() };
+  return readEtcdConfig(await readOptions(args, environment), createTerminal(streams, environment));
+}
