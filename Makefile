@@ -87,7 +87,7 @@ build/.compiled: $(deps) tsconfig.json tsconfig.build.json package.json $(source
 	touch $@
 
 # The pages at /ui/.
-build/ui.js: $(deps) scripts/ui.ts $(shell find src/ui -type f) include/dashboard.ts
+build/ui.js: $(deps) scripts/ui.ts $(shell find src/ui -type f) include/dashboard.ts src/etcd/protobuf/wire.ts
 	node scripts/ui.ts
 
 # The laboratory at /ui/lab/: a page, and the simulator with the production code.
