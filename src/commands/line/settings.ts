@@ -37,7 +37,7 @@ export const GLOBAL_FLAGS = {
   endpoints: {
     type: 'string',
     requiresArg: true,
-    describe: 'nodes to ask, comma separated',
+    describe: 'addresses (host:port) of the nodes to connect to, comma-separated',
     defaultDescription: `${ENDPOINT_DEFAULT}; if it is down, the members in ./nodes.conf`,
   },
   'write-out': {
@@ -47,45 +47,45 @@ export const GLOBAL_FLAGS = {
     describe: 'output format: simple, json, fields, table or protobuf',
     defaultDescription: 'simple',
   },
-  hex: { type: 'boolean', describe: 'print byte strings as hex' },
+  hex: { type: 'boolean', describe: 'print keys and values in hexadecimal' },
   'dial-timeout': {
     type: 'string',
     requiresArg: true,
-    describe: 'how long a connection may take',
+    describe: 'timeout for establishing a connection',
     defaultDescription: '2s',
   },
   'command-timeout': {
     type: 'string',
     requiresArg: true,
-    describe: 'how long a command may take',
+    describe: 'timeout for a request, including retries',
     defaultDescription: '5s',
   },
   [MAX_REQUEST_BYTES_FLAG]: {
     type: 'string',
     requiresArg: true,
-    describe: 'most bytes of a write, as the nodes are told by the same flag',
+    describe: 'maximum size of a write request; use the value that the servers have',
     defaultDescription: String(REQUEST_BYTES_MAX),
   },
   ...TLS_FLAGS,
   user: {
     type: 'string',
     requiresArg: true,
-    describe: 'who asks: name[:password]; the password is asked for when left out',
+    describe: 'user to authenticate as: name[:password]; prompts if no password is given',
   },
   password: {
     type: 'string',
     requiresArg: true,
-    describe: 'of the user: seen by whoever lists processes',
+    describe: 'password of the user; visible to others in the process list',
   },
   'auth-jwt-token': {
     type: 'string',
     requiresArg: true,
-    describe: 'who asks, by a token, in place of user and password',
+    describe: 'token to authenticate with, instead of a user and password',
   },
   verbose: {
     alias: 'v',
     type: 'boolean',
-    describe: 'show redirects and retries on the error output',
+    describe: 'print redirects and retries to stderr',
   },
 } as const satisfies Flags;
 

@@ -10,14 +10,25 @@ export const TLS_FLAGS = {
   cacert: {
     type: 'string',
     requiresArg: true,
-    describe: 'believe servers that this CA has signed',
+    describe: 'CA bundle used to verify server certificates',
   },
-  cert: { type: 'string', requiresArg: true, describe: 'show this certificate' },
-  key: { type: 'string', requiresArg: true, describe: 'the key of --cert' },
-  'insecure-skip-tls-verify': { type: 'boolean', describe: 'believe any server (for tests)' },
+  cert: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'client certificate (PEM) to present to servers',
+  },
+  key: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'private key (PEM) of the client certificate',
+  },
+  'insecure-skip-tls-verify': {
+    type: 'boolean',
+    describe: 'do not verify server certificates (for tests only)',
+  },
   'insecure-transport': {
     type: 'boolean',
-    describe: 'speak in clear where nothing asks for TLS; with =false TLS is asked for',
+    describe: 'use plaintext unless a flag or an endpoint selects TLS; =false requires TLS',
     defaultDescription: 'true',
   },
 } as const satisfies Readonly<Record<string, Options>>;

@@ -99,7 +99,8 @@ export class JsonGateway {
       url: `${origins[this.#originIndex % origins.length]}${path}`,
       headers: this.#bearer === undefined ? {} : { authorization: this.#bearer },
       body: JSON.stringify(body),
-      ...{ files, agent },
+      files,
+      agent,
       ...(timeoutMs === undefined ? {} : { timeoutMs }),
       ...(serverName === undefined ? {} : { serverName }),
     };

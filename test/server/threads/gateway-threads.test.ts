@@ -37,8 +37,12 @@ class Lines {
 async function twoThreads(): Promise<GatewayWorkerData> {
   const [port = 0, nodePort = 0] = await freePorts(2);
   return {
-    ...{ kind: 'gateway', id: 0, clusterId: 7n, threadCount: 2 },
-    ...{ listens: [{ host: '127.0.0.1', port }], endpoint: `127.0.0.1:${nodePort}` },
+    kind: 'gateway',
+    id: 0,
+    clusterId: 7n,
+    threadCount: 2,
+    listens: [{ host: '127.0.0.1', port }],
+    endpoint: `127.0.0.1:${nodePort}`,
   };
 }
 
