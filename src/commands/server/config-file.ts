@@ -38,8 +38,14 @@ const OLDER_BOOLEANS = new Map([
 export function readConfigFile(path: string): FileSettings {
   const lineCounter = new LineCounter();
   const options = { lineCounter, prettyErrors: false, uniqueKeys: false };
-  const document = parseDocument(readText(path), options);
+  const text = readText(path);
+  const document = parseDocument(text, options);
   const lineAt = (offset = 0): string => `${path}:${lineCounter.linePos(offset).line}`;
+  // YAML would take this space, which comes with text copied from a web page, as part of the key.
+  const pasted = text.search(/^[\w-]+:\u00a0/m);
+  if (pasted >= 0) {
+    throw fileError(`${lineAt(pasted)}: a no-break space follows the colon; type a normal space`);
+  }
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined) {
     const isSecond = problem.code === 'MULTIPLE_DOCS';

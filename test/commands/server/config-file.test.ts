@@ -91,6 +91,7 @@ for (const [content, message] of [
   ['audit-log: true', ':1: audit-log is a boolean: expected a file path'],
   ['data-dir: [a, b]', ':1: data-dir is a list: expected a directory path'],
   ['cert-file:\n  path: a', ':1: cert-file is a map: expected a file path'],
+  ['id: 1\nname:\u00a0a', ':2: a no-break space follows the colon'],
   ['cors: []', ':1: cors is an empty list: expected a list of origins'],
   ['cors: *', ':1: invalid YAML: '],
   ['cors: *.example', ':1: cors is an alias without an anchor'],
