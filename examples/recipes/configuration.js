@@ -10,16 +10,17 @@
  */
 
 import { connect, ErrorCode, transact } from 'kvorum';
-import { connectForLong, readCommandLine } from './start.js';
+import { connectWithoutTimeout, readCommandLine } from './start.js';
 
 const KEY = 'configuration/shop';
 
-const { endpoints, words } = readCommandLine();
-const [command = 'follow', ...rest] = words;
+const { endpoints, positionals } = readCommandLine();
+const [command = 'follow', ...rest] = positionals;
 const commands = { follow, set, history, rollback };
-const client = command === 'follow' ? await connectForLong(endpoints) : connect({ endpoints });
+const client =
+  command === 'follow' ? await connectWithoutTimeout(endpoints) : connect({ endpoints });
 try {
-  if (!Object.hasOwn(commands, command)) throw new Error(`there is no command ${command}`);
+  if (!Object.hasOwn(commands, command)) throw new Error(`unknown command ${command}`);
   await commands[command](...rest);
 } catch (error) {
   console.error(error.message);
@@ -33,9 +34,9 @@ async function follow() {
   for await (const { modRevision, value } of versions()) {
     try {
       settings = JSON.parse(value);
-      console.log(`revision ${modRevision}: runs with ${JSON.stringify(settings)}`);
+      console.log(`revision ${modRevision}: using ${JSON.stringify(settings)}`);
     } catch (error) {
-      console.log(`revision ${modRevision}: ${error.message}; still ${JSON.stringify(settings)}`);
+      console.log(`revision ${modRevision}: ${error.message}; keeping ${JSON.stringify(settings)}`);
     }
   }
 }
@@ -57,10 +58,10 @@ async function* versions() {
 
 /** Changes some settings without overwriting concurrent changes to others. */
 async function set(...changes) {
-  const { revision } = await transact(client, async (memory) => {
-    const before = JSON.parse((await memory.get(KEY)) ?? '{}');
+  const { revision } = await transact(client, async (txn) => {
+    const before = JSON.parse((await txn.get(KEY)) ?? '{}');
     const after = Object.fromEntries(changes.map((change) => change.split(/=(.*)/s, 2)));
-    memory.put(KEY, JSON.stringify({ ...before, ...after }));
+    txn.put(KEY, JSON.stringify({ ...before, ...after }));
   });
   console.log(`revision ${revision}`);
 }
@@ -72,8 +73,8 @@ async function history() {
 }
 
 async function rollback(revision) {
-  const then = await client.get(KEY, { revision: Number(revision) });
-  if (then === undefined) throw new Error(`there was no configuration at revision ${revision}`);
-  const now = await client.put(KEY, then.value);
-  console.log(`revision ${now.revision}: ${then.value}`);
+  const previous = await client.get(KEY, { revision: Number(revision) });
+  if (previous === undefined) throw new Error(`there was no configuration at revision ${revision}`);
+  const written = await client.put(KEY, previous.value);
+  console.log(`revision ${written.revision}: ${previous.value}`);
 }

@@ -9,49 +9,54 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createElection } from 'kvorum';
-import { connectForLong, readCommandLine } from './start.js';
+import { connectWithoutTimeout, readCommandLine } from './start.js';
 
 /** The key that holds the scheduled time of the last completed run. */
-const DONE = 'cron/done';
+const LAST_RUN = 'cron/done';
 
-const { endpoints, every, name, takes } = readCommandLine({
+const {
+  endpoints,
+  every,
+  name,
+  takes: jobSeconds,
+} = readCommandLine({
   every: '5',
   name: `process ${process.pid}`,
   takes: '1',
 });
 const everyMs = Number(every) * 1_000;
-const client = await connectForLong(endpoints);
+const client = await connectWithoutTimeout(endpoints);
 const election = createElection(client, 'cron/leader', { ttlSeconds: 3 });
 
 for (;;) {
-  console.log(`${name} waits to lead`);
+  console.log(`${name} is waiting for leadership`);
   const leadership = await election.campaign(name);
-  console.log(`${name} leads`);
+  console.log(`${name} is the leader`);
   try {
     await lead(leadership);
   } catch (error) {
     if (!leadership.lost.aborted) throw error;
   }
-  console.log(`${name} leads no more`);
+  console.log(`${name} lost leadership`);
   await leadership.resign();
 }
 
 async function lead({ key, token, lost }) {
-  const stillLeads = { key, createRevision: token };
+  const leadershipCheck = { key, createRevision: token };
   for (;;) {
     const timeMs = Math.floor(Date.now() / everyMs) * everyMs;
     const time = new Date(timeMs).toISOString();
-    const done = await client.get(DONE);
+    const lastRun = await client.get(LAST_RUN);
     lost.throwIfAborted();
-    if (done === undefined || time > String(done.value)) {
-      console.log(`${name} begins ${time}`);
+    if (lastRun === undefined || time > String(lastRun.value)) {
+      console.log(`${name} started ${time}`);
       await job(lost);
       const { succeeded } = await client.txn({
-        when: [stillLeads],
-        then: [{ put: DONE, value: time }],
+        when: [leadershipCheck],
+        then: [{ put: LAST_RUN, value: time }],
       });
       if (!succeeded) return;
-      console.log(`${name} has done ${time}`);
+      console.log(`${name} finished ${time}`);
     }
     await sleep(timeMs + everyMs - Date.now(), undefined, { signal: lost });
   }
@@ -62,5 +67,5 @@ async function lead({ key, token, lost }) {
  * transaction above. Other stores should reject a fencing token lower than one they have seen.
  */
 async function job(signal) {
-  await sleep(Number(takes) * 1_000, undefined, { signal });
+  await sleep(Number(jobSeconds) * 1_000, undefined, { signal });
 }

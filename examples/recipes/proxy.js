@@ -7,60 +7,60 @@
  */
 
 import { once } from 'node:events';
-import { request as ask, createServer } from 'node:http';
+import { createServer, request as httpRequest } from 'node:http';
 import { connect } from 'node:net';
 import { pipeline } from 'node:stream';
 import { watchService } from 'kvorum';
-import { connectForLong, readCommandLine } from './start.js';
+import { connectWithoutTimeout, readCommandLine } from './start.js';
 
 /** Timeouts for connecting to an instance, and for an idle connection to it. */
-const CONNECT_MS = 1_000;
-const SILENCE_MS = 10_000;
+const CONNECT_TIMEOUT_MS = 1_000;
+const IDLE_TIMEOUT_MS = 10_000;
 
 const { endpoints, port } = readCommandLine({ port: '8080' });
 let instances = [];
-let turn = 0;
+let requestCount = 0;
 
 const server = createServer(async (request, response) => {
-  const socket = await reachInstance();
-  if (socket === undefined) return refuse(response, 503, 'no instance is there');
+  const socket = await connectToInstance();
+  if (socket === undefined) return sendError(response, 503, 'no instance is available');
   const { method, url, headers } = request;
-  const onward = ask({
+  const upstream = httpRequest({
     createConnection: () => socket,
     method,
     path: url,
     headers: { ...headers, connection: 'close' },
-    timeout: SILENCE_MS,
+    timeout: IDLE_TIMEOUT_MS,
   });
-  onward.on('timeout', () => onward.destroy(new Error('it is silent')));
-  onward.on('error', (error) => refuse(response, 502, error.message));
-  onward.on('response', (answer) => {
-    const { connection, ...others } = answer.headers;
-    response.writeHead(answer.statusCode, others);
-    pipeline(answer, response, () => {}); // an error in either stream destroys both
+  upstream.on('timeout', () => upstream.destroy(new Error('the instance timed out')));
+  upstream.on('error', (error) => sendError(response, 502, error.message));
+  upstream.on('response', (upstreamResponse) => {
+    const { connection, ...others } = upstreamResponse.headers;
+    response.writeHead(upstreamResponse.statusCode, others);
+    pipeline(upstreamResponse, response, () => {}); // an error in either stream destroys both
   });
-  response.on('close', () => onward.destroy());
-  request.pipe(onward);
+  response.on('close', () => upstream.destroy());
+  request.pipe(upstream);
 });
 server.listen(Number(port));
 await once(server, 'listening');
 console.log(`proxy at http://localhost:${server.address().port}`);
 
-const client = await connectForLong(endpoints);
+const client = await connectWithoutTimeout(endpoints);
 for await (const found of watchService(client, 'hello')) {
   instances = [...found.keys()];
   console.log(`instances: ${instances.join(', ') || 'none'}`);
 }
 
 /** Connects to the next instance that accepts. Skipping is safe, because nothing was sent yet. */
-async function reachInstance() {
-  turn += 1;
-  for (const [place] of instances.entries()) {
-    const address = instances[(turn + place) % instances.length];
+async function connectToInstance() {
+  requestCount += 1;
+  for (const [offset] of instances.entries()) {
+    const address = instances[(requestCount + offset) % instances.length];
     const { hostname, port } = new URL(`http://${address}`);
     const socket = connect(Number(port), hostname);
     try {
-      await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_MS) });
+      await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) });
       return socket;
     } catch {
       socket.destroy();
@@ -69,7 +69,7 @@ async function reachInstance() {
   return undefined;
 }
 
-function refuse(response, status, why) {
+function sendError(response, status, message) {
   if (response.headersSent) return response.destroy();
-  response.writeHead(status).end(`${why}\n`);
+  response.writeHead(status).end(`${message}\n`);
 }

@@ -12,15 +12,16 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, ErrorCode } from 'kvorum';
-import { connectForLong, readCommandLine } from './start.js';
+import { connectWithoutTimeout, readCommandLine } from './start.js';
 
 const ITEMS = 'queue/items/';
 const CLAIMS = 'queue/claims/';
 
-const { endpoints, takes, words } = readCommandLine({ takes: '1' });
-const [command = 'work', ...texts] = words;
+const { endpoints, takes: jobSeconds, positionals } = readCommandLine({ takes: '1' });
+const [command = 'work', ...texts] = positionals;
 const commands = { add, work };
-if (!Object.hasOwn(commands, command)) throw new Error('say "add TEXT ..." or "work"');
+if (!Object.hasOwn(commands, command))
+  throw new Error('usage: node queue.js [add TEXT ... | work]');
 await commands[command](texts);
 
 /** Adds items. Each key starts with the current revision, so the keys sort in insertion order. */
@@ -34,28 +35,28 @@ async function add(texts) {
 }
 
 async function work() {
-  const client = await connectForLong(endpoints);
+  const client = await connectWithoutTimeout(endpoints);
   for (;;) {
     const lease = await client.holdLease(3);
     try {
       for (;;) await workOnce(client, lease);
     } catch (error) {
-      const isGone = error.code === ErrorCode.LeaseNotFound || lease.lost.aborted;
-      if (!isGone) throw error;
-      console.log('lost its claim: begins anew');
+      const isLeaseLost = error.code === ErrorCode.LeaseNotFound || lease.lost.aborted;
+      if (!isLeaseLost) throw error;
+      console.log('lease lost: retrying with a new lease');
     }
   }
 }
 
 async function workOnce(client, lease) {
   const { item, claim } = await claimFirst(client, lease);
-  console.log(`begins ${item.value}`);
+  console.log(`started ${item.value}`);
   await job(lease.lost);
   const { succeeded } = await client.txn({
     when: [{ key: claim, lease: lease.id }],
     then: [{ delete: item.key }, { delete: claim }],
   });
-  console.log(succeeded ? `has done ${item.value}` : `was too late with ${item.value}`);
+  console.log(succeeded ? `finished ${item.value}` : `lost the claim on ${item.value}`);
 }
 
 /** Claims the first unclaimed item, waiting for one if necessary. */
@@ -67,7 +68,7 @@ async function claimFirst(client, lease) {
     const claimOf = ({ key }) => String(key).replace(ITEMS, CLAIMS);
     const item = items.kvs.find((each) => !claimed.has(claimOf(each)));
     if (item === undefined) {
-      await changeAfter(client, claims.revision);
+      await waitForChange(client, claims.revision);
       continue;
     }
     const claim = claimOf(item);
@@ -83,7 +84,7 @@ async function claimFirst(client, lease) {
 }
 
 /** Waits for any change to the items or claims after `revision`. */
-async function changeAfter(client, revision) {
+async function waitForChange(client, revision) {
   const watcher = client.watch('queue/', { prefix: true, startRevision: revision + 1 });
   try {
     for await (const { events } of watcher) if (events.length > 0) return;
@@ -94,5 +95,5 @@ async function changeAfter(client, revision) {
 
 /** Processes an item. Stops when `signal` aborts, because another worker then takes the item. */
 async function job(signal) {
-  await sleep(Number(takes) * 1_000, undefined, { signal });
+  await sleep(Number(jobSeconds) * 1_000, undefined, { signal });
 }

@@ -23,22 +23,22 @@ const server = createServer(async (request, response) => {
     const waitSeconds = await admit(request.socket.remoteAddress);
     if (waitSeconds === 0) return response.end('welcome\n');
     response.writeHead(429, { 'Retry-After': waitSeconds });
-    response.end(`too many requests: come back in ${waitSeconds} s\n`);
+    response.end(`too many requests: retry in ${waitSeconds} s\n`);
   } catch (error) {
     response.writeHead(503).end(`${error.message}\n`);
   }
 });
 server.listen(Number(port));
 await once(server, 'listening');
-console.log(`${limit} requests in ${seconds} s at http://localhost:${server.address().port}`);
+console.log(`${limit} requests per ${seconds} s at http://localhost:${server.address().port}`);
 
 /** Counts a request. Returns 0 if it is within the limit, else how many seconds to wait. */
-async function admit(who) {
-  const key = `limits/${who}`;
+async function admit(clientAddress) {
+  const key = `limits/${clientAddress}`;
   for (;;) {
     const pair = await client.get(key);
     if (pair === undefined) {
-      if (await begin(key)) return 0;
+      if (await startWindow(key)) return 0;
     } else if (Number(pair.value) >= Number(limit)) {
       const { ttlSeconds } = await client.leaseTimeToLive(pair.lease);
       return Math.max(ttlSeconds, 1);
@@ -53,7 +53,7 @@ async function admit(who) {
 }
 
 /** Creates a counter that expires with its window. Returns false if it already exists. */
-async function begin(key) {
+async function startWindow(key) {
   const { id } = await client.grantLease(Number(seconds));
   const { succeeded } = await client.compareAndSwap(key, { absent: true }, '1', { lease: id });
   if (!succeeded) await client.revokeLease(id);

@@ -13,7 +13,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Refusal } from './sessions.js';
+import { HttpError } from './sessions.js';
 import { sendResults } from './stream.js';
 
 const BODY_BYTES_MAX = 64 * 1024;
@@ -58,38 +58,40 @@ export function createApplication(sessions) {
     ],
   ];
 
-  async function answer(request, response) {
+  async function handle(request, response) {
     const { pathname } = new URL(request.url, 'http://localhost');
     const file = request.method === 'GET' && FILES.get(pathname);
     if (file) return sendFile(response, ...file);
-    const [, followed] = /^\/sessions\/([^/]+)\/results\/stream$/.exec(pathname) ?? [];
-    if (followed !== undefined) return follow(decode(followed), request, response);
-    const here = routes.filter(([, pattern]) => pattern.test(pathname));
-    if (here.length === 0) throw new Refusal(404, `there is no ${pathname}`);
-    const route = here.find(([method]) => method === request.method);
-    if (route === undefined) throw new Refusal(405, `${request.method} is not for ${pathname}`);
+    const [, streamId] = /^\/sessions\/([^/]+)\/results\/stream$/.exec(pathname) ?? [];
+    if (streamId !== undefined) return streamResults(decode(streamId), request, response);
+    const matches = routes.filter(([, pattern]) => pattern.test(pathname));
+    if (matches.length === 0) throw new HttpError(404, `path not found: ${pathname}`);
+    const route = matches.find(([method]) => method === request.method);
+    if (route === undefined)
+      throw new HttpError(405, `${request.method} is not allowed for ${pathname}`);
     const [, pattern, run, status = 200] = route;
     const [, id = ''] = pattern.exec(pathname);
     sendJson(response, status, await run(decode(id), request));
   }
 
-  async function follow(id, request, response) {
-    if (streamCount >= STREAMS_MAX) throw new Refusal(503, 'too many follow results: ask again');
+  async function streamResults(id, request, response) {
+    if (streamCount >= STREAMS_MAX)
+      throw new HttpError(503, 'too many result streams are open: retry later');
     const ended = new AbortController();
     response.on('close', () => ended.abort());
     streamCount += 1;
     try {
-      const last = Number(request.headers['last-event-id']);
-      await sendResults(sessions, id, last, response, ended.signal);
+      const lastEventId = Number(request.headers['last-event-id']);
+      await sendResults(sessions, id, lastEventId, response, ended.signal);
     } finally {
       streamCount -= 1;
     }
   }
 
   return (request, response) => {
-    answer(request, response).catch((error) => {
+    handle(request, response).catch((error) => {
       if (response.headersSent) return response.destroy();
-      const status = error instanceof Refusal ? error.status : 503;
+      const status = error instanceof HttpError ? error.status : 503;
       sendJson(response, status, { error: error.message });
     });
   };
@@ -99,23 +101,27 @@ export function createApplication(sessions) {
 function checkSession({ title, description = '', options }) {
   const isText = (text) => typeof text === 'string' && text.length <= TEXT_MAX;
   if (!isText(title) || title.trim() === '') {
-    throw new Refusal(400, `"title" has to be a text of 1 to ${TEXT_MAX} characters`);
+    throw new HttpError(400, `"title" must be a string of 1 to ${TEXT_MAX} characters`);
   }
   if (!isText(description)) {
-    throw new Refusal(400, `"description" has to be a text of up to ${TEXT_MAX} characters`);
+    throw new HttpError(400, `"description" must be a string of up to ${TEXT_MAX} characters`);
   }
   const isList = Array.isArray(options) && options.length >= 2 && options.length <= OPTIONS_MAX;
   if (!isList || !options.every((text) => isText(text) && text.trim() !== '')) {
-    throw new Refusal(400, `"options" has to be a list of 2 to ${OPTIONS_MAX} texts`);
+    throw new HttpError(
+      400,
+      `"options" must be a list of 2 to ${OPTIONS_MAX} strings of 1 to ${TEXT_MAX} characters`,
+    );
   }
   return { title, description, options };
 }
 
 /** Validates the body of a vote. */
 function checkVote({ option, voter }) {
-  if (!/^[1-9]\d?$/.test(option)) throw new Refusal(400, '"option" has to be the number of one');
+  if (!/^[1-9]\d?$/.test(option))
+    throw new HttpError(400, '"option" must be an option number, starting at 1');
   if (typeof voter !== 'string' || voter === '' || voter.length > VOTER_MAX) {
-    throw new Refusal(400, `"voter" has to be a name of 1 to ${VOTER_MAX} characters`);
+    throw new HttpError(400, `"voter" must be a string of 1 to ${VOTER_MAX} characters`);
   }
   return { option: String(option), voter };
 }
@@ -125,13 +131,14 @@ async function readJson(request) {
   let sizeBytes = 0;
   for await (const chunk of request) {
     sizeBytes += chunk.length;
-    if (sizeBytes > BODY_BYTES_MAX) throw new Refusal(413, `more than ${BODY_BYTES_MAX} bytes`);
+    if (sizeBytes > BODY_BYTES_MAX)
+      throw new HttpError(413, `the request body exceeds the limit of ${BODY_BYTES_MAX} bytes`);
     chunks.push(chunk);
   }
   try {
     return Object(JSON.parse(Buffer.concat(chunks)));
   } catch (error) {
-    throw new Refusal(400, `the body has to be JSON: ${error.message}`);
+    throw new HttpError(400, `the request body must be JSON: ${error.message}`);
   }
 }
 
@@ -139,7 +146,7 @@ function decode(id) {
   try {
     return decodeURIComponent(id);
   } catch {
-    throw new Refusal(400, `"${id}" is no name of a session`);
+    throw new HttpError(400, `"${id}" is not a valid session ID`);
   }
 }
 

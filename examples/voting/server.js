@@ -51,6 +51,7 @@ async function startCluster() {
   cluster.unref(); // the cluster does not keep this process alive
   process.once('exit', () => cluster.kill('SIGTERM'));
   while (!(await isServing())) {
-    if (cluster.exitCode !== null) throw new Error('the nodes have ended: is one running already?');
+    if (cluster.exitCode !== null)
+      throw new Error('the development cluster exited: check whether its ports are in use');
   }
 }

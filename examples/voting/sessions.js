@@ -19,7 +19,7 @@ const SESSIONS = '/votes/sessions/';
 const BATCH_MAX = 50;
 
 /** A rejected request, with its HTTP status. */
-export class Refusal extends Error {
+export class HttpError extends Error {
   constructor(status, message) {
     super(message);
     this.status = status;
@@ -38,9 +38,9 @@ export class Sessions {
   async create({ title, description, options }) {
     const id = randomUUID();
     const info = { title, description, created_at: Date.now() / 1000, active: true };
-    const puts = options.flatMap((text, place) => [
-      { put: `${SESSIONS}${id}/options/${place + 1}`, value: toJson({ text, id: `${place + 1}` }) },
-      { put: `${SESSIONS}${id}/results/${place + 1}`, value: '0' },
+    const puts = options.flatMap((text, index) => [
+      { put: `${SESSIONS}${id}/options/${index + 1}`, value: toJson({ text, id: `${index + 1}` }) },
+      { put: `${SESSIONS}${id}/results/${index + 1}`, value: '0' },
     ]);
     await this.#client.txn({
       then: [{ put: `${SESSIONS}${id}/info`, value: toJson(info) }, ...puts],
@@ -65,7 +65,7 @@ export class Sessions {
     const root = `${SESSIONS}${id}/`;
     const { kvs, revision } = await this.#client.range(root, { prefix: true });
     const pairs = new Map(kvs.map(({ key, value }) => [String(key).slice(root.length), value]));
-    if (!pairs.has('info')) throw new Refusal(404, `there is no session ${id}`);
+    if (!pairs.has('info')) throw new HttpError(404, `session ${id} not found`);
     const options = [];
     const results = {};
     for (let n = 1; pairs.has(`options/${n}`); n += 1) {
@@ -87,9 +87,9 @@ export class Sessions {
 
   /** Closes a session to further votes. */
   async close(id) {
-    const { result } = await transact(this.#client, async (memory) => {
-      const info = await readInfo(memory, id);
-      memory.put(`${SESSIONS}${id}/info`, toJson({ ...info, active: false }));
+    const { result } = await transact(this.#client, async (txn) => {
+      const info = await readInfo(txn, id);
+      txn.put(`${SESSIONS}${id}/info`, toJson({ ...info, active: false }));
       return { ...info, active: false };
     });
     return result;
@@ -97,7 +97,7 @@ export class Sessions {
 
   /**
    * Yields each change after `revision`: new counts, and the info when the session is closed.
-   * Throws an error that satisfies isTooOld if those revisions have been compacted.
+   * Throws an error that satisfies isCompacted if those revisions have been compacted.
    */
   async *changes(id, revision, signal) {
     const root = `${SESSIONS}${id}/`;
@@ -121,9 +121,9 @@ export class Sessions {
       const batch = votes.splice(0, BATCH_MAX);
       try {
         const outcomes = await this.#count(id, batch);
-        for (const [place, { resolve, reject }] of batch.entries()) {
-          const outcome = outcomes[place];
-          if (outcome instanceof Refusal) reject(outcome);
+        for (const [index, { resolve, reject }] of batch.entries()) {
+          const outcome = outcomes[index];
+          if (outcome instanceof HttpError) reject(outcome);
           else resolve(outcome);
         }
       } catch (error) {
@@ -134,16 +134,16 @@ export class Sessions {
   }
 
   async #count(id, batch) {
-    const { result } = await transact(this.#client, async (memory) => {
+    const { result } = await transact(this.#client, async (txn) => {
       const keyOf = ({ voter }) => `/votes/voters/${id}/${encodeURIComponent(voter)}`;
       const keys = batch.flatMap((vote) => [
         keyOf(vote),
         `${SESSIONS}${id}/results/${vote.option}`,
       ]);
-      const [info] = await Promise.all([readInfo(memory, id), ...keys.map(memory.get)]);
-      if (!info.active) return batch.map(() => new Refusal(409, 'the session is closed'));
+      const [info] = await Promise.all([readInfo(txn, id), ...keys.map(txn.get)]);
+      if (!info.active) return batch.map(() => new HttpError(409, 'the session is closed'));
       const outcomes = [];
-      for (const vote of batch) outcomes.push(await count(memory, id, vote, keyOf(vote)));
+      for (const vote of batch) outcomes.push(await count(txn, id, vote, keyOf(vote)));
       return outcomes;
     });
     return result;
@@ -163,29 +163,29 @@ function readChange(root, events) {
 }
 
 /** Counts one vote within a transaction that has already fetched the keys. */
-async function count(memory, id, { option, voter }, key) {
+async function count(txn, id, { option, voter }, key) {
   const resultKey = `${SESSIONS}${id}/results/${option}`;
-  const before = await memory.get(key);
+  const before = await txn.get(key);
   if (before !== undefined && String(before) !== option) {
-    return new Refusal(409, `${voter} has voted for option ${before}`);
+    return new HttpError(409, `${voter} has already voted for option ${before}`);
   }
-  const votes = await memory.get(resultKey);
-  if (votes === undefined) return new Refusal(400, `there is no option ${option}`);
+  const votes = await txn.get(resultKey);
+  if (votes === undefined) return new HttpError(400, `option ${option} does not exist`);
   if (before === undefined) {
-    memory.put(key, option);
-    memory.put(resultKey, String(Number(votes) + 1));
+    txn.put(key, option);
+    txn.put(resultKey, String(Number(votes) + 1));
   }
-  return { option, votes: Number(await memory.get(resultKey)) };
+  return { option, votes: Number(await txn.get(resultKey)) };
 }
 
-async function readInfo(memory, id) {
-  const info = await memory.get(`${SESSIONS}${id}/info`);
-  if (info === undefined) throw new Refusal(404, `there is no session ${id}`);
+async function readInfo(txn, id) {
+  const info = await txn.get(`${SESSIONS}${id}/info`);
+  if (info === undefined) throw new HttpError(404, `session ${id} not found`);
   return JSON.parse(info);
 }
 
 /** Returns true if a watch failed because its next revision was compacted. */
-export function isTooOld(error) {
+export function isCompacted(error) {
   return error.code === ErrorCode.Compacted;
 }
 

@@ -1,23 +1,23 @@
 /** Streams results as server-sent events: the current counts, then each change. */
 
 import { once } from 'node:events';
-import { isTooOld } from './sessions.js';
+import { isCompacted } from './sessions.js';
 
 /** Milliseconds between keep-alive comments, because proxies close idle streams. */
-const QUIET_MS = 15_000;
+const KEEP_ALIVE_MS = 15_000;
 
 /**
  * Streams until the client disconnects. Each event's id is its revision. A browser that reconnects
  * sends the last id that it received, and the stream resumes without gaps or duplicates.
  *
- * @param last the client's Last-Event-ID, or NaN if it sent none
+ * @param lastEventId the client's Last-Event-ID, or NaN if it sent none
  */
-export async function sendResults(sessions, id, last, response, signal) {
+export async function sendResults(sessions, id, lastEventId, response, signal) {
   let session = await sessions.read(id);
-  let revision = last > 0 && last <= session.revision ? last : undefined;
+  let revision = lastEventId > 0 && lastEventId <= session.revision ? lastEventId : undefined;
   response.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-store' });
-  const quiet = setInterval(() => response.write(':\n\n'), QUIET_MS);
-  signal.addEventListener('abort', () => clearInterval(quiet));
+  const keepAlive = setInterval(() => response.write(':\n\n'), KEEP_ALIVE_MS);
+  signal.addEventListener('abort', () => clearInterval(keepAlive));
   while (!signal.aborted) {
     if (revision === undefined) response.write(eventsOf(session));
     try {
@@ -25,7 +25,7 @@ export async function sendResults(sessions, id, last, response, signal) {
         if (!response.write(eventsOf(change))) await once(response, 'drain', { signal });
       }
     } catch (error) {
-      if (!isTooOld(error)) throw error;
+      if (!isCompacted(error)) throw error;
       // The history was compacted, so restart from the current counts.
       session = await sessions.read(id);
       revision = undefined;

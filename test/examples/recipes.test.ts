@@ -40,7 +40,7 @@ t.test('the proxy routes to registered instances and skips a crashed one', async
   const url = await told(proxy, /proxy at (.*)/);
   await told(proxy, /instances: none/);
   const ask = async (): Promise<string> => (await fetch(url)).text();
-  t.equal(await ask(), 'no instance is there\n');
+  t.equal(await ask(), 'no instance is available\n');
 
   const register = async (): Promise<{ program: NodeProcess; address: string }> => {
     const program = start('service.js');
@@ -79,14 +79,14 @@ t.test('programs follow configuration changes, including a rollback', async (t) 
     for (const each of followers) await told(each, new RegExp(`^${revision}: ${version}$`));
   };
   const red = await run('set', 'colour=red', 'size=3');
-  await follow(red, 'runs with {"colour":"red","size":"3"}');
-  await follow(await run('set', 'colour=blue'), 'runs with {"colour":"blue","size":"3"}');
+  await follow(red, 'using {"colour":"red","size":"3"}');
+  await follow(await run('set', 'colour=blue'), 'using {"colour":"blue","size":"3"}');
   const { revision } = await cluster.client().put('configuration/shop', '{');
-  await follow(`revision ${revision}`, '.*; still {"colour":"blue","size":"3"}');
+  await follow(`revision ${revision}`, '.*; keeping {"colour":"blue","size":"3"}');
 
   await killLeader(t);
   const back = await run('rollback', red.replace('revision ', ''));
-  await follow(back, 'runs with {"colour":"red","size":"3"}');
+  await follow(back, 'using {"colour":"red","size":"3"}');
   t.match(await run('history'), /"red".*\n.*"blue".*\n.*: {\n.*"red"/);
 
   const refused = start('configuration.js', 'rollback', '1');
@@ -99,20 +99,20 @@ t.test('a cron job never runs twice when its leader is paused and then killed', 
   const candidate = (name: string, takes: string): NodeProcess =>
     start('cron.js', '--every', '0.2', '--takes', takes, '--name', name);
   const ann = candidate('ann', '1'); // long enough to be stopped amid its job
-  await told(ann, /ann has done/);
+  await told(ann, /ann finished/);
   const bob = candidate('bob', '0');
-  await told(bob, /bob waits/);
+  await told(bob, /bob is waiting/);
   await killLeader(t);
-  await told(ann, /ann has done/, ann.lines.length);
+  await told(ann, /ann finished/, ann.lines.length);
 
-  await told(ann, /ann begins/, ann.lines.length);
+  await told(ann, /ann started/, ann.lines.length);
   ann.kill('SIGSTOP');
-  await told(bob, /bob has done/);
+  await told(bob, /bob finished/);
   ann.kill('SIGCONT');
-  await told(ann, /ann leads no more/);
-  await told(ann, /ann waits/, ann.lines.length - 1);
+  await told(ann, /ann lost leadership/);
+  await told(ann, /ann is waiting/, ann.lines.length - 1);
   bob.kill('SIGKILL');
-  await told(ann, /ann has done/, ann.lines.length);
+  await told(ann, /ann finished/, ann.lines.length);
 
   const times: string[] = [];
   for await (const { kv } of cluster.client().history('cron/done')) times.push(String(kv?.value));
@@ -144,15 +144,15 @@ t.test('another worker finishes the item of a crashed worker', async (t) => {
   const start = await openProject(t);
   t.match(await start('queue.js', 'add', 'one', 'two', 'three').ended, { code: 0 });
   const doomed = start('queue.js', '--takes', '600');
-  await told(doomed, /begins one/);
+  await told(doomed, /started one/);
   const worker = start('queue.js', '--takes', '0');
-  await told(worker, /has done three/);
+  await told(worker, /finished three/);
   await killLeader(t);
   doomed.kill('SIGKILL');
-  await told(worker, /has done one/);
+  await told(worker, /finished one/);
   t.strictSame(
-    worker.lines.map(({ event }) => event).filter((line) => line.startsWith('has done')),
-    ['has done two', 'has done three', 'has done one'],
+    worker.lines.map(({ event }) => event).filter((line) => line.startsWith('finished')),
+    ['finished two', 'finished three', 'finished one'],
   );
   const { kvs } = await cluster.client().range('queue/', { prefix: true });
   t.strictSame(kvs, []);

@@ -96,7 +96,7 @@ t.test('a session is created, voted on and closed, and stored as readable keys',
   t.strictSame((await vote({ option: '2', voter: 'ann' })).answer, { option: '2', votes: 1 });
   t.match(await vote({ option: 1, voter: 'ann' }), {
     status: 409,
-    answer: { error: 'ann has voted for option 2' },
+    answer: { error: 'ann has already voted for option 2' },
   });
   t.match(await vote({ option: 4, voter: 'bob' }), { status: 400 });
   t.match(await vote({ option: 1 }), { status: 400 });
@@ -179,7 +179,7 @@ t.test('the page creates a poll and shows the votes of other users', needsBrowse
   await maker.getByRole('button', { name: 'Tea' }).click();
   await voter.getByText('2 votes').waitFor();
   await voter.getByRole('button', { name: 'Tea' }).click();
-  await voter.getByText('has voted for option 2').waitFor();
+  await voter.getByText('has already voted for option 2').waitFor();
   const width = await voter.evaluate('document.documentElement.scrollWidth');
   t.equal(width, 390, 'nothing sticks out on a phone');
 

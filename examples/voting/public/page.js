@@ -26,7 +26,7 @@ function show() {
 }
 
 async function showSessions() {
-  const { sessions } = await ask('GET', '/sessions');
+  const { sessions } = await request('GET', '/sessions');
   const items = sessions.map(({ id, title, active }) => {
     const link = make('a', { href: `#${id}`, textContent: title });
     if (!active) link.append(' ', make('small', { textContent: 'closed' }));
@@ -38,7 +38,7 @@ async function showSessions() {
 }
 
 async function showSession(id) {
-  const { info, options } = await ask('GET', `/sessions/${id}`);
+  const { info, options } = await request('GET', `/sessions/${id}`);
   find('title').textContent = info.title;
   const results = {};
   const buttons = options.map(({ id: option, text }) => {
@@ -49,15 +49,15 @@ async function showSession(id) {
     return button;
   });
   find('options').replaceChildren(...buttons);
-  find('close').onclick = () => attempt(() => ask('POST', `/sessions/${id}/close`));
+  find('close').onclick = () => attempt(() => request('POST', `/sessions/${id}/close`));
 
   const draw = () => {
     const total = Object.values(results).reduce((sum, votes) => sum + votes, 0);
-    for (const [place, button] of buttons.entries()) {
-      const votes = results[place + 1] ?? 0;
+    for (const [index, button] of buttons.entries()) {
+      const votes = results[index + 1] ?? 0;
       button.querySelector('b').textContent = votes;
       button.querySelector('.bar').style.width = `${(100 * votes) / Math.max(total, 1)}%`;
-      button.setAttribute('aria-pressed', localStorage[id] === String(place + 1));
+      button.setAttribute('aria-pressed', localStorage[id] === String(index + 1));
     }
     find('total').textContent = total === 1 ? '1 vote' : `${total} votes`;
   };
@@ -74,7 +74,7 @@ async function showSession(id) {
   });
   stream.addEventListener('info', ({ data }) => setActive(JSON.parse(data).active));
   stream.addEventListener('error', () => {
-    find('state').value = 'Connecting again…';
+    find('state').value = 'Reconnecting…';
   });
   stream.addEventListener('open', () => {
     find('state').value = '';
@@ -82,10 +82,10 @@ async function showSession(id) {
 }
 
 async function vote(id, option) {
-  await ask('POST', `/sessions/${id}/votes`, { option, voter });
+  await request('POST', `/sessions/${id}/votes`, { option, voter });
   localStorage[id] = option;
-  for (const [place, button] of [...find('options').children].entries()) {
-    button.setAttribute('aria-pressed', String(place + 1) === option);
+  for (const [index, button] of [...find('options').children].entries()) {
+    button.setAttribute('aria-pressed', String(index + 1) === option);
   }
 }
 
@@ -95,18 +95,18 @@ function create(event) {
     const texts = [...find('answers').children].map(({ value }) => value.trim());
     const options = texts.filter((text) => text !== '');
     const title = new FormData(find('create')).get('title');
-    const { session_id } = await ask('POST', '/sessions', { title, options });
+    const { session_id } = await request('POST', '/sessions', { title, options });
     find('create').reset();
     location.hash = session_id;
   });
 }
 
 function addAnswer() {
-  const place = find('answers').children.length + 1;
+  const position = find('answers').children.length + 1;
   const input = make('input', {
     maxLength: 200,
-    required: place <= 2,
-    ariaLabel: `Answer ${place}`,
+    required: position <= 2,
+    ariaLabel: `Answer ${position}`,
   });
   find('answers').append(input);
   return input;
@@ -121,11 +121,11 @@ async function attempt(run) {
   }
 }
 
-async function ask(method, path, body) {
+async function request(method, path, body) {
   const response = await fetch(path, { method, body: body && JSON.stringify(body) });
-  const answer = await response.json();
-  if (!response.ok) throw new Error(answer.error);
-  return answer;
+  const json = await response.json();
+  if (!response.ok) throw new Error(json.error);
+  return json;
 }
 
 function make(tag, properties = {}) {
