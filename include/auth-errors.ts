@@ -116,7 +116,7 @@ export const AUTH_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
     {
       name: 'AuthNameTooLong',
       retry: Retry.Never,
-      text: 'kvorum: the name of a user or role has at most 256 bytes',
+      text: 'kvorum: user or role name exceeds the limit of 256 bytes',
     },
   ],
   [
@@ -128,7 +128,7 @@ export const AUTH_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
     {
       name: 'PasswordTooLong',
       retry: Retry.Never,
-      text: 'kvorum: a password has at most 72 bytes',
+      text: 'kvorum: password exceeds the limit of 72 bytes',
     },
   ],
 ];

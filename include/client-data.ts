@@ -203,7 +203,7 @@ export class WatchError extends KvorumError {
 
   constructor(compactRevision: number) {
     const text = ERRORS.get(ErrorCode.Compacted)?.text;
-    super(ErrorCode.Compacted, `${text}: ${compactRevision} is the oldest to watch from`);
+    super(ErrorCode.Compacted, `${text}: the oldest available revision is ${compactRevision}`);
     this.compactRevision = compactRevision;
   }
 }

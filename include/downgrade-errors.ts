@@ -5,7 +5,7 @@
 
 import { ErrorCode, type ErrorInfo, Retry } from './error-codes.ts';
 
-const BEFORE = 'kvorum: the release before does not know';
+const BEFORE = 'kvorum: the previous release does not support';
 
 /** The downgrade errors, each with its name, retry rule and message. */
 export const DOWNGRADE_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
@@ -46,7 +46,7 @@ export const DOWNGRADE_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
     {
       name: 'DowngradeHasV2',
       retry: Retry.Never,
-      text: `${BEFORE} keys of the v2 API: delete them first`,
+      text: `${BEFORE} v2 API keys: delete them first`,
     },
   ],
   [
@@ -55,8 +55,8 @@ export const DOWNGRADE_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
       name: 'DowngradeHasOutsized',
       retry: Retry.Never,
       text:
-        `${BEFORE} keys above 1,900 bytes or pairs above 1.5 MiB: ` +
-        'delete them, and compact a later revision',
+        `${BEFORE} keys over 1,900 bytes or key-value pairs over 1.5 MiB: delete them, ` +
+        'then compact to a later revision',
     },
   ],
 ];

@@ -24,7 +24,11 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   ],
   [
     ErrorCode.HelloExpected,
-    { name: 'HelloExpected', retry: Retry.Never, text: 'a connection starts with HELLO' },
+    {
+      name: 'HelloExpected',
+      retry: Retry.Never,
+      text: 'the first frame on a connection must be HELLO',
+    },
   ],
   [
     ErrorCode.VersionMismatch,
@@ -37,7 +41,7 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   [ErrorCode.NodeMismatch, { name: 'NodeMismatch', retry: Retry.Never, text: 'node ID mismatch' }],
   [
     ErrorCode.RoleRefused,
-    { name: 'RoleRefused', retry: Retry.Never, text: 'connection role refused' },
+    { name: 'RoleRefused', retry: Retry.Never, text: 'connection role rejected' },
   ],
   [
     ErrorCode.TooManyConnections,
@@ -45,7 +49,11 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   ],
   [
     ErrorCode.SlowReader,
-    { name: 'SlowReader', retry: Retry.Unknown, text: 'replies were not read' },
+    {
+      name: 'SlowReader',
+      retry: Retry.Unknown,
+      text: 'connection closed because the receiver is not reading its responses',
+    },
   ],
   [
     ErrorCode.MemberRemoved,
@@ -57,15 +65,19 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   ],
   [
     ErrorCode.AlreadyConnected,
-    { name: 'AlreadyConnected', retry: Retry.Safe, text: 'this node is connected already' },
+    { name: 'AlreadyConnected', retry: Retry.Safe, text: 'this node is already connected' },
   ],
   [
     ErrorCode.TlsExpected,
-    { name: 'TlsExpected', retry: Retry.Never, text: 'this port speaks TLS: ask it by https://' },
+    {
+      name: 'TlsExpected',
+      retry: Retry.Never,
+      text: 'this port requires TLS: connect with https://',
+    },
   ],
   [
     ErrorCode.CertificateRefused,
-    { name: 'CertificateRefused', retry: Retry.Never, text: 'the certificate is refused' },
+    { name: 'CertificateRefused', retry: Retry.Never, text: 'the certificate was rejected' },
   ],
   [
     ErrorCode.KeyEmpty,
@@ -76,7 +88,7 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
     {
       name: 'KeyTooLong',
       retry: Retry.Never,
-      text: `kvorum: key is longer than a request may be, ${KEY_BYTES_MAX} bytes`,
+      text: `kvorum: key exceeds the limit of ${KEY_BYTES_MAX} bytes`,
     },
   ],
   [
@@ -137,7 +149,7 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
     {
       name: 'ReplyTooLarge',
       retry: Retry.Never,
-      text: 'kvorum: the answer is too large: set a limit',
+      text: 'kvorum: the response is too large: set a limit',
     },
   ],
   [
@@ -209,7 +221,7 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
     {
       name: 'SessionFull',
       retry: Retry.Never,
-      text: 'kvorum: the session remembers too many answers: acknowledge some',
+      text: 'kvorum: the session has too many unacknowledged responses: acknowledge earlier writes',
     },
   ],
   [
@@ -218,19 +230,23 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   ],
   [
     ErrorCode.AnswerGiven,
-    { name: 'AnswerGiven', retry: Retry.Never, text: 'kvorum: this write was answered before' },
+    {
+      name: 'AnswerGiven',
+      retry: Retry.Never,
+      text: 'kvorum: the client already acknowledged this write, so its response is unavailable',
+    },
   ],
   [
     ErrorCode.AnswerForgotten,
     {
       name: 'AnswerForgotten',
       retry: Retry.Never,
-      text: 'kvorum: this write took effect, its answer was not kept',
+      text: 'kvorum: this write took effect, but its response was not stored',
     },
   ],
   [
     ErrorCode.Cancelled,
-    { name: 'Cancelled', retry: Retry.Never, text: 'kvorum: the request was taken back' },
+    { name: 'Cancelled', retry: Retry.Never, text: 'kvorum: request cancelled' },
   ],
   [ErrorCode.NoLeader, { name: 'NoLeader', retry: Retry.Safe, text: 'etcdserver: no leader' }],
   [
@@ -259,7 +275,7 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   ],
   [
     ErrorCode.SnapshotFailed,
-    { name: 'SnapshotFailed', retry: Retry.Safe, text: 'kvorum: the snapshot was not taken over' },
+    { name: 'SnapshotFailed', retry: Retry.Safe, text: 'kvorum: the snapshot transfer failed' },
   ],
   [
     ErrorCode.MemberNotFound,
@@ -322,7 +338,7 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
     {
       name: 'ChangeUnderWay',
       retry: Retry.Safe,
-      text: 'kvorum: another change of the members is under way',
+      text: 'kvorum: another membership change is in progress',
     },
   ],
   [
@@ -330,7 +346,9 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
     {
       name: 'ClusterTooOld',
       retry: Retry.Never,
-      text: 'kvorum: some members do not know this yet: upgrade all of them first',
+      text:
+        'kvorum: some members do not know this yet: ' +
+        'upgrade all of them before using this feature',
     },
   ],
   [
@@ -339,7 +357,7 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   ],
   [
     ErrorCode.DataLoss,
-    { name: 'DataLoss', retry: Retry.Unknown, text: "kvorum: the member's store is damaged" },
+    { name: 'DataLoss', retry: Retry.Unknown, text: "kvorum: the member's store is corrupt" },
   ],
   [
     ErrorCode.Unreachable,
@@ -356,7 +374,11 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   [ErrorCode.BadEndpoint, { name: 'BadEndpoint', retry: Retry.Never, text: 'bad endpoint' }],
   [
     ErrorCode.NotHeld,
-    { name: 'NotHeld', retry: Retry.Never, text: 'kvorum: it is not held any more' },
+    {
+      name: 'NotHeld',
+      retry: Retry.Never,
+      text: 'kvorum: the lock, leadership or registration is no longer held',
+    },
   ],
   [
     ErrorCode.BadCredentials,

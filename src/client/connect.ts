@@ -419,7 +419,7 @@ function credentialsFromOptions({ user, password, token }: ClientOptions): Crede
   if (token !== undefined) return credentialsOf({ method: LoginMethod.Token, token });
   if (user === undefined) return undefined;
   if (password === undefined) {
-    throw new KvorumError(ErrorCode.AuthFailed, `no password is given for the user ${user}`);
+    throw new KvorumError(ErrorCode.AuthFailed, `a password is required for user ${user}`);
   }
   checkPassword(password);
   return credentialsOf({
@@ -432,9 +432,10 @@ function credentialsFromOptions({ user, password, token }: ClientOptions): Crede
 }
 
 function parseEndpoints(texts: readonly string[]): readonly Endpoint[] {
-  if (texts.length === 0) throw new KvorumError(ErrorCode.BadEndpoint, 'no endpoints are given');
+  if (texts.length === 0)
+    throw new KvorumError(ErrorCode.BadEndpoint, 'at least one endpoint is required');
   if (texts.length > ENDPOINTS_MAX) {
-    const reason = `${texts.length} endpoints are given, at most ${ENDPOINTS_MAX} are allowed`;
+    const reason = `${texts.length} endpoints exceed the limit of ${ENDPOINTS_MAX}`;
     throw new KvorumError(ErrorCode.BadEndpoint, reason);
   }
   const byName = new Map<string, Endpoint>();

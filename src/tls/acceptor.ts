@@ -113,7 +113,7 @@ export class TlsAcceptor {
   get #defaultSide(): ServerSide {
     const { client, peer } = this.#options;
     const first = client ?? peer;
-    assert(first !== undefined, 'a door has a side');
+    assert(first !== undefined, 'a TLS acceptor has a client or peer configuration');
     return first;
   }
 

@@ -52,7 +52,7 @@ export function cipherList(names: readonly string[] = []): string {
     const known = NAMES.get(name);
     if (known !== undefined) return known;
     const quoted = JSON.stringify(name);
-    const text = `--cipher-suites: no such suite: ${quoted}; one is ${TLS13_SUITES[0]}`;
+    const text = `--cipher-suites: unknown cipher suite ${quoted}; try ${TLS13_SUITES[0]}`;
     throw new KvorumError(ErrorCode.BadCredentials, text);
   });
   return [...TLS13_SUITES, ...listed].join(':');

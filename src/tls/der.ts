@@ -28,7 +28,8 @@ export function derElement(bytes: Buffer, start: number, end: number): DerElemen
   const lengthBytes = first < 0x80 ? 0 : first & 0x7f;
   const contentStart = start + 2 + lengthBytes;
   const length = lengthBytes === 0 ? first : bytes.readUIntBE(start + 2, lengthBytes);
-  if (contentStart + length > end) throw new RangeError(`a part at ${start} leaves its parent`);
+  if (contentStart + length > end)
+    throw new RangeError(`the DER element at offset ${start} extends past its parent`);
   return { tag, start, contentStart, end: contentStart + length };
 }
 

@@ -101,7 +101,7 @@ export class TlsDialer {
   /** Checks names and revocation, after OpenSSL has verified the chain. */
   #check(stream: TLSSocket, address: string): Error | undefined {
     const certificate = stream.getPeerX509Certificate();
-    if (certificate === undefined) return new Error('it showed no certificate');
+    if (certificate === undefined) return new Error('the server presented no certificate');
     const { revocations } = this.#credentials.current;
     if (revocations !== undefined && isRevoked(revocations, certificate)) {
       return new Error('its certificate is revoked');
@@ -112,7 +112,7 @@ export class TlsDialer {
     const host = this.#settings.serverName ?? (address.startsWith('unix:') ? 'localhost' : address);
     if (isValidFor(certificate, host)) return undefined;
     const { hostnames, addresses } = namesOf(certificate);
-    const names = [...hostnames, ...addresses].join(', ') || 'no host at all';
-    return new Error(`its certificate is not valid for ${host}, but for ${names}`);
+    const names = [...hostnames, ...addresses].join(', ') || 'none';
+    return new Error(`its certificate is not valid for ${host} (valid hosts: ${names})`);
   }
 }

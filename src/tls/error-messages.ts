@@ -1,9 +1,11 @@
 /** Translates OpenSSL's and Node's TLS error codes into messages that suggest a remedy. */
 
-const NO_TLS = 'this port speaks no TLS: ask it by http://, or start the node with a certificate';
-const UNTRUSTED = 'the other side does not believe the certificate shown: give it the CA file';
-const UNKNOWN_CA =
-  'its certificate is signed by none of the trusted CAs: give the right CA file (--cacert)';
+const NO_TLS =
+  'this port does not use TLS: connect with http://, or start the node with a certificate';
+const UNTRUSTED =
+  'the other side does not trust the certificate shown: ' +
+  "add its CA to that side's trusted CA file";
+const UNKNOWN_CA = 'its certificate is not signed by a trusted CA: check the CA file (--cacert)';
 
 /** The message for each error code, from the point of view of the connecting side. */
 export const TLS_ERROR_MESSAGES: ReadonlyMap<string, string> = new Map([
@@ -17,17 +19,23 @@ export const TLS_ERROR_MESSAGES: ReadonlyMap<string, string> = new Map([
   ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', UNKNOWN_CA],
   ['CERT_SIGNATURE_FAILURE', UNKNOWN_CA],
   ['CERT_HAS_EXPIRED', 'its certificate has expired: renew it'],
-  ['CERT_NOT_YET_VALID', 'its certificate is not valid yet: compare the clocks'],
+  ['CERT_NOT_YET_VALID', 'its certificate is not valid yet: check the clocks on both machines'],
   ['CERT_REVOKED', 'its certificate is revoked'],
-  ['INVALID_PURPOSE', 'its certificate was made for another purpose (extended key usage)'],
-  ['ERR_SSL_UNSUPPORTED_PROTOCOL', 'no version of TLS that both sides speak: --tls-min-version'],
-  ['ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION', 'no version of TLS that both sides speak'],
-  ['ERR_SSL_NO_SHARED_CIPHER', 'no cipher suite that both sides know: --cipher-suites'],
-  ['ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE', 'no cipher suite that both sides know'],
+  ['INVALID_PURPOSE', 'its certificate is not valid for this purpose (extended key usage)'],
+  [
+    'ERR_SSL_UNSUPPORTED_PROTOCOL',
+    'no TLS version is supported by both sides: check --tls-min-version',
+  ],
+  ['ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION', 'no TLS version is supported by both sides'],
+  ['ERR_SSL_NO_SHARED_CIPHER', 'no cipher suite is supported by both sides: check --cipher-suites'],
+  ['ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE', 'no cipher suite is supported by both sides'],
   ['ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE', UNTRUSTED],
   ['ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_UNKNOWN', UNTRUSTED],
   ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', UNTRUSTED],
-  ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', 'it demands a certificate: --cert and --key'],
+  [
+    'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED',
+    'the server requires a client certificate: set --cert and --key',
+  ],
 ]);
 
 /** Extracts OpenSSL's reason from the message of a Node EPROTO error. */

@@ -61,10 +61,10 @@ export function checkAllowedNames(
 ): string | undefined {
   const commonName = commonNameOf(certificate);
   if (commonNames.length > 0 && !commonNames.includes(commonName)) {
-    return `its common name ${JSON.stringify(commonName)} is not among those allowed`;
+    return `its common name ${JSON.stringify(commonName)} is not an allowed common name`;
   }
   if (hostnames.length > 0 && !hostnames.some((host) => isValidFor(certificate, host))) {
-    return `it is valid for none of the host names allowed: ${hostnames.join(', ')}`;
+    return `it is not valid for any of the allowed host names: ${hostnames.join(', ')}`;
   }
   return undefined;
 }

@@ -26,11 +26,14 @@ export function readPemFile(file: PemFile): Buffer {
   try {
     const { size } = statSync(file.path);
     if (size > 0 && size <= TLS_FILE_BYTES_MAX) return readFileSync(file.path);
-    reason = size === 0 ? 'is empty' : `has ${size} bytes, more than ${TLS_FILE_BYTES_MAX}`;
+    reason =
+      size === 0
+        ? 'is empty'
+        : `is ${size} bytes, which exceeds the limit of ${TLS_FILE_BYTES_MAX}`;
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
     if (code === 'ENOENT') rejectFile(file, 'no such file: check the path', cause);
-    if (code === 'EACCES') rejectFile(file, 'may not be read: check its owner and mode', cause);
+    if (code === 'EACCES') rejectFile(file, 'permission denied: check its owner and mode', cause);
     rejectFile(file, `cannot be read: ${code ?? String(cause)}`, cause);
   }
   rejectFile(file, reason);
@@ -39,12 +42,12 @@ export function readPemFile(file: PemFile): Buffer {
 /** Reads the certificates in a file, at least one. @throws KvorumError BadCredentials */
 export function readCertificates(file: PemFile): X509Certificate[] {
   const blocks = readPemFile(file).toString('latin1').match(CERTIFICATE);
-  if (blocks === null) rejectFile(file, 'holds no certificate: give a PEM file');
+  if (blocks === null) rejectFile(file, 'contains no certificate: use a PEM file');
   return blocks.map((block, slot) => {
     try {
       return new (nodeCrypto().X509Certificate)(block);
     } catch (cause) {
-      return rejectFile(file, `certificate ${slot + 1} is damaged: write the file anew`, cause);
+      return rejectFile(file, `certificate ${slot + 1} cannot be parsed: replace the file`, cause);
     }
   });
 }
@@ -54,7 +57,9 @@ export function readAuthorities(file: PemFile): X509Certificate[] {
   const certificates = readCertificates(file);
   if (certificates.some((certificate) => certificate.ca)) return certificates;
   const [first] = certificates;
-  const reason = `holds no CA: ${subjectOf(first!)} may not sign others; give that of its issuer`;
+  const reason =
+    `contains no CA certificate: ${subjectOf(first!)} is not a CA; ` +
+    "use its issuer's certificate";
   rejectFile(file, reason);
 }
 
@@ -68,7 +73,7 @@ export function readKeyPair(certFile: PemFile, keyFile: PemFile): KeyPair {
   const [own] = certificates;
   if (!own!.checkPrivateKey(parseKey(keyFile, key))) {
     const reason = `is not the key of ${subjectOf(own!)} in ${certFile.setting} ${certFile.path}`;
-    rejectFile(keyFile, `${reason}: give the one that it was made with`);
+    rejectFile(keyFile, `${reason}: use the certificate's own private key`);
   }
   return { certificates, key };
 }
@@ -78,8 +83,8 @@ function parseKey(file: PemFile, key: Buffer): KeyObject {
     return nodeCrypto().createPrivateKey(key);
   } catch (cause) {
     const reason = key.includes('ENCRYPTED')
-      ? 'is encrypted: write it without a passphrase, mode 0600'
-      : 'holds no private key: give a PEM file';
+      ? "is encrypted: remove the passphrase and set the file's mode to 0600"
+      : 'contains no private key: use a PEM file';
     return rejectFile(file, reason, cause);
   }
 }
@@ -92,7 +97,7 @@ export function checkValidity(file: PemFile, certificate: X509Certificate, wallM
     rejectFile(file, `expired on ${validToDate.toISOString()}: renew the certificate`);
   }
   if (wallMs < validFromDate.getTime()) {
-    rejectFile(file, `is valid from ${validFromDate.toISOString()} on: check the clock`);
+    rejectFile(file, `is not valid until ${validFromDate.toISOString()}: check the clock`);
   }
 }
 

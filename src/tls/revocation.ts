@@ -37,7 +37,7 @@ export function readRevocations(
   const blocks = [...content.toString('latin1').matchAll(LIST)];
   const lists: Buffer[] = blocks.map(([, body = '']) => Buffer.from(body, 'base64'));
   if (lists.length === 0 && content[0] === DerTag.Sequence) lists.push(content);
-  if (lists.length === 0) rejectFile(file, 'holds no revocation list: give a file with X509 CRL');
+  if (lists.length === 0) rejectFile(file, 'contains no revocation list: use an X.509 CRL file');
 
   const names = new Map(authorities.map((each) => [subjectBytesOf(each), each.subject ?? '']));
   const serialNumbers = new Map<string, Set<string>>();
@@ -52,7 +52,7 @@ export function readRevocations(
       serialNumbers.set(name, known);
       if (nextUpdateMs !== undefined) updates.push(nextUpdateMs);
     } catch (cause) {
-      rejectFile(file, 'is damaged: write the revocation list anew', cause);
+      rejectFile(file, 'cannot be parsed: regenerate the revocation list', cause);
     }
   }
   return { serialNumbers, nextUpdateMs: updates.sort((a, b) => a - b)[0] };

@@ -65,7 +65,7 @@ export function loadCredentials(files: CredentialFiles, wallMs: number): LoadedC
   if ((certFile === undefined) !== (keyFile === undefined)) {
     rejectFile(
       certFile ?? keyFile!,
-      'a certificate and its key are given together: one is missing',
+      'a certificate and its key must be set together, but one is missing',
     );
   }
   const protocol = protocolOf(files);

@@ -115,13 +115,15 @@ export function checkClientCertificate(
   if (clientCertificates === ClientCertificates.Ignored) return undefined;
   if (certificate === undefined) {
     if (clientCertificates !== ClientCertificates.Demanded) return undefined;
-    return certificateError('this port demands a certificate: give --cert and --key');
+    return certificateError('this port requires a client certificate: set --cert and --key');
   }
   if (!socket.authorized)
-    return certificateError(`the certificate shown: ${describeVerifyError(socket)}`);
+    return certificateError(`the certificate shown was rejected: ${describeVerifyError(socket)}`);
   if (isRevokedAt(sides, certificate)) return certificateError('the certificate shown is revoked');
   const reason = checkAllowedNames(certificate, allowed);
-  return reason === undefined ? undefined : certificateError(`the certificate shown: ${reason}`);
+  return reason === undefined
+    ? undefined
+    : certificateError(`the certificate shown was rejected: ${reason}`);
 }
 
 /** Explains a failed verification. Node supplies a code, although its types declare an Error. */

@@ -85,7 +85,7 @@ t.test('a rolling restart from plaintext to TLS fails no write', async (t) => {
   t.strictSame(secure.failures, []);
 
   const late = connect({ endpoints, requestTimeoutMs: 1_000 });
-  await t.rejects(late.get('a'), /this port speaks TLS: ask it by https/);
+  await t.rejects(late.get('a'), /this port requires TLS: connect with https/);
   await late.close();
 });
 
@@ -117,9 +117,9 @@ t.test('certificates rotate under load, and untrusted clients are rejected', asy
   await other.close();
 
   const strangers = [
-    [undefined, /this port speaks TLS/],
-    [trust, /this port demands a certificate/],
-    [{}, /signed by none of the trusted CAs/],
+    [undefined, /this port requires TLS/],
+    [trust, /this port requires a client certificate/],
+    [{}, /not signed by a trusted CA/],
   ] as const;
   for (const [tls, message] of strangers) {
     const stranger = connect({ endpoints, tls, requestTimeoutMs: 1_000 });

@@ -204,11 +204,15 @@ t.test('a missing or unusable CA is rejected with the name of the file', async (
     t.match(err, why);
     t.equal(exitCode, 6);
   };
-  await spoil('ca.key', await readFile(join(dir, 'node-0.key')), 'ca.crt does not fit its key\n');
+  await spoil(
+    'ca.key',
+    await readFile(join(dir, 'node-0.key')),
+    'ca.crt does not match its private key\n',
+  );
   await spoil('ca.key', 'x', 'ca.key is not an unencrypted PEM private key\n');
   await writeFile(join(dir, 'ca.key'), key);
   const node = await readFile(join(dir, 'node-0.crt'));
-  await spoil('ca.crt', node, 'ca.crt is not the certificate of an authority\n');
+  await spoil('ca.crt', node, 'ca.crt is not a CA certificate\n');
   await spoil('ca.crt', 'x', 'ca.crt is not a PEM certificate\n');
 });
 

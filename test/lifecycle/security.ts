@@ -71,11 +71,20 @@ export async function createSecurity(mode: Mode, directory: string): Promise<Sec
   const reject = (name: string, credentials: Credentials, error: RegExp, atGateway = error) =>
     intruders.push({ name, credentials, nativeError: error, gatewayError: atGateway });
   if (mode.tls !== 'none') {
-    reject('a plaintext client', login, /this port speaks TLS/, /HTTP request to an HTTPS server/);
+    reject(
+      'a plaintext client',
+      login,
+      /this port requires TLS/,
+      /HTTP request to an HTTPS server/,
+    );
   }
   if (mode.tls === 'mutual') {
-    reject('a client without a certificate', { ...login, tls: trust }, /demands a certificate/);
-    reject('a certificate of another CA', { ...login, tls: foreign }, /none of the trusted CAs/);
+    reject(
+      'a client without a certificate',
+      { ...login, tls: trust },
+      /requires a client certificate/,
+    );
+    reject('a certificate of another CA', { ...login, tls: foreign }, /not signed by a trusted CA/);
   }
   if (mode.hasAuth) {
     reject('an anonymous client', { tls }, /user name is empty/);

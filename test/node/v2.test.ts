@@ -59,8 +59,13 @@ t.test('a path beyond its limits is rejected with the limit', async (t) => {
   const client = (await startNode(t)).client();
   t.teardown(() => client.close());
   const deep = '/a'.repeat(10_000);
-  await t.rejects(client.v2.get(deep), { code: ErrorCode.KeyTooLong, message: /above 1800/ });
-  await t.rejects(client.v2.get('/a'.repeat(129)), { message: /129 names is above 128/ });
+  await t.rejects(client.v2.get(deep), {
+    code: ErrorCode.KeyTooLong,
+    message: /exceeds the limit of 1800/,
+  });
+  await t.rejects(client.v2.get('/a'.repeat(129)), {
+    message: /129 segments exceeds the limit of 128/,
+  });
   t.match(await client.v2.put('/a'.repeat(128), '1'), { index: 1 });
   t.match(await client.v2.post(`/${'x'.repeat(1_799)}`, '1'), { index: 2 });
 });

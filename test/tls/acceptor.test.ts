@@ -46,7 +46,7 @@ t.test('a server is accepted only with a trusted CA and a matching name', async 
   t.equal(await ask({ ...wrong, skipVerify: true }, port), 'hello');
   const elsewhere = ours.issue('elsewhere', { names: 'DNS:other.example' });
   const other = await openPort(t, { client: elsewhere });
-  const why = 'its certificate is not valid for 127.0.0.1, but for other.example';
+  const why = 'its certificate is not valid for 127.0.0.1 (valid hosts: other.example)';
   t.equal(await ask(trust, other.port), why);
   t.equal(await ask({ ...trust, serverName: 'other.example' }, other.port), 'hello');
 });
@@ -55,13 +55,18 @@ t.test('a client whose certificate is rejected receives the reason', async (t) =
   const allowedCommonNames = ['alice', 'bob'];
   const allowedHostnames = ['alice.example'];
   const cases = [
-    ['none', {}, {}, 'this port demands a certificate: give --cert and --key'],
+    ['none', {}, {}, 'this port requires a client certificate: set --cert and --key'],
     ['one of ours', {}, alice, 'hello'],
-    ['one of another CA', {}, stranger, /signed by none of the trusted CAs/],
+    ['one of another CA', {}, stranger, /not signed by a trusted CA/],
     ['an allowed CN', { allowedCommonNames }, alice, 'hello'],
     ['a CN that is not allowed', { allowedCommonNames }, mallory, /common name "mallory" is not/],
     ['an allowed host', { allowedHostnames }, alice, 'hello'],
-    ['a host that is not allowed', { allowedHostnames }, mallory, /none of the host names allowed/],
+    [
+      'a host that is not allowed',
+      { allowedHostnames },
+      mallory,
+      /not valid for any of the allowed host names/,
+    ],
   ] as const;
   for (const [name, rules, own, answer] of cases) {
     const { port } = await openPort(t, { client: { ...demanding, ...rules } });
@@ -73,7 +78,7 @@ t.test('an optional client certificate may be absent but not invalid', async (t)
   const clientCertificates = ClientCertificates.Asked;
   const { port } = await openPort(t, { client: { ...demanding, clientCertificates } });
   t.equal(await ask(trust, port), 'hello');
-  t.match(await ask({ ...trust, ...stranger }, port), /signed by none/);
+  t.match(await ask({ ...trust, ...stranger }, port), /not signed by a trusted CA/);
 });
 
 t.test('an accepted connection has the names in its certificate', async (t) => {
@@ -106,7 +111,11 @@ t.test('peers use their own certificates and CA on the shared port', async (t) =
   t.strictSame([guests[0]?.isPeer, guests[1]?.isPeer], [false, true]);
   t.match(await ask({ ...trust, ...alice }, port, asPeer), 'UNABLE_TO_VERIFY_LEAF_SIGNATURE');
   const bold = { ...alice, ...trust, skipVerify: true };
-  t.match(await ask(bold, port, asPeer), /signed by none/, 'a client is no peer by saying so');
+  t.match(
+    await ask(bold, port, asPeer),
+    /not signed by a trusted CA/,
+    'a client is no peer by saying so',
+  );
   t.equal(guests.at(-1)?.isPeer, false);
 });
 

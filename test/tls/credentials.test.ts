@@ -26,23 +26,31 @@ const broken = [
   [
     'no PEM',
     { certFile: at('text') },
-    /^--cert-file .*text: holds no certificate: give a PEM file$/,
+    /^--cert-file .*text: contains no certificate: use a PEM file$/,
   ],
-  ['no key', { keyFile: at('text') }, /^--key-file .*text: holds no private key: give a PEM file$/],
+  [
+    'no key',
+    { keyFile: at('text') },
+    /^--key-file .*text: contains no private key: use a PEM file$/,
+  ],
   ['a mismatched key', { keyFile: other.keyFile }, /^--key-file .* is not the key of CN=server in/],
   [
     'an expired certificate',
     old,
     /^--cert-file .*old.pem: expired on 2021-01-01.*: renew the certificate$/,
   ],
-  ['a future one', early, /^--cert-file .*early.pem: is valid from 2090-01-01.*: check the clock$/],
+  [
+    'a future one',
+    early,
+    /^--cert-file .*early.pem: is not valid until 2090-01-01.*: check the clock$/,
+  ],
   [
     'a CA file without a CA',
     { trustedCaFile: server.certFile },
-    /^--trusted-ca-file .*: holds no CA/,
+    /^--trusted-ca-file .*: contains no CA/,
   ],
-  ['no CRL', { crlFile: server.certFile }, /^--client-crl-file .*: holds no revocation list/],
-  ['an unknown suite', { cipherSuites: ['RC4'] }, /^--cipher-suites: no such suite: "RC4"/],
+  ['no CRL', { crlFile: server.certFile }, /^--client-crl-file .*: contains no revocation list/],
+  ['an unknown suite', { cipherSuites: ['RC4'] }, /^--cipher-suites: unknown cipher suite "RC4"/],
   ['min above max', { minVersion: 'TLS1.3', maxVersion: 'TLS1.2' }, /TLS1.3 is above --tls-max/],
 ] as const;
 for (const [name, settings, message] of broken) {

@@ -44,6 +44,12 @@ t.test('a peer with an allowed name receives data', async (t) => {
 });
 
 t.test('a dialed peer whose name is not allowed is rejected', async (t) => {
-  await t.rejects(send({ allowedCommonNames: ['own'] }), /common name "other" is not among/);
-  await t.rejects(send({ allowedHostnames: ['own.example'] }), /none of the host names allowed/);
+  await t.rejects(
+    send({ allowedCommonNames: ['own'] }),
+    /common name "other" is not an allowed common name/,
+  );
+  await t.rejects(
+    send({ allowedHostnames: ['own.example'] }),
+    /not valid for any of the allowed host names/,
+  );
 });

@@ -153,16 +153,16 @@ function headerOf({ clusterId, nodeId, revision, term }: AuthQueryReply) {
 }
 
 function pickAuth(reply: Reply): AuthReply {
-  assert(reply.type === FrameType.Auth, 'a change is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.Auth, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 function pickLogin(reply: Reply): LoginReply {
-  assert(reply.type === FrameType.Login, 'a login is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.Login, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 function pickAuthQuery(reply: Reply): AuthQueryReply {
-  assert(reply.type === FrameType.AuthAsk, 'a question is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.AuthAsk, 'the reply type matches the request', reply.type);
   return reply.body;
 }

@@ -132,7 +132,7 @@ export class LeaseKeeper {
 
   /** Stops all renewals and reports every lease as lost. */
   close(): void {
-    const reason = 'the client was closed: nobody renews the lease';
+    const reason = 'the client was closed, so the lease is no longer renewed';
     for (const lease of [...this.#kept])
       this.#lose(lease, new KvorumError(ErrorCode.Stopped, reason));
   }

@@ -64,7 +64,7 @@ export function changeRequest(
   { force = false }: ChangeMembersOptions,
 ): MemberChangeRequest {
   if (changes.length < 1 || changes.length > MEMBER_STEPS_MAX) {
-    const reason = `${changes.length} changes at once: give 1 to ${MEMBER_STEPS_MAX}`;
+    const reason = `${changes.length} changes in one request: expected 1 to ${MEMBER_STEPS_MAX}`;
     throw new KvorumError(ErrorCode.FrameMalformed, reason);
   }
   return { steps: changes.map(stepOf), force };
@@ -107,13 +107,13 @@ function checked(step: MemberStep): MemberStep {
 }
 
 function pickMembers(reply: Reply): MembersReply {
-  assert(reply.type === FrameType.MemberList, 'members are answered as such', reply.type);
+  assert(reply.type === FrameType.MemberList, 'the reply type matches the request', reply.type);
   const { configuration, ...header } = reply.body;
   return { ...header, members: membersOf(configuration) };
 }
 
 function pickChange(reply: Reply): ChangedMembersReply {
-  assert(reply.type === FrameType.MemberChange, 'a change is answered as one', reply.type);
+  assert(reply.type === FrameType.MemberChange, 'the reply type matches the request', reply.type);
   const { configuration, ...rest } = reply.body;
   return { ...rest, members: membersOf(configuration) };
 }

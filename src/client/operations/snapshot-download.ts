@@ -174,7 +174,7 @@ class Download {
       }
     };
     connection.onClose = (_connection, _reason, error) => {
-      const reason = `${connection.remote} closed the connection in the midst of the snapshot`;
+      const reason = `${connection.remote} closed the connection during the snapshot download`;
       this.fail(error ?? new KvorumError(ErrorCode.ConnectionLost, reason));
     };
     const isAwaited = beginLogin(connection, credentials, endpoint);
@@ -211,7 +211,7 @@ class Download {
 
   #end(reply: SnapshotSaveReply): void {
     if (reply.bytes !== this.#streamBytes || reply.crc32 !== this.#checksum) {
-      const reason = `${this.connection.remote}: the snapshot did not arrive as it was sent`;
+      const reason = `${this.connection.remote}: the snapshot was corrupted in transit`;
       return this.fail(new KvorumError(ErrorCode.SnapshotFailed, reason));
     }
     const { clusterId, nodeId, revision } = reply;

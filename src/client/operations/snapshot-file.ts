@@ -108,12 +108,15 @@ export class SnapshotFileWriter implements SnapshotFormat {
 export function decodeSnapshotHeader(bytes: Buffer): bigint {
   if (bytes.length < SNAPSHOT_HEADER_BYTES)
     throw invalidSnapshot(`it has only ${bytes.length} bytes`);
-  if (!bytes.subarray(0, MAGIC.length).equals(MAGIC)) throw invalidSnapshot('it is something else');
+  if (!bytes.subarray(0, MAGIC.length).equals(MAGIC))
+    throw invalidSnapshot('the file format is not recognized');
   if (crc32(bytes.subarray(0, 20)) !== bytes.readUInt32BE(20))
-    throw invalidSnapshot('its head is damaged');
+    throw invalidSnapshot('its header is corrupt');
   const version = bytes.readUInt32BE(8);
   if (version < 1 || version > SNAPSHOT_FILE_VERSION) {
-    const what = `it has format ${version}, this kvorum reads 1 to ${SNAPSHOT_FILE_VERSION}`;
+    const what =
+      `the snapshot has format version ${version}, ` +
+      `but this release reads 1 to ${SNAPSHOT_FILE_VERSION}`;
     throw new KvorumError(ErrorCode.FrameMalformed, `${what}: use the release that saved it`);
   }
   return bytes.readBigUInt64BE(12);
@@ -134,12 +137,12 @@ export function decodeSnapshotTrailer(bytes: Buffer, sizeBytes: number): Snapsho
     restBytes < 0 ||
     restBytes >= SECTOR_BYTES
   ) {
-    throw invalidSnapshot('it was cut short, or its end is damaged');
+    throw invalidSnapshot('it is truncated, or its trailer is corrupt');
   }
   return { streamBytes, sha256: bytes.subarray(SNAPSHOT_TRAILER_BYTES - SNAPSHOT_HASH_BYTES) };
 }
 
 /** Returns the error for an invalid snapshot file. */
 export function invalidSnapshot(reason: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `not a whole kvorum snapshot: ${reason}`);
+  return new KvorumError(ErrorCode.FrameMalformed, `not a valid kvorum snapshot: ${reason}`);
 }

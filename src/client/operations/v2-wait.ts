@@ -196,7 +196,10 @@ export function waitForV2(
       settle(() => reject(cause));
     };
     const onAbort = (): void => giveUp(signal?.reason);
-    const late = new KvorumError(ErrorCode.DeadlineExceeded, `nothing within ${timeoutMs} ms`);
+    const late = new KvorumError(
+      ErrorCode.DeadlineExceeded,
+      `no matching event within ${timeoutMs} ms`,
+    );
     const isTimed = timeoutMs !== Number.POSITIVE_INFINITY;
     const timer = isTimed ? router.clock.after(timeoutMs, () => giveUp(late)) : undefined;
     if (signal?.aborted === true) return onAbort();

@@ -80,6 +80,6 @@ async function* watchV2(
 
 function pickV2(reply: Reply): V2Reply {
   const isOwn = reply.type === FrameType.V2Write || reply.type === FrameType.V2Read;
-  assert(isOwn, 'a request about v2 is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }

@@ -184,7 +184,7 @@ function hold(client: Client, entry: QueueEntry, revision: number): Contender {
     if (!left.signal.aborted) lost.abort(cause);
     left.abort();
   };
-  const onLeaseLost = (): void => lose(notHeld('its lease is lost', lease.lost.reason));
+  const onLeaseLost = (): void => lose(notHeld('its lease was lost', lease.lost.reason));
   lease.lost.addEventListener('abort', onLeaseLost, { once: true, signal: left.signal });
   if (lease.lost.aborted) onLeaseLost();
   awaitDeletion(client, { key, createRevision: token }, revision, left.signal).then(

@@ -60,7 +60,7 @@ export function createDoubleBarrier(
   options: HoldOptions = {},
 ): DoubleBarrier {
   if (!Number.isSafeInteger(partyCount) || partyCount < 1) {
-    const reason = `partyCount: ${partyCount} is no number from 1 on`;
+    const reason = `partyCount: ${partyCount} is not a positive integer`;
     throw new KvorumError(ErrorCode.FrameMalformed, reason);
   }
   const waiters = childKey(name, 'waiters/');

@@ -64,7 +64,7 @@ async function add(
   priority: number,
 ): Promise<void> {
   if (!Number.isInteger(priority) || priority < 0 || priority > PRIORITY_MAX) {
-    const reason = `priority: ${priority} is no number from 0 to ${PRIORITY_MAX}`;
+    const reason = `priority: ${priority} is not an integer from 0 to ${PRIORITY_MAX}`;
     throw new KvorumError(ErrorCode.FrameMalformed, reason);
   }
   const { revision } = await client.range(prefix, { keysOnly: true });
@@ -113,7 +113,7 @@ function takenBy(reply: Pick<TxnReply, 'results' | 'succeeded'>): KeyValue | und
   const opResult = reply.results[0];
   if (opResult?.kind === OpKind.Txn) return takenBy(opResult.result);
   if (!reply.succeeded) return undefined;
-  assert(opResult?.kind === OpKind.DeleteRange, 'a deletion is answered as one');
+  assert(opResult?.kind === OpKind.DeleteRange, 'a delete operation returns a delete result');
   return opResult.result.prevKvs[0];
 }
 

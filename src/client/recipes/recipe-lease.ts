@@ -24,11 +24,15 @@ export function waitingSignal(
 
 /** Returns a NotHeld error if the lease is lost, and otherwise `error`. */
 export function explainLoss({ lease }: RecipeLease, error: unknown): unknown {
-  return lease.lost.aborted ? notHeld('its lease is lost', lease.lost.reason) : error;
+  return lease.lost.aborted ? notHeld('its lease was lost', lease.lost.reason) : error;
 }
 
 /** Returns the NotHeld error for a lost lock, leadership or registration. */
 export function notHeld(reason: string, cause?: unknown): KvorumError {
   const options = cause === undefined ? {} : { cause };
-  return new KvorumError(ErrorCode.NotHeld, `kvorum: it is not held any more: ${reason}`, options);
+  return new KvorumError(
+    ErrorCode.NotHeld,
+    `kvorum: the lock, leadership or registration is no longer held: ${reason}`,
+    options,
+  );
 }

@@ -48,7 +48,7 @@ export async function registerService(
         when: [isOurs],
         then: [{ put: key, value, lease }],
       });
-      if (!succeeded) throw notHeld('its key is gone, or registered by another one');
+      if (!succeeded) throw notHeld('its key was deleted or is registered by another instance');
     },
     deregister: async () => {
       if (recipeLease.isOwn) await recipeLease.lease.release();

@@ -127,11 +127,11 @@ export function toBuffer(bytes: Bytes): Buffer {
 /** Validates and returns a safe integer, which defaults to 0. */
 export function integer(name: string, value = 0): number {
   if (Number.isSafeInteger(value)) return value;
-  throw new KvorumError(ErrorCode.FrameMalformed, `${name}: ${value} is no integer below 2^53`);
+  throw new KvorumError(ErrorCode.FrameMalformed, `${name}: ${value} is not an integer below 2^53`);
 }
 
 /** Validates and returns a 64-bit lease ID, which defaults to 0n. */
 export function leaseOf(lease = 0n): bigint {
   if (BigInt.asIntN(64, lease) === lease) return lease;
-  throw new KvorumError(ErrorCode.FrameMalformed, `lease: ${lease} does not fit 64 bits`);
+  throw new KvorumError(ErrorCode.FrameMalformed, `lease: ${lease} does not fit in 64 bits`);
 }

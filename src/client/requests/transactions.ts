@@ -88,7 +88,7 @@ export function isReadTxn(txn: TxnRequest): boolean {
 
 function buildTxn(transaction: Transaction, path: string, depth: number): TxnRequest {
   if (depth > TXN_DEPTH_MAX) {
-    const reason = `transactions lie within each other at most ${TXN_DEPTH_MAX} deep`;
+    const reason = `transactions can be nested at most ${TXN_DEPTH_MAX} levels deep`;
     throw new KvorumError(ErrorCode.TooManyOperations, `${path.slice(0, 64)}…: ${reason}`);
   }
   const { when = [], then: success = [], otherwise = [] } = transaction;
@@ -100,7 +100,7 @@ function buildTxn(transaction: Transaction, path: string, depth: number): TxnReq
 }
 
 function buildCompare(condition: Condition, path: string): Compare {
-  if (condition.key === undefined) throw malformed(path, 'it has no key');
+  if (condition.key === undefined) throw malformed(path, 'the condition has no key');
   const given = TARGETS.filter(([name]) => condition[name] !== undefined);
   const [first] = given;
   if (first === undefined || given.length > 1) {
@@ -111,7 +111,7 @@ function buildCompare(condition: Condition, path: string): Compare {
   const operator = condition.operator ?? '=';
   const result = RESULTS.get(operator);
   if (result === undefined) {
-    throw malformed(path, `operator ${JSON.stringify(operator)} is none of = != < >`);
+    throw malformed(path, `operator ${JSON.stringify(operator)} is not one of = != < >`);
   }
   const [name, target] = first;
   const isCounter = name !== 'value' && name !== 'lease';

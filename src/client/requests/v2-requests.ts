@@ -28,11 +28,12 @@ export function cleanPath(path: string): string {
   const clean = `/${names.join('/')}`;
   const sizeBytes = Buffer.byteLength(clean);
   if (sizeBytes > V2_PATH_BYTES_MAX) {
-    const reason = `kvorum: a path of ${sizeBytes} bytes is above ${V2_PATH_BYTES_MAX}`;
+    const reason = `kvorum: a path of ${sizeBytes} bytes exceeds the limit of ${V2_PATH_BYTES_MAX}`;
     throw new KvorumError(ErrorCode.KeyTooLong, reason);
   }
   if (names.length > V2_PATH_NAMES_MAX) {
-    const reason = `kvorum: a path of ${names.length} names is above ${V2_PATH_NAMES_MAX}`;
+    const depth = names.length;
+    const reason = `kvorum: a path of ${depth} segments exceeds the limit of ${V2_PATH_NAMES_MAX}`;
     throw new KvorumError(ErrorCode.KeyTooLong, reason);
   }
   return clean;
@@ -47,7 +48,7 @@ export function v2PutRequest(
 ): V2WriteRequest {
   const { ttlSeconds } = options;
   if (ttlSeconds !== undefined && ttlSeconds > V2_TTL_SECONDS_MAX) {
-    const reason = `ttlSeconds: ${ttlSeconds} is above ${V2_TTL_SECONDS_MAX}`;
+    const reason = `ttlSeconds: ${ttlSeconds} exceeds the limit of ${V2_TTL_SECONDS_MAX}`;
     throw new KvorumError(ErrorCode.FrameMalformed, reason);
   }
   return {

@@ -61,7 +61,7 @@ export function rejectedError(call: LinkCall, error: KvorumError): KvorumError {
 function outcomeOf(call: LinkCall): string {
   if (call.kind !== CallKind.Write) return '';
   return mayHaveTakenEffect(call)
-    ? '; nobody knows whether it took effect'
+    ? '; the write may or may not have taken effect'
     : '; it did not take effect';
 }
 
@@ -70,9 +70,9 @@ function reasonOf(link: Link, inFlight: LinkCall, sinceMs: number): string {
   const { name } = link.endpoint;
   if (inFlight.link === link && inFlight.state === CallState.Sent) {
     const isKnown = link.unreachable !== '' && link.unreachableMs >= sinceMs;
-    const unreachable = isKnown ? `, it does not reach ${link.unreachable}` : '';
-    const before = failureOf(link, sinceMs) === '' ? '' : `, before that: ${link.failure}`;
-    return `${name}: no answer to ${requestName(inFlight)}${unreachable}${before}`;
+    const unreachable = isKnown ? `, it cannot reach ${link.unreachable}` : '';
+    const before = failureOf(link, sinceMs) === '' ? '' : `, previous error: ${link.failure}`;
+    return `${name}: no response to ${requestName(inFlight)}${unreachable}${before}`;
   }
   const failure = failureOf(link, sinceMs);
   if (failure === '') return inFlight.link === link ? `${name}: no connection yet` : '';

@@ -30,14 +30,14 @@ export function parseEndpoint(text: string): Endpoint {
   const path = /^unixs?:\/\/(.+)$/i.exec(bare)?.[1];
   if (path !== undefined) return { host: unixAddress(path), port: 0, name: `unix://${path}` };
   if (/^[a-z][a-z0-9+.-]*:\/\//i.test(bare))
-    throw badEndpoint(text, 'only https://, http:// or unix:// may stand before it');
+    throw badEndpoint(text, 'the scheme must be https://, http:// or unix://');
 
   const match = /^(?:\[([0-9a-fA-F:.%a-z]+)\]|([^:[\]/\s]+)):(\d{1,5})$/.exec(bare);
   if (match === null) throw badEndpoint(text, 'expected host:port, IPv6 addresses in brackets');
   const [, inBrackets, plain, digits = ''] = match;
   const host = inBrackets ?? plain ?? '';
   const port = Number(digits);
-  if (port < 1 || port > 65_535) throw badEndpoint(text, 'a port is 1 to 65535');
+  if (port < 1 || port > 65_535) throw badEndpoint(text, 'the port must be from 1 to 65535');
   return { host, port, name: formatEndpoint(host, port) };
 }
 

@@ -202,7 +202,7 @@ export class Link {
 
   /** Listens to a watch that the node has accepted on this connection. */
   listen(watchId: number, listener: WatchListener<Link>): void {
-    assert(this.isConnected, 'a watch is accepted on a connection', this.endpoint.name);
+    assert(this.isConnected, 'an accepted watch has a connection', this.endpoint.name);
     this.#listeners.set(watchId, listener);
   }
 

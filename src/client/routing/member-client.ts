@@ -118,7 +118,7 @@ export class MemberClient {
   ): Promise<Replies[Type]> {
     return new Promise((resolve, reject) => {
       const settle = (reply: Reply): void => {
-        assert(reply.type === request.type, 'an answer is that of its request', reply.type);
+        assert(reply.type === request.type, 'the reply type matches the request', reply.type);
         resolve(reply.body as Replies[Type]);
       };
       this.router.start(this.withCaller(caller, request), endpoint, timeoutMs, settle, reject);

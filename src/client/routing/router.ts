@@ -257,7 +257,7 @@ export class Router implements LinkOwner {
     call.redirectCount += 1;
     const isRedirectLoop = target === link || call.redirectCount > REDIRECT_HOPS_MAX;
     if (isRedirectLoop || nowMs < target.notBeforeMs) {
-      const reason = `it redirects to node ${leaderId} at ${leader}, which does not serve`;
+      const reason = `it redirects to node ${leaderId} at ${leader}, which is not serving requests`;
       link.recordFailure(reason, nowMs);
       this.#nodes.failOverFrom(target);
       call.redirectCount = 0;
@@ -287,7 +287,9 @@ export class Router implements LinkOwner {
   #admissionError(isInternal: boolean): KvorumError | undefined {
     if (this.#isClosed) return new KvorumError(ErrorCode.Stopped, 'the client is closed');
     if (isInternal || this.#calls.size < CLIENT_CALLS_MAX) return undefined;
-    const reason = `${CLIENT_CALLS_MAX} requests are under way in this client: await some first`;
+    const reason =
+      `${CLIENT_CALLS_MAX} requests are in flight, which is this client's limit: ` +
+      'wait for some to finish';
     return new KvorumError(ErrorCode.TooManyRequests, reason);
   }
 

@@ -57,12 +57,12 @@ export function createSendRequest(router: Router, requestTimeoutMs: number): Sen
 }
 
 export function pickPut(reply: Reply): PutReply {
-  assert(reply.type === FrameType.Put, 'a put is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.Put, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickRange(reply: Reply): RangeReply {
-  assert(reply.type === FrameType.Range, 'a range is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.Range, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
@@ -72,99 +72,99 @@ export function pickPair(reply: Reply): KeyValue | undefined {
 
 export function pickDelete(reply: Reply): DeleteRangeReply {
   const isOwn = reply.type === FrameType.DeleteRange;
-  assert(isOwn, 'a deletion is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickTxn(reply: Reply): TxnReply {
-  assert(reply.type === FrameType.Txn, 'a transaction is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.Txn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickCompact(reply: Reply): CompactReply {
   const isOwn = reply.type === FrameType.Compact;
-  assert(isOwn, 'a compaction is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickStatus(reply: Reply): StatusReply {
-  assert(reply.type === FrameType.Status, 'a status is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.Status, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickMetrics(reply: Reply): MetricsReply {
-  assert(reply.type === FrameType.Metrics, 'metrics are answered by their own reply', reply.type);
+  assert(reply.type === FrameType.Metrics, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickLogLevel(reply: Reply): LogLevelReply {
-  assert(reply.type === FrameType.LogLevel, 'a level is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.LogLevel, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickLogTail(reply: Reply): LogTailReply {
-  assert(reply.type === FrameType.LogTail, 'a log is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.LogTail, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickMoveLeader(reply: Reply): MoveLeaderReply {
   const isOwn = reply.type === FrameType.MoveLeader;
-  assert(isOwn, 'a transfer is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickAlarms(reply: Reply): AlarmsReply {
   const isOwn = reply.type === FrameType.AlarmList || reply.type === FrameType.AlarmSet;
-  assert(isOwn, 'alarms are answered by their own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickDowngrade(reply: Reply): DowngradeReply {
   const isOwn = reply.type === FrameType.Downgrade;
-  assert(isOwn, 'a downgrade is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickSessions(reply: Reply): SessionListReply {
-  assert(reply.type === FrameType.SessionList, 'a list is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.SessionList, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickSessionEnd(reply: Reply): SessionEndReply {
-  assert(reply.type === FrameType.SessionEnd, 'an end is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.SessionEnd, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickHash(reply: Reply): HashKvReply {
-  assert(reply.type === FrameType.HashKv, 'a hash is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.HashKv, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickGrant(reply: Reply): LeaseGrantReply {
   const isOwn = reply.type === FrameType.LeaseGrant;
-  assert(isOwn, 'a grant is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickRevoke(reply: Reply): LeaseRevokeReply {
   const isOwn = reply.type === FrameType.LeaseRevoke;
-  assert(isOwn, 'a revocation is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickKeepAlive(reply: Reply): LeaseKeepAliveReply {
   const isOwn = reply.type === FrameType.LeaseKeepAlive;
-  assert(isOwn, 'a renewal is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickTimeToLive(reply: Reply): LeaseTimeToLiveReply {
   const isOwn = reply.type === FrameType.LeaseTimeToLive;
-  assert(isOwn, 'a time to live is answered by its own reply', reply.type);
+  assert(isOwn, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 
 export function pickLeases(reply: Reply): LeaseListReply {
-  assert(reply.type === FrameType.LeaseList, 'a list is answered by its own reply', reply.type);
+  assert(reply.type === FrameType.LeaseList, 'the reply type matches the request', reply.type);
   return reply.body;
 }

@@ -36,7 +36,7 @@ export class Session {
 
   /** Assigns the next sequence number. */
   nextSequence(): SessionMark {
-    assert(!this.isFull, 'a session that is full numbers no write', this.id);
+    assert(!this.isFull, 'a full session assigns no sequence number', this.id);
     const sequence = this.#next;
     this.#next = sequence + 1;
     return { session: this.id, sequence, acknowledged: this.#acknowledged };

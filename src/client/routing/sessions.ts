@@ -89,7 +89,7 @@ export class Sessions {
       return;
     }
     const mark = markOf(call.request);
-    assert(mark !== undefined, 'a numbered call carries its number');
+    assert(mark !== undefined, 'a call in a session has a sequence number');
     call.session.settle(mark.sequence);
   }
 
@@ -130,7 +130,7 @@ export class Sessions {
   }
 
   #onOpened(reply: Reply): void {
-    assert(reply.type === FrameType.SessionOpen, 'a session is opened by its own reply');
+    assert(reply.type === FrameType.SessionOpen, 'the reply type matches the request');
     this.#opening = undefined;
     this.#current = new Session(reply.body.session);
     for (const call of this.#release()) this.#owner.proceed(call);

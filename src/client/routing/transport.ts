@@ -36,7 +36,8 @@ export function usesTls({ endpoints, tls }: Pick<ClientOptions, 'endpoints' | 't
   const isSecure = schemes.some((scheme) => /s$/i.test(scheme ?? ''));
   const isPlain = schemes.some((scheme) => /[px]$/i.test(scheme ?? ''));
   if (isSecure && isPlain) {
-    const reason = 'some endpoints are https:// and others http://: ask all of them the same way';
+    const reason =
+      'some endpoints are https:// and others http://: use the same scheme for all of them';
     throw new KvorumError(ErrorCode.BadEndpoint, reason);
   }
   return isSecure || (!isPlain && tls !== undefined);

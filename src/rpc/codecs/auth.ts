@@ -83,7 +83,7 @@ export function readAuthRequest(body: BodyReader): AuthRequest {
     case AuthAction.UserAdd:
     case AuthAction.UserPassword: {
       const user = readName(body, 'user');
-      return { action, user, passwordHash: readName(body, 'hash of the password') };
+      return { action, user, passwordHash: readName(body, 'password hash') };
     }
     case AuthAction.UserDelete:
       return { action, user: readName(body, 'user') };

@@ -259,5 +259,5 @@ function readCommand(body: BodyReader, type: number): Command {
 }
 
 function notAWriteError(type: number): KvorumError {
-  return new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} is no write`);
+  return new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} is not a write`);
 }

@@ -16,6 +16,6 @@ export function putConfiguration(writer: FrameWriter, configuration: Configurati
 /** Reads the rest of an open body as a configuration. @throws KvorumError FrameMalformed */
 export function readConfiguration(body: BodyReader): Configuration {
   const configuration = decodeConfiguration(body.rest());
-  if (configuration === undefined) throw malformed('configuration', 'it cannot be understood');
+  if (configuration === undefined) throw malformed('configuration', 'cannot be decoded');
   return configuration;
 }

@@ -49,7 +49,7 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
   if (body.u32('magic') !== HELLO_MAGIC) {
     throw new KvorumError(
       ErrorCode.HelloExpected,
-      'HELLO without KVRM: is this a kvorum connection?',
+      'HELLO lacks the magic number KVRM: is this a kvorum connection?',
     );
   }
   const version = body.u16('version');
@@ -106,7 +106,7 @@ export function decodeCancel(buffer: Buffer, start: number, end: number): void {
 
 /** Writes a REDIRECT frame as the response to request `id`. */
 export function writeRedirect(writer: FrameWriter, id: number, redirect: Redirect): void {
-  assert(redirect.port > 0, 'a leader listens on a port', redirect.port);
+  assert(redirect.port > 0, "the leader's port is valid", redirect.port);
   writer.begin(FrameType.Redirect, id);
   writer.node(redirect.leaderId);
   writer.u16(redirect.port);
@@ -119,7 +119,7 @@ export function decodeRedirect(buffer: Buffer, start: number, end: number): Redi
   body.open(buffer, start, end);
   const leaderId = body.node('leader id');
   const port = body.u16('port');
-  if (port === 0) throw malformed('port', '0 is no port');
+  if (port === 0) throw malformed('port', '0 is not a valid port');
   const address = body.text('address');
   if (address.length === 0) throw malformed('address', 'empty');
   body.close();

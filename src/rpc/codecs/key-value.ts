@@ -128,10 +128,10 @@ export function readRangeRequest(body: BodyReader, knownBits = RANGE_BITS): Rang
   const limit = body.u64('limit');
   const revision = body.i64('revision');
   const hasBounds = (bits & RANGE_BOUNDS) !== 0;
-  const minModRevision = hasBounds ? body.i64('least mod revision') : 0;
-  const maxModRevision = hasBounds ? body.i64('most mod revision') : 0;
-  const minCreateRevision = hasBounds ? body.i64('least create revision') : 0;
-  const maxCreateRevision = hasBounds ? body.i64('most create revision') : 0;
+  const minModRevision = hasBounds ? body.i64('min mod revision') : 0;
+  const maxModRevision = hasBounds ? body.i64('max mod revision') : 0;
+  const minCreateRevision = hasBounds ? body.i64('min create revision') : 0;
+  const maxCreateRevision = hasBounds ? body.i64('max create revision') : 0;
   const pageBytes = (bits & RANGE_PAGE) !== 0 ? body.u64('page bytes') : 0;
   const key = body.sized('key');
   const rangeEnd = body.rest();

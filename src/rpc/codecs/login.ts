@@ -136,7 +136,7 @@ function readPrincipalOfKind(body: BodyReader, kind: number): ForwardedPrincipal
 export function readLoggedPrincipal(body: BodyReader): Identity | typeof CLUSTER {
   const principal = readForwardedPrincipal(body);
   if (principal !== CLUSTER && 'token' in principal)
-    throw malformed('principal', 'a token in the log');
+    throw malformed('principal', 'a log entry cannot contain a token');
   return principal;
 }
 

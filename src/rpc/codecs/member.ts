@@ -51,7 +51,7 @@ export function readMemberChangeRequest(body: BodyReader): MemberChangeRequest {
   const force = body.flag('force');
   const count = body.count('steps', STEP_BYTES_MIN);
   if (count < 1 || count > MEMBER_STEPS_MAX) {
-    throw malformed('steps', `${count} is not from 1 to ${MEMBER_STEPS_MAX}`);
+    throw malformed('steps', `${count} is outside 1 to ${MEMBER_STEPS_MAX}`);
   }
   const steps: MemberStep[] = [];
   for (let slot = 0; slot < count; slot += 1) steps.push(readStep(body));

@@ -108,9 +108,9 @@ function readTraffic(body: BodyReader): ObservedTraffic {
   const peer = body.node('peer');
   const type = body.u8('message type');
   if (type < MessageType.PreVote || type > MessageType.Snapshot) {
-    throw malformed('message type', `${type} is none`);
+    throw malformed('message type', `${type} is unknown`);
   }
-  const isRefusal = body.flag('is refusal');
+  const isRefusal = body.flag('is rejection');
   const sentCount = body.u64('messages sent');
   const receivedCount = body.u64('messages received');
   return { peer, type: type as MessageType, isRefusal, sentCount, receivedCount };

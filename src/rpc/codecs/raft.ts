@@ -68,10 +68,7 @@ export function decodeMessage(
   end: number,
 ): CoreMessage {
   if (!isMessageType(type)) {
-    throw new KvorumError(
-      ErrorCode.FrameUnknown,
-      `frame type ${type} is no message between members`,
-    );
+    throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} is not a Raft message`);
   }
   body.open(buffer, start, end);
   const from = body.node('from');
@@ -87,7 +84,7 @@ export function decodeMessage(
   const entries = count === 0 ? NO_ENTRIES : decodeEntries(count, index, logTerm, term);
   body.close();
   if (count > 0 && type !== MessageType.Append)
-    throw malformed('entries', 'only an Append has any');
+    throw malformed('entries', 'only an Append message can carry entries');
   const message = emptyMessage(type as MessageType, from, to, term);
   message.logTerm = logTerm;
   message.commit = commit;

@@ -64,7 +64,11 @@ function putRequest(writer: FrameWriter, request: Request): void {
     case FrameType.Range:
       return putRangeRequest(writer, request.body);
     case FrameType.MoveLeader:
-      assert(request.body.target >= 0, 'leadership moves to a node', request.body.target);
+      assert(
+        request.body.target >= 0,
+        'a leadership transfer has a target node',
+        request.body.target,
+      );
       return writer.node(request.body.target);
     case FrameType.LeaseKeepAlive:
       return putLeaseId(writer, request.body);
@@ -115,7 +119,7 @@ function readAsRequest(): AsRequest {
   const envelopeHeader = readEnvelopeHeader(body);
   const request = readRequest(body.u8('type of request'));
   if (request.type !== FrameType.Login) return { type: FrameType.As, ...envelopeHeader, request };
-  throw new KvorumError(ErrorCode.FrameUnknown, 'a login is made for nobody else');
+  throw new KvorumError(ErrorCode.FrameUnknown, 'a login cannot be sent on behalf of another user');
 }
 
 function readRequest(type: number): OwnRequest {
@@ -161,6 +165,6 @@ function readRequest(type: number): OwnRequest {
       return { type };
     default:
       if (isWriteType(type)) return readWrite(body, type);
-      throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} is no request`);
+      throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} is not a request`);
   }
 }

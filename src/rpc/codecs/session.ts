@@ -114,7 +114,7 @@ export function putSessionListReply(writer: FrameWriter, reply: SessionListReply
 export function readSessionListReply(body: BodyReader, header: ReplyHeader): SessionListReply {
   const count = body.u64('count');
   const answers = body.u64('answers');
-  const answerBytes = body.u64('bytes of answers');
+  const answerBytes = body.u64('response bytes');
   const listed = body.count('sessions', LISTED_BYTES);
   const sessions = Array.from({ length: listed }, () => readListed(body));
   return { ...header, count, answers, answerBytes, sessions };
@@ -125,6 +125,6 @@ function readListed(body: BodyReader): SessionInfo {
   const ttlSeconds = body.u64('seconds');
   const lastIndex = body.u64('last index');
   const answers = body.u64('answers');
-  const answerBytes = body.u64('bytes of answers');
+  const answerBytes = body.u64('response bytes');
   return { session, ttlSeconds, lastIndex, answers, answerBytes };
 }

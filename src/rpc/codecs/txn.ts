@@ -183,7 +183,8 @@ export function readTxnResult(body: BodyReader, revision: number): TxnResult {
 }
 
 function readResult(body: BodyReader, revision: number, depth: number): TxnResult {
-  if (depth > TXN_DEPTH_MAX) throw malformed('results', `${depth} within each other`);
+  if (depth > TXN_DEPTH_MAX)
+    throw malformed('results', `nesting depth ${depth} exceeds the limit of ${TXN_DEPTH_MAX}`);
   const succeeded = body.flag('succeeded');
   const count = body.count('results', RESULT_BYTES_MIN);
   const results: TxnOpResult[] = [];

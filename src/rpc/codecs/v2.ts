@@ -86,11 +86,12 @@ export function readV2Write(body: BodyReader): V2WriteRequest {
   if (method === 0) throw malformed('method', 'none');
   const flags = body.bits('flags', WRITE_FLAGS);
   const has = (flag: number): boolean => (flags & flag) !== 0;
-  const prevIndex = body.u64('index before');
+  const prevIndex = body.u64('previous index');
   const ttlSeconds = body.u64('seconds');
-  if (ttlSeconds > V2_TTL_SECONDS_MAX) throw malformed('seconds', `above ${V2_TTL_SECONDS_MAX}`);
+  if (ttlSeconds > V2_TTL_SECONDS_MAX)
+    throw malformed('seconds', `exceeds the limit of ${V2_TTL_SECONDS_MAX}`);
   const path = readPath(body);
-  const prevValue = body.sized('value before');
+  const prevValue = body.sized('previous value');
   return {
     method: method as V2Method,
     path,
@@ -177,14 +178,14 @@ function readPath(body: BodyReader): string {
   const sizeBytes = body.u32('path');
   const path = body.textOf('path', sizeBytes);
   if (sizeBytes > V2_PATH_BYTES_MAX) {
-    const reason = `kvorum: a path of ${sizeBytes} bytes is above ${V2_PATH_BYTES_MAX}`;
+    const reason = `kvorum: a path of ${sizeBytes} bytes exceeds the limit of ${V2_PATH_BYTES_MAX}`;
     throw new KvorumError(ErrorCode.KeyTooLong, reason);
   }
-  if (!CLEAN_PATH.test(path)) throw malformed('path', 'not clean');
+  if (!CLEAN_PATH.test(path)) throw malformed('path', 'not a normalized absolute path');
   if (sizeBytes <= V2_PATH_NAMES_MAX) return path; // too short to be too deep
   const names = path.split('/').length - 1;
   if (names > V2_PATH_NAMES_MAX) {
-    const reason = `kvorum: a path of ${names} names is above ${V2_PATH_NAMES_MAX}`;
+    const reason = `kvorum: a path of ${names} segments exceeds the limit of ${V2_PATH_NAMES_MAX}`;
     throw new KvorumError(ErrorCode.KeyTooLong, reason);
   }
   return path;
@@ -240,7 +241,7 @@ function readV2Response(body: BodyReader): V2Response {
   const events: V2Event[] = [];
   for (let slot = 0; slot < count; slot += 1) {
     const event = decodeV2Event(body.sized('event'));
-    if (event === undefined) throw malformed('event', 'not one');
+    if (event === undefined) throw malformed('event', 'not a valid v2 event');
     events.push(event);
   }
   return { index, logIndex, refusal, events };

@@ -76,9 +76,9 @@ export function readWatchCreateRequest(body: BodyReader): WatchCreateRequest {
 /** Encodes the body of a WATCH_CANCEL. */
 export function putWatchId(writer: FrameWriter, request: WatchCancelRequest): void {
   const { watchId } = request;
-  assert(Number.isInteger(watchId), 'a watch has a whole number', watchId);
+  assert(Number.isInteger(watchId), 'a watch id is an integer', watchId);
   assert(watchId >= 1, 'watches are numbered from 1', watchId);
-  assert(watchId <= WATCH_ID_MAX, 'a watch id is a frame id', watchId);
+  assert(watchId <= WATCH_ID_MAX, 'a watch id fits in a frame id', watchId);
   writer.u32(watchId);
 }
 
@@ -168,7 +168,8 @@ export function decodeWatchAgain(
 ): WatchBatch {
   body.open(buffer, start, end);
   body.close();
-  if (last === undefined) throw malformed('frame type', 'no watch was told of anything before');
+  if (last === undefined)
+    throw malformed('frame type', 'there is no previous watch batch to repeat');
   return last;
 }
 

@@ -44,21 +44,24 @@ export function checkTlsRole(
     const isVerified = tls.peer?.clientCertificates !== ClientCertificates.Ignored;
     if (!isPeer || (isVerified && mayBeMember(accepted, tls))) return;
     if (side.clientCertificates !== ClientCertificates.Demanded) return;
-    const reason = 'a client comes with the certificate of a client here: give --cert and --key';
+    const reason =
+      'this port requires a client certificate, not a peer certificate: set --cert and --key';
     throw new KvorumError(ErrorCode.CertificateRefused, reason);
   }
   if (!isPeer) {
     const remedy = 'check its --peer-cert-file';
-    const text = `node ${nodeId} did not show the certificate of a peer: ${remedy}`;
+    const text = `node ${nodeId} did not present a peer certificate: ${remedy}`;
     throw new KvorumError(ErrorCode.CertificateRefused, text);
   }
   if (!mayBeMember(accepted, tls)) {
-    const reason = `the certificate shown is valid for no host, so not that of node ${nodeId}`;
+    const reason =
+      'the certificate shown has no host name or IP address, ' +
+      `so it cannot identify node ${nodeId}`;
     throw new KvorumError(ErrorCode.CertificateRefused, reason);
   }
   const address = addressOf?.(nodeId);
   if (!tls.checksPeerNames || address === undefined || accepted.isValidFor(address)) return;
-  const reason = `the certificate shown is not valid for ${address}, where node ${nodeId} is known`;
+  const reason = `the certificate shown is not valid for ${address}, the address of node ${nodeId}`;
   throw new KvorumError(ErrorCode.CertificateRefused, reason);
 }
 

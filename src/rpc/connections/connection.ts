@@ -239,7 +239,7 @@ export class Connection {
     }
     this.#silentTicks += 1;
     if (this.#silentTicks < this.#limits.silenceTicksMax) return;
-    const detail = `nothing came from ${this.remote} for ${this.#silentTicks} ticks`;
+    const detail = `no data received from ${this.remote} for ${this.#silentTicks} ticks`;
     this.close(CloseReason.Silence, new KvorumError(ErrorCode.ConnectionLost, detail));
   }
 
@@ -358,7 +358,7 @@ export class Connection {
   };
 
   #dropSlowReader(): void {
-    const detail = `${this.queuedBytes} bytes were left unread: read replies as they come`;
+    const detail = `${this.queuedBytes} bytes of responses are unread: read them as they arrive`;
     this.reject(new KvorumError(ErrorCode.SlowReader, detail), CloseReason.SlowReader);
   }
 

@@ -84,14 +84,14 @@ export type DialCallbacks = {
 /** Starts connecting. Close the returned connection to abort. */
 export function dial(options: DialOptions, callbacks: DialCallbacks): Connection {
   const isSocket = unixPath(options.address) !== undefined;
-  assert(isSocket || options.port > 0, 'a port counts from 1', options.port);
-  assert(options.port <= 0xffff, 'a port has 16 bits', options.port);
+  assert(isSocket || options.port > 0, 'a TCP port is at least 1', options.port);
+  assert(options.port <= 0xffff, 'a port fits in 16 bits', options.port);
   const { clock, flushQueue, limits, timeoutMs, openStream = openTcp } = options;
   const socket = openStream(options.address, options.port);
   const remote = remoteName(options.address, options.port);
   const connection = new Connection(socket, remote, limits, clock, flushQueue);
   const timer = clock.after(timeoutMs, () => {
-    const detail = `${remote} did not answer within ${timeoutMs} ms`;
+    const detail = `${remote} did not respond within ${timeoutMs} ms`;
     connection.close(CloseReason.Unreachable, new KvorumError(ErrorCode.Unreachable, detail));
   });
   awaitHello(connection, options, timer, callbacks);
@@ -142,13 +142,17 @@ function reportFailure(
   callbacks: DialCallbacks,
 ): void {
   if (reason === CloseReason.Lost || reason === CloseReason.Remote) {
-    const cause = describeNetworkError(error?.cause, 'closed before it said HELLO');
+    const cause = describeNetworkError(
+      error?.cause,
+      'connection closed before the HELLO handshake completed',
+    );
     const detail = `${remote}: ${cause}`;
     const unreachable = new KvorumError(ErrorCode.Unreachable, detail, { cause: error?.cause });
     callbacks.onFailed(CloseReason.Unreachable, unreachable);
     return;
   }
-  const failure = error ?? new KvorumError(ErrorCode.Unreachable, `${remote}: given up`);
+  const failure =
+    error ?? new KvorumError(ErrorCode.Unreachable, `${remote}: connection attempt cancelled`);
   callbacks.onFailed(reason, failure);
 }
 

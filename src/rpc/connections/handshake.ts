@@ -19,7 +19,7 @@ import { decodeHello } from '../codecs/connection.ts';
 /** Reads the first frame of an accepted connection. @throws KvorumError unless it is a HELLO */
 export function readHello(type: number, buffer: Buffer, start: number, end: number): Hello {
   if (type === FrameType.Hello) return decodeHello(buffer, start, end);
-  const reason = `frame type ${type} came before HELLO: is this a kvorum client?`;
+  const reason = `frame type ${type} arrived before HELLO: is this a kvorum client?`;
   throw new KvorumError(ErrorCode.HelloExpected, reason);
 }
 
@@ -41,7 +41,7 @@ export function checkIncomingHello(
 ): void {
   const isClient = hello.role === ConnectionRole.Client;
   if (hello.clusterId !== clusterId && !(isClient && hello.clusterId === 0n)) {
-    const reason = 'this node belongs to another cluster: compare the nodes.conf of both';
+    const reason = 'this node belongs to another cluster: compare nodes.conf on both nodes';
     throw new KvorumError(ErrorCode.ClusterMismatch, reason);
   }
   if (hello.targetId !== nodeId && !(isClient && hello.targetId === NO_NODE)) {
@@ -50,10 +50,13 @@ export function checkIncomingHello(
   }
   if (isClient) {
     if (hello.nodeId === NO_NODE) return;
-    throw new KvorumError(ErrorCode.RoleRefused, `a client is no node, so not ${hello.nodeId}`);
+    throw new KvorumError(
+      ErrorCode.RoleRefused,
+      `a client's HELLO must not carry a node ID, but has ${hello.nodeId}`,
+    );
   }
   if (hello.nodeId === NO_NODE || hello.nodeId === nodeId) {
-    const reason = `node ${hello.nodeId} is no peer of node ${nodeId}: check nodes.conf`;
+    const reason = `node ${hello.nodeId} cannot be a peer of node ${nodeId}: check nodes.conf`;
     throw new KvorumError(ErrorCode.RoleRefused, reason);
   }
   if (wasRemoved(hello.nodeId)) throw new KvorumError(ErrorCode.MemberRemoved);
@@ -75,7 +78,7 @@ export function checkHelloResponse(
   versionMin: number = PROTOCOL_VERSION_MIN,
 ): void {
   if (sent.clusterId !== 0n && received.clusterId !== sent.clusterId) {
-    const reason = `${remote} belongs to another cluster: compare the nodes.conf of both`;
+    const reason = `${remote} belongs to another cluster: compare nodes.conf on both nodes`;
     throw new KvorumError(ErrorCode.ClusterMismatch, reason);
   }
   if (
@@ -86,7 +89,9 @@ export function checkHelloResponse(
     throw new KvorumError(ErrorCode.NodeMismatch, reason);
   }
   if (received.role !== sent.role || received.targetId !== sent.nodeId) {
-    const reason = `${remote} took this side for role ${received.role}, node ${received.targetId}`;
+    const reason =
+      `${remote} sent a HELLO for the wrong role or node: role ${received.role}, ` +
+      `node ${received.targetId}`;
     throw new KvorumError(ErrorCode.RoleRefused, reason);
   }
   if (received.version < versionMin) throw tooOld(received, versionMin);
@@ -94,8 +99,8 @@ export function checkHelloResponse(
 
 /** Creates the error for a member whose protocol version is below the cluster's. */
 function tooOld({ nodeId, version }: Hello, clusterVersion: number): KvorumError {
-  const reason = `node ${nodeId} speaks protocol version ${version}`;
-  const rule = `all members of this cluster speak ${clusterVersion}: upgrade it`;
+  const reason = `node ${nodeId} uses protocol version ${version}`;
+  const rule = `but this cluster requires ${clusterVersion}: upgrade that node`;
   return new KvorumError(ErrorCode.VersionMismatch, `${reason}, ${rule}`);
 }
 

@@ -6,14 +6,20 @@ const MESSAGES: ReadonlyMap<string, string> = new Map([
   ['ECONNREFUSED', 'connection refused: is a node running there?'],
   ['ECONNRESET', 'connection reset by the other side'],
   ['EPIPE', 'connection closed by the other side'],
-  ['ETIMEDOUT', 'no answer from that host: is it up, and does a firewall let this port through?'],
+  [
+    'ETIMEDOUT',
+    'connection timed out: check that the host is up and that no firewall blocks the port',
+  ],
   ['EHOSTUNREACH', 'no route to that host'],
   ['ENETUNREACH', 'no route to that network'],
   ['ENOTFOUND', 'no such host name: check the spelling'],
-  ['EAI_AGAIN', 'the name server does not answer'],
-  ['EADDRINUSE', 'the port is in use: stop the process that has it, or give the node another port'],
-  ['EADDRNOTAVAIL', 'no such address on this machine: check the line of the node in nodes.conf'],
-  ['EACCES', 'not allowed: ports below 1024 need privileges'],
+  ['EAI_AGAIN', 'the DNS server did not respond'],
+  ['EADDRINUSE', 'the port is in use: stop the process that uses it, or choose another port'],
+  [
+    'EADDRNOTAVAIL',
+    "no such address on this machine: check the node's listen address or its line in nodes.conf",
+  ],
+  ['EACCES', 'permission denied: ports below 1024 need privileges'],
   ['EMFILE', 'no free file descriptor: raise the limit (ulimit -n)'],
 ]);
 

@@ -365,7 +365,10 @@ export class PeerLink {
       return onMessage(decodeMessageBetween(peerId, selfId, type, buffer, start, end));
     }
     if (type !== FrameType.Pong) {
-      throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} does not belong on a link`);
+      throw new KvorumError(
+        ErrorCode.FrameUnknown,
+        `frame type ${type} is not valid on a peer connection`,
+      );
     }
     // Reset the backoff only now, since the peer could still have rejected the introduction.
     this.#failedAttempts = 0;

@@ -45,11 +45,13 @@ export class PeerSlots {
     const older = slots.get(peerId);
     if (older !== undefined && !older.isClosed) {
       writePing(older.writer, 0);
-      const reason = `node ${peerId} is connected already, from ${older.remote}`;
+      const reason = `node ${peerId} is already connected from ${older.remote}`;
       throw new KvorumError(ErrorCode.AlreadyConnected, reason);
     }
     if (!this.#isMember(peerId) && this.#unknownPeerCount() >= UNKNOWN_PEER_CONNECTIONS_MAX) {
-      const reason = `${UNKNOWN_PEER_CONNECTIONS_MAX} peers that are no members are connected`;
+      const reason =
+        `the limit of ${UNKNOWN_PEER_CONNECTIONS_MAX} peer connections ` +
+        'from non-members has been reached';
       throw new KvorumError(ErrorCode.TooManyConnections, reason);
     }
     slots.set(peerId, connection);

@@ -38,8 +38,9 @@ export class ConnectionQuota {
     this.release(address);
     const reason =
       now.inAll > inAll
-        ? `this node holds ${inAll} connections: ask another one`
-        : `this node holds ${perAddress} connections from ${address}: share them`;
+        ? `this node is at its limit of ${inAll} connections: try another node`
+        : `this node is at its limit of ${perAddress} connections from ${address}: ` +
+          'reuse connections';
     return new KvorumError(ErrorCode.TooManyConnections, reason);
   }
 

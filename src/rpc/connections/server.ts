@@ -211,7 +211,7 @@ export class Server {
     const { clock, flushQueue } = this.#options;
     const connection = new Connection(stream, remote, HANDSHAKE_LIMITS, clock, flushQueue);
     if (this.#connections.size >= this.#openMax) {
-      const detail = `this node holds ${this.#openMax} connections: ask another one`;
+      const detail = `this node is at its limit of ${this.#openMax} connections: try another node`;
       const error = new KvorumError(ErrorCode.TooManyConnections, detail);
       this.#rejections.add(error, remote);
       connection.reject(error);
@@ -276,7 +276,9 @@ export class Server {
     for (;;) {
       const slowest = findSlowest(this.#connections, clientsQueuedBytesMax);
       if (slowest === undefined) return;
-      const detail = `${slowest.queuedBytes} bytes were left unread, and others need the memory`;
+      const detail =
+        `${slowest.queuedBytes} bytes of responses are unread and the node's send buffers are ` +
+        'full: read responses as they arrive';
       slowest.reject(new KvorumError(ErrorCode.SlowReader, detail), CloseReason.SlowReader);
     }
   }
@@ -320,7 +322,9 @@ export class Server {
       nodeId,
       targetId: hello.nodeId,
     });
-    const detail = `node ${hello.nodeId} does not run on a directory of this restored cluster`;
+    const detail =
+      `node ${hello.nodeId} has a data directory that ` +
+      'does not belong to this restored cluster';
     connection.end(CloseReason.Protocol, new KvorumError(ErrorCode.ClusterMismatch, detail));
   }
 

@@ -50,7 +50,8 @@ export class BodyReader {
    */
   enter(field: string): number {
     const length = this.u32(field);
-    if (length > this.leftBytes) throw malformed(field, `${length} bytes, ${this.leftBytes} left`);
+    if (length > this.leftBytes)
+      throw malformed(field, `${length} bytes declared, ${this.leftBytes} left`);
     const outerEnd = this.#end;
     this.#end = this.#position + length;
     return outerEnd;
@@ -58,7 +59,7 @@ export class BodyReader {
 
   /** Leaves a nested part. Throws if any of its bytes are unread. */
   leave(outerEnd: number): void {
-    if (this.leftBytes !== 0) throw malformed('end', `${this.leftBytes} bytes too many`);
+    if (this.leftBytes !== 0) throw malformed('end', `${this.leftBytes} trailing bytes`);
     this.#end = outerEnd;
   }
 
@@ -66,7 +67,7 @@ export class BodyReader {
   close(): void {
     const left = this.leftBytes;
     this.#buffer = NO_BYTES;
-    if (left !== 0) throw malformed('end', `${left} bytes too many`);
+    if (left !== 0) throw malformed('end', `${left} trailing bytes`);
   }
 
   u8(field: string): number {
@@ -143,7 +144,7 @@ export class BodyReader {
   /** Reads a one-byte enum value from 0 to `max`. */
   choice(field: string, max: number): number {
     const value = this.u8(field);
-    if (value > max) throw malformed(field, `${value} is above ${max}`);
+    if (value > max) throw malformed(field, `${value} exceeds ${max}`);
     return value;
   }
 
@@ -156,7 +157,7 @@ export class BodyReader {
   /** Reads a node id that must not be NO_NODE. */
   node(field: string): NodeId {
     const value = this.u32(field);
-    if (value === 0xffff_ffff) throw malformed(field, 'a node is needed');
+    if (value === 0xffff_ffff) throw malformed(field, 'a node ID is required');
     return value;
   }
 
@@ -199,7 +200,7 @@ export class BodyReader {
   count(field: string, elementBytes: number): number {
     const count = this.u32(field);
     if (count * elementBytes > this.leftBytes) {
-      throw malformed(field, `${count} announced, ${this.leftBytes} bytes left`);
+      throw malformed(field, `${count} declared, ${this.leftBytes} bytes left`);
     }
     return count;
   }

@@ -20,11 +20,12 @@ const HTTP_LENGTH = 0x48545450;
 /** The start of a TLS handshake, as a length's high 16 bits. It exceeds the pre-Hello limit. */
 const TLS_HANDSHAKE = 0x1603;
 
-const UNEXPECTED_TLS = 'this port speaks no TLS: ask it by http://, or give its node a certificate';
+const UNEXPECTED_TLS =
+  'this port does not use TLS: connect with http://, or start the node with a certificate';
 
 const UNEXPECTED_HTTP =
-  'this port answers in HTTP: it serves the clients of etcd (etcdctl, curl); ' +
-  "give the node's own port, which nodes.conf has behind its address";
+  "this port serves HTTP for etcd clients (etcdctl, curl): use the node's native port, " +
+  'which follows its address in nodes.conf';
 
 /**
  * Finds the end of the frame that starts at `start`.
@@ -36,7 +37,7 @@ const UNEXPECTED_HTTP =
  *   TLS); the caller closes this connection only
  */
 export function frameEnd(bytes: Buffer, start: number, lengthMax: number): number {
-  assert(start <= bytes.length, 'frame starts beyond the bytes', start, bytes.length);
+  assert(start <= bytes.length, 'a frame starts inside the buffer', start, bytes.length);
   if (bytes.length - start < FRAME_LENGTH_BYTES) return 0;
 
   const length = bytes.readUInt32BE(start);

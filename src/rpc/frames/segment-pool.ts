@@ -51,7 +51,7 @@ export class SegmentPool {
       if (this.#small.length < FREE_SMALL_MAX) this.#small.push(segment);
       return;
     }
-    assert(segment.bytes.length === SEGMENT_LARGE_BYTES, 'the segment is one of ours');
+    assert(segment.bytes.length === SEGMENT_LARGE_BYTES, 'the segment belongs to this pool');
     if (this.#large.length < FREE_LARGE_MAX) this.#large.push(segment);
   }
 }

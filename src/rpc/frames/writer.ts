@@ -103,7 +103,11 @@ export class FrameWriter {
    */
   end(): void {
     assert(this.#isOpen, 'only an open frame is ended');
-    assert(this.#parts.length === 0, 'a frame ends behind its parts', this.#parts.length);
+    assert(
+      this.#parts.length === 0,
+      'all parts are closed before their frame ends',
+      this.#parts.length,
+    );
     const length = this.pendingBytes - this.#frameStartBytes - FRAME_LENGTH_BYTES;
     if (length > this.#lengthMax) {
       this.abandon();
@@ -134,7 +138,7 @@ export class FrameWriter {
 
   /** Moves another writer's frames to the end of this one. Both must use the same pool. */
   adopt(other: FrameWriter): void {
-    assert(!this.#isOpen, 'frames are taken over between frames');
+    assert(!this.#isOpen, 'no frame is open when frames are adopted');
     if (this.#isClosed) return other.drop();
     const wasPending = this.pendingBytes > 0;
     if (this.#current !== undefined) this.#finishSegment();
@@ -161,7 +165,7 @@ export class FrameWriter {
 
   /** Removes the oldest pending segment and passes it to the caller; undefined if there is none. */
   take(): Segment | undefined {
-    assert(!this.#isOpen, 'segments are taken between frames');
+    assert(!this.#isOpen, 'no frame is open when a segment is taken');
     if (this.#finished.count === 0) {
       if (this.#current === undefined) return undefined;
       this.#finishSegment();
@@ -282,7 +286,7 @@ export class FrameWriter {
   /** Writes UTF-8 text prefixed by its u16 length in bytes. */
   text(value: string): void {
     const bytes = Buffer.from(value, 'utf8');
-    assert(bytes.length <= 0xffff, 'a text has at most 65535 bytes', bytes.length);
+    assert(bytes.length <= 0xffff, 'a string is at most 65535 bytes long', bytes.length);
     this.u16(bytes.length);
     this.bytes(bytes);
   }
@@ -311,7 +315,7 @@ export class FrameWriter {
 
   #finishSegment(): void {
     const segment = this.#current;
-    assert(segment !== undefined, 'only a segment being filled is sealed');
+    assert(segment !== undefined, 'there is a current segment to finish');
     segment.usedBytes = this.#position;
     this.#finished.push(segment);
     this.#finishedBytes += this.#position;

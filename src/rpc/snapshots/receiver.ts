@@ -76,7 +76,7 @@ class IncomingStream {
         () => this.#respond(id),
       );
     } else {
-      const reason = `frame type ${type} does not follow in a snapshot stream`;
+      const reason = `frame type ${type} is not expected at this point in a snapshot stream`;
       throw new KvorumError(ErrorCode.FrameUnknown, reason);
     }
   }
@@ -85,16 +85,16 @@ class IncomingStream {
     const isOpen = this.#stage === Stage.Chunks;
     this.#stage = Stage.Done;
     if (!isOpen) return;
-    const reason = `${this.#connection.remote} broke off the snapshot stream`;
+    const reason = `${this.#connection.remote} closed the snapshot stream before it was complete`;
     this.#receiver.onFailed(error ?? new KvorumError(ErrorCode.ConnectionLost, reason));
   }
 
   #checkTotals(totals: SnapshotTotals): void {
     if (totals.bytes !== this.#bytes) {
-      throw malformed('bytes', `${totals.bytes} announced, ${this.#bytes} came`);
+      throw malformed('bytes', `${totals.bytes} declared, ${this.#bytes} received`);
     }
     if (totals.crc32 !== this.#checksum) {
-      throw malformed('crc32', `${totals.crc32} announced, ${this.#checksum} came`);
+      throw malformed('crc32', `${totals.crc32} declared, ${this.#checksum} computed`);
     }
   }
 

@@ -75,7 +75,8 @@ export async function sendSnapshot(
   signal?: AbortSignal,
 ): Promise<SnapshotTotals> {
   const stream = new OutgoingStream(options);
-  const abort = (): void => stream.fail(new KvorumError(ErrorCode.SnapshotFailed, 'given up'));
+  const abort = (): void =>
+    stream.fail(new KvorumError(ErrorCode.SnapshotFailed, 'snapshot transfer cancelled'));
   signal?.addEventListener('abort', abort, { once: true });
   if (signal?.aborted === true) abort();
   const ticker = options.clock.every(CONNECTION_TICK_MS, () => stream.connection.tick());
@@ -131,7 +132,7 @@ class OutgoingStream {
       const chunk = await nextChunk();
       this.#check();
       if (chunk === undefined) break;
-      assert(chunk.length <= CHUNK_BYTES_MAX, 'a chunk fits a frame', chunk.length);
+      assert(chunk.length <= CHUNK_BYTES_MAX, 'a snapshot chunk fits in one frame', chunk.length);
       writeSnapshotChunk(writer, STREAM_ID, chunk);
       bytes += chunk.length;
       checksum = crc32(chunk, checksum);
@@ -157,7 +158,10 @@ class OutgoingStream {
         this.#hasReply = true;
         this.#wakeUp?.();
       } else if (type !== FrameType.Pong) {
-        throw new KvorumError(ErrorCode.FrameUnknown, `frame type ${type} answers no snapshot`);
+        throw new KvorumError(
+          ErrorCode.FrameUnknown,
+          `frame type ${type} is not a valid response to a snapshot`,
+        );
       }
     };
     connection.onClose = (_connection, _reason, error) => {
@@ -172,7 +176,7 @@ class OutgoingStream {
   async #awaitReply(): Promise<void> {
     const { clock } = this.#options;
     const timer = clock.after(SNAPSHOT_SILENCE_MAX_MS, () => {
-      const text = `${this.connection.remote} did not answer within ${SNAPSHOT_SILENCE_MAX_MS} ms`;
+      const text = `${this.connection.remote} did not respond within ${SNAPSHOT_SILENCE_MAX_MS} ms`;
       this.connection.close(CloseReason.Silence, new KvorumError(ErrorCode.SnapshotFailed, text));
     });
     const pinger = clock.every(CONNECTION_TICK_MS, () => writePing(this.connection.writer, 0));

@@ -51,14 +51,14 @@ export function daysLeft({ endsAtMs }: Pick<CertificateInfo, 'endsAtMs'>, nowMs:
 /** Returns why a certificate and key cannot act as a CA, or undefined if they can. */
 export function findAuthorityFault(pair: CertificatePair, nowMs: number): string | undefined {
   const certificate = parse(pair.certificate);
-  if (!certificate.ca) return 'is not the certificate of an authority';
+  if (!certificate.ca) return 'is not a CA certificate';
   const key = nodeCrypto().createPrivateKey(pair.key);
-  if (!certificate.checkPrivateKey(key)) return 'does not fit its key';
+  if (!certificate.checkPrivateKey(key)) return 'does not match its private key';
   if (signingAlgorithm(key) === undefined) {
     return 'has a key that is neither RSA nor ECDSA on P-256, P-384 or P-521';
   }
   const endsAtMs = Date.parse(certificate.validTo);
-  if (endsAtMs <= nowMs) return `ended on ${new Date(endsAtMs).toISOString().slice(0, 10)}`;
+  if (endsAtMs <= nowMs) return `expired on ${new Date(endsAtMs).toISOString().slice(0, 10)}`;
   return undefined;
 }
 

@@ -166,7 +166,7 @@ function toPem(key: KeyObject): string {
 /** Converts a key to the Web Crypto key that the library signs with. */
 function signingKey(key: KeyObject): Promise<webcrypto.CryptoKey> {
   const algorithm = signingAlgorithm(key);
-  assert(algorithm !== undefined, 'the key of an authority was looked at before');
+  assert(algorithm !== undefined, 'the CA key has a supported signing algorithm');
   const bytes = key.export({ type: 'pkcs8', format: 'der' });
   return webcrypto.subtle.importKey('pkcs8', bytes, algorithm, false, ['sign']);
 }

@@ -44,8 +44,8 @@ function changed(change: (head: Buffer) => void): Buffer {
 const wrongHeads = [
   ['that is too short', head.subarray(0, 23), /it has only 23 bytes/],
   ['that is empty', Buffer.alloc(0), /it has only 0 bytes/],
-  ['with the wrong magic', Buffer.alloc(24, 'log'), /it is something else/],
-  ['with a changed byte', changed((bytes) => bytes.writeUInt8(9, 13)), /its head is damaged/],
+  ['with the wrong magic', Buffer.alloc(24, 'log'), /the file format is not recognized/],
+  ['with a changed byte', changed((bytes) => bytes.writeUInt8(9, 13)), /its header is corrupt/],
 ] as const;
 for (const [name, bytes, message] of wrongHeads) {
   t.test(`a header ${name} is rejected`, async (t) => {
@@ -71,7 +71,7 @@ t.test('a backup in a newer format is reported as newer, not as corrupt', async 
     bytes.writeUInt32BE(crc32(bytes.subarray(0, 20)), 20);
   });
   t.throws(() => decodeSnapshotHeader(newer), {
-    message: /^it has format 99.*the release that saved it$/,
+    message: /^the snapshot has format version 99.*the release that saved it$/,
   });
 });
 
@@ -84,7 +84,7 @@ t.test('a file truncated at any length is rejected by its size or its trailer', 
   ) {
     const cut = file.subarray(0, length);
     t.throws(() => decodeSnapshotTrailer(cut.subarray(-SNAPSHOT_TRAILER_BYTES), length), {
-      message: /cut short/,
+      message: /truncated/,
     });
   }
 });

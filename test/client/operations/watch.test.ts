@@ -215,7 +215,11 @@ t.test('a compacted watch yields its earlier events and then fails once', async 
   t.strictSame(revisionsOf(await take(watcher, 1)), [3]);
   const error = await take(watcher, 1).catch((failure) => failure);
   t.ok(error instanceof WatchError);
-  t.match(error, { code: ErrorCode.Compacted, compactRevision: 12, message: /compacted: 12 is/ });
+  t.match(error, {
+    code: ErrorCode.Compacted,
+    compactRevision: 12,
+    message: /compacted: the oldest available revision is 12$/,
+  });
   t.strictSame(await take(watcher, 1), [], 'told once');
   await t.rejects(watcher.progress());
   t.equal(watches.created.length, 1);

@@ -85,8 +85,12 @@ const untyped = (transaction: unknown): Transaction => transaction as Transactio
 const malformed = [
   ['two operands', { when: [{ key: 'a', version: 1, value: '' }] }, /when\[0\].*version and value/],
   ['no operand', { when: [{ key: 'a', version: 1 }, { key: 'b' }] }, /when\[1\].*found none/],
-  ['no key', { when: [{ version: 1 }] }, /when\[0\]: it has no key/],
-  ['an unknown operator', { when: [{ key: 'a', version: 1, operator: '<=' }] }, /"<=" is none of/],
+  ['no key', { when: [{ version: 1 }] }, /when\[0\]: the condition has no key/],
+  [
+    'an unknown operator',
+    { when: [{ key: 'a', version: 1, operator: '<=' }] },
+    /"<=" is not one of/,
+  ],
   ['a fraction', { when: [{ key: 'a', version: 0.5 }] }, /when\[0\]\.version: 0\.5/],
   ['no operation', { then: [{ value: '1' }] }, /then\[0\].*put, get, delete, txn; found none/],
   ['two operations', { otherwise: [{ put: 'a', get: 'b' }] }, /otherwise\[0\].*found put and get/],

@@ -42,7 +42,7 @@ t.test('a put whose node is lost while it is in flight has an unknown outcome', 
   };
   await t.rejects(client.put('a', '2'), {
     code: ErrorCode.DeadlineExceeded,
-    message: /; nobody knows whether it took effect$/,
+    message: /; the write may or may not have taken effect$/,
   });
 });
 
@@ -68,7 +68,9 @@ t.test('an attempt without a response does not hide the previous error', async (
   t.teardown(() => Promise.all([client.close(), node.close()]));
 
   await t.rejects(client.put('a', '1'), {
-    message: `no answer to the request, before that: ${why}; nobody knows whether it took effect`,
+    message:
+      `no response to the request, previous error: ${why}; ` +
+      'the write may or may not have taken effect',
   });
 });
 
@@ -89,15 +91,15 @@ t.test('the deadline error names the peers that an unresponsive node cannot reac
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => Promise.all([client.close(), node.close()]));
 
-  const why = 'it does not reach node 1 at 127.0.0.1:7002 and node 3 at 127.0.0.1:7004';
+  const why = 'it cannot reach node 1 at 127.0.0.1:7002 and node 3 at 127.0.0.1:7004';
   await t.rejects(client.put('a', '1'), {
     code: ErrorCode.DeadlineExceeded,
     message:
-      `context deadline exceeded: ${node.endpoint}: no answer to the request, ${why}` +
-      '; nobody knows whether it took effect',
+      `context deadline exceeded: ${node.endpoint}: no response to the request, ${why}` +
+      '; the write may or may not have taken effect',
   });
   await t.rejects(client.get('a'), {
-    message: `context deadline exceeded: ${node.endpoint}: no answer to the read, ${why}`,
+    message: `context deadline exceeded: ${node.endpoint}: no response to the read, ${why}`,
   });
   t.equal(node.requests.filter(({ type }) => type === 0x10).length, 1, 'the put went out once');
 });

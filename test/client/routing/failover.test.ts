@@ -86,7 +86,7 @@ t.test('without sessions, a put on a broken connection fails with unknown outcom
 
   await t.rejects(client.put('a', '1'), {
     code: ErrorCode.ConnectionLost,
-    message: /nobody knows whether it took effect$/,
+    message: /the write may or may not have taken effect$/,
   });
   t.equal(second.requests.length, 0);
   t.equal((await client.put('a', '2')).nodeId, 1, 'the next one goes elsewhere');
@@ -136,7 +136,7 @@ for (const [name, code] of unknown) {
     t.teardown(() => Promise.all([client.close(), node.close()]));
     await t.rejects(client.put('a', '1'), {
       code,
-      message: 'it says why; nobody knows whether it took effect',
+      message: 'it says why; the write may or may not have taken effect',
     });
     t.equal(node.requests.length, 1);
   });

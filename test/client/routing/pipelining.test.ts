@@ -151,7 +151,10 @@ t.test(
 
     await client.close();
     await t.rejects(read, { code: ErrorCode.Stopped });
-    await t.rejects(write, { code: ErrorCode.ConnectionLost, message: /nobody knows/ });
+    await t.rejects(write, {
+      code: ErrorCode.ConnectionLost,
+      message: /may or may not have taken effect/,
+    });
     await t.rejects(client.get('a'), { code: ErrorCode.Stopped });
     await client.close();
   },

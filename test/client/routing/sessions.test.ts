@@ -149,7 +149,8 @@ t.test('a write of unknown outcome fails when its session has expired', async (t
 
   await t.rejects(client.put('a', '1'), {
     code: ErrorCode.SessionExpired,
-    message: 'kvorum: the session of this write has expired; nobody knows whether it took effect',
+    message:
+      'kvorum: the session of this write has expired; the write may or may not have taken effect',
   });
   second.script = serve(1);
   await client.put('a', '2');
@@ -215,7 +216,7 @@ t.test('a timed-out write is acknowledged, so its cached response can be dropped
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await t.rejects(client.put('a', '1', { timeoutMs: 500 }), {
     code: ErrorCode.DeadlineExceeded,
-    message: /nobody knows whether it took effect$/,
+    message: /the write may or may not have taken effect$/,
   });
   await client.put('a', '2');
   t.match(node.marks.at(-1), { sequence: 2, acknowledged: 1 });
@@ -254,7 +255,7 @@ t.test('if no session can be opened, writes report the reason at their deadline'
   });
   const before = node.sessionCount();
   node.onSession = () => {};
-  await t.rejects(client.put('a', '1'), { message: /no answer to the request/ });
+  await t.rejects(client.put('a', '1'), { message: /no response to the request/ });
   t.equal(node.sessionCount(), before + 1, 'nobody asks on when nobody waits');
   t.equal(node.requests.filter(({ type }) => type === FrameType.Put).length, 0);
 });

@@ -85,7 +85,7 @@ t.test('the cluster version and its features wait for the last member to upgrade
 });
 
 function isTooOld(fields: LogFields | undefined): boolean {
-  return /speaks protocol version/.test(String(fields?.reason));
+  return /uses protocol version/.test(String(fields?.reason));
 }
 
 t.test('a member older than its cluster is refused, and does not start', async (t) => {

@@ -143,5 +143,5 @@ t.test('TLS to a plaintext port fails, and the server logs the reason', async (t
   const { port, lines, signal } = await startServer(t);
   t.equal(await greet(port, asClient, ways.nobody), 'Unreachable');
   await signal.until(() => lines.length > 0);
-  t.match(lines[0], { fields: { reason: /^this port speaks no TLS/ } });
+  t.match(lines[0], { fields: { reason: /^this port does not use TLS/ } });
 });
