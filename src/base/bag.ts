@@ -27,7 +27,7 @@ export class Bag<T extends BagItem> {
   }
 
   add(item: T): void {
-    assert(item.place === NOT_IN_BAG, 'a thing is in one bag at a time', item.place);
+    assert(item.place === NOT_IN_BAG, 'an item is in at most one bag', item.place);
     item.place = this.#items.length;
     this.#items.push(item);
   }

@@ -125,7 +125,11 @@ function takeFlag(cursor: Cursor): boolean {
 function encodeRecord(record: MemberRecord): Buffer {
   const name = Buffer.from(record.name);
   const address = Buffer.from(record.address);
-  assert(name.length <= MEMBER_NAME_BYTES_MAX, 'a name has its limit', name.length);
+  assert(
+    name.length <= MEMBER_NAME_BYTES_MAX,
+    'the member name is within its size limit',
+    name.length,
+  );
   const bytes = Buffer.alloc(RECORD_BYTES_MIN + name.length + address.length);
   bytes.writeUInt32BE(record.id, 0);
   bytes.writeUInt8(record.goal, 4);

@@ -39,7 +39,7 @@ export class Ring<T> {
 
   /** Returns the element `offset` positions after the oldest, or undefined if there is none. */
   at(offset: number): T | undefined {
-    assert(offset >= 0, 'a place in a ring counts from 0', offset);
+    assert(offset >= 0, 'the ring offset is not negative', offset);
     if (offset >= this.#count) return undefined;
     return this.#slots[(this.#head + offset) & (this.#slots.length - 1)];
   }

@@ -47,7 +47,12 @@ function encode(event: V2Event): Buffer {
   putCounter(cursor, event.timeMs);
   putNode(cursor, node);
   if (prevNode !== undefined) putNode(cursor, prevNode);
-  assert(cursor.offset === sizeBytes, 'an event has its size', cursor.offset, sizeBytes);
+  assert(
+    cursor.offset === sizeBytes,
+    'the encoded v2 event has the computed size',
+    cursor.offset,
+    sizeBytes,
+  );
   return cursor.bytes;
 }
 

@@ -15,7 +15,7 @@ export class Halt {
 
   /** Runs a state change. @throws StoreCorruption, after halting the store */
   change<T>(run: () => T): T {
-    assert(!this.isHalted, 'a halted store is not changed');
+    assert(!this.isHalted, 'a halted store is not modified');
     try {
       return run();
     } catch (cause) {

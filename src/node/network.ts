@@ -156,7 +156,7 @@ export class Network {
 
   /** Sets the member that receives messages and requests. */
   attach(member: Member): void {
-    assert(this.#member === undefined, 'a network has one member');
+    assert(this.#member === undefined, 'only one member is attached to a network');
     this.#member = member;
   }
 
@@ -171,7 +171,7 @@ export class Network {
       this.#options;
     const { connectionsMax, limits, tls, secret } = this.#options;
     const member = this.#member;
-    assert(member !== undefined, 'a network opens with its member');
+    assert(member !== undefined, 'a member is attached before the network opens');
     const incoming = new IncomingSnapshots(member);
     this.#tls = tls && openPortTls(tls, { clock, log });
     this.#dialer = tls && openPeerDialer(tls, this.#options.openStream, { clock, log });
@@ -220,7 +220,7 @@ export class Network {
       ...networkFamilies(this.#options.selfId, server, peers, this.#tls),
       counter(
         'kvorum_audit_dropped_lines_total',
-        'Lines that the audit log has lost.',
+        'Audit log lines that were dropped.',
         this.#authenticator?.audit?.droppedCount ?? 0,
       ),
     ];

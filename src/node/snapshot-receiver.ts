@@ -29,7 +29,7 @@ export class IncomingSnapshots {
     return {
       onBegin: async (meta) => {
         if (this.#member.isStopped || this.#member.isInstalling) {
-          throw new KvorumError(ErrorCode.SnapshotFailed, 'this node cannot take a snapshot now');
+          throw new KvorumError(ErrorCode.SnapshotFailed, 'this node cannot accept a snapshot now');
         }
         this.#checkLeader(from);
         log.info('receiving a snapshot', { from, index: meta.index, term: meta.term });
@@ -62,7 +62,7 @@ export class IncomingSnapshots {
   /** @throws KvorumError SnapshotFailed if the sender is not the current leader */
   #checkLeader(from: NodeId): void {
     if (this.#member.raft.leader === from) return;
-    throw new KvorumError(ErrorCode.SnapshotFailed, `node ${from} does not lead`);
+    throw new KvorumError(ErrorCode.SnapshotFailed, `node ${from} is not the leader`);
   }
 
   #end(): void {
@@ -73,6 +73,6 @@ export class IncomingSnapshots {
 
   #writerOf(stream: object): SnapshotWriter {
     if (this.#current === stream && this.#writer !== undefined) return this.#writer;
-    throw new KvorumError(ErrorCode.SnapshotFailed, 'a newer snapshot took the place of this one');
+    throw new KvorumError(ErrorCode.SnapshotFailed, 'a newer snapshot superseded this one');
   }
 }

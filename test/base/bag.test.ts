@@ -30,7 +30,7 @@ t.test('an item cannot be in two bags at once', async (t) => {
   const thing = create();
   const bag = new Bag();
   bag.add(thing);
-  t.throws(() => new Bag().add(thing), /one bag at a time/);
+  t.throws(() => new Bag().add(thing), /in at most one bag/);
   t.equal(new Bag().delete(thing), false);
   t.equal(bag.size, 1);
 });

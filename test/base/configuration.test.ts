@@ -95,5 +95,8 @@ t.test('a member name is limited to MEMBER_NAME_BYTES_MAX', async (t) => {
   };
   const longest = named(MEMBER_NAME_BYTES_MAX);
   t.strictSame(decodeConfiguration(encodeConfiguration(longest)), longest);
-  t.throws(() => encodeConfiguration(named(MEMBER_NAME_BYTES_MAX + 1)), /a name has its limit/);
+  t.throws(
+    () => encodeConfiguration(named(MEMBER_NAME_BYTES_MAX + 1)),
+    /the member name is within its size limit/,
+  );
 });

@@ -70,8 +70,8 @@ async function assertFailed(t: Test, node: NodeProcess): Promise<void> {
   const told = node.lines.filter(({ event }) => event === 'node failed');
   t.equal(told.length, 1);
   const reason = String(told[0]?.reason);
-  t.match(reason, /wal\/\S+ at offset \d+: a write to the log failed: EIO: i\/o error/);
-  t.match(reason, /mend the disk, then start the node again/);
+  t.match(reason, /wal\/\S+ at offset \d+: a write to the WAL failed: EIO: i\/o error/);
+  t.match(reason, /fix the disk, then restart the node/);
 }
 
 for (const fault of [DiskFault.Torn, DiskFault.Unsynced]) {
@@ -192,7 +192,7 @@ t.test('a flipped bit in the WAL fails start-up with the file name and offset', 
       ({ message }) => String(message),
     );
     t.match(error, `${path.slice(cluster.directory.length + 1)} at offset `);
-    t.match(error, /the log is damaged/);
+    t.match(error, /the WAL is corrupt/);
     t.strictSame(await cluster.node(0).ended, { code: 1, signal: null });
   }
   await writeFile(path, whole);
@@ -223,7 +223,7 @@ t.test('a flipped bit in the last acknowledged write does not lose it', async (t
   const { reason: error } = await node.waitFor(({ event }) => event === 'data moved aside');
   t.match(error, `node-${spoilt}/wal/${name} at offset `);
   // Something may follow it: what is committed, or a vote of the moment before the end.
-  t.match(error, /was written to its end, and its checksum does not match|is not whole, though/);
+  t.match(error, /was fully written, but its checksum does not match|is incomplete, but/);
   await node.waitFor(({ event }) => event === 'waiting for readmission');
 
   await start(leader);

@@ -134,7 +134,7 @@ t.test('a member with a corrupt WAL moves it aside and is readmitted', async (t)
 
   await cluster.start(victim);
   const { path, reason } = await untilLogged(cluster, victim, 'data moved aside');
-  t.match(reason, 'the log is damaged');
+  t.match(reason, 'the WAL is corrupt');
   t.ok(damaged.equals(readFileSync(join(String(path), 'wal', name))), 'the old file is kept');
   t.equal(await read(cluster, victim, 'started'), 'yes');
   await checkVotes(t, cluster, victim);

@@ -70,7 +70,7 @@ t.test('make run logs an election in short lines, with a colour per node', async
   t.match(output, `gateway started at 127.0.0.1:${ports[3]}`);
   const events = lines.map((line) => line.replace(/^\S+ node \d+ +/, ''));
   const story = [
-    /^pre-vote started: no leader was heard of$/,
+    /^pre-vote started: the election timeout elapsed$/,
     /^pre-vote for node \d in term \d+$/,
     /^election started in term \d+, it votes for itself$/,
     /^vote for node \d in term \d+$/,

@@ -65,7 +65,7 @@ async function read(bytes: Buffer): Promise<boolean> {
 const CROSS_REFERENCES = [
   'the newest revision of a key is there',
   'a chain leads through revisions that are there',
-  'a revision leads to older ones',
+  'a revision points only to older revisions',
   'a key that hangs on a lease is there',
 ];
 

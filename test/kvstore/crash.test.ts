@@ -94,11 +94,11 @@ t.test('a store that cannot be opened reports its path and the cause', async (t)
   wrongVersion.writeUInt32LE(99, 28);
   const secondMeta = Buffer.from(bytes).fill(0, 4096, 8192);
   const files: readonly [Buffer, RegExp][] = [
-    [Buffer.alloc(16_384, 0x5a), /damaged or not a store/],
-    [Buffer.alloc(8_192), /damaged or not a store/],
-    [Buffer.from('short'), /5 bytes are too few/],
-    [Buffer.from(bytes.subarray(0, 4096)), /cut short after 4096 bytes/],
-    [Buffer.from(bytes.subarray(0, 8192)), /cut short after 8192 bytes/],
+    [Buffer.alloc(16_384, 0x5a), /corrupt or not a store/],
+    [Buffer.alloc(8_192), /corrupt or not a store/],
+    [Buffer.from('short'), /too small to be a store \(5 bytes\)/],
+    [Buffer.from(bytes.subarray(0, 4096)), /truncated at 4096 bytes/],
+    [Buffer.from(bytes.subarray(0, 8192)), /truncated at 8192 bytes/],
     [wrongVersion, /LMDB format 99/],
     [secondMeta, /second meta page/],
   ];
@@ -110,7 +110,7 @@ t.test('a store that cannot be opened reports its path and the cause', async (t)
   await rm(path);
   await mkdir(path);
   const refused = openStore(createLmdbHome(directory));
-  await t.rejects(refused, { name: 'StoreError', path, message: /EISDIR.*give the user/ });
+  await t.rejects(refused, { name: 'StoreError', path, message: /EISDIR.*make the file readable/ });
 
   const missing = join(await temporaryDirectory(t), 'none');
   await writeFile(missing, '');
@@ -123,7 +123,9 @@ t.test('a store that cannot be opened reports its path and the cause', async (t)
     // Whatever lies in the other tables, the version is looked at first.
     map.put(Table.Sessions, Buffer.from('?'), Buffer.from('?'));
     await map.flush();
-    const message = new RegExp(`has format ${version}, this kvorum reads 3; run the version`);
+    const message = new RegExp(
+      `has format ${version}, but this release reads format 3; run the release`,
+    );
     await t.rejects(openStore(newer), { name: 'StoreError', message });
   }
 });

@@ -72,7 +72,7 @@ t.test('a store older than the start of the WAL is refused with a remedy', async
   const refused = await startNode(home.options).catch((error: unknown) => error);
   t.type(refused, NodeFault);
   t.equal(refused instanceof NodeFault && refused.kind, FaultKind.StoreBehind);
-  t.match(String(refused), /the store ends at entry 0, the log starts behind \d+/);
+  t.match(String(refused), /the store ends at entry 0, but the log starts after \d+/);
 });
 
 t.test('a node that lost its WAL, and so its vote, refuses to start', async (t) => {

@@ -6,6 +6,8 @@ import { ErrorCode, KvorumError, PASSWORD_BYTES_MAX } from '../../../include/rpc
 export function checkPassword(password: string): void {
   const bytes = Buffer.byteLength(password);
   if (bytes <= PASSWORD_BYTES_MAX) return;
-  const reason = `kvorum: a password has at most ${PASSWORD_BYTES_MAX} bytes, this one ${bytes}`;
+  const reason =
+    `kvorum: the password is ${bytes} bytes long, but the limit is ` +
+    `${PASSWORD_BYTES_MAX} bytes; choose a shorter one`;
   throw new KvorumError(ErrorCode.PasswordTooLong, reason);
 }

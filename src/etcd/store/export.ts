@@ -245,7 +245,7 @@ class DatabaseFormat implements SnapshotFormat {
   }
 }
 
-const NO_STATE = 'kvorum: a snapshot is damaged: it says nothing of its state';
+const NO_STATE = 'kvorum: the snapshot is corrupt: it contains no state record';
 
 /** Returns an upper bound on the amount of data to write. */
 function dataSizeOf(sizes: readonly TableSize[]) {

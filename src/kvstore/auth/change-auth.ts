@@ -106,7 +106,11 @@ export function compareNames(a: string, b: string): number {
 
 function enable(context: AuthContext, secret: Buffer): ErrorCode | 0 {
   const { auth, map } = context;
-  assert(secret.length === CLUSTER_SECRET_BYTES, 'a secret has its length', secret.length);
+  assert(
+    secret.length === CLUSTER_SECRET_BYTES,
+    'the cluster secret has the expected length',
+    secret.length,
+  );
   if (!auth.status.isEnabled) {
     const root = auth.users.get(ROOT);
     if (root === undefined) return ErrorCode.RootUserMissing;
@@ -243,7 +247,11 @@ function grantToken(
   digest: Buffer,
 ): ErrorCode | 0 {
   const { auth, map, index, limits } = context;
-  assert(digest.length === TOKEN_DIGEST_BYTES, 'a digest has its length', digest.length);
+  assert(
+    digest.length === TOKEN_DIGEST_BYTES,
+    'the token digest has the expected length',
+    digest.length,
+  );
   if (!auth.status.isEnabled) return ErrorCode.AuthNotEnabled;
   const user = auth.users.get(name);
   if (user === undefined) return ErrorCode.AuthFailed;

@@ -62,7 +62,7 @@ export function createLmdbBase(
   file: LmdbTrees,
   retryOnFullDisk: FullDiskRetry,
 ): MapBase {
-  assert(file.hasChecksums, 'a file of unsealed records is rewritten before it is used');
+  assert(file.hasChecksums, 'a store file without checksums is rewritten before use');
   return new LmdbBase(path, file, retryOnFullDisk);
 }
 
@@ -235,7 +235,7 @@ class View implements ByteMapSnapshot {
       // Looking up each value by key avoids allocating a buffer per value.
       for (const key of tree.getKeys(rangeOptions(bounds, this.#transaction))) {
         const shared = tree.getBinaryFast(key, this.#options);
-        if (shared === undefined) throw this.#corruptions.corruption('a key leads nowhere');
+        if (shared === undefined) throw this.#corruptions.corruption('a listed key has no value');
         const value = shared.subarray(Math.min(CHECKSUM_BYTES, shared.length), shared.length);
         this.#corruptions.check(table, key, value, storedChecksum(shared, shared.length));
         if (!visit(key, value)) return;
@@ -370,10 +370,6 @@ function readNumber(stats: unknown, path: readonly string[]): number {
   for (const field of path) {
     found = typeof found === 'object' && found !== null ? Reflect.get(found, field) : undefined;
   }
-  assert(
-    typeof found === 'number',
-    'the statistics of LMDB are as they were when this was written',
-    path,
-  );
+  assert(typeof found === 'number', "LMDB's statistics have the expected format", path);
   return found;
 }

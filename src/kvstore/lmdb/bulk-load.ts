@@ -37,7 +37,7 @@ export class LmdbBulkLoader {
     const { pageBytes, pageCount, transaction } = this.#pages.meta;
     assert(
       pageBytes === NEW_PAGE_BYTES,
-      'a new file has the page size it is filled with',
+      'a new store file has the page size that the bulk load uses',
       pageBytes,
     );
     this.#out = new PageFile(file, pageCount);
@@ -80,7 +80,7 @@ export class LmdbBulkLoader {
   /** Rewrites the main tree's leaf with the new tree records, and updates the last page number. */
   async #writeTreeRecords(records: ReadonlyMap<string, Buffer>): Promise<void> {
     const { main, transaction } = this.#pages.meta;
-    assert(main?.depth === 1, 'the names of all trees have room in one page', main?.depth);
+    assert(main?.depth === 1, 'all tree names fit in one page', main?.depth);
     const leaf = new PageBuilder();
     for (const { key, value } of this.#pages.leafAt(main, Buffer.alloc(1), Buffer.compare)
       .records) {

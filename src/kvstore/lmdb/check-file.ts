@@ -49,7 +49,7 @@ export function checkLmdbFile(path: string): number {
   } catch (cause) {
     if (isMissing(cause)) return 0;
     const text = cause instanceof Error ? cause.message : String(cause);
-    const remedy = 'give the user of this process a file to read and write';
+    const remedy = "make the file readable and writable by this process's user";
     const message = `cannot open the store ${path}: ${text}; ${remedy}`;
     throw new StoreError(message, path, { cause });
   }
@@ -58,7 +58,7 @@ export function checkLmdbFile(path: string): number {
     if (sizeBytes === 0) return 0;
     const { fault, usedBytes } = inspect(file, sizeBytes);
     if (fault === undefined) return Math.max(sizeBytes, usedBytes);
-    const remedy = 'put back a store that belongs to this data directory';
+    const remedy = 'restore the store file that belongs to this data directory';
     const message = `cannot open the store ${path}: ${fault}; ${remedy}`;
     throw new StoreError(message, path);
   } finally {
@@ -78,29 +78,30 @@ type Inspection =
 /** Checks the meta pages of a file that is not empty. */
 function inspect(file: number, sizeBytes: number): Inspection {
   const first = readMeta(file, 0);
-  if (first === undefined) return { fault: `${sizeBytes} bytes are too few for a store` };
-  if (first.readUInt32LE(MAGIC_OFFSET) !== MAGIC) return { fault: 'it is damaged or not a store' };
+  if (first === undefined)
+    return { fault: `the file is too small to be a store (${sizeBytes} bytes)` };
+  if (first.readUInt32LE(MAGIC_OFFSET) !== MAGIC) return { fault: 'it is corrupt or not a store' };
   const version = first.readUInt32LE(VERSION_OFFSET);
   if (version !== FORMAT_VERSION) return { fault: `LMDB format ${version} is unknown` };
   const isPlainMeta =
     (first.readUInt16LE(FLAGS_OFFSET) & META_PAGE) !== 0 &&
     (first.readUInt16LE(FILE_FLAGS_OFFSET) & ENCRYPTED_FILE) === 0;
-  if (!isPlainMeta) return { fault: 'its first meta page is damaged' };
+  if (!isPlainMeta) return { fault: 'its first meta page is corrupt' };
   const pageBytes = first.readUInt32LE(PAGE_BYTES_OFFSET);
   if (!isPageSize(pageBytes)) return { fault: `its page size, ${pageBytes}, is invalid` };
   const second = readMeta(file, pageBytes);
-  if (second === undefined) return { fault: `it is cut short after ${sizeBytes} bytes` };
+  if (second === undefined) return { fault: `the file is truncated at ${sizeBytes} bytes` };
   const isSecondValid =
     second.readUInt32LE(MAGIC_OFFSET) === MAGIC &&
     second.readUInt32LE(PAGE_BYTES_OFFSET) === pageBytes;
-  if (!isSecondValid) return { fault: 'its second meta page is damaged' };
+  if (!isSecondValid) return { fault: 'its second meta page is corrupt' };
   const isFirstNewer =
     first.readBigUInt64LE(TRANSACTION_OFFSET) >= second.readBigUInt64LE(TRANSACTION_OFFSET);
   const meta = isFirstNewer ? first : second;
   for (const offset of [FREE_ROOT_OFFSET, MAIN_ROOT_OFFSET]) {
     const root = meta.readBigUInt64LE(offset);
     if (root !== NO_PAGE && (Number(root) + 1) * pageBytes > sizeBytes) {
-      return { fault: `it is cut short after ${sizeBytes} bytes` };
+      return { fault: `the file is truncated at ${sizeBytes} bytes` };
     }
   }
   // Free pages at the end may never have been written, so the file may be somewhat shorter.

@@ -44,7 +44,7 @@ export class CorruptionTracker {
   /** Verifies a record's checksum. @throws StoreCorruption */
   check(table: Table, key: Uint8Array, value: Uint8Array, checksum: number): void {
     if (checksumOf(table, key, value) !== checksum) {
-      throw this.corruption(`a record of table ${table} is not as it was written`);
+      throw this.corruption(`checksum mismatch in a record of table ${table}`);
     }
   }
 

@@ -28,9 +28,9 @@ export function beginOpening(path: string): void {
   if (crashCount > 0 && checkLmdbFile(path) > 0) {
     const fault = findCorruptPage(path);
     if (fault !== undefined) {
-      const since = `the node has died ${crashCount} times soon after it opened it`;
-      const remedy = 'put a backup back, or empty the data directory and add the member again';
-      throw new StoreError(`the store ${path} is damaged: ${fault}; ${since}; ${remedy}`, path);
+      const since = `the node crashed ${crashCount} times shortly after opening it`;
+      const remedy = 'restore a backup, or empty the data directory and add the member again';
+      throw new StoreError(`the store ${path} is corrupt: ${fault}; ${since}; ${remedy}`, path);
     }
   }
   try {

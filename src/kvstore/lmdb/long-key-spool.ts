@@ -65,7 +65,7 @@ export class LongKeySpool {
     const bytes = Buffer.allocUnsafe(sizeBytes);
     for (let end = 0; end < sizeBytes; ) {
       const readBytes = readSync(this.#file!, bytes, end, sizeBytes - end, offset + end);
-      assert(readBytes > 0, 'what was written is there', offset, sizeBytes);
+      assert(readBytes > 0, 'the spool file contains every byte written to it', offset, sizeBytes);
       end += readBytes;
     }
     return bytes;

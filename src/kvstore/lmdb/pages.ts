@@ -112,13 +112,14 @@ export function readMeta(file: number): Meta {
 
 /** Reads the record of a tree; undefined when the tree is empty. */
 export function readTree(bytes: Buffer, offset: number, pageCount: number): TreeRecord | undefined {
-  if (offset + TREE_BYTES > bytes.length) throw new CorruptPageError('a tree has no whole record');
+  if (offset + TREE_BYTES > bytes.length) throw new CorruptPageError('a tree record is truncated');
   const root = bytes.readBigUInt64LE(offset + 40);
   if (root === NO_PAGE) return undefined;
   const depth = bytes.readUInt16LE(offset + 6);
-  if (depth === 0 || depth > DEPTH_MAX) throw new CorruptPageError(`a tree is ${depth} pages deep`);
+  if (depth === 0 || depth > DEPTH_MAX)
+    throw new CorruptPageError(`a tree has an invalid depth of ${depth}`);
   if (root < META_PAGES || root >= pageCount)
-    throw new CorruptPageError(`a tree's root is page ${root}`);
+    throw new CorruptPageError(`a tree's root, page ${root}, is out of range`);
   return { depth, root: Number(root) };
 }
 
@@ -179,9 +180,9 @@ export class Pages {
     );
     const children = offsets.map((offset) => {
       const child = page.readUInt32LE(offset) + page.readUInt16LE(offset + 4) * 2 ** 32;
-      return this.#checkPageNumber(child, `page ${number} leads to`);
+      return this.#checkPageNumber(child, `page ${number} points to`);
     });
-    if (children.length === 0) throw new CorruptPageError(`page ${number} leads nowhere`);
+    if (children.length === 0) throw new CorruptPageError(`branch page ${number} has no children`);
     checkOrder(keys.slice(1), number, compare, undefined, undefined);
     checkFilled(
       page,
@@ -200,7 +201,7 @@ export class Pages {
       const flags = page.readUInt16LE(offset + 4);
       const valueBytes = page.readUInt32LE(offset);
       if (flags !== 0 && flags !== OVERFLOW_NODE && flags !== TREE_NODE) {
-        throw new CorruptPageError(`page ${number} has a record of kind ${flags}`);
+        throw new CorruptPageError(`page ${number} has a record with invalid flags ${flags}`);
       }
       const isLarge = flags === OVERFLOW_NODE;
       const key = keyOf(page, offset, isLarge ? OVERFLOW_POINTER_BYTES : valueBytes, number);
@@ -219,13 +220,13 @@ export class Pages {
   /** Reads a value from its overflow pages. */
   #readOverflow(number: number, valueBytes: number): Buffer {
     const count = Math.ceil((PAGE_HEADER_BYTES + valueBytes) / this.meta.pageBytes);
-    this.#checkPageNumber(number, 'a value lies in');
+    this.#checkPageNumber(number, 'a value starts in');
     this.#checkPageNumber(number + count - 1, 'a value ends in');
     const pages = readPages(this.#file, this.meta.pageBytes, number, count);
     this.readBytes += pages.length;
     checkHeader(pages, number, OVERFLOW, this.meta.transaction);
     if (pages.readUInt32LE(LOWER_OFFSET) !== count) {
-      throw new CorruptPageError(`page ${number} begins another number of pages`);
+      throw new CorruptPageError(`overflow page ${number} has the wrong page count`);
     }
     return pages.subarray(PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + valueBytes);
   }
@@ -239,7 +240,10 @@ export class Pages {
 
   #checkPageNumber(number: number, what: string): number {
     if (number >= META_PAGES && number < this.meta.pageCount) return number;
-    throw new CorruptPageError(`${what} page ${number} of ${this.meta.pageCount}`);
+    throw new CorruptPageError(
+      `${what} page ${number}, which is not a data page (the file has ` +
+        `${this.meta.pageCount} pages)`,
+    );
   }
 }
 
@@ -248,13 +252,13 @@ const EMPTY = Buffer.alloc(0);
 function checkHeader(page: Buffer, number: number, kind: number, transaction: bigint): void {
   const own = page.readBigUInt64LE(0);
   if (own !== BigInt(number))
-    throw new CorruptPageError(`page ${number} says that it is page ${own}`);
+    throw new CorruptPageError(`page ${number} has page number ${own} in its header`);
   if (page.readBigUInt64LE(8) > transaction) {
-    throw new CorruptPageError(`page ${number} is of a transaction that has not been`);
+    throw new CorruptPageError(`page ${number} is newer than the last committed transaction`);
   }
   const flags = page.readUInt16LE(FLAGS_OFFSET);
   if (flags !== kind)
-    throw new CorruptPageError(`page ${number} is of kind ${flags} in place of ${kind}`);
+    throw new CorruptPageError(`page ${number} has flags ${flags}, expected ${kind}`);
 }
 
 /** Returns the offsets of a page's nodes. The stored offsets exclude the page header. */
@@ -262,13 +266,15 @@ function nodeOffsets(page: Buffer, number: number): number[] {
   const lower = PAGE_HEADER_BYTES + page.readUInt16LE(LOWER_OFFSET);
   const upper = PAGE_HEADER_BYTES + page.readUInt16LE(UPPER_OFFSET);
   if (lower % 2 === 1 || lower > upper || upper > page.length) {
-    throw new CorruptPageError(`page ${number} has its room between ${lower} and ${upper}`);
+    throw new CorruptPageError(
+      `page ${number} has invalid free space bounds, ${lower} to ${upper}`,
+    );
   }
   const offsets: number[] = [];
   for (let at = PAGE_HEADER_BYTES; at < lower; at += 2) {
     const offset = PAGE_HEADER_BYTES + page.readUInt16LE(at);
     if (offset < upper || offset + NODE_HEADER_BYTES > page.length) {
-      throw new CorruptPageError(`page ${number} has a record at ${offset}`);
+      throw new CorruptPageError(`page ${number} has a record at invalid offset ${offset}`);
     }
     offsets.push(offset);
   }
@@ -280,14 +286,18 @@ function checkFilled(page: Buffer, number: number, sizes: readonly number[]): vo
   const filled = sizes.reduce((sum, size) => sum + size + (size % 2), 0);
   const upper = PAGE_HEADER_BYTES + page.readUInt16LE(UPPER_OFFSET);
   if (filled === page.length - upper) return;
-  throw new CorruptPageError(`page ${number} has ${page.length - upper} bytes for ${filled}`);
+  throw new CorruptPageError(
+    `page ${number} has ${page.length - upper} bytes in use, but its records total ${filled} bytes`,
+  );
 }
 
 function keyOf(page: Buffer, offset: number, dataBytes: number, number: number): Buffer {
   const start = offset + NODE_HEADER_BYTES;
   const end = start + page.readUInt16LE(offset + 6);
   if (end + dataBytes > page.length) {
-    throw new CorruptPageError(`page ${number} has a record that ends at ${end + dataBytes}`);
+    throw new CorruptPageError(
+      `page ${number} has a record that ends outside the page, at offset ${end + dataBytes}`,
+    );
   }
   return page.subarray(start, end);
 }
@@ -305,11 +315,11 @@ function checkOrder(
     const order = last === undefined ? 1 : compare(key, last);
     const isFirst = slot === 0 && last === low;
     if (isFirst ? order < 0 : order <= 0)
-      throw new CorruptPageError(`page ${number} is out of order`);
+      throw new CorruptPageError(`the keys of page ${number} are out of order`);
     last = key;
   }
   const isBelow = next === undefined || last === undefined || compare(last, next) < 0;
-  if (!isBelow) throw new CorruptPageError(`page ${number} is out of order at its end`);
+  if (!isBelow) throw new CorruptPageError(`the last key of page ${number} is out of order`);
 }
 
 /** Reads pages. Throws CorruptPageError if the file ends before they do. */

@@ -98,7 +98,7 @@ function treeOf(pages: Pages, name: string): TreeRecord | undefined {
   const key = Buffer.from(`${name}\0`);
   const { records } = pages.leafAt(main, key, Buffer.compare);
   const record = records.find((one) => one.key.equals(key));
-  if (record === undefined) throw new CorruptPageError(`the tree ${name} is gone`);
+  if (record === undefined) throw new CorruptPageError(`the tree ${name} is missing`);
   return readTree(record.value, 0, pageCount);
 }
 

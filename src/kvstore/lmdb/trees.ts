@@ -178,9 +178,9 @@ function checkNames(root: RootDatabase<Buffer, Buffer>, path: string): void {
     const name = key.toString('latin1', 0, key.length - 1);
     if (name === FORMAT_TREE || NAMES.has(name)) continue;
     void root.close();
-    const remedy = 'put a backup back, or empty the data directory and add the member again';
-    const what = `it has a tree ${JSON.stringify(name)}, which is none of a store`;
-    throw new StoreError(`the store ${path} is damaged: ${what}; ${remedy}`, path);
+    const remedy = 'restore a backup, or empty the data directory and add the member again';
+    const what = `it contains an unknown tree ${JSON.stringify(name)}`;
+    throw new StoreError(`the store ${path} is corrupt: ${what}; ${remedy}`, path);
   }
 }
 

@@ -94,7 +94,7 @@ function withChecksum(table: Table, key: Uint8Array, value: Uint8Array): Buffer 
 
 function put(tree: Tree, key: Uint8Array, value: Uint8Array, append: boolean): void {
   const isWritten = tree.putSync(key, value, { append });
-  if (!isWritten) throw new Error('LMDB did not take a pair');
+  if (!isWritten) throw new Error('LMDB rejected a key-value pair');
 }
 
 /** Puts pairs that arrive mostly in ascending order. Appending to the tree needs no search. */

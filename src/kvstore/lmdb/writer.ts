@@ -33,7 +33,7 @@ export class LmdbWriter {
       else this.#end(Object.assign(new Error(reply.message), { code: reply.code }));
     });
     this.#worker.on('error', (error) => this.#fail(error));
-    this.#worker.on('exit', () => this.#fail(new Error('the thread that writes it has ended')));
+    this.#worker.on('exit', () => this.#fail(new Error('the writer thread has exited')));
   }
 
   /** Commits and syncs records in one transaction. One call at a time; the records are borrowed. */
@@ -48,7 +48,7 @@ export class LmdbWriter {
   }
 
   #send(request: LmdbWriteRequest): Promise<void> {
-    assert(this.#settle === undefined, 'one order at a time');
+    assert(this.#settle === undefined, 'the writer thread handles one request at a time');
     return new Promise((resolve, reject) => {
       if (this.#failure !== undefined) {
         reject(this.#failure);

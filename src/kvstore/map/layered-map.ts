@@ -104,8 +104,8 @@ class LayeredMap {
   }
 
   write(table: Table, key: Buffer, value: Buffer | undefined): void {
-    assert(this.#scans === 0, 'a scan must not write');
-    assert(!this.#isClosed, 'a closed map is not written to');
+    assert(this.#scans === 0, 'the map is not modified during a scan');
+    assert(!this.#isClosed, 'a closed map is not modified');
     this.#active.write(table, key, value);
   }
 

@@ -208,7 +208,7 @@ export class Records {
 
   #addSlab(): number {
     const slot = this.#slabs.length;
-    assert(slot < 2 ** (31 - SLAB_SHIFT), 'addresses have 31 bits', slot);
+    assert(slot < 2 ** (31 - SLAB_SHIFT), 'a slab address fits in 31 bits', slot);
     this.#slabs.push(this.#pool.take());
     this.#usedWords.push(0);
     return slot;

@@ -36,7 +36,11 @@ export function sortEntries(
   entries: ArrayLike<number>,
   order: Omit<EntryOrder, 'compareKey'>,
 ): Int32Array {
-  assert(entries.length <= SORTED_ENTRIES_MAX, 'entries are too many to sort', entries.length);
+  assert(
+    entries.length <= SORTED_ENTRIES_MAX,
+    'the number of entries to sort is within the limit',
+    entries.length,
+  );
   const sorted = Int32Array.from(entries);
   let common = Number.POSITIVE_INFINITY;
   for (let slot = 1; slot < sorted.length && common > 0; slot += 1) {

@@ -96,14 +96,14 @@ function findInChain(
 
 /** Records that a chain points to a missing revision. Returns the corruption error to throw. */
 export function missingRevisionError({ map }: StoreState): StoreCorruption {
-  return map.recordCorruption('a revision is gone that others lead to');
+  return map.recordCorruption('a revision that another record points to is missing');
 }
 
 /** Returns a candidate's value, and caches it for later range reads. */
 export function fetch(state: StoreState, candidate: Candidate): Buffer {
   if (candidate.value !== undefined) return candidate.value;
   const { keyRecord, modRevision } = candidate;
-  assert(keyRecord !== undefined, 'a candidate has its value, or what leads to it');
+  assert(keyRecord !== undefined, 'a candidate has either its value or its key record');
   const isFirst = headSub(keyRecord) === 0;
   candidate.value = isFirst ? state.recent.get(modRevision) : undefined;
   if (candidate.value === undefined) {

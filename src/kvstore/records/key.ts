@@ -202,7 +202,7 @@ function nextIndex(chain: Buffer | undefined, restartsChain: boolean): number {
   if (chain === undefined) return 1;
   if (restartsChain) return 2;
   const index = chainIndexOf(chain);
-  assert(index <= INDEX_MAX, 'a chain of revisions is longer than its index counts', index);
+  assert(index <= INDEX_MAX, 'the position in a revision chain fits its index field', index);
   return index + 1;
 }
 

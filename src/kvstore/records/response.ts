@@ -85,7 +85,7 @@ export function decodeResponse(bytes: Buffer): WriteResponse {
     case ResponseKind.LeaseGrant:
       return { revision, id: reader.lease(), ttlSeconds: reader.counter() };
     default:
-      assert(kind === ResponseKind.Txn, 'an answer remembered is of a known kind', kind);
+      assert(kind === ResponseKind.Txn, 'a cached response has a known kind', kind);
       return readTxn(reader, revision);
   }
 }
@@ -117,7 +117,7 @@ function writeResponse(response: WriteResponse): void {
   } else {
     const isSessionless =
       'session' in response || 'alarms' in response || 'clusterVersion' in response;
-    assert(!isSessionless, 'what travels without a session is not remembered by one');
+    assert(!isSessionless, 'a sessionless response is not cached in a session');
     writeHead(ResponseKind.Revision, response.revision);
   }
 }
@@ -162,7 +162,7 @@ function readV2(reader: ResponseReader): V2Response {
   const cause = reader.sized().toString();
   const events = Array.from({ length: reader.word() }, () => {
     const event = decodeV2Event(reader.sized());
-    assert(event !== undefined, 'an event remembered is one');
+    assert(event !== undefined, 'a cached v2 event can be decoded');
     return event;
   });
   const refusal = errorCode === undefined ? undefined : { errorCode, cause };
@@ -193,7 +193,7 @@ function readOpResult(reader: ResponseReader): TxnOpResult {
       return { kind: OpKind.DeleteRange, result: { revision, deleted, prevKvs: reader.pairs() } };
     }
     default:
-      assert(kind === ResponseKind.Txn, 'an operation remembered is of a known kind', kind);
+      assert(kind === ResponseKind.Txn, 'a cached operation result has a known kind', kind);
       return { kind: OpKind.Txn, result: readTxn(reader, revision) };
   }
 }
@@ -201,5 +201,5 @@ function readOpResult(reader: ResponseReader): TxnOpResult {
 function readErrorCode(reader: ResponseReader): ErrorCode {
   const number = reader.word();
   for (const code of ERRORS.keys()) if (code === number) return code;
-  assert(false, 'a refusal remembered is a known one', number);
+  assert(false, 'a cached rejection has a known error code', number);
 }

@@ -69,7 +69,7 @@ export function encodeRevision(
 ): Buffer {
   const { main, sub } = change;
   const isLater = chain === undefined || isHeadBefore(chain, main, sub);
-  assert(isLater, 'a revision leads to older ones', main, sub);
+  assert(isLater, 'a revision points only to older revisions', main, sub);
   const offset = arena.reserve(revisionBytes(key, value));
   const { bytes, view } = arena;
   view.setUint8(offset, kind | ((key.length >>> 16) << 1));

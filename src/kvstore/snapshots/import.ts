@@ -16,7 +16,7 @@ export class SnapshotImport {
     this.#fill = fill;
     this.#pairs = new SnapshotPairs((table, key, value) => {
       if (!fill.put(table, key, value))
-        throw corruptSnapshotError(`table ${table} is out of order`);
+        throw corruptSnapshotError(`the keys of table ${table} are out of order`);
     });
   }
 

@@ -48,7 +48,7 @@ export class SnapshotPairs {
     let offset = 0;
     for (;;) {
       if (this.#isEnded && offset < bytes.length)
-        throw corruptSnapshotError('bytes follow its end');
+        throw corruptSnapshotError('there is data after its end record');
       const sizeBytes = this.#isEnded ? 0 : itemBytes(bytes, offset);
       if (sizeBytes === 0 || offset + sizeBytes > bytes.length) break;
       const item = bytes.subarray(offset, offset + sizeBytes);
@@ -63,7 +63,7 @@ export class SnapshotPairs {
 
   /** Checks that the stream is complete. @throws KvorumError FrameMalformed */
   finish(): void {
-    if (!this.#isEnded) throw corruptSnapshotError('it was cut short');
+    if (!this.#isEnded) throw corruptSnapshotError('it is truncated');
   }
 
   /**
@@ -73,10 +73,15 @@ export class SnapshotPairs {
    */
   checkState(state: Pick<StoreState, 'revision' | 'keyCount'>): void {
     if (this.#keyCount !== state.keyCount) {
-      throw corruptSnapshotError(`it has ${this.#keyCount} keys and says ${state.keyCount}`);
+      throw corruptSnapshotError(
+        `it contains ${this.#keyCount} keys, but its metadata specifies ${state.keyCount}`,
+      );
     }
     if (this.#newestMain > state.revision) {
-      throw corruptSnapshotError(`it has revision ${this.#newestMain} and says ${state.revision}`);
+      throw corruptSnapshotError(
+        `it contains revision ${this.#newestMain}, but its metadata specifies revision ` +
+          `${state.revision}`,
+      );
     }
   }
 
@@ -84,13 +89,13 @@ export class SnapshotPairs {
     this.#pairCount += 1;
     const number = item[0]! & ~LONG_KEY;
     const table = SNAPSHOT_TABLES[number];
-    if (table === undefined) throw corruptSnapshotError(`it has a table ${number}`);
+    if (table === undefined) throw corruptSnapshotError(`it contains unknown table ${number}`);
     const keyOffset = headerBytes(item, 0);
     const valueOffset = keyOffset + keyBytes(item, 0);
     const key = item.subarray(keyOffset, valueOffset);
     const value = item.subarray(valueOffset);
     if (!isValidPair(table, key, value))
-      throw corruptSnapshotError(`table ${table} cannot hold what it has`);
+      throw corruptSnapshotError(`table ${table} contains an invalid record`);
     if (table === Table.Keys) this.#keyCount += 1;
     this.#newestMain = Math.max(this.#newestMain, mainOf(table, key, value));
     this.#take(table, key, value, item.subarray(keyOffset));
@@ -100,10 +105,12 @@ export class SnapshotPairs {
   #checkEnd(end: Buffer, before: Buffer): void {
     const pairCount = readCounter(end, 1);
     if (pairCount !== this.#pairCount) {
-      throw corruptSnapshotError(`${this.#pairCount} pairs of ${pairCount} came`);
+      throw corruptSnapshotError(
+        `it contains ${this.#pairCount} records, but its end record specifies ${pairCount}`,
+      );
     }
     const checksum = crc32(before, this.#checksum);
-    if (end.readUInt32BE(9) !== checksum) throw corruptSnapshotError('its checksum is wrong');
+    if (end.readUInt32BE(9) !== checksum) throw corruptSnapshotError('its checksum does not match');
     this.#isEnded = true;
   }
 }
@@ -136,10 +143,10 @@ function itemBytes(bytes: Buffer, offset: number): number {
   const sizeBytes = keyBytes(bytes, offset);
   const valueBytes = bytes.readUInt32BE(keyOffset - 4);
   if (sizeBytes === 0 || sizeBytes > TABLE_KEY_BYTES_MAX) {
-    throw corruptSnapshotError(`it has a key of ${sizeBytes} bytes`);
+    throw corruptSnapshotError(`it contains a key with an invalid size of ${sizeBytes} bytes`);
   }
   if (valueBytes > VALUE_BYTES_MAX)
-    throw corruptSnapshotError(`it has a value of ${valueBytes} bytes`);
+    throw corruptSnapshotError(`it contains a value with an invalid size of ${valueBytes} bytes`);
   return keyOffset - offset + sizeBytes + valueBytes;
 }
 
@@ -161,5 +168,5 @@ function keyBytes(bytes: Buffer, offset: number): number {
 
 /** Returns the error for a corrupt snapshot. */
 export function corruptSnapshotError(reason: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `kvorum: a snapshot is damaged: ${reason}`);
+  return new KvorumError(ErrorCode.FrameMalformed, `kvorum: the snapshot is corrupt: ${reason}`);
 }

@@ -50,7 +50,7 @@ export function fillFromSnapshot(chunks: AsyncIterable<Buffer>, hash: number): F
     const { map } = await stream.finish();
     const found = hashMap(map);
     if (found === hash) return map;
-    const what = `the restored store ${path} has hash ${found}, the snapshot ${hash}`;
+    const what = `the restored store ${path} has hash ${found}, but the snapshot has hash ${hash}`;
     throw new StoreError(`${what}; check the disk`, path);
   };
 }

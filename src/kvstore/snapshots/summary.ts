@@ -40,7 +40,7 @@ export class SnapshotSummary {
    */
   finish(): SnapshotInfo {
     this.#pairs.finish();
-    if (this.#state === undefined) throw corruptSnapshotError('it says nothing of its state');
+    if (this.#state === undefined) throw corruptSnapshotError('it contains no state record');
     const state = decodeState(this.#state, 'snapshot');
     this.#pairs.checkState(state);
     const { revision, compactRevision, keyCount, applied } = state;

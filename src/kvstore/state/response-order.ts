@@ -105,6 +105,6 @@ function compareAge(a: CachedResponse, b: CachedResponse): number {
 
 function encodePlaceholder(): Buffer {
   const bytes = encodeResponse(ErrorCode.AnswerForgotten);
-  assert(bytes !== undefined, 'a fact is small enough to be remembered');
+  assert(bytes !== undefined, 'a response without its payload is small enough to cache');
   return bytes;
 }

@@ -112,7 +112,7 @@ export function addResponse(
   response: Pick<CachedResponse, 'session' | 'sequence' | 'index' | 'bytes'>,
 ): void {
   const session = open.get(response.session);
-  assert(session !== undefined, 'what remembers an answer is open', response.session);
+  assert(session !== undefined, 'a session with a cached response is open', response.session);
   const { session: id, sequence, index, bytes } = response;
   const known = { session: id, sequence, index, bytes, older: undefined, newer: undefined };
   session.responses.set(sequence, known);

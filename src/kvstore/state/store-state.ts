@@ -158,15 +158,15 @@ export function loadState(
   const record = map.get(Table.Meta, STATE_KEY);
   const saved = record === undefined ? undefined : decodeState(record, path);
   const sessions = loadSessions(map);
-  if (sessions === undefined) throw malformed(path, 'names sessions');
+  if (sessions === undefined) throw malformed(path, 'session records');
   const alarms = loadAlarms(map);
-  if (alarms === undefined) throw malformed(path, 'names alarms');
+  if (alarms === undefined) throw malformed(path, 'alarm records');
   const auth = loadAuth(map);
-  if (auth === undefined) throw malformed(path, 'names users');
+  if (auth === undefined) throw malformed(path, 'user or role records');
   const v2 = loadV2(map, limits);
-  if (v2 === undefined) throw malformed(path, 'names events of v2');
+  if (v2 === undefined) throw malformed(path, 'v2 records');
   const outsized = loadOversized(map);
-  if (outsized === undefined) throw malformed(path, 'counts long keys');
+  if (outsized === undefined) throw malformed(path, 'counts of oversized records');
   return {
     map,
     arena: new Arena({ keepsLarge: true }),
@@ -267,19 +267,19 @@ export function decodeState(
 > {
   const version = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
   if (version !== FORMAT_VERSION) {
-    const what = `has format ${version}, this kvorum reads ${FORMAT_VERSION}`;
-    const message = `the store ${path} ${what}; run the version that wrote it`;
+    const what = `has format ${version}, but this release reads format ${FORMAT_VERSION}`;
+    const message = `the store ${path} ${what}; run the release that wrote it`;
     throw new StoreError(message, path);
   }
-  if (bytes.length < FIXED_BYTES) throw malformed(path, 'has a length');
-  if (!areCounters(bytes, COUNTER_OFFSETS)) throw malformed(path, 'has a number');
+  if (bytes.length < FIXED_BYTES) throw malformed(path, 'a record length');
+  if (!areCounters(bytes, COUNTER_OFFSETS)) throw malformed(path, 'a counter');
   const deletionsEnd = FIXED_BYTES + bytes.readUInt32BE(64);
   const deletions = decodeDeletions(bytes.subarray(FIXED_BYTES, deletionsEnd));
-  if (deletions === undefined) throw malformed(path, 'names deletions');
+  if (deletions === undefined) throw malformed(path, 'deletion records');
   const configuration = decodeConfiguration(bytes.subarray(deletionsEnd));
-  if (configuration === undefined) throw malformed(path, 'names members');
+  if (configuration === undefined) throw malformed(path, 'a membership configuration');
   const revision = readCounter(bytes, 4);
-  if (deletions.some(({ main }) => main > revision)) throw malformed(path, 'names deletions');
+  if (deletions.some(({ main }) => main > revision)) throw malformed(path, 'deletion records');
   return {
     revision,
     compactRevision: readCounter(bytes, 12) - 1,
@@ -293,9 +293,9 @@ export function decodeState(
 }
 
 function malformed(path: string, what: string): StoreError {
-  const remedy = 'put a backup back, or empty the data directory and add the member again';
+  const remedy = 'restore a backup, or empty the data directory and add the member again';
   return new StoreError(
-    `the state of the store ${path} ${what} that cannot be understood; ${remedy}`,
+    `the state of the store ${path} has ${what} that cannot be decoded; ${remedy}`,
     path,
   );
 }

@@ -144,7 +144,7 @@ export function eventAt({ map, v2 }: HistoryState, index: number): V2Event {
       ? v2.openBlock[index - block]
       : map.get(Table.V2, keyOf(block))?.subarray(offset, offset + sizeBytes);
   const event = record === undefined ? undefined : decodeV2Event(record);
-  if (event === undefined) throw map.recordCorruption(`event ${index} of v2 is not there`);
+  if (event === undefined) throw map.recordCorruption(`v2 event ${index} is missing`);
   return event;
 }
 
@@ -214,7 +214,7 @@ function evictOldest({ map, v2, limits }: HistoryState): void {
 
 function recentAt({ recent }: V2History, index: number): RecentEvent {
   const event = recent.get(index);
-  assert(event !== undefined, 'the events kept have no gap', index);
+  assert(event !== undefined, 'the v2 event history has no gap', index);
   return event;
 }
 

@@ -105,7 +105,7 @@ function expireNext(context: TreeContext, removal: V2Removal): number {
     return 0;
   }
   const record = findNode(state, next.path);
-  if (record === undefined) throw state.map.recordCorruption('what runs out in v2 is not there');
+  if (record === undefined) throw state.map.recordCorruption('an expiring v2 key is missing');
   removeNode(context, next.path, record, 'expire');
   removal.expiriesLeft -= 1;
   if (record.isDirectory) removal.directory = next.path;

@@ -26,7 +26,7 @@ export function removeFromCohort(watch: Watch): void {
   const { group, slot } = watch;
   if (group === undefined) return;
   const last = group.watches.pop();
-  assert(last !== undefined, 'no group is empty');
+  assert(last !== undefined, 'a watch group is not empty');
   if (last !== watch) {
     group.watches[slot] = last;
     last.slot = slot;
@@ -85,7 +85,7 @@ function removeGroup(group: Group): void {
   if (first !== group) {
     let before = first;
     while (before !== undefined && before.sibling !== group) before = before.sibling;
-    assert(before !== undefined, 'a group hangs on the first one of its keys');
+    assert(before !== undefined, 'a watch group is linked from the first group for its keys');
     before.sibling = sibling;
   } else if (sibling !== undefined) {
     setFirst(cohort, sibling);

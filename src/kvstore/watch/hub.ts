@@ -194,7 +194,7 @@ class Hub {
   }
 
   #create(stream: StreamState, id: number, request: WatchRequest): ErrorCode | 0 {
-    assert(!stream.isClosed, 'a closed stream takes no watches');
+    assert(!stream.isClosed, 'no watch is added to a closed stream');
     const state = this.#state();
     const watch = createWatch(stream, id, request, state.revision);
     if (typeof watch === 'number') return watch;

@@ -70,7 +70,7 @@ export class LaggingCohorts {
     for (const cohort of this.#cohorts) {
       if (found === undefined || isBefore(cohort, found) === this.#picksOldest) found = cohort;
     }
-    assert(found !== undefined, 'there is a cohort to pick');
+    assert(found !== undefined, 'a lagging cohort exists');
     return found;
   }
 

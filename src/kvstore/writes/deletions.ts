@@ -181,7 +181,7 @@ export function touchesLease(state: StoreState, id: bigint): boolean {
 export function deleteStep(state: StoreState): boolean {
   const [deletion] = state.deletions;
   if (deletion === undefined) return false;
-  assert(!state.hasOpenEffects, 'a deletion goes on between entries', deletion.main);
+  assert(!state.hasOpenEffects, 'a deletion advances only between entries', deletion.main);
   const { lease, to, next, main, sub, compactRevision } = deletion;
   const { deleteStepKeysMax } = state.limits;
   const bounds = { from: next, to, reverse: false, lends: true };
@@ -237,7 +237,7 @@ function findLeaseKeys(
   scanLeaseKeys(state, lease, bounds, (key) => {
     const record = state.map.get(Table.Keys, key);
     if (record === undefined)
-      throw state.map.recordCorruption('a key is gone that hangs on a lease');
+      throw state.map.recordCorruption('a key attached to a lease is missing');
     found.push([key, record]);
     visits += visitsOf(key);
     return visits < visitsMax;

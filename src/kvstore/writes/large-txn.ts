@@ -243,7 +243,11 @@ function* planRange(planning: Planning, request: RangeRequest): Steps<RangeResul
   const { revision } = budget.state();
   const result = yield* readRange(budget, request, bytesMax, revision, undefined, sortBytesMax);
   if (typeof result === 'number') {
-    assert(result === ErrorCode.ReplyTooLarge, 'a range of a course was checked', result);
+    assert(
+      result === ErrorCode.ReplyTooLarge,
+      'a range in a transaction was validated beforehand',
+      result,
+    );
     planning.bytesLeft = -1;
     return undefined;
   }

@@ -27,8 +27,8 @@ export function grantLease(
   request: LeaseGrantRequest,
 ): LeaseGrantResult | ErrorCode {
   const { id, ttlSeconds } = request;
-  assert(id !== 0n, 'the id of a lease is chosen before its grant is applied');
-  assert(ttlSeconds > 0, 'a lease has at least a second when its grant is applied', ttlSeconds);
+  assert(id !== 0n, 'a lease ID is chosen before the grant is applied');
+  assert(ttlSeconds > 0, "a lease's TTL is positive when the grant is applied", ttlSeconds);
   state.hasOpenEffects = true;
   if (hasLease(state, id)) return ErrorCode.LeaseExists;
   putLease(state, { id, ttlSeconds, remainingSeconds: 0, grantIndex: state.applied.index + 1 });

@@ -53,7 +53,7 @@ function* readPath(run: Run, txnPath: TxnPath): Steps<TxnResult | ErrorCode> {
       results.push({ kind: op.kind, result });
       continue;
     }
-    assert(op.kind === OpKind.Range, 'a transaction that only reads writes nothing', op.kind);
+    assert(op.kind === OpKind.Range, 'a read-only transaction contains only ranges', op.kind);
     const result: RangeResult | ErrorCode = yield* readRange(
       budget,
       op.request,

@@ -62,7 +62,7 @@ export function openSession(
   if (sessions.open.size >= SESSIONS_MAX) return ErrorCode.TooManySessions;
   const session = state.applied.index + 1;
   const keptSeconds = Math.min(Math.max(request.ttlSeconds, 1), KEPT_TTL_SECONDS_MAX);
-  assert(!sessions.open.has(session), 'an entry opens one session', session);
+  assert(!sessions.open.has(session), 'an entry opens at most one session', session);
   const opened = createSession(session, keptSeconds, session, 0);
   sessions.open.set(session, opened);
   markChanged(sessions, session);
@@ -165,13 +165,13 @@ function enforceResponseLimits({ sessions, limits }: StoreState): void {
     const oldest = oldestLarge(order);
     if (oldest === undefined) break;
     const session = open.get(oldest.session);
-    assert(session !== undefined, 'what remembers an answer is open', oldest.session);
+    assert(session !== undefined, 'a session with a cached response is open', oldest.session);
     session.responseBytes -= oldest.bytes.length - PLACEHOLDER.length;
     evictResponse(order, oldest);
     markChanged(sessions, oldest.session).add(blockOf(oldest.sequence));
   }
   while (order.count > limits.answersMax) {
-    assert(order.oldest !== undefined, 'answers that are counted are there');
+    assert(order.oldest !== undefined, 'the response cache holds every response that it counts');
     endSession(sessions, order.oldest.session);
   }
 }
@@ -185,7 +185,7 @@ function linkDeletion(
   { session, sequence }: SessionMark,
 ): WriteResponse {
   const deletion = deletions.at(-1);
-  assert(deletion !== undefined, 'a deletion that began is under way');
+  assert(deletion !== undefined, 'a started deletion is in progress');
   if (deletion.hasPrevKvs) return ErrorCode.AnswerForgotten;
   deletion.session = session;
   deletion.sequence = sequence;
@@ -211,7 +211,10 @@ export function cacheDeletionResult({ sessions }: StoreState, deletion: Deletion
   const first = decodeResponse(known.bytes);
   if (typeof first === 'number') return;
   const bytes = encodeResponse({ revision, deleted, prevKvs: [] });
-  assert(bytes?.length === known.bytes.length, 'a deletion under way has room for its answer');
+  assert(
+    bytes?.length === known.bytes.length,
+    "a deletion's final response fits the space reserved for it",
+  );
   known.bytes = bytes;
   markChanged(sessions, id).add(blockOf(sequence));
 }

@@ -221,7 +221,11 @@ function runRange(run: Run, request: RangeRequest): RangeResult | undefined {
   const bytesMax = request.sortTarget === SortTarget.Key ? responseBytesLeft(run) : run.bytesLeft;
   const result = range(run.write.state, request, bytesMax);
   if (typeof result === 'number') {
-    assert(result === ErrorCode.ReplyTooLarge, 'a range of a course was checked', result);
+    assert(
+      result === ErrorCode.ReplyTooLarge,
+      'a range in a transaction was validated beforehand',
+      result,
+    );
     run.bytesLeft = -1;
     return undefined;
   }
@@ -242,7 +246,7 @@ export function runPut(run: Run, request: PutRequest): PutResult {
   // Once the response is too large, previous values are not even read.
   const isPrevDropped = request.prevKv && responseBytesLeft(run) < 0;
   const done = put(run.write, isPrevDropped ? { ...request, prevKv: false } : request);
-  assert(typeof done !== 'number', 'a put of a course was checked', done);
+  assert(typeof done !== 'number', 'a put in a transaction was validated beforehand', done);
   const { prevKv } = done;
   if (prevKv !== undefined) run.bytesLeft -= prevKv.key.length + prevKv.value.length + PAIR_BYTES;
   const isKept = prevKv !== undefined && responseBytesLeft(run) >= 0;

@@ -284,7 +284,8 @@ export class Authenticator {
   ): void {
     const joiner = admitJoiner(place, responder.connection.accepted, this.#tls);
     if (joiner === undefined) {
-      const reason = 'kvorum: joining needs a peer certificate that is valid for the peer address';
+      const reason =
+        'kvorum: joining requires a peer certificate that is valid for the peer address';
       return responder.reject(id, ErrorCode.PermissionDenied, reason);
     }
     this.#catchUp((rejection) => {

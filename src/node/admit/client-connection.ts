@@ -103,7 +103,10 @@ function serveEnvelope(
   const { principal: claimed, origin, type, start: bodyStart } = openEnvelope(buffer, start, end);
   const isAllowedType = type !== FrameType.As && type !== FrameType.Login;
   if (!isAllowedType)
-    throw new KvorumError(ErrorCode.FrameUnknown, 'an envelope has a request in it');
+    throw new KvorumError(
+      ErrorCode.FrameUnknown,
+      'kvorum: an As frame cannot contain an As or Login frame',
+    );
   if (!member.store.auth.status().isEnabled) {
     const anonymous = origin === undefined ? responder : responder.onBehalfOf(undefined, origin);
     return serveFrame(client, anonymous, type, id, buffer, bodyStart, end);
@@ -280,7 +283,7 @@ function serveRequest(client: Client, responder: Responder, id: number, request:
     case FrameType.MemberChange:
       return handleMemberChange(member, responder, id, request.body);
     default:
-      assert(false, 'a write is not served here', request.type);
+      assert(false, 'a write never reaches the read path', request.type);
   }
 }
 

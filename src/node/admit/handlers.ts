@@ -209,7 +209,7 @@ export function rejectWhileInstalling(responder: Responder, id: number): void {
   responder.reject(
     id,
     ErrorCode.TooManyRequests,
-    'kvorum: a snapshot is being installed: ask again',
+    'kvorum: a snapshot is being installed; retry the request',
   );
 }
 

@@ -367,10 +367,13 @@ export class Applier {
       this.#respondToKeepAlive(proposal, command.body.checkpoints[0]!.id, head);
       return;
     }
-    assert(command.type !== FrameType.ClusterVersion, 'nobody waits for a version');
+    assert(
+      command.type !== FrameType.ClusterVersion,
+      'a cluster version entry has no waiting client',
+    );
     const isExpiry = command.type === FrameType.Expire || command.type === FrameType.V2Expire;
-    assert(!isExpiry, 'nobody waits for an expiry');
-    assert(command.type !== FrameType.HashCheck, 'nobody waits for a check');
+    assert(!isExpiry, 'an expiry entry has no waiting client');
+    assert(command.type !== FrameType.HashCheck, 'a hash check entry has no waiting client');
     const visible = 'v2' in result ? this.#redactV2(responder, result) : result;
     const reply = writeReply(head, command, visible);
     if (reply === undefined) responder.reject(id, ErrorCode.AnswerGiven, undefined);

@@ -114,11 +114,15 @@ function closeServer(server: Server): Promise<void> {
 }
 
 function lockedFault(directory: string, cause: unknown): NodeFault {
-  return new NodeFault(FaultKind.DirectoryLocked, 'another kvorum uses this data directory', {
-    path: directory,
-    remedy: 'stop it, or give this node a directory of its own',
-    cause,
-  });
+  return new NodeFault(
+    FaultKind.DirectoryLocked,
+    'another kvorum process is using this data directory',
+    {
+      path: directory,
+      remedy: 'stop that process, or give this node its own data directory',
+      cause,
+    },
+  );
 }
 
 function codeOf(error: unknown): unknown {

@@ -92,7 +92,7 @@ export class DiskFullRetry {
   #recordBlocked(error: Error | null): void {
     this.#blockedCount += 1;
     if (this.#blockedCount > 1) return;
-    this.#log.warn('disk full', { reason: error?.message, remedy: 'free some space' });
+    this.#log.warn('disk full', { reason: error?.message, remedy: 'free disk space' });
   }
 
   #recordUnblocked(): void {

@@ -154,7 +154,7 @@ export function readKeyFile(field: 'pub-key' | 'priv-key', path: string): KeyFil
   } catch (cause) {
     const reason = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
     const what = `${field} ${path} cannot be read (${reason})`;
-    throw fault(what, 'name a file that this user may read', cause);
+    throw fault(what, 'specify a file that this user can read', cause);
   }
 }
 
@@ -170,10 +170,13 @@ function keysOf(settings: JwtSettings): Keys {
 
 function secretOf({ signMethod, privateKey }: JwtSettings): Keys {
   if (privateKey === undefined) {
-    throw fault('priv-key is missing', `name the file of the secret that ${signMethod} signs with`);
+    throw fault(
+      'priv-key is missing',
+      `specify the file that holds the ${signMethod} signing secret`,
+    );
   }
   const { path, content } = privateKey;
-  if (content.length === 0) throw fault(`priv-key ${path} is empty`, 'put a secret into it');
+  if (content.length === 0) throw fault(`priv-key ${path} is empty`, 'write a secret to the file');
   const secret = createSecretKey(content);
   return { signing: secret, verifying: secret };
 }
@@ -183,12 +186,12 @@ function pairOf({ signMethod, publicKey, privateKey }: JwtSettings): Keys {
   const verifying = publicKey && keyOf('pub-key', publicKey, signMethod, createPublicKey);
   const own = signing && createPublicKey(signing);
   if (verifying !== undefined && own !== undefined && !own.equals(verifying)) {
-    const what = `pub-key ${publicKey?.path} does not belong to priv-key ${privateKey?.path}`;
-    throw fault(what, 'name the two files of one key');
+    const what = `pub-key ${publicKey?.path} does not match priv-key ${privateKey?.path}`;
+    throw fault(what, 'specify the two files of the same key pair');
   }
   const either = verifying ?? own;
   if (either !== undefined) return { signing, verifying: either };
-  throw fault('pub-key and priv-key are missing', 'name the file of one of them');
+  throw fault('pub-key and priv-key are missing', 'specify at least one of them');
 }
 
 function keyOf(
@@ -198,21 +201,24 @@ function keyOf(
   read: (content: Buffer) => KeyObject,
 ): KeyObject {
   const expected = KEY_KINDS[signMethod] ?? 'rsa';
-  const remedy = `name a ${field === 'pub-key' ? 'public' : 'private'} key in PEM, of ${expected}`;
+  const remedy = `specify a PEM ${field === 'pub-key' ? 'public' : 'private'} key (${expected})`;
   let key: KeyObject;
   try {
     key = read(content);
   } catch (cause) {
-    throw fault(`${field} ${path} holds no such key`, remedy, cause);
+    throw fault(`${field} ${path} does not contain a valid key`, remedy, cause);
   }
   const { namedCurve, modulusLength = RSA_BITS_MIN } = key.asymmetricKeyDetails ?? {};
   const kind = namedCurve ?? key.asymmetricKeyType;
   if (kind !== expected) {
-    throw fault(`${field} ${path} is of ${kind}, which ${signMethod} does not take`, remedy);
+    throw fault(
+      `${field} ${path} has key type ${kind}, which ${signMethod} does not support`,
+      remedy,
+    );
   }
   if (modulusLength >= RSA_BITS_MIN) return key;
   const what = `${field} ${path} has ${modulusLength} bits`;
-  throw fault(what, `name a key of ${RSA_BITS_MIN} bits or more`);
+  throw fault(what, `use a key of at least ${RSA_BITS_MIN} bits`);
 }
 
 function fault(what: string, remedy: string, cause?: unknown): NodeFault {

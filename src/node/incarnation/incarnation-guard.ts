@@ -115,7 +115,7 @@ export class IncarnationGuard {
     const known = this.#introductions.get(peer) ?? introduction;
     if (known.incarnation !== introduction.incarnation) {
       // The member is the process that answers at its address.
-      const reason = `another process with another data directory answers as node ${peer}`;
+      const reason = `another process with a different data directory is running as node ${peer}`;
       const error = new KvorumError(ErrorCode.AlreadyConnected, reason);
       if (isDialled) transport.disconnect((id) => id === peer, error);
       else if (transport.probe(peer)) throw error;
@@ -281,7 +281,8 @@ export class IncarnationGuard {
   }
 }
 
-const REJOIN_REASON = 'the data directory is new or rolled back, and may lack votes and entries';
+const REJOIN_REASON =
+  'the data directory is new or was rolled back, and may lack votes and entries';
 
 const WAIT_REASON = 'no leader: only a majority without this member can readmit it';
 

@@ -211,7 +211,7 @@ export class Lessor {
   /** Postpones the next checkpoint, which must not follow a proposed but unapplied clearing. */
   clearing(id: bigint): void {
     const lease = this.#leases.get(id);
-    assert(lease !== undefined, 'a checkpoint that is cleared is known', id);
+    assert(lease !== undefined, 'a lease whose checkpoint is cleared exists', id);
     lease.checkpointMs = checkpointAfter(this.#options.clock.nowMs(), lease.ttlSeconds);
   }
 

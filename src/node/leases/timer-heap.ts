@@ -34,7 +34,7 @@ export class TimerHeap<T extends HeapTimer> {
 
   /** Adds a timer that is in no heap. */
   add(timer: T): void {
-    assert(timer.slot === NO_SLOT, 'a timer is set once', timer.slot);
+    assert(timer.slot === NO_SLOT, 'a timer is not scheduled twice', timer.slot);
     this.#timers.push(timer);
     this.#siftUp(timer, this.#timers.length - 1);
   }
@@ -43,7 +43,7 @@ export class TimerHeap<T extends HeapTimer> {
   remove(timer: T): void {
     const { slot } = timer;
     if (slot === NO_SLOT) return;
-    assert(this.#timers[slot] === timer, 'a timer is where it says', slot);
+    assert(this.#timers[slot] === timer, "a timer's slot matches its position in the heap", slot);
     timer.slot = NO_SLOT;
     const last = this.#timers.pop()!;
     if (last === timer) return;

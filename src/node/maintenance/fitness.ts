@@ -339,7 +339,9 @@ export class Fitness {
     const { isStalled, isFull, latencyMs } = this.#own;
     if (isStalled && !isFull && !this.#isStallLogged) {
       this.#isStallLogged = true;
-      const remedy = 'check the disk of the data directory; this member avoids leading meanwhile';
+      const remedy =
+        'check the disk that holds the data directory; this member avoids leadership ' +
+        'until the disk recovers';
       log.warn('disk stalled', { waitedMs: Math.round(this.#meter.waitMs), remedy });
     } else if (this.#isStallLogged && latencyMs === 0) {
       this.#isStallLogged = false;

@@ -156,7 +156,10 @@ export class Repair {
     const { id } = target;
     if (!this.#hasMajorityWithout(corrupt)) {
       if (!this.#isWaitLogged) {
-        log.warn('corrupt member waits', { peer: id, reason: 'no majority is sound without it' });
+        log.warn('corrupt member waits', {
+          peer: id,
+          reason: 'the healthy members do not form a majority',
+        });
       }
       this.#isWaitLogged = true;
       this.#target = undefined;

@@ -25,12 +25,15 @@ export function logRaftEvent(log: Log, event: RaftEvent): void {
     }
     case 'log-differs': {
       const { kind: _, ...what } = event;
-      const remedy = 'this member is not served from until it has a snapshot of the others';
+      const remedy =
+        "this member stops serving until it is repaired from another member's snapshot";
       return log.error("the log differs from the leader's", { ...what, remedy });
     }
     case 'term-refused': {
       const { from, term } = event;
-      const remedy = `no election leads there: if node ${from} is sound, this one is to join anew`;
+      const remedy =
+        `the term is too far ahead to result from elections; if node ${from} is healthy, ` +
+        'remove this member and add it again';
       return log.error('term refused', { from, term, remedy });
     }
     case 'transfer-aborted':

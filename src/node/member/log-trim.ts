@@ -82,7 +82,7 @@ export class LogTrim {
     if (index > wal.baseIndex) {
       assert(
         index <= store.durableApplied(),
-        'the WAL keeps what the store has not flushed',
+        "the WAL is trimmed only up to the store's flushed index",
         index,
       );
       const term = core.startTerm(raft);

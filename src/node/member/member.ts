@@ -506,7 +506,11 @@ export class Member {
     if (ready.snapshot === undefined) {
       this.#persist(ready);
       const { handedIndex } = this.raft.writes;
-      assert(wal.lastIndex === handedIndex, "the WAL ends where the core's log does", handedIndex);
+      assert(
+        wal.lastIndex === handedIndex,
+        'the WAL ends at the last entry that Raft handed to it',
+        handedIndex,
+      );
     } else {
       this.#install(ready, ready.snapshot);
     }

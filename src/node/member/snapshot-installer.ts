@@ -52,7 +52,10 @@ export class SnapshotInstaller {
     if (!isCorrupt) return;
     const replacesLog = raft.outbox.snapshot !== undefined;
     if (!replacesLog && !core.resetApplied(raft, meta)) {
-      throw new KvorumError(ErrorCode.SnapshotFailed, 'the log does not go on behind the snapshot');
+      throw new KvorumError(
+        ErrorCode.SnapshotFailed,
+        "the log does not continue from the snapshot's last entry",
+      );
     }
     log.warn('replacing a corrupt state', { from, index: meta.index });
     metrics.statesReplaced += 1;

@@ -146,7 +146,8 @@ function applyStep(
 function add(draft: Draft, step: MemberStep, force: boolean): Rejection | undefined {
   const { name, address, port, clientPort, isLearner } = step;
   const id = draft.nextId;
-  if (id > NODE_ID_MAX) return reject(ErrorCode.TooManyMembers, 'kvorum: all node ids are used up');
+  if (id > NODE_ID_MAX)
+    return reject(ErrorCode.TooManyMembers, 'kvorum: no unused node IDs remain');
   const goal = isLearner ? MemberGoal.Learner : MemberGoal.Voter;
   const record = { id, name, address, port, clientPort: clientPort || undefined, goal };
   const rejection = checkRecord(draft, record);
@@ -230,7 +231,7 @@ function checkRecord(draft: Draft, record: MemberRecord): Rejection | undefined 
     return reject(ErrorCode.InvalidPeerUrl);
   }
   if (Buffer.byteLength(name) > MEMBER_NAME_BYTES_MAX) {
-    const reason = `kvorum: a name has at most ${MEMBER_NAME_BYTES_MAX} bytes`;
+    const reason = `kvorum: the member name exceeds the limit of ${MEMBER_NAME_BYTES_MAX} bytes`;
     return reject(ErrorCode.InvalidPeerUrl, reason);
   }
   for (const other of draft.records.values()) {
@@ -277,7 +278,9 @@ function checkQuorumRisk(
   const isTolerable =
     down.length === 0 || toleranceAfter >= faultToleranceOf(from.voters, isHealthy);
   if (force || isTolerable) return undefined;
-  const reason = `fewer could fail while ${down.join(', ')} is down: start or remove it first`;
+  const reason =
+    `the change would reduce fault tolerance while ${down.join(', ')} is down: start ` +
+    'or remove it first';
   return reject(ErrorCode.UnhealthyCluster, withReason(ErrorCode.UnhealthyCluster, reason));
 }
 

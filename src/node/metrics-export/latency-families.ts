@@ -36,19 +36,19 @@ function requestFamilies({ metrics }: Member): MetricFamily[] {
   return [
     histogram(
       'etcd_server_request_duration_seconds',
-      'From a request to its answer, within the node.',
+      'Time from receiving a request to responding, measured in the node.',
       REQUEST_SECONDS_BOUNDS,
       metrics.requests.samples((type) => [['type', ETCD_NAMES.get(type)!]]),
     ),
     histogram(
       'etcd_server_apply_duration_seconds',
-      'Entries applied.',
+      'Time to apply a log entry.',
       REQUEST_SECONDS_BOUNDS,
       metrics.applies.samples(applied),
     ),
     histogram(
       'etcd_server_range_duration_seconds',
-      'Ranges, once they may begin.',
+      'Time to execute a range request, excluding the wait for a read index.',
       REQUEST_SECONDS_BOUNDS,
       metrics.rangeTimes.samples(() => []),
     ),
@@ -58,21 +58,21 @@ function requestFamilies({ metrics }: Member): MetricFamily[] {
 function compactionFamilies({ metrics: { compactions }, store }: Member): MetricFamily[] {
   const name = 'etcd_debugging_mvcc_db_compaction';
   return [
-    counter(`${name}_keys_total`, 'Revisions that compactions removed.', store.compactedCount()),
+    counter(`${name}_keys_total`, 'Revisions removed by compaction.', store.compactedCount()),
     gauge(
       `${name}_last`,
-      'When the last compaction ended, in seconds since 1970; 0 before.',
+      'Unix time at which the last compaction finished, in seconds; 0 if none has.',
       compactions.lastSeconds,
     ),
     histogram(
       `${name}_pause_duration_milliseconds`,
-      'Steps of compactions: each is a pause for all others.',
+      'Duration of each compaction step, during which other work is paused.',
       COMPACTION_MS_BOUNDS,
       [compactions.steps.sample()],
     ),
     histogram(
       `${name}_total_duration_milliseconds`,
-      'Compactions, from their first step to the end of the last.',
+      'Total duration of a compaction, from its first step to its last.',
       COMPACTION_MS_BOUNDS,
       [compactions.totals.sample()],
     ),
@@ -84,19 +84,19 @@ function stateFamilies({ metrics }: Member): MetricFamily[] {
   return [
     histogram(
       'etcd_mvcc_hash_duration_seconds',
-      'Hashes of the whole store, to compare members.',
+      'Time to hash the whole store.',
       DISK_SECONDS_BOUNDS,
       [metrics.hashes.sample()],
     ),
     histogram(
       'etcd_mvcc_hash_rev_duration_seconds',
-      'Hashes of keys up to a revision, for whoever asked.',
+      'Time to hash the keys up to a revision for a client.',
       DISK_SECONDS_BOUNDS,
       [metrics.clientHashes.sample()],
     ),
     histogram(
       'etcd_disk_backend_snapshot_duration_seconds',
-      'Backups that clients took.',
+      'Time to send a backup snapshot to a client.',
       LONG_SECONDS_BOUNDS,
       [metrics.backups.sample()],
     ),

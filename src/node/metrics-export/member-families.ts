@@ -49,11 +49,15 @@ function membershipFamilies({ metrics }: Member, status: NodeStatus): MetricFami
   return [
     counter(
       'etcd_server_learner_promote_successes',
-      'Learners that got a vote while this member led.',
+      'Learners promoted to voters while this member was the leader.',
       metrics.learnersPromoted,
     ),
-    counter('etcd_server_learner_promote_failures', 'Promotions it refused, by why.', rejected),
-    gauge('etcd_debugging_server_alarms', 'Alarms that are raised.', raised),
+    counter(
+      'etcd_server_learner_promote_failures',
+      'Learner promotions that this member rejected, by reason.',
+      rejected,
+    ),
+    gauge('etcd_debugging_server_alarms', 'Active alarms.', raised),
   ];
 }
 
@@ -70,7 +74,11 @@ function featureFamily({ options: { maintenance } }: Member): MetricFamily {
     labels: [['name', name] as const, ['stage', 'ALPHA'] as const],
     value: Number(isOn),
   }));
-  return gauge('etcd_server_feature_enabled', 'What etcd has a feature gate for.', samples);
+  return gauge(
+    'etcd_server_feature_enabled',
+    'Whether a feature is enabled, by etcd feature gate name.',
+    samples,
+  );
 }
 
 function clusterFamilies(member: Member, status: NodeStatus): MetricFamily[] {
@@ -78,61 +86,65 @@ function clusterFamilies(member: Member, status: NodeStatus): MetricFamily[] {
   const version = [{ labels: [['server_version', status.version]], value: 1 }] as const;
   return [
     gauge('etcd_server_has_leader', 'Whether a leader is known.', status.leader !== NO_NODE),
-    gauge('etcd_server_is_leader', 'Whether this member leads.', status.role === Role.Leader),
+    gauge(
+      'etcd_server_is_leader',
+      'Whether this member is the leader.',
+      status.role === Role.Leader,
+    ),
     gauge('etcd_server_is_learner', 'Whether this member is a learner.', status.isLearner),
     counter(
       'etcd_server_leader_changes_seen_total',
-      'Leaders seen since the start.',
+      'Leader changes seen since this member started.',
       metrics.leaderChanges,
     ),
     counter(
       'etcd_server_heartbeat_send_failures_total',
-      'Heartbeats that this leader sent an interval late, or later.',
+      'Heartbeats that this leader sent at least one interval late.',
       metrics.lateHeartbeats,
     ),
     gauge(
       'etcd_server_snapshot_apply_in_progress_total',
-      'Whether a snapshot is taking the place of the store.',
+      'Whether a snapshot is being installed.',
       isInstalling,
     ),
     gauge(
       'etcd_debugging_auth_revision',
-      'Changes of users and roles.',
+      'Current revision of the users and roles.',
       store.auth.status().revision,
     ),
-    gauge('kvorum_server_term', 'The current term.', status.term),
-    gauge('kvorum_server_log_index', 'The last entry of the log.', status.lastIndex),
+    gauge('kvorum_server_term', 'Current Raft term.', status.term),
+    gauge('kvorum_server_log_index', 'Index of the last entry in the Raft log.', status.lastIndex),
     gauge(
       'etcd_server_proposals_committed_total',
-      'The last entry committed, as far as known here.',
+      'Index of the last entry that this member knows to be committed.',
       status.commitIndex,
     ),
     gauge(
       'etcd_server_proposals_applied_total',
-      'The last entry applied here.',
+      'Index of the last entry applied on this member.',
       status.appliedIndex,
     ),
     gauge(
       'etcd_server_proposals_pending',
-      'Writes of clients that wait for their entry.',
+      'Client writes waiting to be committed and applied.',
       proposals.count,
     ),
     counter(
       'etcd_server_proposals_failed_total',
-      'Writes of clients that were not carried out, or of which nobody knows.',
+      'Client writes that failed or whose outcome is unknown.',
       metrics.proposalsFailed,
     ),
     counter(
       'kvorum_members_healed_total',
-      'Corrupt members that are sound again, healed while this one led.',
+      'Corrupt members repaired while this member was the leader.',
       metrics.membersRepaired,
     ),
     counter(
       'kvorum_states_replaced_total',
-      'Times that the state of this member was corrupt and was replaced.',
+      "Times that this member's corrupt state was replaced by a snapshot.",
       metrics.statesReplaced,
     ),
-    gauge('kvorum_version', 'The version that runs.', version),
+    gauge('kvorum_version', 'Version of kvorum that is running.', version),
   ];
 }
 
@@ -140,22 +152,26 @@ function diskFamilies({ metrics, options: { wal } }: Member): MetricFamily[] {
   return [
     histogram(
       'etcd_disk_wal_fsync_duration_seconds',
-      'Synced writes of the log.',
+      'Latency of synced WAL writes.',
       DISK_SECONDS_BOUNDS,
       [metrics.logWrites.sample()],
     ),
     histogram(
       'etcd_disk_wal_write_duration_seconds',
-      'The same: a write returns when it is synced.',
+      'Latency of WAL writes, including the sync.',
       DISK_SECONDS_BOUNDS,
       [metrics.logWrites.sample()],
     ),
-    gauge('etcd_disk_wal_write_bytes_total', 'Bytes written to the log.', metrics.logWrittenBytes),
-    gauge('kvorum_wal_pending_bytes', 'Bytes given to the log and not synced.', wal.pendingBytes),
-    gauge('kvorum_wal_segments', 'Files of the log.', wal.segmentCount),
+    gauge('etcd_disk_wal_write_bytes_total', 'Bytes written to the WAL.', metrics.logWrittenBytes),
+    gauge(
+      'kvorum_wal_pending_bytes',
+      'Bytes appended to the WAL and not yet synced.',
+      wal.pendingBytes,
+    ),
+    gauge('kvorum_wal_segments', 'Number of WAL segment files.', wal.segmentCount),
     histogram(
       'etcd_disk_backend_commit_duration_seconds',
-      'Flushes of the store, synced.',
+      'Latency of store flushes, including the sync.',
       DISK_SECONDS_BOUNDS,
       [metrics.flushes.sample()],
     ),
@@ -167,54 +183,86 @@ function scrubFamilies({ store, maintenance }: Member): MetricFamily[] {
   const { readBytes, count, ageSeconds } = maintenance.scrub;
   const isCorrupt = store.corruption() !== undefined;
   return [
-    gauge('kvorum_store_damaged', "Whether damage was found in the store's file.", isCorrupt),
-    gauge('kvorum_store_scrub_bytes', 'Read by the scrub under way.', readBytes),
-    counter('kvorum_store_scrubs_total', 'Scrubs of the store that ended.', count),
-    gauge('kvorum_store_scrub_age_seconds', 'Since the last scrub ended; 0 before.', ageSeconds),
+    gauge('kvorum_store_damaged', 'Whether corruption was detected in the store file.', isCorrupt),
+    gauge('kvorum_store_scrub_bytes', 'Bytes read by the store scrub in progress.', readBytes),
+    counter('kvorum_store_scrubs_total', 'Completed store scrubs.', count),
+    gauge(
+      'kvorum_store_scrub_age_seconds',
+      'Seconds since the last store scrub finished; 0 if none has.',
+      ageSeconds,
+    ),
   ];
 }
 
 function storeFamilies({ metrics, store }: Member, status: NodeStatus): MetricFamily[] {
   const { streams, watches, lagging } = store.watches.counts();
   return [
-    gauge('etcd_mvcc_db_total_size_in_bytes', "Size of the store's file.", status.dbSizeBytes),
+    gauge(
+      'etcd_mvcc_db_total_size_in_bytes',
+      'Size of the store file in bytes.',
+      status.dbSizeBytes,
+    ),
     gauge(
       'etcd_mvcc_db_total_size_in_use_in_bytes',
-      "Bytes in use of the store's file.",
+      'Bytes in use in the store file.',
       status.dbSizeInUseBytes,
     ),
     gauge(
       'etcd_server_quota_backend_bytes',
-      'Bytes in use above which the store is full.',
+      'Space quota: the limit on bytes in use in the store.',
       status.quotaBytes,
     ),
-    gauge('kvorum_store_unflushed_bytes', 'Applied and not flushed.', store.unflushedBytes()),
-    gauge('etcd_debugging_mvcc_keys_total', 'Keys there are.', store.keyCount()),
-    gauge('etcd_debugging_mvcc_current_revision', 'The newest revision.', status.revision),
+    gauge(
+      'kvorum_store_unflushed_bytes',
+      'Bytes applied to the store and not yet flushed.',
+      store.unflushedBytes(),
+    ),
+    gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', store.keyCount()),
+    gauge(
+      'etcd_debugging_mvcc_current_revision',
+      'Current revision of the store.',
+      status.revision,
+    ),
     gauge(
       'etcd_debugging_mvcc_compact_revision',
       'The oldest revision that can be read; 0 before the first compaction.',
       status.compactRevision,
     ),
-    gauge('etcd_debugging_mvcc_watch_stream_total', 'Connections that watch.', streams),
+    gauge('etcd_debugging_mvcc_watch_stream_total', 'Connections with watches.', streams),
     gauge('etcd_debugging_mvcc_watcher_total', 'Watches.', watches),
-    gauge('etcd_debugging_mvcc_slow_watcher_total', 'Watches that lag.', lagging),
-    counter('etcd_debugging_mvcc_events_total', 'Events told to watches.', metrics.watchEvents),
+    gauge(
+      'etcd_debugging_mvcc_slow_watcher_total',
+      'Watches that are behind the current revision.',
+      lagging,
+    ),
+    counter(
+      'etcd_debugging_mvcc_events_total',
+      'Events delivered to watches.',
+      metrics.watchEvents,
+    ),
   ];
 }
 
 function writeFamilies({ metrics }: Member): MetricFamily[] {
   const { puts, putBytes, deletions, txns, ranges } = metrics.writes;
   return [
-    counter('etcd_mvcc_put_total', 'Puts applied, those in transactions too.', puts),
+    counter('etcd_mvcc_put_total', 'Puts applied, including those in transactions.', puts),
     gauge(
       'etcd_debugging_mvcc_total_put_size_in_bytes',
-      'Bytes of keys and values that were put.',
+      'Total bytes of keys and values written by puts.',
       putBytes,
     ),
-    counter('etcd_mvcc_delete_total', 'Deletions applied, likewise.', deletions),
+    counter(
+      'etcd_mvcc_delete_total',
+      'Deletes applied, including those in transactions.',
+      deletions,
+    ),
     counter('etcd_mvcc_txn_total', 'Transactions applied.', txns),
-    counter('etcd_mvcc_range_total', 'Ranges read.', metrics.ranges + ranges),
+    counter(
+      'etcd_mvcc_range_total',
+      'Range requests served, including those in transactions.',
+      metrics.ranges + ranges,
+    ),
   ];
 }
 
@@ -224,11 +272,15 @@ function leaseFamilies({ metrics }: Member): MetricFamily[] {
   return [
     counter('etcd_debugging_lease_granted_total', 'Leases granted.', leaseTtls.count),
     counter('etcd_debugging_lease_revoked_total', 'Leases revoked.', leasesRevoked),
-    counter('etcd_debugging_lease_renewed_total', 'Renewals answered here.', renewed),
+    counter(
+      'etcd_debugging_lease_renewed_total',
+      'Lease renewals handled by this member.',
+      renewed,
+    ),
     counter('etcd_debugging_server_lease_expired_total', 'Leases expired.', leasesExpired),
     histogram(
       'etcd_debugging_lease_ttl_total',
-      'Seconds that leases were granted.',
+      'TTLs of granted leases, in seconds.',
       LEASE_SECONDS_BOUNDS,
       [leaseTtls.sample()],
     ),
@@ -239,38 +291,47 @@ function loadFamilies({ metrics, raft, reads, applier, readServer }: Member): Me
   return [
     counter(
       'kvorum_leased_read_rounds_total',
-      'Rounds of linearizable reads that this leader granted without asking others.',
+      'Linearizable read rounds that this leader served from its read lease.',
       raft.lease.leasedRounds,
     ),
-    counter('etcd_server_slow_apply_total', 'Entries slow to apply.', metrics.slowApplies),
+    counter(
+      'etcd_server_slow_apply_total',
+      'Entries that were slow to apply.',
+      metrics.slowApplies,
+    ),
     counter(
       'etcd_server_slow_read_indexes_total',
-      'Linearizable reads given up: nobody said in time how far the log is.',
+      'Linearizable reads that timed out waiting for a read index.',
       metrics.readsTimedOut,
     ),
     counter(
       'etcd_server_read_indexes_failed_total',
-      'Rounds of linearizable reads that came to nothing: the leader was lost.',
+      'Linearizable read rounds that failed because the leader was lost.',
       metrics.readRoundsRejected,
     ),
-    counter('kvorum_slow_requests_total', 'Requests slow to answer.', metrics.slowRequests),
+    counter(
+      'kvorum_slow_requests_total',
+      'Requests that exceeded the slow request threshold.',
+      metrics.slowRequests,
+    ),
     counter(
       'kvorum_refused_requests_total',
-      'Requests refused since too many waited.',
+      'Requests rejected because too many were pending.',
       metrics.rejectedRequests,
     ),
-    gauge('kvorum_apply_backlog', 'Committed entries that wait to be applied.', applier.backlog),
-    gauge('kvorum_reads_waiting', 'Reads that wait for a read index.', reads.count),
-    gauge('kvorum_reads_under_way', 'Reads that take several turns.', readServer.longReadCount),
-    histogram(
-      'kvorum_event_loop_delay_seconds',
-      'By how much the loop is woken late.',
-      LOOP_SECONDS_BOUNDS,
-      [metrics.loopDelays.sample()],
+    gauge('kvorum_apply_backlog', 'Committed entries waiting to be applied.', applier.backlog),
+    gauge('kvorum_reads_waiting', 'Reads waiting for a read index.', reads.count),
+    gauge(
+      'kvorum_reads_under_way',
+      'Reads in progress that span several event-loop iterations.',
+      readServer.longReadCount,
     ),
+    histogram('kvorum_event_loop_delay_seconds', 'Event-loop delay.', LOOP_SECONDS_BOUNDS, [
+      metrics.loopDelays.sample(),
+    ]),
     histogram(
       'kvorum_request_duration_seconds',
-      'From a request to its answer, within the node.',
+      'Time from receiving a request to responding, measured in the node.',
       REQUEST_SECONDS_BOUNDS,
       REQUEST_NAMES.map(([type, name]) => metrics.requests.of(type)!.sample([['type', name]])),
     ),

@@ -20,17 +20,17 @@ export function networkFamilies(
     gauge('kvorum_network_connections', 'Connections to the native port.', server.connectionCount),
     counter(
       'kvorum_network_connections_refused_total',
-      'Connections refused, for whatever reason.',
+      'Connections refused for any reason.',
       server.refusedCount,
     ),
     counter(
       'kvorum_network_client_received_bytes_total',
-      'Bytes from native clients, the gateway included.',
+      'Bytes received from native clients, including the gateway.',
       clients.receivedBytes,
     ),
     counter(
       'kvorum_network_client_sent_bytes_total',
-      'Bytes to native clients, the gateway included.',
+      'Bytes sent to native clients, including the gateway.',
       clients.sentBytes,
     ),
     ...peerFamilies(selfId, server, peers),
@@ -50,7 +50,7 @@ function certificateFamily({ client, peer }: PortTls): MetricFamily {
       ? []
       : [{ labels: [['to', shownTo]] as const, value: Date.parse(end) / 1_000 }];
   });
-  const help = 'When the certificate shown ends, in seconds since 1970.';
+  const help = "Unix time at which this member's certificate expires, in seconds.";
   return gauge('kvorum_certificate_end_seconds', help, samples);
 }
 
@@ -77,7 +77,7 @@ function peerFamilies(
   return [
     histogram(
       'etcd_network_peer_round_trip_time_seconds',
-      'Round trips of pings to a peer.',
+      'Round-trip time of pings to a peer.',
       ROUND_TRIP_SECONDS_BOUNDS,
       facts.map(({ to, link }) => link.roundTrips.sample(to)),
     ),
@@ -98,17 +98,17 @@ function peerFamilies(
     ),
     gauge(
       'etcd_network_known_peers',
-      'The other members.',
+      'Peers known to this member.',
       facts.map(({ both }) => ({ labels: both, value: 1 })),
     ),
     gauge(
       'etcd_network_active_peers',
-      'Whether a peer is reached.',
+      'Whether a peer is connected.',
       facts.map(({ both, link }) => ({ labels: both, value: link.isOnline ? 1 : 0 })),
     ),
     counter(
       'etcd_network_disconnected_peers_total',
-      'How often a peer was lost.',
+      'Times that the connection to a peer was lost.',
       facts.map(({ both, link }) => ({ labels: both, value: link.offlineCount })),
     ),
   ];

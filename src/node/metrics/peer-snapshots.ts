@@ -50,22 +50,22 @@ export class PeerSnapshots {
     return [
       counter(
         `${name}_success`,
-        'Snapshots that arrived.',
+        'Snapshot transfers that succeeded.',
         each(({ delivered }) => delivered),
       ),
       counter(
         `${name}_failures`,
-        'Snapshots broken off.',
+        'Snapshot transfers that failed.',
         each(({ failed }) => failed),
       ),
       gauge(
         `${name}_inflights_total`,
-        'Snapshots under way.',
+        'Snapshot transfers in progress.',
         each(({ inFlight }) => inFlight),
       ),
       histogram(
         `${name}_total_duration_seconds`,
-        'How long those took that arrived.',
+        'Duration of successful snapshot transfers.',
         LONG_SECONDS_BOUNDS,
         all.map(({ labels, counts }) => counts.times.sample(labels)),
       ),

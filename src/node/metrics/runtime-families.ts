@@ -43,13 +43,13 @@ export function measureRuntime(): RuntimeMeter {
     return [
       histogram(
         'kvorum_gc_duration_seconds',
-        'Pauses for garbage collection, by its kind.',
+        'Garbage collection pauses, by kind.',
         LOOP_SECONDS_BOUNDS,
         KINDS.map(([kind, name]) => pauses.get(kind)!.sample([['kind', name]])),
       ),
       gauge(
         'kvorum_memory_bytes',
-        "Memory of the node's thread, by its kind; what is resident is the whole process's.",
+        "Memory used by the node's thread, by kind; resident memory covers the whole process.",
         Object.entries(kinds).map(([kind, value]) => ({ labels: [['kind', kind]], value })),
       ),
     ];

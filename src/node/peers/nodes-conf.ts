@@ -38,7 +38,11 @@ const HOST_NAME_CHARACTERS_MAX = 253;
  */
 export function parseNodesConf(path: string, text: string): ClusterConfig {
   if (text.length > NODES_CONF_BYTES_MAX) {
-    throw fault(path, `larger than ${NODES_CONF_BYTES_MAX} bytes`, 'is this a nodes.conf?');
+    throw fault(
+      path,
+      `the file is larger than ${NODES_CONF_BYTES_MAX} bytes`,
+      'check that the path names a nodes.conf file',
+    );
   }
   const nodes: NodeConfig[] = [];
   for (const [slot, line] of text.split(/\r?\n/).entries()) {
@@ -75,13 +79,13 @@ function parseLine(path: string, line: number, fields: readonly string[]): NodeC
     throw fault(`${path}:${line}`, reason, LINE_FORM);
   };
   const [idField = '', address = '', portField = '', ...attributes] = fields;
-  if (fields.length < 3) reject(`${fields.length} of 3 fields`);
+  if (fields.length < 3) reject(`the line has only ${fields.length} of 3 fields`);
   if (!/^\d{1,10}$/.test(idField) || Number(idField) > NODE_ID_MAX) {
-    reject(`"${idField}" is not a node id, a number from 0 to ${NODE_ID_MAX}`);
+    reject(`"${idField}" is not a node id (a number from 0 to ${NODE_ID_MAX})`);
   }
   if (!isAddress(address)) reject(`"${address}" is not an IP address or host name`);
   const port =
-    parsePort(portField) ?? reject(`"${portField}" is not a port, a number from 1 to 65535`);
+    parsePort(portField) ?? reject(`"${portField}" is not a port (a number from 1 to 65535)`);
 
   let role: NodeConfig['role'] = 'voter';
   let clientPort: number | undefined;
@@ -96,7 +100,7 @@ function parseLine(path: string, line: number, fields: readonly string[]): NodeC
         parsePort(value, 0) ?? reject(`client port "${value}" is not a number from 0 to 65535`);
     } else reject(`unknown attribute "${attribute}"`);
   }
-  if (clientPort === port) reject(`port ${port} is given twice`);
+  if (clientPort === port) reject(`port ${port} is both the native port and the client port`);
   const socket = clientPath === undefined ? {} : { clientPath };
   return { id: Number(idField), address, port, role, clientPort, ...socket, line };
 }
@@ -125,8 +129,8 @@ function parsePort(field: string, portMin = 1): number | undefined {
 function rejectDuplicate(path: string, nodes: readonly NodeConfig[], node: NodeConfig): void {
   for (const other of nodes) {
     const reject = (what: string): never => {
-      const reason = `${what} is that of line ${other.line} already`;
-      throw fault(`${path}:${node.line}`, reason, 'give each node its own');
+      const reason = `${what} is already used on line ${other.line}`;
+      throw fault(`${path}:${node.line}`, reason, 'give each node its own id and ports');
     };
     if (other.id === node.id) reject(`id ${node.id}`);
     if (other.address.toLowerCase() !== node.address.toLowerCase()) continue;

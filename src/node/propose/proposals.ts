@@ -62,7 +62,7 @@ export class Proposals {
       for (const old of kept) this.#waiting.push(old);
       newest = kept.at(-1);
     }
-    assert(newest === undefined || newest.index < proposal.index, 'proposals ascend');
+    assert(newest === undefined || newest.index < proposal.index, 'proposal indexes increase');
     this.#waiting.push(proposal);
   }
 

@@ -16,7 +16,7 @@ import type { Raft } from './state.ts';
 
 /** On a leader: commits the entries that a majority has. Call it when a match index advances. */
 export function advanceCommit(raft: Raft): void {
-  assert(raft.role === Role.Leader, 'a leader counts', raft.role);
+  assert(raft.role === Role.Leader, 'only a leader advances the commit index by quorum', raft.role);
   const { log } = raft;
   const index = quorumValue(raft.voters, raft.outgoing, matchOf);
   if (index <= log.commitIndex) return;
@@ -44,5 +44,9 @@ function releaseUncommitted(raft: Raft, index: LogIndex): void {
   for (let i = raft.log.commitIndex + 1; i <= index; i += 1) {
     raft.uncommittedBytes -= sizeOf(entryAt(raft.log, i));
   }
-  assert(raft.uncommittedBytes >= 0, 'bytes are settled once', raft.uncommittedBytes);
+  assert(
+    raft.uncommittedBytes >= 0,
+    'the count of uncommitted bytes is not negative',
+    raft.uncommittedBytes,
+  );
 }

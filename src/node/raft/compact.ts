@@ -31,7 +31,7 @@ export type CompactionLimits = {
  */
 export function compactTo(raft: Raft, limits: CompactionLimits, indexMax: LogIndex): void {
   const { entriesMax, bytesMax, catchUpBytesMax } = limits;
-  assert(entriesMax >= 0, 'a count is no debt', entriesMax);
+  assert(entriesMax >= 0, 'the number of entries to retain is not negative', entriesMax);
   const { log } = raft;
   const reachable = Math.min(droppableIndex(raft), indexMax);
   const retainedFrom = lowestRetainedIndex(raft);

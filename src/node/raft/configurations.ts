@@ -39,7 +39,7 @@ export function createConfigurations(
 /** Returns the latest configuration, which is the active one. */
 export function latestConfiguration(configurations: Configurations): IndexedConfiguration {
   const newest = configurations[configurations.length - 1];
-  assert(newest !== undefined, 'a configuration is in force');
+  assert(newest !== undefined, 'a configuration exists');
   return newest;
 }
 
@@ -48,7 +48,7 @@ export function configurationAsOf(configurations: Configurations, index: LogInde
   let slot = configurations.length - 1;
   while (slot > 0 && configurations[slot]!.index > index) slot -= 1;
   const { index: since, configuration } = configurations[slot]!;
-  assert(since <= index, 'what was in force is still known', since, index);
+  assert(since <= index, 'the configuration at the index is still retained', since, index);
   return configuration;
 }
 
@@ -56,10 +56,10 @@ export function configurationAsOf(configurations: Configurations, index: LogInde
 export function trackConfiguration(configurations: Configurations, entry: Entry): void {
   if (entry.type !== EntryType.Configuration) return;
   const configuration = decodeConfiguration(entry.data);
-  assert(configuration !== undefined, 'only configurations that are ones are appended');
+  assert(configuration !== undefined, 'an appended configuration entry can be decoded');
   assert(
     latestConfiguration(configurations).index < entry.index,
-    'entries are appended',
+    'a new configuration follows the latest one',
     entry.index,
   );
   configurations.push({ index: entry.index, configuration });

@@ -23,7 +23,11 @@ export const CONTEXT_TRANSFER = 1;
 /** Starts a pre-vote: asks the voters whether they would vote for this member. */
 export function startPreVote(raft: Raft, reason: string): void {
   assert(mayCampaign(raft), 'only voters campaign', raft.id);
-  assert(!isBoundByPromise(raft), 'a promise is kept', raft.lease.boundUntilMs);
+  assert(
+    !isBoundByPromise(raft),
+    'a member does not campaign while bound by a read lease promise',
+    raft.lease.boundUntilMs,
+  );
   if (raft.hastyCampaignsLeft > 0) raft.hastyCampaignsLeft -= 1;
   becomePreCandidate(raft, reason);
   requestVotes(raft, MessageType.PreVote, 0);
@@ -97,12 +101,12 @@ function countVotes(raft: Raft): void {
   const result = tallyVotes(voters, outgoing, raft.votes);
   if (result === VoteResult.Lost) {
     // Retries after the newly randomized timeout, which is short during a hinted election.
-    becomeFollower(raft, raft.term, NO_NODE, 'a majority refused');
+    becomeFollower(raft, raft.term, NO_NODE, 'a majority rejected its candidacy');
     return;
   }
   if (result === VoteResult.Pending) return;
   if (raft.role === Role.PreCandidate) {
-    startElection(raft, 'a majority would vote for it', 0);
+    startElection(raft, 'a majority granted its pre-vote', 0);
   } else if (raft.votes.get(raft.id) === true) {
     // Even with enough other votes, its own must be on disk, or it could forget that it led.
     becomeLeader(raft);
@@ -136,9 +140,9 @@ function isUpToDate(raft: Raft, message: CoreMessage): boolean {
 
 function castVote(raft: Raft, candidate: NodeId): void {
   if (raft.role === Role.PreCandidate) {
-    becomeFollower(raft, raft.term, NO_NODE, 'voted for another');
+    becomeFollower(raft, raft.term, NO_NODE, 'it voted for another member');
   }
-  assert(raft.role === Role.Follower, 'only a follower votes for another', raft.role);
+  assert(raft.role === Role.Follower, 'only a follower votes for another member', raft.role);
   raft.vote = candidate;
   raft.electionElapsedTicks = 0;
   raft.hastyCampaignsLeft = 0; // Give the candidate a full election timeout.

@@ -102,7 +102,8 @@ function handleFollowerLost(raft: Raft, progress: Progress): void {
     becomeProbe(progress, progress.match + 1);
     progress.keptFrom = NOT_RETAINED;
   }
-  if (raft.transferTarget === progress.id) abortTransfer(raft, 'the target was lost');
+  if (raft.transferTarget === progress.id)
+    abortTransfer(raft, 'the connection to the target was lost');
 }
 
 function handleLeaderLost(raft: Raft): void {
@@ -111,7 +112,7 @@ function handleLeaderLost(raft: Raft): void {
   raft.hastyCampaignsLeft = FAST_CAMPAIGNS_MAX;
   const waitTicks = staggerDelayTicks(raft);
   if (waitTicks === 0) {
-    startPreVote(raft, 'the leader was lost');
+    startPreVote(raft, 'the connection to the leader was lost');
     return;
   }
   raft.electionElapsedTicks = 0;

@@ -28,8 +28,8 @@ export type Inflights = {
 
 /** Creates an empty window. */
 export function createInflights(countMax: number, bytesMax: number): Inflights {
-  assert(countMax > 0, 'a window holds at least one Append', countMax);
-  assert(bytesMax > 0, 'a window holds at least one byte', bytesMax);
+  assert(countMax > 0, 'the in-flight window allows at least one Append', countMax);
+  assert(bytesMax > 0, 'the in-flight window allows at least one byte', bytesMax);
   return {
     countMax,
     bytesMax,
@@ -48,10 +48,14 @@ export function isFull(inflights: Inflights): boolean {
 
 /** Records an Append whose last entry is at `index`. */
 export function addInflight(inflights: Inflights, index: LogIndex, sizeBytes: number): void {
-  assert(!isFull(inflights), 'an Append is sent into a full window', inflights.count);
+  assert(
+    !isFull(inflights),
+    'no Append is sent while the in-flight window is full',
+    inflights.count,
+  );
   const { countMax, indexes, sizes, head, count } = inflights;
   const newest = indexes[(head + count - 1) % countMax];
-  assert(count === 0 || index > newest!, 'Appends on the way ascend', index, newest);
+  assert(count === 0 || index > newest!, 'in-flight Append indexes increase', index, newest);
   const slot = (head + count) % countMax;
   indexes[slot] = index;
   sizes[slot] = sizeBytes;
@@ -79,14 +83,19 @@ export function clearInflights(inflights: Inflights): void {
 /** Asserts the window's invariants. */
 export function checkInflights(inflights: Inflights): void {
   const { countMax, indexes, sizes, head, count } = inflights;
-  assert(count >= 0, 'a window counts from 0', count);
-  assert(count <= countMax, 'a window keeps its count', count, countMax);
+  assert(count >= 0, 'the in-flight count is not negative', count);
+  assert(count <= countMax, 'the in-flight count is within its limit', count, countMax);
   let total = 0;
   for (let i = 0; i < count; i += 1) {
     const slot = (head + i) % countMax;
     const before = indexes[(head + i - 1) % countMax];
-    assert(i === 0 || indexes[slot]! > before!, 'Appends on the way ascend', i, before);
+    assert(i === 0 || indexes[slot]! > before!, 'in-flight Append indexes increase', i, before);
     total += sizes[slot]!;
   }
-  assert(total === inflights.sizeBytes, 'a window knows its bytes', total, inflights.sizeBytes);
+  assert(
+    total === inflights.sizeBytes,
+    'the in-flight byte count matches the Appends',
+    total,
+    inflights.sizeBytes,
+  );
 }

@@ -64,7 +64,12 @@ export function createLog(
 ): Log {
   const lastIndex = snapshot.index + entries.length;
   const isCovered = commitIndex > snapshot.index && commitIndex <= lastIndex;
-  assert(applied >= snapshot.index, 'a snapshot is applied', applied, snapshot.index);
+  assert(
+    applied >= snapshot.index,
+    'the applied index is at least the snapshot index',
+    applied,
+    snapshot.index,
+  );
   const log: Log = {
     startIndex: snapshot.index,
     startTerm: snapshot.term,
@@ -111,8 +116,8 @@ export function termAt(log: Log, index: LogIndex): Term {
 
 /** Returns the entry at `index`, which must be in memory. */
 export function entryAt(log: Log, index: LogIndex): Entry {
-  assert(index > log.startIndex, 'an entry is still in memory', index, log.startIndex);
-  assert(index <= lastIndexOf(log), 'an entry is in the log', index, lastIndexOf(log));
+  assert(index > log.startIndex, 'the entry has not been compacted', index, log.startIndex);
+  assert(index <= lastIndexOf(log), 'the entry is in the log', index, lastIndexOf(log));
   return log.entries[log.head + index - log.startIndex - 1]!;
 }
 
@@ -134,8 +139,13 @@ export function isSameContent(one: Entry, other: Entry): boolean {
 }
 
 function sumAt(log: Log, index: LogIndex): number {
-  assert(index >= log.startIndex, 'a sum is still in memory', index, log.startIndex);
-  assert(index <= lastIndexOf(log), 'a sum is of the log', index, lastIndexOf(log));
+  assert(
+    index >= log.startIndex,
+    "the checksum's index has not been compacted",
+    index,
+    log.startIndex,
+  );
+  assert(index <= lastIndexOf(log), "the checksum's index is in the log", index, lastIndexOf(log));
   return index === log.startIndex ? log.startSum : log.sums[log.head + index - log.startIndex - 1]!;
 }
 
@@ -148,7 +158,7 @@ function addSum(log: Log, entry: Entry): void {
 /** Appends one entry to the log. */
 export function appendEntry(log: Log, entry: Entry): void {
   assert(entry.index === lastIndexOf(log) + 1, 'the log has no gap', entry.index);
-  assert(entry.term >= lastTermOf(log), 'terms never fall', entry.term, lastTermOf(log));
+  assert(entry.term >= lastTermOf(log), 'terms never decrease', entry.term, lastTermOf(log));
   log.entries.push(entry);
   addSum(log, entry);
   log.sizeBytes += sizeOf(entry);
@@ -167,8 +177,8 @@ export function truncateLog(log: Log, index: LogIndex): void {
 
 /** Returns the entries from `from` to `to` inclusive, in a new array. Entries are not copied. */
 export function sliceLog(log: Log, from: LogIndex, to: LogIndex): Entry[] {
-  assert(from > log.startIndex, 'a slice is in memory', from, log.startIndex);
-  assert(to <= lastIndexOf(log), 'a slice is in the log', to, lastIndexOf(log));
+  assert(from > log.startIndex, 'the slice has not been compacted', from, log.startIndex);
+  assert(to <= lastIndexOf(log), 'the slice ends within the log', to, lastIndexOf(log));
   const offset = log.head - log.startIndex - 1;
   return log.entries.slice(from + offset, to + offset + 1);
 }
@@ -178,7 +188,7 @@ export function sliceLog(log: Log, from: LogIndex, to: LogIndex): Entry[] {
  * always includes at least one entry.
  */
 export function boundSlice(log: Log, from: LogIndex, to: LogIndex, bytesMax: number): LogIndex {
-  assert(from <= to, 'a slice has an entry', from, to);
+  assert(from <= to, 'the slice is not empty', from, to);
   const offset = log.head - log.startIndex - 1;
   let sizeBytes = sizeOf(log.entries[from + offset]!);
   let end = from;
@@ -196,7 +206,12 @@ export function boundSlice(log: Log, from: LogIndex, to: LogIndex, bytesMax: num
  * to skip whole terms after a conflict (Raft paper 5.3).
  */
 export function lastIndexWithin(log: Log, floor: LogIndex, index: LogIndex, term: Term): LogIndex {
-  assert(floor >= log.startIndex, 'the floor of a search is known', floor, log.startIndex);
+  assert(
+    floor >= log.startIndex,
+    'the lower bound of the search has not been compacted',
+    floor,
+    log.startIndex,
+  );
   let low = floor;
   let high = Math.min(index, lastIndexOf(log));
   while (low < high) {
@@ -209,14 +224,19 @@ export function lastIndexWithin(log: Log, floor: LogIndex, index: LogIndex, term
 
 /** Raises the commit index; never lowers it. */
 export function commitTo(log: Log, index: LogIndex): void {
-  assert(index <= lastIndexOf(log), 'what is committed is in the log', index, lastIndexOf(log));
+  assert(index <= lastIndexOf(log), 'the commit index is within the log', index, lastIndexOf(log));
   if (index > log.commitIndex) log.commitIndex = index;
 }
 
 /** Drops the entries up to `index` from memory; its index and term become the log's start. */
 export function dropUpTo(log: Log, index: LogIndex): void {
-  assert(index > log.startIndex, 'a compaction moves on', index, log.startIndex);
-  assert(index <= log.commitIndex, 'only what is committed is compacted', index, log.commitIndex);
+  assert(
+    index > log.startIndex,
+    'a compaction advances the start of the log',
+    index,
+    log.startIndex,
+  );
+  assert(index <= log.commitIndex, 'only committed entries are compacted', index, log.commitIndex);
   const newHead = log.head + index - log.startIndex;
   log.startTerm = log.entries[newHead - 1]!.term;
   log.startSum = log.sums[newHead - 1]!;
@@ -232,7 +252,12 @@ export function dropUpTo(log: Log, index: LogIndex): void {
 
 /** Resets the log to start after a snapshot, which must be ahead of the commit index. */
 export function restoreLog(log: Log, snapshot: SnapshotMeta): void {
-  assert(snapshot.index > log.commitIndex, 'a snapshot moves on', snapshot.index, log.commitIndex);
+  assert(
+    snapshot.index > log.commitIndex,
+    'a snapshot is ahead of the commit index',
+    snapshot.index,
+    log.commitIndex,
+  );
   log.startIndex = snapshot.index;
   log.startTerm = snapshot.term;
   log.entries = [];
@@ -250,17 +275,26 @@ export function checkLog(log: Log): void {
   let index = log.startIndex;
   let term = log.startTerm;
   let sizeBytes = 0;
-  assert(log.sums.length === log.entries.length, 'every entry has a sum', log.sums.length);
+  assert(log.sums.length === log.entries.length, 'every entry has a checksum', log.sums.length);
   for (let slot = log.head; slot < log.entries.length; slot += 1) {
     const entry = log.entries[slot]!;
     assert(entry.index === index + 1, 'the log has no gap', entry.index, index);
-    assert(entry.term >= term, 'terms never fall', entry.term, term);
+    assert(entry.term >= term, 'terms never decrease', entry.term, term);
     index = entry.index;
     term = entry.term;
     sizeBytes += sizeOf(entry);
   }
-  assert(sizeBytes === log.sizeBytes, 'the log knows its bytes', sizeBytes, log.sizeBytes);
-  assert(log.startIndex <= log.commitIndex, 'the start is committed', log.startIndex);
-  assert(log.commitIndex <= index, 'what is committed is in the log', log.commitIndex, index);
-  assert(log.handedOutIndex >= log.startIndex, 'the start is applied', log.handedOutIndex);
+  assert(
+    sizeBytes === log.sizeBytes,
+    "the log's byte count matches its entries",
+    sizeBytes,
+    log.sizeBytes,
+  );
+  assert(log.startIndex <= log.commitIndex, 'the start of the log is committed', log.startIndex);
+  assert(log.commitIndex <= index, 'the commit index is within the log', log.commitIndex, index);
+  assert(
+    log.handedOutIndex >= log.startIndex,
+    'the start of the log is applied',
+    log.handedOutIndex,
+  );
 }

@@ -42,10 +42,14 @@ import { abortTransfer } from './transfer.ts';
  *   incarnations are ignored: members keep their current ones.
  */
 export function changeConfiguration(raft: Raft, target: Configuration): ChangeResult {
-  assert(target.voters.length > 0, 'somebody votes', target.voters.length);
-  assert(target.outgoing.length === 0, 'what is aimed at is not joint', target.outgoing.length);
+  assert(target.voters.length > 0, 'the target configuration has a voter', target.voters.length);
+  assert(
+    target.outgoing.length === 0,
+    'the target configuration is not joint',
+    target.outgoing.length,
+  );
   const learners = new Set(target.learners);
-  assert(!target.voters.some((id) => learners.has(id)), 'a voter is no learner');
+  assert(!target.voters.some((id) => learners.has(id)), 'no member is both a voter and a learner');
   const result = checkConfigurationChange(raft);
   if (result !== ChangeResult.Accepted) return result;
   const { configuration } = raft;
@@ -98,7 +102,11 @@ export function isChangeDue(raft: Raft): boolean {
 
 /** Takes the next step of a membership change. isChangeDue must be true. */
 export function continueChange(raft: Raft): void {
-  assert(isChangeDue(raft), 'a change goes on when it is committed', raft.role);
+  assert(
+    isChangeDue(raft),
+    'a membership change advances only after its last step is committed',
+    raft.role,
+  );
   const { configuration } = raft;
   if (configuration.outgoing.length === 0) resign(raft);
   else appendConfiguration(raft, finalOf(configuration), configuration.incarnations);
@@ -115,7 +123,7 @@ function appendConfiguration(
   const target = raft.progress.get(raft.transferTarget);
   const isTargetGone = target === undefined || target.isLearner;
   if (raft.transferTarget !== NO_NODE && isTargetGone) {
-    abortTransfer(raft, 'the target is no voter any more');
+    abortTransfer(raft, 'the target is no longer a voter');
   }
   // The new configuration may need a smaller majority, which may already have been reached.
   advanceCommit(raft);
@@ -164,7 +172,7 @@ function resign(raft: Raft): void {
   flushAppends(raft);
   const successor = bestSuccessor(raft);
   if (successor !== undefined) send(raft, createMessage(raft, MessageType.TimeoutNow, successor));
-  becomeFollower(raft, raft.term, NO_NODE, 'it is no voter any more');
+  becomeFollower(raft, raft.term, NO_NODE, 'it is no longer a voter');
 }
 
 /** Returns an active voter that has this leader's whole log, if any. Others could not win. */

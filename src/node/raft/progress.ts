@@ -169,10 +169,19 @@ export function decrementNext(
 /** Asserts the invariants of a member's progress. */
 export function checkProgress(progress: Progress, lastIndex: LogIndex): void {
   const { match, next, state, inflights } = progress;
-  assert(match < next, 'what is known is not sent again', match, next);
-  assert(match <= lastIndex, 'a member has no more than its leader', match, lastIndex);
-  assert(next <= lastIndex + 1, 'the next entry is at most one behind the last', next, lastIndex);
+  assert(match < next, 'the next index is above the match index', match, next);
+  assert(match <= lastIndex, "the match index is within the leader's log", match, lastIndex);
+  assert(
+    next <= lastIndex + 1,
+    'the next index is at most one past the last entry',
+    next,
+    lastIndex,
+  );
   const isPipelined = state === ProgressState.Replicate;
-  assert(isPipelined || inflights.count === 0, 'only pipelined Appends are on the way', state);
+  assert(
+    isPipelined || inflights.count === 0,
+    'only a pipelined follower has Appends in flight',
+    state,
+  );
   checkInflights(inflights);
 }

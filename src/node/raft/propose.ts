@@ -29,7 +29,7 @@ const NO_DATA = Buffer.alloc(0);
  * @param data retained; must not be modified afterwards
  */
 export function propose(raft: Raft, type: EntryType, data: Buffer): ProposeResult {
-  assert(type !== EntryType.Configuration, 'a configuration is changed, not proposed');
+  assert(type !== EntryType.Configuration, 'a configuration is not proposed as an ordinary entry');
   if (raft.role !== Role.Leader) return ProposeResult.NotLeader;
   if (raft.transferTarget !== NO_NODE) return ProposeResult.Transferring;
   const sizeBytes = data.length + ENTRY_OVERHEAD_BYTES;
@@ -54,7 +54,7 @@ export function beginLeaderTerm(raft: Raft): void {
 
 /** Appends an entry in the leader's term. The caller must activate a configuration entry. */
 export function appendAsLeader(raft: Raft, type: EntryType, data: Buffer): void {
-  assert(raft.role === Role.Leader, 'a leader appends', raft.role);
+  assert(raft.role === Role.Leader, 'only a leader appends proposals', raft.role);
   const entry: Entry = { index: lastIndexOf(raft.log) + 1, term: raft.term, type, data };
   appendEntry(raft.log, entry);
   trackConfiguration(raft.configurations, entry);

@@ -57,7 +57,12 @@ export function isReadRoundDue(raft: Raft): boolean {
 /** Starts a round with all open reads. isRoundDue must be true. */
 export function startReadRound(raft: Raft): void {
   const { reads } = raft;
-  assert(isReadRoundDue(raft), 'rounds do not overlap', reads.open.length, reads.running.length);
+  assert(
+    isReadRoundDue(raft),
+    'read rounds do not overlap',
+    reads.open.length,
+    reads.running.length,
+  );
   reads.running = reads.open;
   reads.open = [];
   reads.sequence += 1;
@@ -76,7 +81,7 @@ export function confirmReadRound(raft: Raft): void {
 
 /** On a leader: queues another member's ReadIndex request. */
 export function handleReadIndex(raft: Raft, message: CoreMessage): void {
-  assert(raft.role === Role.Leader, 'a leader answers reads', raft.role);
+  assert(raft.role === Role.Leader, 'only a leader grants a read index', raft.role);
   if (raft.reads.open.length >= READS_WAITING_MAX) {
     rejectRemoteRead(raft, message);
     return;
@@ -141,7 +146,7 @@ function confirmLeadership(raft: Raft): void {
 }
 
 function sendReadIndex(raft: Raft): void {
-  assert(raft.leader !== NO_NODE, 'without a leader reads are refused', raft.role);
+  assert(raft.leader !== NO_NODE, 'a read round starts only when a leader is known', raft.role);
   const message = createMessage(raft, MessageType.ReadIndex, raft.leader);
   message.context = raft.reads.sequence;
   send(raft, message);

@@ -25,7 +25,7 @@ type Chunk = { from: LogIndex; entries: readonly Entry[]; sizeBytes: number };
 
 /** Sends each peer the entries that it lacks, as far as flow control allows. */
 export function flushAppends(raft: Raft): void {
-  assert(raft.role === Role.Leader, 'a leader replicates', raft.role);
+  assert(raft.role === Role.Leader, 'only a leader replicates', raft.role);
   raft.areAppendsDue = false;
   const chunk: Chunk = { from: 0, entries: NO_ENTRIES, sizeBytes: 0 };
   for (const progress of raft.others) {
@@ -122,7 +122,7 @@ function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): 
   message.entries = entries;
   progress.commitSent = message.commit;
   progress.isAppendOwed = false;
-  assert(message.logTerm >= 0, 'what precedes an Append is in the log', message.logIndex);
+  assert(message.logTerm >= 0, 'the entry before an Append is in the log', message.logIndex);
   send(raft, message);
 }
 

@@ -23,8 +23,8 @@ import { randomizeElectionTimeout } from './state.ts';
 
 /** Becomes a follower of `leader` in `term`. `leader` is NO_NODE if it is not known yet. */
 export function becomeFollower(raft: Raft, term: Term, leader: NodeId, reason: string): void {
-  assert(term >= raft.term, 'terms never fall', term, raft.term);
-  assert(leader !== raft.id, 'nobody follows himself', raft.id);
+  assert(term >= raft.term, 'terms never decrease', term, raft.term);
+  assert(leader !== raft.id, 'a member does not follow itself', raft.id);
   const isNewTerm = term > raft.term;
   const isNewRole = raft.role !== Role.Follower;
   if (isNewTerm) {

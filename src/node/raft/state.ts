@@ -355,12 +355,20 @@ function createOutbox(): Outbox {
 
 function checkOptions(options: RaftOptions): void {
   const { id, hardState, heartbeatTicks, electionTicks } = options;
-  assert(id >= 0, 'a member has an id', id);
-  assert(heartbeatTicks > 0, 'heartbeats take time', heartbeatTicks);
-  assert(electionTicks > heartbeatTicks, 'an election waits out a heartbeat', electionTicks);
-  assert(options.lostLeaderStaggerTicks >= 0, 'a stagger is no time travel');
-  assert(options.appendBytesMax > 0, 'an Append may carry something', options.appendBytesMax);
-  assert(options.uncommittedBytesMax > 0, 'something may be proposed', options.uncommittedBytesMax);
-  assert(hardState.term >= 0, 'terms count from 0', hardState.term);
-  assert(hardState.term <= TERM_MAX, 'a term fits', hardState.term, TERM_MAX);
+  assert(id >= 0, 'the member ID is not negative', id);
+  assert(heartbeatTicks > 0, 'heartbeatTicks is positive', heartbeatTicks);
+  assert(
+    electionTicks > heartbeatTicks,
+    'electionTicks is greater than heartbeatTicks',
+    electionTicks,
+  );
+  assert(options.lostLeaderStaggerTicks >= 0, 'lostLeaderStaggerTicks is not negative');
+  assert(options.appendBytesMax > 0, 'appendBytesMax is positive', options.appendBytesMax);
+  assert(
+    options.uncommittedBytesMax > 0,
+    'uncommittedBytesMax is positive',
+    options.uncommittedBytesMax,
+  );
+  assert(hardState.term >= 0, 'the term is not negative', hardState.term);
+  assert(hardState.term <= TERM_MAX, 'the term is within its limit', hardState.term, TERM_MAX);
 }

@@ -39,8 +39,13 @@ export function stepFollower(
   message: CoreMessage,
   snapshot: SnapshotMeta | undefined,
 ): void {
-  assert(raft.role === Role.Follower, 'a follower follows', raft.role);
-  assert(raft.leader === message.from, 'a follower has one leader', raft.leader, message.from);
+  assert(raft.role === Role.Follower, "only a follower handles a leader's message", raft.role);
+  assert(
+    raft.leader === message.from,
+    'a follower has one leader per term',
+    raft.leader,
+    message.from,
+  );
   if (raft.isDiverged) return;
   switch (message.type) {
     case MessageType.Append:
@@ -59,7 +64,8 @@ export function stepFollower(
       }
       return;
     case MessageType.TimeoutNow:
-      if (mayCampaign(raft)) startElection(raft, 'the leader handed over', CONTEXT_TRANSFER);
+      if (mayCampaign(raft))
+        startElection(raft, 'the leader transferred leadership', CONTEXT_TRANSFER);
       return;
   }
 }
@@ -138,7 +144,7 @@ function rejectAppend(raft: Raft, message: CoreMessage): void {
 }
 
 function acknowledge(raft: Raft, index: LogIndex): void {
-  assert(index <= lastIndexOf(raft.log), 'what is acknowledged is in the log', index);
+  assert(index <= lastIndexOf(raft.log), 'an acknowledged entry is in the log', index);
   const reply = createMessage(raft, MessageType.AppendReply, raft.leader);
   reply.matchIndex = index;
   reply.startIndex = raft.log.startIndex;

@@ -29,7 +29,7 @@ import { continueTransfer } from './transfer.ts';
 
 /** Handles a message from a member in the current term. */
 export function stepLeader(raft: Raft, message: CoreMessage): void {
-  assert(raft.role === Role.Leader, 'a leader leads', raft.role);
+  assert(raft.role === Role.Leader, "only a leader handles a follower's response", raft.role);
   const progress = raft.progress.get(message.from);
   if (progress === undefined) return;
   if (!progress.isActive) {
@@ -91,7 +91,7 @@ function handleLogMismatch(raft: Raft, progress: Progress): void {
   raft.isContradicted = true;
   if (successor !== undefined)
     send(raft, createMessage(raft, MessageType.TimeoutNow, successor.id));
-  becomeFollower(raft, raft.term, NO_NODE, 'a majority holds other entries');
+  becomeFollower(raft, raft.term, NO_NODE, 'its log differs from that of a majority');
 }
 
 function mismatchOf(progress: Progress): number {

@@ -98,19 +98,19 @@ function handleHigherTerm(raft: Raft, message: CoreMessage): boolean {
       return !isInLeaderLease(raft);
     case MessageType.Vote:
       if (message.context !== CONTEXT_TRANSFER && isInLeaderLease(raft)) return false;
-      becomeFollower(raft, message.term, NO_NODE, 'a candidate is in a later term');
+      becomeFollower(raft, message.term, NO_NODE, 'a candidate has a higher term');
       return true;
     case MessageType.PreVoteReply:
       if (isPreVote) return true;
-      becomeFollower(raft, message.term, NO_NODE, 'a voter is in a later term');
+      becomeFollower(raft, message.term, NO_NODE, 'a voter has a higher term');
       return true;
     case MessageType.Append:
     case MessageType.Heartbeat:
     case MessageType.Snapshot:
-      becomeFollower(raft, message.term, message.from, 'a leader is in a later term');
+      becomeFollower(raft, message.term, message.from, 'a leader has a higher term');
       return true;
     default:
-      becomeFollower(raft, message.term, NO_NODE, 'a member is in a later term');
+      becomeFollower(raft, message.term, NO_NODE, 'a member has a higher term');
       return true;
   }
 }
@@ -161,6 +161,6 @@ function sendRejection(raft: Raft, type: MessageType, message: CoreMessage): voi
 function recordLeaderContact(raft: Raft, message: CoreMessage): boolean {
   if (raft.leader !== message.from && raft.leader !== NO_NODE) return false;
   if (raft.role === Role.Follower) followLeader(raft, message.from);
-  else becomeFollower(raft, raft.term, message.from, 'a leader was heard of');
+  else becomeFollower(raft, raft.term, message.from, 'it heard from a leader');
   return true;
 }

@@ -32,12 +32,12 @@ export function tick(raft: Raft): void {
 }
 
 function tickElection(raft: Raft): void {
-  assert(raft.role !== Role.Leader, 'a leader counts heartbeats', raft.id, raft.term);
+  assert(raft.role !== Role.Leader, 'a leader has no election timeout', raft.id, raft.term);
   raft.electionElapsedTicks += 1;
   raft.silentTicks += 1;
   if (raft.electionElapsedTicks < campaignTicks(raft) || isBoundByPromise(raft)) return;
   if (mayCampaign(raft)) {
-    startPreVote(raft, 'no leader was heard of');
+    startPreVote(raft, 'the election timeout elapsed');
     return;
   }
 
@@ -52,7 +52,7 @@ function tickLeader(raft: Raft): void {
   if (raft.electionElapsedTicks >= raft.settings.electionTicks) {
     raft.electionElapsedTicks = 0;
     if (!checkQuorum(raft)) {
-      becomeFollower(raft, raft.term, NO_NODE, 'no majority was heard of');
+      becomeFollower(raft, raft.term, NO_NODE, 'it lost contact with the majority');
       return;
     }
   }

@@ -52,7 +52,7 @@ export function tickTransfer(raft: Raft): void {
 
 /** Aborts the leadership transfer; this member remains the leader. */
 export function abortTransfer(raft: Raft, reason: string): void {
-  assert(raft.transferTarget !== NO_NODE, 'a transfer is under way', raft.id);
+  assert(raft.transferTarget !== NO_NODE, 'a leadership transfer is in progress', raft.id);
   raft.outbox.events.push({ kind: 'transfer-aborted', target: raft.transferTarget, reason });
   raft.transferTarget = NO_NODE;
   raft.transferElapsedTicks = 0;

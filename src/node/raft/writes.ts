@@ -68,7 +68,12 @@ export function startWrite(writes: Writes, lastIndex: LogIndex, hardState: HardS
 
 /** Marks all writes up to `number` as synced. */
 export function finishWrites(writes: Writes, number: number): void {
-  assert(number <= writes.newestNumber, 'a confirmed write was begun', number, writes.newestNumber);
+  assert(
+    number <= writes.newestNumber,
+    'a confirmed write was started',
+    number,
+    writes.newestNumber,
+  );
   let write = writes.pending.peek();
   while (write !== undefined && write.number <= number) {
     if (write.lastIndex > writes.persistedIndex) writes.persistedIndex = write.lastIndex;
@@ -94,11 +99,23 @@ export function truncateWrites(writes: Writes, index: LogIndex): void {
 /** Asserts the invariants of the write state. */
 export function checkWrites(writes: Writes): void {
   const { handedIndex, persistedIndex, newestNumber, confirmedNumber, pending } = writes;
-  assert(persistedIndex <= handedIndex, 'what is on disk was handed out', persistedIndex);
+  assert(
+    persistedIndex <= handedIndex,
+    'only entries handed to the WAL are persisted',
+    persistedIndex,
+  );
   assert(newestNumber - confirmedNumber === pending.count, 'each write is pending or confirmed');
   for (let i = 0; i < pending.count; i += 1) {
     const write = pending.at(i)!;
-    assert(write.number === confirmedNumber + 1 + i, 'pending writes ascend', write.number);
-    assert(write.lastIndex <= handedIndex, 'a write covers what is still in the log', handedIndex);
+    assert(
+      write.number === confirmedNumber + 1 + i,
+      'pending writes are numbered consecutively',
+      write.number,
+    );
+    assert(
+      write.lastIndex <= handedIndex,
+      'a pending write covers only entries still in the log',
+      handedIndex,
+    );
   }
 }

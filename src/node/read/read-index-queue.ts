@@ -199,7 +199,7 @@ export class ReadIndexQueue {
     );
     for (let count = this.#granted.count; count > 0; count -= 1) {
       const granted = this.#granted.shift();
-      assert(granted !== undefined, 'a counted element is there');
+      assert(granted !== undefined, 'the queue holds every element that it counts');
       const reads = removeExpired(granted.reads, nowMs, expireAt(granted));
       if (reads.length > 0) this.#granted.push({ ...granted, reads });
     }

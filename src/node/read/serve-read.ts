@@ -219,8 +219,8 @@ function rejectRead(
   if (code !== ErrorCode.ReplyTooLarge) return responder.reject(id, code, undefined);
   const { memoryBytes, responseBytesMax, responsePairsMax } = memory;
   const size = `more than ${responseBytesMax} bytes or ${responsePairsMax} keys`;
-  const what = `kvorum: the answer is too large: ${size}`;
-  const reason = `the limit with ${memoryBytes} bytes of memory`;
+  const what = `kvorum: the response is too large: ${size}`;
+  const reason = `which is the limit with ${memoryBytes} bytes of memory`;
   const orMore = responseBytesMax < RANGE_BYTES_MAX ? ', or add memory (--memory-limit-bytes)' : '';
   responder.reject(id, code, `${what}, ${reason}; set a limit to read in pages${orMore}`);
 }

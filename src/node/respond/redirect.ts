@@ -12,7 +12,7 @@ export function describeWithUnreachable(code: ErrorCode, transport: Transport): 
     .filter((peer) => !peer.isOnline)
     .map((peer) => `node ${peer.id} (${peer.address}:${peer.port})`);
   const text = ERRORS.get(code)?.text ?? '';
-  return unreachable.length === 0 ? text : `${text}: not reached: ${unreachable.join(', ')}`;
+  return unreachable.length === 0 ? text : `${text}: unreachable: ${unreachable.join(', ')}`;
 }
 
 /** What `redirect` needs from its member. */

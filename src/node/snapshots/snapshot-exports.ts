@@ -108,7 +108,9 @@ export class SnapshotExports {
    */
   async stream(sink: SnapshotSink): Promise<void> {
     if (this.#streamCount >= SNAPSHOT_STREAMS_MAX) {
-      const reason = `kvorum: ${SNAPSHOT_STREAMS_MAX} snapshots are being sent: ask again later`;
+      const reason =
+        `kvorum: ${SNAPSHOT_STREAMS_MAX} snapshots are already being sent, which is the ` +
+        'limit; retry later';
       throw new KvorumError(ErrorCode.TooManyRequests, reason);
     }
     this.#streamCount += 1;
@@ -180,6 +182,6 @@ export class SnapshotExports {
 }
 
 function storeClosed(): KvorumError {
-  const reason = 'kvorum: the state is being replaced, or the node stops: ask again';
+  const reason = 'kvorum: the store is being replaced or the node is stopping; retry the request';
   return new KvorumError(ErrorCode.SnapshotFailed, reason);
 }

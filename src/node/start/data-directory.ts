@@ -217,7 +217,8 @@ function checkIdentity(path: string, options: DataDirectoryOptions): Identity | 
   const identity = readIdentity(path);
   if (identity === undefined) return undefined;
   if (identity.clusterId !== options.clusterId || identity.nodeId !== options.nodeId) {
-    const what = `the directory of ${nameOf(identity)}, this is ${nameOf(options)}`;
+    const what =
+      `the data directory belongs to ${nameOf(identity)}, ` + `but this is ${nameOf(options)}`;
     throw new NodeFault(FaultKind.DirectoryForeign, what, {
       path: join(path, IDENTITY_NAME),
       remedy:
@@ -230,16 +231,18 @@ function checkIdentity(path: string, options: DataDirectoryOptions): Identity | 
 function parseIdentity(text: string, path: string): Identity {
   const format = Number(FORMAT_PATTERN.exec(text.slice(0, IDENTITY_BYTES_MAX))?.[1] ?? 0);
   if (format > DATA_DIRECTORY_FORMAT_VERSION) {
-    const what = `format ${format}, this kvorum knows ${DATA_DIRECTORY_FORMAT_VERSION}`;
-    const remedy = 'run the kvorum that wrote it, or a newer one';
+    const what =
+      `the data directory has format ${format}, but this release supports up to format ` +
+      `${DATA_DIRECTORY_FORMAT_VERSION}`;
+    const remedy = 'run the release that wrote it, or a newer one';
     throw new NodeFault(FaultKind.DirectoryNewer, what, { path, remedy });
   }
   const match = IDENTITY_PATTERN.exec(text);
   const [, , cluster = '', node = '', born] = match ?? [];
   if (match === null || (format !== 3 && format !== (born === undefined ? 1 : 2))) {
-    throw new NodeFault(FaultKind.DirectoryCorrupt, 'the identity cannot be understood', {
+    throw new NodeFault(FaultKind.DirectoryCorrupt, 'the identity file cannot be parsed', {
       path,
-      remedy: 'restore the file: three lines, format, cluster and node',
+      remedy: 'restore the file, which has three lines: format, cluster and node',
     });
   }
   const identity = { clusterId: BigInt(`0x${cluster}`), nodeId: Number(node) };

@@ -60,7 +60,7 @@ export function unusableFault(path: string, cause: unknown): NodeFault {
     `the data directory cannot be used: ${reason}`,
     {
       path,
-      remedy: 'give --data-dir a directory that this user may make and write to',
+      remedy: 'set --data-dir to a directory that this user can create and write to',
       cause,
     },
   );

@@ -54,8 +54,11 @@ export function forceNewCluster(
   const roster = configuration.roster ?? known;
   const self = recordOf(roster, id);
   if (self === undefined) {
-    const remedy = 'start the survivor whose directory this is';
-    throw new NodeFault(FaultKind.MemberRemoved, `node ${id} is no member`, { path: '', remedy });
+    const remedy = 'start the surviving member that owns this data directory';
+    throw new NodeFault(FaultKind.MemberRemoved, `node ${id} is not a member`, {
+      path: '',
+      remedy,
+    });
   }
   const alone: Configuration = {
     voters: [id],
@@ -70,8 +73,8 @@ export function forceNewCluster(
 
   const term = (isTermExhausted ? lastTermOf(recovered) : recovered.hardState.term) + 1;
   if (term > TERM_USABLE_MAX) {
-    const what = `the last entry is of term ${term - 1}, near the largest`;
-    const remedy = 'make a new cluster of a backup: kvorum snapshot restore';
+    const what = `the last entry has term ${term - 1}, which is too close to the maximum`;
+    const remedy = 'create a new cluster from a backup with kvorum snapshot restore';
     throw new NodeFault(FaultKind.TermExhausted, what, { path: '', remedy });
   }
   const index = snapshot.index + entries.length + 1;

@@ -62,7 +62,7 @@ function warnOfReuse(log: Log): void {
 
 function warnOfSkippedBump(log: Log, count: number, compactRevision: number): void {
   log.warn('revision not bumped again', {
-    reason: `the member is already alone and compacted to revision ${compactRevision}`,
+    reason: `this is already the only member, and it is compacted to revision ${compactRevision}`,
     by: count,
     remedy: 'remove the flags, or bump by at least the compacted revision',
   });

@@ -27,10 +27,11 @@ export function reconcile(
   const applied = store.applied();
   if (applied.index < recovered.snapshot.index) {
     const start = recovered.snapshot.index;
-    const what = `the store ends at entry ${applied.index}, the log starts behind ${start}`;
+    const what = `the store ends at entry ${applied.index}, but the log starts after ${start}`;
     const remedy =
-      'put back the store that belongs to this log. If a majority of the members is running ' +
-      'without this one, move its data directory away and start it with the same flags';
+      'restore the store that belongs to this log. If a majority of the members is ' +
+      'running without this one, move its data directory away and start it with the ' +
+      'same flags';
     throw new NodeFault(FaultKind.StoreBehind, what, { path: directory.storePath, remedy });
   }
   if (applied.index <= wal.lastIndex) {

@@ -170,16 +170,21 @@ async function beginLog(
 function checkEmpty(path: string): void {
   if (!fs.existsSync(path)) return;
   if (fs.statSync(path).isDirectory() && fs.readdirSync(path).length === 0) return;
-  throw new NodeFault(FaultKind.DirectoryUnusable, 'it is not an empty directory', {
+  throw new NodeFault(FaultKind.DirectoryUnusable, 'the restore target is not an empty directory', {
     path,
     remedy: 'restore to another --data-dir, or move this one away',
   });
 }
 
 function unwritable(path: string, cause: Error): NodeFault {
-  return new NodeFault(FaultKind.DirectoryUnusable, `it cannot be restored to: ${cause.message}`, {
-    path,
-    remedy: 'give --data-dir a directory that this user may make, and no mount point',
-    cause,
-  });
+  return new NodeFault(
+    FaultKind.DirectoryUnusable,
+    `cannot restore to this directory: ${cause.message}`,
+    {
+      path,
+      remedy:
+        'set --data-dir to a directory that this user can create and that is not a mount point',
+      cause,
+    },
+  );
 }

@@ -31,8 +31,10 @@ export function checkClusterVersion(
 ): void {
   const version = store.clusterVersion();
   if (version <= protocolVersion) return;
-  const what = `the cluster speaks protocol version ${version}, this node ${protocolVersion}`;
-  const remedy = 'run the release that ran here last, or a newer one';
+  const what =
+    `the cluster uses protocol version ${version}, but this node supports up to ` +
+    `version ${protocolVersion}`;
+  const remedy = 'run the release that last used this data directory, or a newer one';
   throw new NodeFault(FaultKind.DirectoryNewer, what, { path: dataDir, remedy });
 }
 
@@ -58,8 +60,10 @@ export function lastTermOf({ entries, snapshot }: Recovered): Term {
 export function checkTermUsable(recovered: Recovered, path: string): void {
   const term = Math.max(recovered.hardState.term, lastTermOf(recovered));
   if (term <= TERM_USABLE_MAX) return;
-  const what = `term ${term} is near the largest, no election can go on from there`;
-  const alone = 'start the survivor with the longest log with --force-new-cluster';
-  const remedy = `if the others run, remove this member and add it anew; if not, ${alone}`;
+  const what = `term ${term} is too close to the maximum for further elections`;
+  const alone = 'start the surviving member that has the longest log with --force-new-cluster';
+  const remedy =
+    `if the other members are running, remove this member and add it again; ` +
+    `otherwise, ${alone}`;
   throw new NodeFault(FaultKind.TermExhausted, what, { path, remedy });
 }

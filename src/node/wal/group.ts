@@ -115,7 +115,7 @@ export function resetGroup(group: Group): void {
 export function addEntry(group: Group, entry: Entry): void {
   const { data, index } = entry;
   const sizeBytes = data.length;
-  assert(sizeBytes <= ENTRY_DATA_BYTES_MAX, 'an entry has its limit', sizeBytes);
+  assert(sizeBytes <= ENTRY_DATA_BYTES_MAX, 'an entry is within its size limit', sizeBytes);
   const byReference = sizeBytes >= BY_REFERENCE_BYTES;
   const needed = byReference ? ENTRY_OVERHEAD_BYTES : ENTRY_OVERHEAD_BYTES + sizeBytes;
   if (group.chunk.length - group.used < needed) allocateChunk(group);
@@ -160,7 +160,7 @@ export function finalizeGroup(group: Group, placement: GroupPlacement): readonly
   endSlice(group);
   const { pieces } = group;
   const first = pieces[0];
-  assert(first !== undefined, 'a group has its header');
+  assert(first !== undefined, 'a group starts with its header');
   let payloadCrc = crc32(first.subarray(GROUP_HEADER_BYTES));
   for (let slot = 1; slot < pieces.length; slot += 1) payloadCrc = crc32(pieces[slot]!, payloadCrc);
   encodeGroupHeader(

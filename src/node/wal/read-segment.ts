@@ -109,7 +109,7 @@ export function readGroups(
     group += 1;
   }
   if (group === head.firstGroup)
-    throw logCorruptFault(path, offset, 'its first group is not whole');
+    throw logCorruptFault(path, offset, 'the first group is incomplete');
   return { lastOffset, end: offset, nextGroup: group, hasEndRecord };
 }
 
@@ -136,18 +136,14 @@ export function checkTail(
   // The last group may have extended the file, but the length before that was synced.
   const syncedBytes = Math.ceil(lastOffset / WAL_EXTEND_BYTES) * WAL_EXTEND_BYTES;
   if (length < syncedBytes) {
-    throw logCorruptFault(
-      path,
-      length,
-      `the file ends, though ${syncedBytes} bytes of it were synced`,
-    );
+    throw logCorruptFault(path, length, `the file is truncated: ${syncedBytes} bytes were synced`);
   }
   const used = endOfNonZero(bytes, end);
   for (let offset = end + WAL_BLOCK_BYTES; offset < used; offset += WAL_BLOCK_BYTES) {
     const header = decodeGroupHeader(bytes, offset, head.salt);
     if (header === undefined) continue;
-    const found = `group ${header.group} follows at ${offset}`;
-    throw logCorruptFault(path, end, `group ${nextGroup} is not whole, though ${found}`);
+    const found = `group ${header.group} follows at offset ${offset}`;
+    throw logCorruptFault(path, end, `group ${nextGroup} is incomplete, but ${found}`);
   }
   if (used > end) {
     const tornEnd = endOfTorn(bytes, head, path, extent);
@@ -170,16 +166,16 @@ function endOfTorn(
   if (isZeros(bytes, end, end + WAL_SECTOR_BYTES)) return end + GROUP_BYTES_MAX;
   const header = decodeGroupHeader(bytes, end, head.salt);
   if (header === undefined) {
-    throw logCorruptFault(path, end, `the header of group ${nextGroup} was written, and is wrong`);
+    throw logCorruptFault(path, end, `the header of group ${nextGroup} is invalid`);
   }
   if (header.group !== nextGroup) {
-    throw logCorruptFault(path, end, `group ${header.group} in the place of group ${nextGroup}`);
+    throw logCorruptFault(path, end, `found group ${header.group}, expected group ${nextGroup}`);
   }
   const usedBytes = GROUP_HEADER_BYTES + header.payloadBytes;
   const present = bytes.subarray(end, end + usedBytes);
   const missing = sectorsOf(usedBytes) - sectorsOf(present.length);
   if (countBlankSectors([present]) + missing <= header.blankSectors) {
-    const what = `group ${nextGroup} was written to its end, and its checksum does not match`;
+    const what = `group ${nextGroup} was fully written, but its checksum does not match`;
     throw logCorruptFault(path, end, what);
   }
   return end + groupBytes(header.payloadBytes);
@@ -191,5 +187,5 @@ function sectorsOf(sizeBytes: number): number {
 
 function requireZeros(bytes: Buffer, from: number, to: number, path: string, what: string): void {
   const used = endOfNonZero(bytes, from, to);
-  if (used > from) throw logCorruptFault(path, used - 1, `not zero, behind ${what}`);
+  if (used > from) throw logCorruptFault(path, used - 1, `unexpected data after ${what}`);
 }

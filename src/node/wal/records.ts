@@ -52,7 +52,11 @@ const MARKER_FIXED_BYTES = 8 + 8;
  */
 export function encodeMarker(kind: MarkerKind, meta: SnapshotMeta): Buffer {
   const count = countIds(meta.configuration);
-  assert(count <= WAL_CONFIGURATION_MEMBERS_MAX, 'a configuration has its limit', count);
+  assert(
+    count <= WAL_CONFIGURATION_MEMBERS_MAX,
+    'a configuration is within its member limit',
+    count,
+  );
   const configuration = encodeConfiguration(withoutIncarnations(meta.configuration));
   const head = Buffer.alloc(MARKER_OVERHEAD_BYTES + MARKER_FIXED_BYTES);
   const view = new DataView(head.buffer, head.byteOffset);
@@ -72,13 +76,14 @@ export function encodeMarker(kind: MarkerKind, meta: SnapshotMeta): Buffer {
 export function decodeRecords(payload: Buffer, visitor: RecordVisitor): RecordFault | undefined {
   let at = 0;
   while (at < payload.length) {
-    if (payload.length - at < MARKER_OVERHEAD_BYTES) return { offset: at, why: 'a cut record' };
+    if (payload.length - at < MARKER_OVERHEAD_BYTES)
+      return { offset: at, why: 'a record is truncated' };
     const kind = payload.readUInt8(at);
     const sizeBytes = payload.readUInt32BE(at + 1);
     if (isEntryType(kind)) {
       const start = at + ENTRY_OVERHEAD_BYTES;
       if (sizeBytes > ENTRY_DATA_BYTES_MAX || start + sizeBytes > payload.length) {
-        return { offset: at, why: `an entry of ${sizeBytes} bytes` };
+        return { offset: at, why: `an entry has an invalid size of ${sizeBytes} bytes` };
       }
       const entry: Entry = {
         index: readCounter(payload, at + 13),
@@ -93,7 +98,7 @@ export function decodeRecords(payload: Buffer, visitor: RecordVisitor): RecordFa
       const start = at + MARKER_OVERHEAD_BYTES;
       const meta = isMarkerKind(kind) ? decodeMeta(payload, start, sizeBytes) : undefined;
       if (!isMarkerKind(kind) || meta === undefined) {
-        return { offset: at, why: `a record of kind ${kind} and ${sizeBytes} bytes` };
+        return { offset: at, why: `a record of kind ${kind} and ${sizeBytes} bytes is invalid` };
       }
       const why = visitor.marker(kind, meta);
       if (why !== undefined) return { offset: at, why };

@@ -135,17 +135,17 @@ export function recoverLog(options: RecoverOptions): { recovered: Recovered; end
     if (options.mayCreate) return createLog(options);
   } catch (error) {
     if (error instanceof NodeFault) throw error;
-    throw new NodeFault(FaultKind.DiskFailed, 'the log cannot be read or written', {
+    throw new NodeFault(FaultKind.DiskFailed, 'the WAL cannot be read or written', {
       path: directory,
-      remedy: 'see the cause, mend the disk or its permissions, then start again',
+      remedy: 'fix the disk or its permissions, then restart the node',
       cause: error,
     });
   }
-  throw new NodeFault(FaultKind.LogMissing, 'this member has run before, and its log is gone', {
+  throw new NodeFault(FaultKind.LogMissing, 'this member has run before, but its WAL is missing', {
     path: directory,
     remedy:
-      'restore it. If a majority of the members is running without this one, move its data ' +
-      'directory away and start it with the same flags',
+      'restore the WAL. If a majority of the members is running without this one, move ' +
+      'its data directory away and start it with the same flags',
   });
 }
 
@@ -198,7 +198,7 @@ function readLog(
     throw logCorruptFault(
       last.path,
       last.extent.end,
-      `segment ${last.head.sequence + 1} after it is missing`,
+      `the next segment, ${last.head.sequence + 1}, is missing`,
     );
   }
   const marker = replay.base;
@@ -206,7 +206,11 @@ function readLog(
     if (suffix !== WHOLE_LOG && !startAtFirst(replay, options.applied!)) return undefined;
     if (suffix === WHOLE_LOG) {
       const lost = `${marker.index + 1} to ${replay.firstIndex - 1}`;
-      throw logCorruptFault(segments[0]!.path, undefined, `entries ${lost} before it are missing`);
+      throw logCorruptFault(
+        segments[0]!.path,
+        undefined,
+        `entries ${lost} before this segment are missing`,
+      );
     }
   }
   const tail = checkTail(last.bytes, last.head, last.path, last.extent);
@@ -274,7 +278,11 @@ function readSegments(
     const sequence = segmentSequence(name);
     const before = segments.at(-1);
     if (before !== undefined && sequence !== before.sequence + 1) {
-      throw logCorruptFault(path, undefined, `segment ${before.sequence + 1} before it is missing`);
+      throw logCorruptFault(
+        path,
+        undefined,
+        `the previous segment, ${before.sequence + 1}, is missing`,
+      );
     }
     const from = last === undefined ? offset : 0;
     const bytes = readFile(options.disk, path, scratch, from);
@@ -290,7 +298,7 @@ function readSegments(
     if (extent.nextGroup === start?.group) return undefined;
     last = { head, path, bytes, extent, trailingDataOffset: findTrailingData(bytes, extent) };
   }
-  assert(last !== undefined, 'a log that is read has a segment');
+  assert(last !== undefined, 'a recovered WAL has a segment');
   return last;
 }
 
@@ -304,11 +312,11 @@ function requireCompleteSegment(
     throw logCorruptFault(
       path,
       extent.end,
-      `group ${extent.nextGroup} is not whole, though ${found}`,
+      `group ${extent.nextGroup} is incomplete, but ${found}`,
     );
   }
   if (trailingDataOffset >= 0)
-    throw logCorruptFault(path, trailingDataOffset, 'not zero, behind its last group');
+    throw logCorruptFault(path, trailingDataOffset, 'unexpected data after the last group');
 }
 
 function replaySegment(

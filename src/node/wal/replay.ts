@@ -56,7 +56,10 @@ export function replayGroup(
   const { hardState } = header;
   const isForced = (header.flags & GroupFlag.Forced) !== 0;
   if (hardState.term < replay.hardState.term && !isForced) {
-    return { offset: 0, why: `term ${hardState.term} after term ${replay.hardState.term}` };
+    return {
+      offset: 0,
+      why: `the term decreases from ${replay.hardState.term} to ${hardState.term}`,
+    };
   }
   replay.hardState = hardState;
   replay.supersedesFrom = Number.POSITIVE_INFINITY;
@@ -71,7 +74,7 @@ export function replayGroup(
 /** Replays an opening group, whose marker and first index must match the previous segment. */
 function openingGroupVisitor(replay: Replay, firstIndex: LogIndex): RecordVisitor {
   return {
-    entry: () => 'an entry in an opening group',
+    entry: () => 'an opening group contains an entry',
     marker: (_kind, meta) => {
       if (replay.lastIndex < 0) {
         replay.base = meta;
@@ -80,11 +83,14 @@ function openingGroupVisitor(replay: Replay, firstIndex: LogIndex): RecordVisito
         return undefined;
       }
       if (firstIndex !== replay.lastIndex + 1) {
-        return `a segment from index ${firstIndex} on, though the log ends at ${replay.lastIndex}`;
+        return `a segment starts at index ${firstIndex}, but the log ends at ${replay.lastIndex}`;
       }
       if (replay.isTail) return replayCompactionMarker(replay, meta);
       if (meta.index === replay.base.index && meta.term === replay.base.term) return undefined;
-      return `a repeated marker for index ${meta.index}, the log's is for ${replay.base.index}`;
+      return (
+        `a segment's opening marker has index ${meta.index}, but the log's marker has ` +
+        `index ${replay.base.index}`
+      );
     },
   };
 }
@@ -101,9 +107,11 @@ function regularGroupVisitor(replay: Replay): RecordVisitor {
 
 function replayEntry(replay: Replay, entry: Entry): string | undefined {
   const { index } = entry;
-  if (index <= replay.base.index) return `entry ${index} below the marker ${replay.base.index}`;
+  if (index <= replay.base.index)
+    return `entry ${index} is not after the marker at index ${replay.base.index}`;
   if (replay.isTail && replay.lastIndex < 0) replay.firstIndex = index;
-  else if (index > replay.lastIndex + 1) return `entry ${index} behind entry ${replay.lastIndex}`;
+  else if (index > replay.lastIndex + 1)
+    return `there is a gap between entry ${replay.lastIndex} and entry ${index}`;
   if (index <= replay.firstIndex) {
     replay.entries.length = 0;
     replay.firstIndex = index;
@@ -118,7 +126,8 @@ function replayEntry(replay: Replay, entry: Entry): string | undefined {
 }
 
 function replaySnapshotMarker(replay: Replay, meta: SnapshotMeta): string | undefined {
-  if (meta.index < replay.base.index) return `a marker ${meta.index} below ${replay.base.index}`;
+  if (meta.index < replay.base.index)
+    return `a marker at index ${meta.index} is below the previous one at ${replay.base.index}`;
   replay.base = meta;
   replay.entries = [];
   replay.firstIndex = meta.index + 1;
@@ -135,11 +144,15 @@ function replayCompactionMarker(replay: Replay, meta: SnapshotMeta): string | un
     return undefined;
   }
   if (meta.index < replay.base.index || meta.index > replay.lastIndex) {
-    return `a marker ${meta.index}, outside ${replay.base.index} to ${replay.lastIndex}`;
+    return (
+      `a marker at index ${meta.index} is outside the log's range, ` +
+      `${replay.base.index} to ${replay.lastIndex}`
+    );
   }
   const last = replay.entries[meta.index - replay.firstIndex];
   if (last !== undefined) {
-    if (last.term !== meta.term) return `a marker of term ${meta.term} for term ${last.term}`;
+    if (last.term !== meta.term)
+      return `a marker has term ${meta.term}, but its entry has term ${last.term}`;
     replay.entries = replay.entries.slice(meta.index - replay.firstIndex + 1);
     replay.firstIndex = meta.index + 1;
   }

@@ -64,13 +64,13 @@ export function segmentSequence(name: string): number {
 /** Returns the first index in a segment's file name. */
 export function segmentFirstIndex(name: string): LogIndex {
   const match = NAME_PATTERN.exec(name);
-  assert(match !== null, 'a segment is asked by its name');
+  assert(match !== null, 'the file name is a valid segment name');
   return Number(match[2]);
 }
 
 /** Encodes a segment header, padded to a full block. */
 export function encodeSegmentHeader(head: SegmentHeader): Buffer {
-  assert(Number.isSafeInteger(head.firstGroup), 'group numbers are safe', head.firstGroup);
+  assert(Number.isSafeInteger(head.firstGroup), 'group numbers are safe integers', head.firstGroup);
   const block = Buffer.alloc(WAL_BLOCK_BYTES);
   MAGIC.copy(block);
   block.writeUInt32BE(WAL_FORMAT_VERSION, VERSION_OFFSET);
@@ -97,21 +97,21 @@ export function decodeSegmentHeader(
   owner: LogOwner,
 ): SegmentHeader {
   if (bytes.length < HEADER_BYTES || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) {
-    throw logCorruptFault(path, 0, 'no head of a log segment');
+    throw logCorruptFault(path, 0, 'the file has no valid segment header');
   }
   const version = bytes.readUInt32BE(VERSION_OFFSET);
   if (version !== WAL_FORMAT_VERSION) {
     throw new NodeFault(
       FaultKind.LogNewer,
-      `log format ${version}, this kvorum reads ${WAL_FORMAT_VERSION}`,
-      { path, offset: VERSION_OFFSET, remedy: 'run the kvorum that wrote it, or a newer one' },
+      `the WAL has format ${version}, but this release reads format ${WAL_FORMAT_VERSION}`,
+      { path, offset: VERSION_OFFSET, remedy: 'run the release that wrote it, or a newer one' },
     );
   }
   if (crc32(bytes.subarray(COVERED_OFFSET, HEADER_BYTES)) !== bytes.readUInt32BE(CRC_OFFSET)) {
-    throw logCorruptFault(path, CRC_OFFSET, 'the checksum of the segment head does not match');
+    throw logCorruptFault(path, CRC_OFFSET, 'the checksum of the segment header does not match');
   }
   if (!isZeros(bytes, HEADER_BYTES, WAL_BLOCK_BYTES)) {
-    throw logCorruptFault(path, HEADER_BYTES, 'behind the segment head are not zeros');
+    throw logCorruptFault(path, HEADER_BYTES, 'unexpected data after the segment header');
   }
   const head: SegmentHeader = {
     clusterId: bytes.readBigUInt64BE(16),
@@ -128,7 +128,8 @@ export function decodeSegmentHeader(
     throw logCorruptFault(
       path,
       32,
-      `renamed: it is ${segmentName(head.sequence, head.firstIndex)}`,
+      'the segment was renamed; its original name is ' +
+        `${segmentName(head.sequence, head.firstIndex)}`,
     );
   }
   return head;
@@ -136,19 +137,24 @@ export function decodeSegmentHeader(
 
 /** Creates the LogCorrupt fault, for a log state that no crash can explain. */
 export function logCorruptFault(path: string, offset: number | undefined, what: string): NodeFault {
-  return new NodeFault(FaultKind.LogCorrupt, `the log is damaged: ${what}`, {
+  return new NodeFault(FaultKind.LogCorrupt, `the WAL is corrupt: ${what}`, {
     path,
     ...(offset === undefined ? {} : { offset }),
     remedy:
-      'restore the file, or move the data directory away to rejoin a majority of other members',
+      'restore the file. If a majority of the members is running without this one, ' +
+      'move its data directory away and restart it',
   });
 }
 
 function logForeignFault(head: SegmentHeader, path: string, owner: LogOwner): NodeFault {
   const name = (member: LogOwner) =>
     `node ${member.nodeId} of cluster ${member.clusterId.toString(16)}`;
-  return new NodeFault(FaultKind.LogForeign, `the log of ${name(head)}, this is ${name(owner)}`, {
-    path,
-    remedy: 'start with the data directory and nodes.conf that belong together',
-  });
+  return new NodeFault(
+    FaultKind.LogForeign,
+    `the WAL belongs to ${name(head)}, but this is ${name(owner)}`,
+    {
+      path,
+      remedy: 'start with the nodes.conf that matches this data directory',
+    },
+  );
 }

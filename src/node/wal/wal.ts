@@ -172,10 +172,10 @@ export class Wal {
    * @returns a ticket; the data is durable once onSynced reports this or a higher number
    */
   append(hardState: HardState | undefined, entries: readonly Entry[], mustSync: boolean): number {
-    assert(!this.#isCloseRequested, 'a closed log takes nothing');
+    assert(!this.#isCloseRequested, 'a closed WAL is not written to');
     const appended = this.#appended;
     if (hardState !== undefined) {
-      assert(hardState.term >= appended.hardState.term, 'terms never fall', hardState.term);
+      assert(hardState.term >= appended.hardState.term, 'terms never decrease', hardState.term);
       appended.hardState = hardState;
     }
     const first = entries[0];
@@ -201,8 +201,8 @@ export class Wal {
    * @returns a ticket, as append does
    */
   saveSnapshot(meta: SnapshotMeta): number {
-    assert(!this.#isCloseRequested, 'a closed log takes nothing');
-    assert(meta.index >= this.#appended.base.index, 'markers never go back', meta.index);
+    assert(!this.#isCloseRequested, 'a closed WAL is not written to');
+    assert(meta.index >= this.#appended.base.index, 'marker indexes never decrease', meta.index);
     this.#addMarker(MarkerKind.Snapshot, meta);
     this.#appended.lastIndex = meta.index;
     return this.#issueTicket(true);
@@ -216,16 +216,20 @@ export class Wal {
    * @returns a ticket, as append does
    */
   markCompacted(meta: SnapshotMeta): number {
-    assert(!this.#isCloseRequested, 'a closed log takes nothing');
-    assert(meta.index >= this.#appended.base.index, 'markers never go back', meta.index);
-    assert(meta.index <= this.#appended.lastIndex, 'a cut leaves no gap', meta.index);
+    assert(!this.#isCloseRequested, 'a closed WAL is not written to');
+    assert(meta.index >= this.#appended.base.index, 'marker indexes never decrease', meta.index);
+    assert(
+      meta.index <= this.#appended.lastIndex,
+      'a compaction marker is within the log',
+      meta.index,
+    );
     if (meta.index > this.#appended.base.index) this.#addMarker(MarkerKind.Compaction, meta);
     return this.#issueTicket(true);
   }
 
   /** Syncs pending records, writes a clean-shutdown group, closes the file, then calls back. */
   close(onClosed: () => void): void {
-    assert(!this.#isCloseRequested, 'a log is closed once');
+    assert(!this.#isCloseRequested, 'the WAL is closed only once');
     this.#onClosed = onClosed;
     if (this.#state === WalState.Failed) {
       this.#finishClosing();
@@ -327,16 +331,20 @@ export class Wal {
 
   #groupWritten(error: Error | null): void {
     const group = this.#inFlight;
-    assert(group !== undefined, 'only a group under way can be written');
+    assert(group !== undefined, 'a completed write has a group in flight');
     if (error !== null) {
-      this.#fail(error, 'a write to the log failed', this.#offset);
+      this.#fail(error, 'a write to the WAL failed', this.#offset);
       return;
     }
     this.#offset += groupBytes(group.payloadBytes);
     this.#allocatedBytes = allocatedAfter(this.#offset, this.#allocatedBytes);
     this.#nextGroup += 1;
     this.#pendingBytes -= group.payloadBytes;
-    assert(this.#pendingBytes >= 0, 'no more is written than was appended', this.#pendingBytes);
+    assert(
+      this.#pendingBytes >= 0,
+      'the count of pending WAL bytes is not negative',
+      this.#pendingBytes,
+    );
     if (group.lastIndex >= 0) this.#written.lastIndex = group.lastIndex;
     updateLastIndexes(this.#segments, group.supersedesFrom, group.lastIndex);
     if (group.base !== undefined) this.#written.base = group.base;
@@ -359,7 +367,7 @@ export class Wal {
   #rollOver(group: Group, flags: number): void {
     const { clusterId, nodeId, directory, randomBelow } = this.#options;
     const newest = this.#segments.at(-1);
-    assert(newest !== undefined, 'a log has a segment');
+    assert(newest !== undefined, 'the WAL has a segment');
     const head: SegmentHeader = {
       clusterId,
       nodeId,
@@ -369,7 +377,7 @@ export class Wal {
       firstGroup: this.#nextGroup,
     };
     createSegment(this.#disk, directory, head, this.#written, (error, created) => {
-      if (error !== null) return this.#fail(error, 'a segment could not be made');
+      if (error !== null) return this.#fail(error, 'a WAL segment could not be created');
       this.#writeEndRecord(() => {
         this.#switchSegment(created);
         this.#write(group, flags);
@@ -390,7 +398,7 @@ export class Wal {
     });
     this.#disk.write(this.#file, pieces, this.#offset, (error) => {
       if (error === null) then();
-      else this.#fail(error, 'a segment could not be sealed', this.#offset);
+      else this.#fail(error, 'a WAL segment could not be closed', this.#offset);
     });
   }
 
@@ -413,7 +421,7 @@ export class Wal {
     this.#segments.shift();
     this.#disk.remove(segment.path, (error) => {
       this.#removing = undefined;
-      if (error !== null) return this.#fail(error, 'a segment could not be removed');
+      if (error !== null) return this.#fail(error, 'a WAL segment could not be removed');
       this.#removeSegments();
       if (this.#isCloseRequested) this.#pump();
     });
@@ -424,7 +432,7 @@ export class Wal {
     const wasClosing = this.#isCloseRequested;
     this.#state = wasClosing ? WalState.Closed : WalState.Failed;
     const path = this.#segments.at(-1)?.path ?? dirname(this.#options.directory);
-    const remedy = 'free space or mend the disk, then start the node again';
+    const remedy = 'free disk space or fix the disk, then restart the node';
     const where = { path, remedy, cause, ...(offset === undefined ? {} : { offset }) };
     this.#options.onFatal(new NodeFault(FaultKind.DiskFailed, `${what}: ${cause.message}`, where));
     if (wasClosing) this.#finishClosing();

@@ -122,7 +122,10 @@ t.test('restore rejects a directory that is not empty', async (t) => {
   t.equal((await restore(file)).exitCode, 0, 'an empty one is');
   const again = await restore(file);
   t.equal(again.exitCode, 1);
-  t.match(again.err, /data: it is not an empty directory; restore to another --data-dir/);
+  t.match(
+    again.err,
+    /data: the restore target is not an empty directory; restore to another --data-dir/,
+  );
 });
 
 const refused = [

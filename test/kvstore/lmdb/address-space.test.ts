@@ -49,8 +49,8 @@ t.test('meta pages that would crash LMDB fail the open with an error', async (t)
   await openLmdbTrees(path).root.close();
   const sound = readFileSync(path);
   for (const [offset, bit, message] of [
-    [18, 0x08, /first meta page is damaged/],
-    [53, 0x20, /first meta page is damaged/],
+    [18, 0x08, /first meta page is corrupt/],
+    [53, 0x20, /first meta page is corrupt/],
     [149, 0x01, /last page number, \d+, is invalid/],
   ] as const) {
     const bytes = Buffer.from(sound);

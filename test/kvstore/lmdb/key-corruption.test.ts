@@ -110,6 +110,6 @@ t.test('a bit flip in a tree name or a Meta key fails the open', async (t) => {
     store.setApplied({ index: 2, term: 1, configuration: CONFIGURATION });
     await store.close();
     t.ok(flipAll(path, Buffer.from(name), 1) > 0, name);
-    await t.rejects(openStore(createLmdbHome(directory)), { message: /is damaged/ }, name);
+    await t.rejects(openStore(createLmdbHome(directory)), { message: /is corrupt/ }, name);
   }
 });

@@ -53,7 +53,7 @@ for (const pageBytes of [16_384, 65_536]) {
     writeFileSync(`${path}.corrupt`, bytes);
     t.match(
       findCorruptPage(`${path}.corrupt`),
-      /says that it is page/,
+      /has page number \d+ in its header/,
       'corruption is still found',
     );
   });
@@ -67,7 +67,7 @@ t.test('a corrupt page size fails the open with an error', async (t) => {
     [0, 0, /page size, 0, is invalid/],
     [0, 4_097, /page size, 4097, is invalid/],
     [0, 131_072, /page size, 131072, is invalid/],
-    [1, 0, /second meta page is damaged/],
+    [1, 0, /second meta page is corrupt/],
   ] as const) {
     const bytes = Buffer.from(sound);
     bytes.writeUInt32LE(pageBytes, page * 4_096 + PAGE_BYTES_OFFSET);

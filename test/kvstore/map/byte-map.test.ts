@@ -61,7 +61,7 @@ for (const home of HOMES) {
           map.put(Table.Keys, Buffer.from('b'), Buffer.from('2'));
           return true;
         }),
-      /a scan must not write/,
+      /the map is not modified during a scan/,
     );
     await map.close();
   });

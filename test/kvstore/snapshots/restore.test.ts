@@ -95,7 +95,10 @@ t.test('a restored store has the same data and the new membership', async (t) =>
   const { hash } = summarize(stream);
   await restoreStore(home, fillFromSnapshot(cut(stream, 50), hash), changes);
   const other = fillFromSnapshot(cut(stream, 50), hash + 1);
-  await t.rejects(restoreStore(createMemoryHome(), other, changes), /the snapshot \d+; check/);
+  await t.rejects(
+    restoreStore(createMemoryHome(), other, changes),
+    /the snapshot has hash \d+; check/,
+  );
 
   const store = await openStore(home);
   t.equal(store.hash(), source.hash());

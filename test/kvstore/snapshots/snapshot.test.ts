@@ -186,7 +186,7 @@ t.test('a corrupt or truncated snapshot is always rejected', async (t) => {
     await t.rejects(take(cut), { name: 'KvorumError' }, `cut at ${offset}`);
   }
   const longer = Buffer.concat([bytes, Buffer.from([0])]);
-  await t.rejects(take(longer), /bytes follow its end/);
+  await t.rejects(take(longer), /data after its end record/);
 });
 
 t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
@@ -196,7 +196,10 @@ t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
     Buffer.concat([Buffer.of(Table.Sessions, 0, 1, 0, 0, 0, 0), Buffer.from(key)]),
   );
   const name = 'KvorumError';
-  await t.rejects(writer.write(Buffer.concat(pairs)), { name, message: /is out of order/ });
+  await t.rejects(writer.write(Buffer.concat(pairs)), {
+    name,
+    message: /table \d+ are out of order/,
+  });
 });
 
 /** A store at revision 8, whose state says 5. */
@@ -240,17 +243,23 @@ for (const [where, spoil] of Object.entries(LATER)) {
     const target = await openStore(createMemoryHome());
     const writer = await target.importSnapshot();
     await writer.write(Buffer.from(bytes));
-    await t.rejects(writer.finish(), /it has revision 8 and says 5/);
+    await t.rejects(
+      writer.finish(),
+      /it contains revision 8, but its metadata specifies revision 5/,
+    );
     const summary = new SnapshotSummary();
     summary.write(Buffer.from(bytes));
-    t.throws(() => summary.finish(), /it has revision 8 and says 5/);
+    t.throws(
+      () => summary.finish(),
+      /it contains revision 8, but its metadata specifies revision 5/,
+    );
   });
 }
 
 t.test('writing a revision older than the newest of its key fails an assertion', async (t) => {
   const store = await behindItself();
   // It would be 6, and lead to 8: a read of the past went from one to the other for ever.
-  t.throws(() => store.put(putOf('k', 'v')), /a revision leads to older ones/);
+  t.throws(() => store.put(putOf('k', 'v')), /a revision points only to older revisions/);
 });
 
 t.test('the snapshot of an empty store can be installed', async (t) => {

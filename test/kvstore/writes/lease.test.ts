@@ -139,7 +139,7 @@ for (const home of HOMES) {
 
 t.test('applying a grant without an ID or a TTL fails an assertion', async (t) => {
   const store = await openStore(createMemoryHome());
-  t.throws(() => store.leaseGrant({ id: 0n, ttlSeconds: 5 }), /id of a lease is chosen/);
-  t.throws(() => store.leaseGrant({ id: 1n, ttlSeconds: 0 }), /at least a second/);
+  t.throws(() => store.leaseGrant({ id: 0n, ttlSeconds: 5 }), /lease ID is chosen/);
+  t.throws(() => store.leaseGrant({ id: 1n, ttlSeconds: 0 }), /TTL is positive/);
   await store.close();
 });

@@ -196,7 +196,7 @@ t.test('a full disk is fatal to a bare WAL, which recovers once there is space',
   const fault = await new Promise<Error>((onFatal) => {
     openWal({ ...options, onFatal }).wal.append(hardState(1), entries(1, 3, 1, 3_000), true);
   });
-  t.match(fault.message, /ENOSPC.*free space or mend the disk, then start the node again/);
+  t.match(fault.message, /ENOSPC.*free disk space or fix the disk, then restart the node/);
   isFull = false;
   const { recovered, wal } = openWal({ ...options, onFatal: (error) => t.fail(error.message) });
   t.strictSame(recovered.entries, []);

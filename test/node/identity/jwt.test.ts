@@ -61,13 +61,19 @@ t.test('invalid, missing or mismatched keys are rejected at start-up', async (t)
   const weak = file(short.export({ type: 'pkcs8', format: 'pem' }));
   for (const [settings, message] of [
     [{ signMethod: 'none', ...rsa }, /sign-method "none" is unknown; use one of RS256, /],
-    [{ signMethod: 'RS256' }, /pub-key and priv-key are missing; name /],
-    [{ signMethod: 'HS256', publicKey: rsa.publicKey }, /priv-key is missing; name /],
+    [{ signMethod: 'RS256' }, /pub-key and priv-key are missing; specify /],
+    [{ signMethod: 'HS256', publicKey: rsa.publicKey }, /priv-key is missing; specify /],
     [{ signMethod: 'HS256', privateKey: file('') }, /priv-key some.pem is empty; /],
-    [{ signMethod: 'RS256', privateKey: file('x') }, /priv-key some.pem holds no such key; name /],
-    [{ signMethod: 'RS256', privateKey: weak }, /some.pem has 1024 bits; name .* 2048 bits/],
-    [{ signMethod: 'ES384', ...p256 }, /of prime256v1, which ES384 does not take; .*secp384r1/],
-    [{ signMethod: 'RS256', ...rsa, publicKey: other.publicKey }, /does not belong to priv-key /],
+    [
+      { signMethod: 'RS256', privateKey: file('x') },
+      /priv-key some.pem does not contain a valid key; specify /,
+    ],
+    [{ signMethod: 'RS256', privateKey: weak }, /some.pem has 1024 bits; use .* 2048 bits/],
+    [
+      { signMethod: 'ES384', ...p256 },
+      /type prime256v1, which ES384 does not support; .*secp384r1/,
+    ],
+    [{ signMethod: 'RS256', ...rsa, publicKey: other.publicKey }, /does not match priv-key /],
   ] as const) {
     t.throws(() => new Jwt({ ttlMs: 1_000, ...settings }), { message });
   }
@@ -109,7 +115,7 @@ t.test('keys are reloaded from their file, and a new key invalidates tokens', as
   change('broken');
   t.match(log.lines.at(-1), {
     event: 'new keys of tokens refused, the old ones go on',
-    fields: { reason: /key\.pem holds no such key/ },
+    fields: { reason: /key\.pem does not contain a valid key/ },
   });
   change(`${first.privateKey.content}\n`);
   t.ok(jwt.isValid(proof, NOW), 'the same key, written anew');

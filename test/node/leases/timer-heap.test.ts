@@ -43,5 +43,5 @@ t.test('removing an unset timer has no effect, and a cleared one can be added', 
   t.equal(heap.peek(), undefined);
   heap.add(one);
   t.equal(heap.peek(), one);
-  t.throws(() => heap.add(one), /a timer is set once/);
+  t.throws(() => heap.add(one), /a timer is not scheduled twice/);
 });

@@ -6,7 +6,7 @@ import { readAddresses } from '../../../src/server/settings/addresses.ts';
 import { DEFAULT_SETTINGS } from '../../../src/server/settings/settings.ts';
 
 const refused: readonly (readonly [name: string, text: string, message: string])[] = [
-  ['a line of two fields', '0 127.0.0.1', 'c:1: 2 of 3 fields'],
+  ['a line of two fields', '0 127.0.0.1', 'c:1: the line has only 2 of 3 fields'],
   ['a non-numeric id', '# x\nzero 127.0.0.1 7001', 'c:2: "zero" is not a node id'],
   ['a negative id', '-1 127.0.0.1 7001', 'c:1: "-1" is not a node id'],
   ['an id beyond u32', '4294967295 127.0.0.1 7001', 'c:1: "4294967295" is not a node id'],
@@ -25,17 +25,21 @@ const refused: readonly (readonly [name: string, text: string, message: string])
     'c:1: role "king" is neither voter nor learner',
   ],
   ['a bad client port', '0 127.0.0.1 7001 client=x', 'c:1: client port "x" is not a number'],
-  ['one port for both uses', '0 127.0.0.1 7001 client=7001', 'c:1: port 7001 is given twice'],
-  ['an id used twice', '0 a 1\n0 b 1', 'c:2: id 0 is that of line 1 already'],
+  [
+    'one port for both uses',
+    '0 127.0.0.1 7001 client=7001',
+    'c:1: port 7001 is both the native port and the client port',
+  ],
+  ['an id used twice', '0 a 1\n0 b 1', 'c:2: id 0 is already used on line 1'],
   [
     'an address and port used twice',
     '0 h 7001\n\n1 H 7001',
-    'c:3: port 7001 of H is that of line 1 already',
+    'c:3: port 7001 of H is already used on line 1',
   ],
   [
     'a client port used twice',
     '0 h 1 client=9\n1 h 2 client=9',
-    'c:2: client port 9 of h is that of line 1',
+    'c:2: client port 9 of h is already used on line 1',
   ],
   ['no node at all', '# nobody\n', 'c: no voting node'],
   ['learners only', '0 h 1 role=learner', 'c: no voting node'],

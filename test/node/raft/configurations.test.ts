@@ -69,5 +69,8 @@ t.test('configurations are rebuilt from the log entries at start-up', async (t) 
 t.test('looking up a compacted configuration fails an assertion', async (t) => {
   const configurations = createConfigurations(0, named(3), [entryOf(1, 4), entryOf(2, 5)]);
   compactConfigurations(configurations, 1);
-  t.throws(() => configurationAsOf(configurations, 0), /what was in force is still known/);
+  t.throws(
+    () => configurationAsOf(configurations, 0),
+    /the configuration at the index is still retained/,
+  );
 });

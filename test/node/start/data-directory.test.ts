@@ -106,7 +106,10 @@ t.test('a different cluster id or node id is refused', async (t) => {
   await directory.close();
   const cluster = await refusal(path, 0xdefn);
   t.match(cluster, { kind: FaultKind.DirectoryForeign, path: join(path, 'identity') });
-  t.match(cluster.message, /node 1 of cluster 0000000000000abc, this is node 1 of cluster 0+def/);
+  t.match(
+    cluster.message,
+    /node 1 of cluster 0000000000000abc, but this is node 1 of cluster 0+def/,
+  );
   t.match(await refusal(path, 0xabcn, 2), { kind: FaultKind.DirectoryForeign });
   await (await open(path)).close();
 });
@@ -158,7 +161,7 @@ t.test('a directory in use is refused to the same thread, by any path', async (t
   const directory = await open(path);
   for (const other of [path, join(root, 'link'), join(root, '.', 'data', '..', 'data')]) {
     const fault = await refusal(other);
-    t.match(fault, { kind: FaultKind.DirectoryLocked, message: /another kvorum uses/ });
+    t.match(fault, { kind: FaultKind.DirectoryLocked, message: /another kvorum process is using/ });
   }
   await directory.close();
   await (await open(path)).close();

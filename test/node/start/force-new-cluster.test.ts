@@ -89,7 +89,10 @@ t.test('entries that leave no usable term are refused with a remedy', async (t) 
   const entries = [write(1, TERM_USABLE_MAX)];
   const spent = { ...recovered, entries, hardState: { term: TERM_MAX, vote: 1, commit: 0 } };
   const survivor = { id: 1, roster: ROSTER };
-  t.throws(() => forceNewCluster(survivor, spent, wal), /near the largest; .*snapshot restore/);
+  t.throws(
+    () => forceNewCluster(survivor, spent, wal),
+    /too close to the maximum; .*snapshot restore/,
+  );
   await new Promise<void>((done) => wal.close(done));
 });
 
@@ -102,7 +105,7 @@ t.test('a member whose term is near the maximum does not start', async (t) => {
   t.doesNotThrow(() => checkTermUsable(of(TERM_USABLE_MAX), '/wal'));
   t.throws(() => checkTermUsable(of(TERM_USABLE_MAX + 1), '/wal'), {
     kind: FaultKind.TermExhausted,
-    message: /near the largest.*--force-new-cluster/,
+    message: /too close to the maximum.*--force-new-cluster/,
   });
   await new Promise<void>((done) => wal.close(done));
 });
@@ -117,6 +120,6 @@ t.test('a joint configuration in progress is replaced', async (t) => {
 t.test('a node that is not a member is refused', async (t) => {
   const { wal, recovered } = open(t.testdir());
   const roster = { nextId: 9, members: [] };
-  t.throws(() => forceNewCluster({ id: 8, roster }, recovered, wal), /node 8 is no member/);
+  t.throws(() => forceNewCluster({ id: 8, roster }, recovered, wal), /node 8 is not a member/);
   await new Promise<void>((done) => wal.close(done));
 });

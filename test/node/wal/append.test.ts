@@ -157,7 +157,7 @@ t.test('large entries, which are written by reference, are recovered', async (t)
 t.test('an oversized entry fails an assertion', async (t) => {
   const log = openLog(createDisk());
   const list = entries(1, 1, 1, ENTRY_DATA_BYTES_MAX + 1);
-  t.throws(() => log.wal.append(undefined, list, true), /an entry has its limit/);
+  t.throws(() => log.wal.append(undefined, list, true), /an entry is within its size limit/);
 });
 
 t.test('a batch larger than a group is split, and is confirmed after its last group', async (t) => {
@@ -185,7 +185,7 @@ t.test('a gap, an index below the marker or a lower term fails an assertion', as
   t.throws(() => log.wal.append(undefined, entries(5, 1), true), /no gap/);
   const [one, , three] = entries(4, 3);
   t.throws(() => log.wal.append(undefined, [one!, three!], true), /no gap/);
-  t.throws(() => log.wal.append(hardState(1), [], true), /terms never fall/);
+  t.throws(() => log.wal.append(hardState(1), [], true), /terms never decrease/);
   t.throws(() => log.wal.append(undefined, entries(0, 1), true), /a marker is never overwritten/);
 });
 
@@ -196,10 +196,10 @@ t.test('using a closed log fails an assertion', async (t) => {
   log.wal.close(() => {
     closed += 1;
   });
-  t.throws(() => log.wal.append(undefined, entries(1, 1), true), /closed log/);
-  t.throws(() => log.wal.saveSnapshot(INITIAL), /closed log/);
-  t.throws(() => log.wal.markCompacted(INITIAL), /closed log/);
-  t.throws(() => log.wal.close(() => {}), /closed once/);
+  t.throws(() => log.wal.append(undefined, entries(1, 1), true), /closed WAL/);
+  t.throws(() => log.wal.saveSnapshot(INITIAL), /closed WAL/);
+  t.throws(() => log.wal.markCompacted(INITIAL), /closed WAL/);
+  t.throws(() => log.wal.close(() => {}), /closed only once/);
   disk.finishAll();
   t.equal(closed, 1);
 });

@@ -126,16 +126,16 @@ t.test('a log of another cluster, node or format fails with a specific error', a
   const { files } = build();
   const disk = diskOf(files);
   const cluster = faultOf(() => openLog(disk, { clusterId: 1n }));
-  t.match(cluster, { kind: FaultKind.LogForeign, message: /cluster feedbeef, this is node 2/ });
+  t.match(cluster, { kind: FaultKind.LogForeign, message: /cluster feedbeef, but this is node 2/ });
   const node = faultOf(() => openLog(disk, { nodeId: 3 }));
-  t.match(node, { kind: FaultKind.LogForeign, message: /log of node 2 .* this is node 3/ });
+  t.match(node, { kind: FaultKind.LogForeign, message: /WAL belongs to node 2 .* this is node 3/ });
 
   const newer = Buffer.from(files[0]!.bytes);
   newer.writeUInt32BE(2, 8);
   disk.replace(files[0]!.path, newer);
   t.match(
     faultOf(() => openLog(disk)),
-    { kind: FaultKind.LogNewer, message: /log format 2/ },
+    { kind: FaultKind.LogNewer, message: /WAL has format 2/ },
   );
 });
 
@@ -177,8 +177,8 @@ t.test('a corruption error names the file, the offset and the remedy', async (t)
   disk.replace(first.path, spoilt);
   const message = faultOf(() => openLog(disk))?.message ?? '';
   t.ok(message.includes(first.path));
-  t.match(message, /at offset 8192: the log is damaged: group 2 is not whole/);
-  t.match(message, /restore the file, or move the data directory away/);
+  t.match(message, /at offset 8192: the WAL is corrupt: group 2 is incomplete/);
+  t.match(message, /restore the file\. If a majority .* move its data directory away/);
 });
 
 t.test('an unreadable directory fails with DiskFailed and its cause', async (t) => {

@@ -103,7 +103,10 @@ t.test('a marker holds members up to the limit and no more', async (t) => {
   const bytes = encodeMarker(MarkerKind.Compaction, most);
   t.strictSame(decode(bytes), { found: [[MarkerKind.Compaction, most]], fault: undefined });
   const beyond = meta(WAL_CONFIGURATION_MEMBERS_MAX + 1);
-  t.throws(() => encodeMarker(MarkerKind.Compaction, beyond), /a configuration has its limit/);
+  t.throws(
+    () => encodeMarker(MarkerKind.Compaction, beyond),
+    /a configuration is within its member limit/,
+  );
   bytes.writeUInt32BE(WAL_CONFIGURATION_MEMBERS_MAX + 1, 21);
   t.match(decode(bytes).fault, { offset: 0, why: /kind 65/ });
   bytes.writeUInt32BE(WAL_CONFIGURATION_MEMBERS_MAX, 21);

@@ -41,27 +41,27 @@ const wrongs: readonly (readonly [string, (replay: Replay) => string | undefined
   [
     'starts at the wrong index',
     (replay) => group(replay, GroupFlag.Opening, opens(meta(7)), { firstIndex: 9 }),
-    /from index 9 on, though the log ends at 7/,
+    /starts at index 9, but the log ends at 7/,
   ],
   [
     'repeats the marker of another index',
     (replay) => group(replay, GroupFlag.Opening, opens(meta(6))),
-    /a repeated marker for index 6/,
+    /opening marker has index 6/,
   ],
   [
     'repeats the marker of another term',
     (replay) => group(replay, GroupFlag.Opening, opens(meta(7, 2))),
-    /a repeated marker for index 7/,
+    /opening marker has index 7/,
   ],
   [
     'opens with an entry',
     (replay) => group(replay, GroupFlag.Opening, Buffer.alloc(21)),
-    /an entry in an opening group/,
+    /an opening group contains an entry/,
   ],
   [
     'goes back to an older term',
     (replay) => group(replay, GroupFlag.None, Buffer.alloc(0), { state: hardState(4) }),
-    /term 4 after term 5/,
+    /the term decreases from 5 to 4/,
   ],
 ];
 for (const [name, run, why] of wrongs) {

@@ -66,8 +66,8 @@ t.test('repeating a compaction is confirmed and changes nothing', async (t) => {
   const ticket = log.wal.markCompacted(meta(20));
   disk.finishAll();
   t.equal(log.synced.at(-1), ticket);
-  t.throws(() => log.wal.markCompacted(meta(19)), /markers never go back/);
-  t.throws(() => log.wal.markCompacted(meta(41)), /a cut leaves no gap/);
+  t.throws(() => log.wal.markCompacted(meta(19)), /marker indexes never decrease/);
+  t.throws(() => log.wal.markCompacted(meta(41)), /a compaction marker is within the log/);
 });
 
 t.test('hard state and marker outlive the segments that first held them', async (t) => {
@@ -102,7 +102,7 @@ t.test('a snapshot discards all entries, both before and after its index', async
     t.strictSame(show(again.recovered.entries), show(entries(index + 1, 2, 3)));
     again = reopen(disk, again, SMALL);
     t.strictSame(again.recovered.hardState, hardState(3, index));
-    t.throws(() => again.wal.saveSnapshot(meta(index - 1, 3)), /markers never go back/);
+    t.throws(() => again.wal.saveSnapshot(meta(index - 1, 3)), /marker indexes never decrease/);
   }
 });
 

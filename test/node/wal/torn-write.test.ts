@@ -113,7 +113,7 @@ t.test('a flipped bit in a group that holds only a vote is corruption', async (t
   disk.replace(path, spoilt);
   const fault = faultOf(() => openLog(disk));
   t.match(fault, { kind: FaultKind.LogCorrupt, path, offset, message: /header of group 2/ });
-  t.match(fault?.message, /move the data directory away to rejoin a majority/);
+  t.match(fault?.message, /If a majority .* move its data directory away/);
 });
 
 t.test('torn and corrupt groups of an older release are distinguished', async (t) => {

@@ -69,7 +69,10 @@ for (const [value, message] of [
   ['jwt,ttl=9', /ttl "9": expected a duration from 1s on/],
   ['jwt,ttl=10ms', /ttl "10ms": expected a duration from 1s on/],
   ['jwt,priv-key=/none,sign-method=RS256', /priv-key \/none cannot be read \(ENOENT\); name a/],
-  ['jwt,pub-key=/dev/null,sign-method=RS256', /pub-key \/dev\/null holds no such key; name a/],
+  [
+    'jwt,pub-key=/dev/null,sign-method=RS256',
+    /pub-key \/dev\/null does not contain a valid key; specify a/,
+  ],
 ] as const) {
   t.test(`the server refuses to start with --auth-token=${value}`, async (t) => {
     const flag = `--auth-token=${value}`;
