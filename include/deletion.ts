@@ -38,7 +38,7 @@ export const DELETE_RESULT_BYTES_MAX: number = 64 * 1024 * 1024;
 export type PendingDeletion = {
   /** The revision of the deletion. */
   readonly revision: number;
-  readonly isUnderWay: true;
+  readonly isInProgress: true;
 };
 
 /** The final result of an incremental range deletion. */

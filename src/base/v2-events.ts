@@ -26,7 +26,7 @@ const HIGH_MAX = 0x1f_ffff;
 const DEPTH_MAX = V2_PATH_NAMES_MAX + 2;
 
 /** A sequential reader or writer. `isBad` is set once the input is found truncated or invalid. */
-type Cursor = { readonly bytes: Buffer; offset: number; isBad: boolean };
+type Cursor = { readonly bytes: Buffer; offset: number; isMalformed: boolean };
 
 /** Caches the last encoding: history, session cache and reply encode the same event in a row. */
 let last: { readonly event: V2Event; readonly bytes: Buffer } | undefined;
@@ -40,7 +40,7 @@ export function encodeV2Event(event: V2Event): Buffer {
 function encode(event: V2Event): Buffer {
   const { node, prevNode } = event;
   const sizeBytes = EVENT_HEAD_BYTES + bytesOf(node) + (prevNode ? bytesOf(prevNode) : 0);
-  const cursor: Cursor = { bytes: Buffer.allocUnsafe(sizeBytes), offset: 0, isBad: false };
+  const cursor: Cursor = { bytes: Buffer.allocUnsafe(sizeBytes), offset: 0, isMalformed: false };
   const prevFlag = prevNode === undefined ? 0 : EventFlag.hasPrev;
   putByte(cursor, V2_ACTIONS.indexOf(event.action));
   putByte(cursor, prevFlag | (event.isRefresh ? EventFlag.isRefresh : 0));
@@ -63,7 +63,7 @@ function encode(event: V2Event): Buffer {
  * @returns undefined if the encoding is invalid
  */
 export function decodeV2Event(bytes: Buffer): V2Event | undefined {
-  const cursor: Cursor = { bytes, offset: 0, isBad: false };
+  const cursor: Cursor = { bytes, offset: 0, isMalformed: false };
   const event = takeEvent(cursor);
   return cursor.offset === bytes.length ? event : undefined;
 }
@@ -78,7 +78,7 @@ export function visitV2Events(
   bytes: Buffer,
   visit: (event: V2Event, record: Buffer) => void,
 ): boolean {
-  const cursor: Cursor = { bytes, offset: 0, isBad: false };
+  const cursor: Cursor = { bytes, offset: 0, isMalformed: false };
   do {
     const start = cursor.offset;
     const event = takeEvent(cursor);
@@ -94,7 +94,7 @@ function takeEvent(cursor: Cursor): V2Event | undefined {
   const timeMs = takeCounter(cursor);
   const node = takeNode(cursor, 1);
   const prevNode = (flags & EventFlag.hasPrev) === 0 ? undefined : takeNode(cursor, 1);
-  if (cursor.isBad || action === undefined || flags > 3) return undefined;
+  if (cursor.isMalformed || action === undefined || flags > 3) return undefined;
   return { action, timeMs, node, prevNode, isRefresh: (flags & EventFlag.isRefresh) !== 0 };
 }
 
@@ -129,18 +129,18 @@ function putNode(cursor: Cursor, node: V2Node): void {
   cursor.offset += 2 + keyBytes;
   if (expirationMs !== undefined) putCounter(cursor, expirationMs);
   if (value !== undefined) {
-    putWord(cursor, value.length);
+    putUint32(cursor, value.length);
     bytes.set(value, cursor.offset);
     cursor.offset += value.length;
   }
   if (nodes === undefined) return;
-  putWord(cursor, nodes.length);
+  putUint32(cursor, nodes.length);
   for (const child of nodes) putNode(cursor, child);
 }
 
 function takeNode(cursor: Cursor, depth: number): V2Node {
   const flags = takeByte(cursor);
-  if (flags > 15 || depth > DEPTH_MAX) cursor.isBad = true;
+  if (flags > 15 || depth > DEPTH_MAX) cursor.isMalformed = true;
   const modifiedIndex = takeCounter(cursor);
   const createdIndex = takeCounter(cursor);
   const key = takeText(cursor, takeNumber(cursor, 2));
@@ -158,9 +158,9 @@ function takeNode(cursor: Cursor, depth: number): V2Node {
 
 function takeNodes(cursor: Cursor, depth: number): V2Node[] {
   const count = takeNumber(cursor, 4);
-  if (count * NODE_HEAD_BYTES > cursor.bytes.length - cursor.offset) cursor.isBad = true;
+  if (count * NODE_HEAD_BYTES > cursor.bytes.length - cursor.offset) cursor.isMalformed = true;
   const nodes: V2Node[] = [];
-  while (!cursor.isBad && nodes.length < count) nodes.push(takeNode(cursor, depth + 1));
+  while (!cursor.isMalformed && nodes.length < count) nodes.push(takeNode(cursor, depth + 1));
   return nodes;
 }
 
@@ -169,7 +169,7 @@ function putByte(cursor: Cursor, value: number): void {
   cursor.offset += 1;
 }
 
-function putWord(cursor: Cursor, value: number): void {
+function putUint32(cursor: Cursor, value: number): void {
   const { bytes, offset } = cursor;
   bytes[offset] = value >>> 24;
   bytes[offset + 1] = value >>> 16;
@@ -179,8 +179,8 @@ function putWord(cursor: Cursor, value: number): void {
 }
 
 function putCounter(cursor: Cursor, value: number): void {
-  putWord(cursor, Math.floor(value / HIGH));
-  putWord(cursor, value >>> 0);
+  putUint32(cursor, Math.floor(value / HIGH));
+  putUint32(cursor, value >>> 0);
 }
 
 function takeByte(cursor: Cursor): number {
@@ -198,7 +198,7 @@ function takeNumber(cursor: Cursor, sizeBytes: number): number {
 
 function takeCounter(cursor: Cursor): number {
   const high = takeNumber(cursor, 4);
-  if (high > HIGH_MAX) cursor.isBad = true;
+  if (high > HIGH_MAX) cursor.isMalformed = true;
   return high * HIGH + takeNumber(cursor, 4);
 }
 
@@ -208,14 +208,14 @@ function takeBytes(cursor: Cursor, sizeBytes: number): Buffer {
 
 function takeText(cursor: Cursor, sizeBytes: number): string {
   const text = readText(cursor.bytes, advance(cursor, sizeBytes), cursor.offset);
-  if (text === undefined) cursor.isBad = true;
+  if (text === undefined) cursor.isMalformed = true;
   return text ?? '';
 }
 
 /** Advances by `sizeBytes`, or sets `isBad` if too few bytes remain. Returns the old offset. */
 function advance(cursor: Cursor, sizeBytes: number): number {
   const { bytes, offset } = cursor;
-  if (offset + sizeBytes > bytes.length) cursor.isBad = true;
-  if (!cursor.isBad) cursor.offset += sizeBytes;
+  if (offset + sizeBytes > bytes.length) cursor.isMalformed = true;
+  if (!cursor.isMalformed) cursor.offset += sizeBytes;
   return offset;
 }

@@ -61,7 +61,7 @@ import { ReadAhead } from './writes/read-ahead.ts';
 import {
   endNamedSession,
   findSession,
-  isAnswered,
+  hasCachedResponse,
   listSessions,
   once,
   openSession,
@@ -77,8 +77,8 @@ export type { SnapshotReader, SnapshotWriter, Store } from '../../include/kvstor
  * Opens the store in `home` (createLmdbHome, or an in-memory disk in tests). A new store is empty.
  * @param limits overridden by tests
  */
-export async function openStore(home: StoreLocation, limits = STORE_LIMITS): Promise<Store> {
-  const store = new OpenStore(home, loadState(await home.open(), home.path, limits));
+export async function openStore(location: StoreLocation, limits = STORE_LIMITS): Promise<Store> {
+  const store = new OpenStore(location, loadState(await location.open(), location.path, limits));
   const change = <T>(run: () => T): T => store.halt.change(run);
   return {
     put: (request) => change(() => store.put(request)),
@@ -114,7 +114,7 @@ export async function openStore(home: StoreLocation, limits = STORE_LIMITS): Pro
       sharesRevision: () => store.state.deletions.some(({ sharesRevision }) => sharesRevision),
       touches: (keys) => touches(store.state, keys),
       touchesLease: (id) => touchesLease(store.state, id),
-      hasCachedResponse: (mark) => isAnswered(store.state, mark),
+      hasCachedResponse: (mark) => hasCachedResponse(store.state, mark),
       step: () => store.deleteStep(),
       takeFinished: () => store.takeEndedDeletions(),
     },
@@ -140,7 +140,7 @@ export async function openStore(home: StoreLocation, limits = STORE_LIMITS): Pro
     size: () => store.state.map.size(),
     corruption: () => store.state.map.corruption(),
     scrub: (place) => store.state.map.scrub(place),
-    confirm: () => home.confirm(),
+    confirm: () => location.confirm(),
     isHalted: () => store.halt.isHalted,
     keyCount: () => store.state.keyCount,
     hash: () => store.hash(),
@@ -156,7 +156,7 @@ class OpenStore {
   readonly planner = new TxnPlanner();
   compactedCount = 0;
   readonly v2: StoreV2;
-  readonly #home: StoreLocation;
+  readonly #location: StoreLocation;
   /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
   /** The most recent snapshot installation, finished or in progress. */
@@ -172,8 +172,8 @@ class OpenStore {
   #isIncomingComplete = false;
   #importSteps: Promise<unknown> = Promise.resolve();
 
-  constructor(home: StoreLocation, state: StoreState) {
-    this.#home = home;
+  constructor(location: StoreLocation, state: StoreState) {
+    this.#location = location;
     this.state = state;
     this.durableIndex = state.applied.index;
     this.watches = createWatchHub(() => this.state);
@@ -276,8 +276,8 @@ class OpenStore {
       if (pending === undefined) break;
       await pending;
     }
-    const damage = this.state.map.corruption();
-    if (damage !== undefined) throw damage;
+    const corruption = this.state.map.corruption();
+    if (corruption !== undefined) throw corruption;
     const views: ByteMapSnapshot[] = [];
     await this.#beginFlush(async () => {
       views.push(await this.state.map.snapshot());
@@ -310,7 +310,7 @@ class OpenStore {
 
   async #beginImport(): Promise<SnapshotWriter> {
     await this.#dropIncoming();
-    const fill = await this.#home.createIncoming();
+    const fill = await this.#location.createIncoming();
     this.#incoming = fill;
     const stream = new SnapshotImport(fill);
     return {
@@ -343,10 +343,10 @@ class OpenStore {
     this.#closeExports();
     await incoming.close();
     await this.state.map.close();
-    await this.#home.installIncoming();
+    await this.#location.installIncoming();
     this.planner.clear();
     const replaced = this.state;
-    this.state = loadState(await this.#home.open(), this.#home.path, replaced.limits);
+    this.state = loadState(await this.#location.open(), this.#location.path, replaced.limits);
     inferDowngrade(this.state, replaced);
     this.durableIndex = this.state.applied.index;
     this.#dirtySinceMs = undefined;
@@ -364,7 +364,7 @@ class OpenStore {
       this.#closeExports();
       await this.#incoming?.close();
       await this.state.map.close();
-      await this.#home.confirm();
+      await this.#location.confirm();
     }
   }
 
@@ -404,6 +404,6 @@ class OpenStore {
     this.#incoming = undefined;
     this.#isIncomingComplete = false;
     await incoming.close();
-    await this.#home.discardIncoming();
+    await this.#location.discardIncoming();
   }
 }

@@ -126,9 +126,9 @@ async function startRun(
   });
   const running = member;
   let stopped: Promise<void> | undefined;
-  const stop = (how?: StopOptions, onClosed?: () => void): Promise<void> => {
+  const stop = (stopOptions?: StopOptions, onClosed?: () => void): Promise<void> => {
     runtime.stop();
-    stopped ??= stopNode(running, network, storage, how, onClosed);
+    stopped ??= stopNode(running, network, storage, stopOptions, onClosed);
     return stopped;
   };
   network.attach(member);
@@ -287,9 +287,9 @@ async function stopNode(
   member.stop();
   await network.close();
   const { store, wal, directory } = storage;
-  const cutLog = member.isInstalling ? undefined : planRollback(member.raft, store, wal);
-  await closeStorage(storage, cutLog, () => {
-    if (cutLog !== undefined && wal.pendingBytes === 0) directory.saveFormat(false);
+  const truncateLog = member.isInstalling ? undefined : planRollback(member.raft, store, wal);
+  await closeStorage(storage, truncateLog, () => {
+    if (truncateLog !== undefined && wal.pendingBytes === 0) directory.saveFormat(false);
     onClosed();
   });
   log.info('node stopped', {});

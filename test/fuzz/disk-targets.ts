@@ -87,7 +87,7 @@ const payload: Target = {
       blankSectors: 0,
     };
     const fault = replayGroup(replay, header, bytes, 1);
-    assert(fault === undefined || fault.why !== '', 'a fault says why');
+    assert(fault === undefined || fault.reason !== '', 'a fault says why');
     return fault === undefined;
   },
 };
@@ -117,7 +117,7 @@ const segment: Target = {
       const replay = createReplay(HARD_STATE, INITIAL);
       const extent = readGroups(bytes, head, PATH, (header, records, offset) => {
         const fault = replayGroup(replay, header, records, head.firstIndex);
-        if (fault !== undefined) throw logCorruptFault(PATH, offset + fault.offset, fault.why);
+        if (fault !== undefined) throw logCorruptFault(PATH, offset + fault.offset, fault.reason);
       });
       checkTail(bytes, head, PATH, extent);
     }, [NodeFault]),

@@ -215,8 +215,8 @@ class Twin {
 }
 
 function revisionUnderWay(result: unknown): number | undefined {
-  const isUnderWay = typeof result === 'object' && result !== null && 'isUnderWay' in result;
-  return isUnderWay && 'revision' in result ? Number(result.revision) : undefined;
+  const isInProgress = typeof result === 'object' && result !== null && 'isInProgress' in result;
+  return isInProgress && 'revision' in result ? Number(result.revision) : undefined;
 }
 
 function revisionOfDeletion(result: unknown): number | undefined {
@@ -240,7 +240,10 @@ t.test(
     for (let seed = 1; seed <= 40; seed += 1) {
       const random = createRandom(seed);
       const model = new StoreModel();
-      const answers = { answersBytesMax: 50 + random.below(500), answersMax: 2 + random.below(9) };
+      const answers = {
+        responsesBytesMax: 50 + random.below(500),
+        responsesMax: 2 + random.below(9),
+      };
       const limits = { ...smallLimits(random), ...answers };
       const boundAt = random.below(300);
       const eager = await openStore(createMemoryHome(), limits);

@@ -13,7 +13,7 @@ export type PasswordJob =
   | { readonly password: string; readonly hash: string };
 
 /** A job's result: the hash, or whether the password matches. */
-export type PasswordResult = { readonly number: number; readonly answer: string | boolean };
+export type PasswordResult = { readonly number: number; readonly result: string | boolean };
 
 /** The thread's nice value. It leaves the thread about a tenth of a busy CPU. */
 const LOW_PRIORITY = 10;
@@ -38,8 +38,8 @@ let isLowPriority = false;
 
 parentPort?.on('message', ({ number, order }: { number: number; order: PasswordJob }) => {
   countJob(clock.nowMs());
-  const answer: PasswordResult = { number, answer: runJob(order) };
-  parentPort?.postMessage(answer);
+  const result: PasswordResult = { number, result: runJob(order) };
+  parentPort?.postMessage(result);
 });
 
 function runJob(order: PasswordJob): string | boolean {

@@ -23,7 +23,7 @@ export const BCRYPT_COST_MAX = 31;
 const IDLE_MS = 10_000;
 
 type PendingJob = {
-  readonly resolve: (answer: string | boolean) => void;
+  readonly resolve: (result: string | boolean) => void;
   readonly reject: (error: Error) => void;
 };
 
@@ -77,20 +77,20 @@ export class Passwords {
 
   #start(): Worker {
     const worker = startThread(new URL('./password-thread.ts', import.meta.url), { execArgv: [] });
-    worker.on('message', (answer: PasswordResult) => this.#settle(worker, answer));
+    worker.on('message', (result: PasswordResult) => this.#settle(worker, result));
     worker.on('error', (error) => this.#fail(error));
     this.#worker = worker;
     return worker;
   }
 
-  #settle(worker: Worker, { number, answer }: PasswordResult): void {
+  #settle(worker: Worker, { number, result }: PasswordResult): void {
     const waiting = this.#waiting.get(number);
     this.#waiting.delete(number);
     if (this.#waiting.size === 0) {
       worker.unref();
       this.#idleTimer = setTimeout(() => void this.close(), IDLE_MS).unref();
     }
-    waiting?.resolve(answer);
+    waiting?.resolve(result);
   }
 
   #fail(error: Error): void {

@@ -102,7 +102,7 @@ export async function importEtcdDatabase(
   state.revision = Math.max(1, scheduledCompaction, counts.revision);
   state.keyCount = counts.keyCount;
   state.tombstoneCount = counts.tombstoneCount;
-  state.outsized = counts.outsized.count(map, state.revision);
+  state.oversized = counts.oversized.count(map, state.revision);
   state.applied = { ...state.applied, index: indexOf(meta), term: Math.max(1, meta.term) };
   // etcd's keys may have any length.
   saveClusterVersion(map, LONG_KEYS_VERSION);
@@ -203,7 +203,7 @@ class Importer {
       const database = open();
       await this.#importLeases(database);
       await this.#importRevisions(database);
-      return { revision, keyCount, tombstoneCount, outsized: this.#oversized };
+      return { revision, keyCount, tombstoneCount, oversized: this.#oversized };
     } finally {
       for (const sorter of [this.#steps, this.#sinks.before, this.#sinks.leased]) sorter.close();
     }

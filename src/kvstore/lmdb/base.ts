@@ -154,9 +154,9 @@ class LmdbBase implements MapBase {
     return this.#size;
   };
 
-  readonly damage = (): StoreCorruption | undefined => this.#corruptions.first;
+  readonly corruption = (): StoreCorruption | undefined => this.#corruptions.first;
   readonly scrub: MapBase['scrub'] = (place) => scrubLeaf(this.#path, place, this.#corruptions);
-  readonly noteDamage = (what: string): StoreCorruption => this.#corruptions.corruption(what);
+  readonly recordCorruption = (what: string): StoreCorruption => this.#corruptions.corruption(what);
 
   readonly close = async (): Promise<void> => {
     this.#view.close();

@@ -39,10 +39,10 @@ export type MapBase = {
   readonly snapshot: () => ByteMapSnapshot;
   readonly size: () => StoreSize;
   /** As ByteMap.damage. */
-  readonly damage: () => StoreCorruption | undefined;
+  readonly corruption: () => StoreCorruption | undefined;
   /** As ByteMap.scrub. Must not be called while a write is in flight. */
   readonly scrub: ByteMap['scrub'];
-  /** As ByteMap.noteDamage. */
-  readonly noteDamage: (what: string) => StoreCorruption;
+  /** As ByteMap.recordCorruption. */
+  readonly recordCorruption: (what: string) => StoreCorruption;
   readonly close: () => Promise<void>;
 };

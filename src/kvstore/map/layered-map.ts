@@ -58,9 +58,9 @@ export function createLayeredMap(base: MapBase): ByteMap {
     flush: () => map.flush(),
     snapshot: () => map.snapshot(),
     size: () => map.size(),
-    corruption: () => base.damage(),
+    corruption: () => base.corruption(),
     scrub: (place) => map.scrub(place),
-    recordCorruption: (what) => base.noteDamage(what),
+    recordCorruption: (what) => base.recordCorruption(what),
     close: () => map.close(),
   };
 }

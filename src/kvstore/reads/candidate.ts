@@ -105,10 +105,10 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
   const { keyRecord, modRevision } = candidate;
   assert(keyRecord !== undefined, 'a candidate has either its value or its key record');
   const isFirst = headSub(keyRecord) === 0;
-  candidate.value = isFirst ? state.recent.get(modRevision) : undefined;
+  candidate.value = isFirst ? state.valueCache.get(modRevision) : undefined;
   if (candidate.value === undefined) {
     candidate.value = storedValue(newestRevision(state, keyRecord));
-    if (isFirst) state.recent.add(modRevision, candidate.value);
+    if (isFirst) state.valueCache.add(modRevision, candidate.value);
   }
   return candidate.value;
 }

@@ -1,7 +1,7 @@
 /**
  * Tracks the data that members below LONG_KEYS_VERSION cannot accept: keys longer than
  * OLD_KEY_BYTES_MAX and pairs larger than REQUEST_BYTES_MAX. Once any has been written, a Meta
- * record holds the three counters of Outsized, in the order of its fields.
+ * record holds the three fields of OversizedCounts, in order.
  */
 
 import { type ByteMap, Table } from '../../../include/kvstore.ts';

@@ -79,7 +79,7 @@ export function decodeResponse(bytes: Buffer): WriteResponse {
     case ResponseKind.DeleteRange:
       return { revision, deleted: reader.counter(), prevKvs: reader.pairs() };
     case ResponseKind.InProgress:
-      return { revision, isUnderWay: true };
+      return { revision, isInProgress: true };
     case ResponseKind.V2:
       return { revision, v2: readV2(reader) };
     case ResponseKind.LeaseGrant:
@@ -106,7 +106,7 @@ function writeResponse(response: WriteResponse): void {
     writeTxn(response);
   } else if ('v2' in response) {
     writeV2(response);
-  } else if ('isUnderWay' in response) {
+  } else if ('isInProgress' in response) {
     writeHead(ResponseKind.InProgress, response.revision);
     writer.counter(0);
     writer.word(0);

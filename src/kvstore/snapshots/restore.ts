@@ -61,15 +61,15 @@ export function fillFromSnapshot(chunks: AsyncIterable<Buffer>, hash: number): F
  * @throws KvorumError, StoreError (as a rejection) if the snapshot is corrupt or the disk fails
  */
 export async function restoreStore(
-  home: StoreLocation,
+  location: StoreLocation,
   fill: FillStore,
   changes: SnapshotChanges,
 ): Promise<RestoredStore> {
-  const incoming = await home.createIncoming();
+  const incoming = await location.createIncoming();
   let restored: RestoredStore;
   try {
-    const map = await fill(incoming, home.path);
-    const state = loadState(map, home.path);
+    const map = await fill(incoming, location.path);
+    const state = loadState(map, location.path);
     const { index, term } = state.applied;
     state.applied = { index, term, configuration: changes.configuration };
     state.revision += changes.bumpRevision;
@@ -82,6 +82,6 @@ export async function restoreStore(
   } finally {
     await incoming.close();
   }
-  await home.installIncoming();
+  await location.installIncoming();
   return restored;
 }

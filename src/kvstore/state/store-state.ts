@@ -44,7 +44,7 @@ export type StoreState = {
   readonly map: ByteMap;
   readonly arena: Arena;
   /** Cache of the values that range reads fetched. */
-  readonly recent: ValueCache;
+  readonly valueCache: ValueCache;
   /** Cache of the remaining key counts of paginated lists. */
   readonly counts: CountCache;
   /** The newest revision. An empty store is at 1. */
@@ -74,7 +74,7 @@ export type StoreState = {
   /** Whether the cluster is being downgraded (records/cluster-version.ts). */
   isDowngrading: boolean;
   /** Counters of the oversized data that an older release cannot accept. */
-  outsized: OversizedCounts;
+  oversized: OversizedCounts;
   readonly limits: StoreLimits;
   /** The last entry applied. */
   applied: AppliedPosition;
@@ -92,8 +92,8 @@ export type StoreLimits = {
   /** Bytes of values that one transaction may copy: the same on all members. */
   readonly txnCopiedBytesMax: number;
   /** Limits on the cached responses of all sessions: the same on all members. */
-  readonly answersBytesMax: number;
-  readonly answersMax: number;
+  readonly responsesBytesMax: number;
+  readonly responsesMax: number;
   /** Limits on the v2 event history: the same on all members. */
   readonly v2HistoryEventsMax: number;
   readonly v2HistoryBytesMax: number;
@@ -116,8 +116,8 @@ export const STORE_LIMITS: StoreLimits = {
   deleteAtOnceKeysMax: DELETE_AT_ONCE_KEYS_MAX,
   deleteStepKeysMax: DELETE_STEP_KEYS_MAX,
   txnCopiedBytesMax: TXN_COPIED_BYTES_MAX,
-  answersBytesMax: ALL_RESPONSES_BYTES_MAX,
-  answersMax: ALL_RESPONSES_MAX,
+  responsesBytesMax: ALL_RESPONSES_BYTES_MAX,
+  responsesMax: ALL_RESPONSES_MAX,
   v2HistoryEventsMax: V2_HISTORY_EVENTS_MAX,
   v2HistoryBytesMax: V2_HISTORY_BYTES_MAX,
   responseBytesMax: RANGE_BYTES_MAX,
@@ -165,12 +165,12 @@ export function loadState(
   if (auth === undefined) throw malformed(path, 'user or role records');
   const v2 = loadV2(map, limits);
   if (v2 === undefined) throw malformed(path, 'v2 records');
-  const outsized = loadOversized(map);
-  if (outsized === undefined) throw malformed(path, 'counts of oversized records');
+  const oversized = loadOversized(map);
+  if (oversized === undefined) throw malformed(path, 'counts of oversized records');
   return {
     map,
     arena: new Arena({ keepsLarge: true }),
-    recent: new ValueCache(),
+    valueCache: new ValueCache(),
     counts: new CountCache(),
     revision: 1,
     compactRevision: NEVER_COMPACTED,
@@ -186,7 +186,7 @@ export function loadState(
     alarms,
     clusterVersion: loadClusterVersion(map),
     isDowngrading: loadDowngrade(map),
-    outsized,
+    oversized,
     limits,
     applied: NOTHING_APPLIED,
     hasOpenEffects: false,
@@ -213,7 +213,7 @@ export function saveState(state: StoreState): void {
   assert(!state.hasOpenEffects, 'every effect belongs to an applied entry before it is flushed');
   saveSessions(state.sessions, state.map, state.arena, 0);
   saveV2(state);
-  saveOversized(state.map, state.outsized);
+  saveOversized(state.map, state.oversized);
   state.map.put(Table.Meta, STATE_KEY, encodeState(state));
 }
 
@@ -251,7 +251,7 @@ export function decodeState(
   StoreState,
   | 'map'
   | 'arena'
-  | 'recent'
+  | 'valueCache'
   | 'counts'
   | 'sessions'
   | 'auth'
@@ -260,7 +260,7 @@ export function decodeState(
   | 'alarms'
   | 'clusterVersion'
   | 'isDowngrading'
-  | 'outsized'
+  | 'oversized'
   | 'limits'
   | 'hasOpenEffects'
   | 'awaitedCompaction'

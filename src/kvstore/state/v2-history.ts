@@ -39,7 +39,7 @@ export type V2HistoryLimits = {
 };
 
 /** In-memory summary of an event: which path it affects, and where it is stored. */
-export type RecentEvent = {
+export type RetainedEvent = {
   readonly key: string;
   /** Whether the event removed a directory and its contents. */
   readonly isDirectoryRemoved: boolean;
@@ -59,7 +59,7 @@ export type V2History = {
   /** Bytes of the events kept. */
   keptBytes: number;
   /** The events kept, by their indexes. */
-  readonly recent: NumberTable<RecentEvent>;
+  readonly retained: NumberTable<RetainedEvent>;
   /** The index of the newest event written to the map. */
   savedIndex: number;
   /** The events of the last block while it is not full, and their bytes. */
@@ -76,12 +76,12 @@ export type HistoryState = {
 
 /** Creates an empty history. */
 export function createHistory(): V2History {
-  const recent = new NumberTable<RecentEvent>();
+  const retained = new NumberTable<RetainedEvent>();
   return {
     index: 0,
     oldestIndex: 1,
     keptBytes: 0,
-    recent,
+    retained,
     savedIndex: 0,
     openBlock: [],
     openBlockBytes: 0,
@@ -138,7 +138,7 @@ export function saveHistory({ map, v2 }: HistoryState): void {
 
 /** Returns the retained event with this index. */
 export function eventAt({ map, v2 }: HistoryState, index: number): V2Event {
-  const { block, offset, sizeBytes } = recentAt(v2, index);
+  const { block, offset, sizeBytes } = retainedAt(v2, index);
   const record =
     block === openBlockIndex(v2)
       ? v2.openBlock[index - block]
@@ -186,7 +186,7 @@ function appendToBlock(
   const { key } = node;
   const isDirectoryRemoved = node.isDirectory && (action === 'delete' || action === 'expire');
   history.index += 1;
-  history.recent.set(history.index, {
+  history.retained.set(history.index, {
     key,
     isDirectoryRemoved,
     isRefresh,
@@ -202,18 +202,18 @@ function appendToBlock(
 function evictOldest({ map, v2, limits }: HistoryState): void {
   while (
     v2.oldestIndex < v2.index &&
-    (v2.recent.size > limits.v2HistoryEventsMax || v2.keptBytes > limits.v2HistoryBytesMax)
+    (v2.retained.size > limits.v2HistoryEventsMax || v2.keptBytes > limits.v2HistoryBytesMax)
   ) {
-    const { block, sizeBytes } = recentAt(v2, v2.oldestIndex);
+    const { block, sizeBytes } = retainedAt(v2, v2.oldestIndex);
     v2.keptBytes -= sizeBytes;
-    v2.recent.delete(v2.oldestIndex);
+    v2.retained.delete(v2.oldestIndex);
     v2.oldestIndex += 1;
-    if (recentAt(v2, v2.oldestIndex).block !== block) map.delete(Table.V2, keyOf(block));
+    if (retainedAt(v2, v2.oldestIndex).block !== block) map.delete(Table.V2, keyOf(block));
   }
 }
 
-function recentAt({ recent }: V2History, index: number): RecentEvent {
-  const event = recent.get(index);
+function retainedAt({ retained }: V2History, index: number): RetainedEvent {
+  const event = retained.get(index);
   assert(event !== undefined, 'the v2 event history has no gap', index);
   return event;
 }

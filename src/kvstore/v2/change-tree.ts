@@ -105,14 +105,14 @@ function writeNewNode(
   if (before === undefined) {
     const missing = missingAncestors(state, path);
     if (!Array.isArray(missing)) return missing;
-    const made = {
+    const created = {
       isDirectory: true,
       modifiedIndex: index,
       createdIndex: index,
       expirationMs: 0,
       value: NO_VALUE,
     };
-    for (const directory of missing) replaceNode(state, directory, undefined, made);
+    for (const directory of missing) replaceNode(state, directory, undefined, created);
   }
   const kept = before !== undefined && isRefresh ? before.value : request.value;
   const value = isDirectory ? NO_VALUE : kept;

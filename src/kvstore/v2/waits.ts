@@ -20,7 +20,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { eventAt, type RecentEvent } from '../state/v2-history.ts';
+import { eventAt, type RetainedEvent } from '../state/v2-history.ts';
 import { parentOf } from './tree.ts';
 
 /** A waiting client and its request. */
@@ -131,9 +131,9 @@ function findEvents(state: StoreState, request: V2WaitRequest): V2Response {
   const events: V2Event[] = [];
   let leftBytes = Math.min(V2_RESPONSE_BYTES_MAX, state.limits.responseBytesMax);
   for (let index = fromIndex; index <= v2.index && events.length < eventsMax; index += 1) {
-    const recent = v2.recent.get(index);
-    if (recent === undefined || !matches(request, recent)) continue;
-    leftBytes -= recent.sizeBytes;
+    const retained = v2.retained.get(index);
+    if (retained === undefined || !matches(request, retained)) continue;
+    leftBytes -= retained.sizeBytes;
     if (leftBytes < 0 && events.length > 0) break;
     events.push(eventAt(state, index));
   }
@@ -143,7 +143,7 @@ function findEvents(state: StoreState, request: V2WaitRequest): V2Response {
 /** Returns whether a past event matches a wait, or removed an ancestor of the wait's path. */
 function matches(
   request: V2WaitRequest,
-  { key, isRefresh, isDirectoryRemoved }: RecentEvent,
+  { key, isRefresh, isDirectoryRemoved }: RetainedEvent,
 ): boolean {
   if (isRefresh) return false;
   return coversKey(request, key) || (isDirectoryRemoved && request.path.startsWith(`${key}/`));

@@ -75,7 +75,7 @@ export function createWatchHub(state: () => StoreState): StoreWatches {
     open: (sink) => hub.open(sink),
     notify: () => hub.notify(),
     catchUp: () => hub.catchUp(),
-    notifyProgress: () => hub.tellProgress(),
+    notifyProgress: () => hub.notifyProgress(),
     endAll: (code) => hub.endAll(code),
     counts: () => hub.counts(),
     storeReplaced: () => hub.storeReplaced(),
@@ -167,7 +167,7 @@ class Hub {
     return isLate || this.#lagging.count > 0 || this.#due.count > 0 || this.#closing.size > 0;
   }
 
-  tellProgress(): void {
+  notifyProgress(): void {
     this.#progress.begin();
     this.#progress.step(this.#live);
   }

@@ -57,7 +57,7 @@ export function deleteRange(
   const found = findKeys(state, request, deleteAtOnceKeysMax + 1);
   if (!isSingleKey(request) && isMany(found, deleteAtOnceKeysMax)) {
     const { from, to } = boundsOf(request);
-    return { revision: begin(state, { from, to, lease: 0n }, request.prevKv), isUnderWay: true };
+    return { revision: begin(state, { from, to, lease: 0n }, request.prevKv), isInProgress: true };
   }
   const write = beginWrite(state);
   const prevKvs = deleteFound(write, found, request.prevKv, responseBytesMax);

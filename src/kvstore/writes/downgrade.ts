@@ -46,7 +46,7 @@ export function downgrade(
     if (version < sinceVersion(FrameType.Auth)) dropAuth(state);
     if (version < sinceVersion(FrameType.V2Write)) dropV2(state);
     if (version < LONG_KEYS_VERSION) {
-      state.outsized = noOversized();
+      state.oversized = noOversized();
       dropOversized(state.map);
     }
     if (version < RESPONSE_LIMITS_VERSION) downgradeSessions(state);

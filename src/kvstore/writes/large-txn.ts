@@ -140,7 +140,7 @@ function keysLeftAfterRange(
     boundsOf(keys),
     COUNTS_PER_KEY * (keysMax + 1),
   );
-  const mayHaveLongKeys = count > 0 && state.outsized.longCount > 0;
+  const mayHaveLongKeys = count > 0 && state.oversized.longCount > 0;
   return rest !== undefined || mayHaveLongKeys ? -1 : keysMax - count;
 }
 
@@ -152,10 +152,10 @@ export function scratchState(state: StoreState): StoreState {
   return {
     ...state,
     map: createScratchMap(state.map),
-    recent: new ValueCache(),
+    valueCache: new ValueCache(),
     counts: new CountCache(),
     deletions: [...state.deletions],
-    outsized: { ...state.outsized },
+    oversized: { ...state.oversized },
   };
 }
 

@@ -19,18 +19,18 @@ export function countOversized(
   known: Buffer | undefined,
   value: Buffer | undefined,
 ): void {
-  const { outsized } = state;
+  const { oversized } = state;
   const isLarge = value !== undefined && key.length + value.length > REQUEST_BYTES_MAX;
   if (key.length > OLD_KEY_BYTES_MAX) {
-    outsized.longCount += Number(value !== undefined) - Number(known !== undefined);
+    oversized.longCount += Number(value !== undefined) - Number(known !== undefined);
   } else {
-    if (!isLarge && outsized.largeCount === 0) return;
+    if (!isLarge && oversized.largeCount === 0) return;
     const wasLarge = known !== undefined && isLargeNow(state, key, known);
     if (!isLarge && !wasLarge) return;
-    outsized.largeCount += Number(isLarge) - Number(wasLarge);
+    oversized.largeCount += Number(isLarge) - Number(wasLarge);
   }
   // A deletion step may run after writes with newer revisions.
-  outsized.newestMain = Math.max(outsized.newestMain, main);
+  oversized.newestMain = Math.max(oversized.newestMain, main);
 }
 
 function isLargeNow(state: StoreState, key: Buffer, known: Buffer): boolean {
@@ -41,7 +41,7 @@ function isLargeNow(state: StoreState, key: Buffer, known: Buffer): boolean {
  * Returns whether oversized data exists now or at any readable revision. Compacted data counts as
  * gone even if it is not swept yet, because the sweep's progress differs between members.
  */
-export function hasOversized({ outsized, compactRevision }: StoreState): boolean {
-  const { longCount, largeCount, newestMain } = outsized;
+export function hasOversized({ oversized, compactRevision }: StoreState): boolean {
+  const { longCount, largeCount, newestMain } = oversized;
   return longCount > 0 || largeCount > 0 || (newestMain > 0 && newestMain >= compactRevision);
 }

@@ -144,8 +144,8 @@ export function once(
   if (sequence - session.acknowledged > SESSION_RESPONSES_MAX) return ErrorCode.SessionFull;
 
   const response = apply();
-  const isUnderWay = typeof response === 'object' && 'isUnderWay' in response;
-  cacheResponse(state, session, sequence, isUnderWay ? linkDeletion(state, mark) : response);
+  const isInProgress = typeof response === 'object' && 'isInProgress' in response;
+  cacheResponse(state, session, sequence, isInProgress ? linkDeletion(state, mark) : response);
   changedBlocks.add(blockOf(sequence));
   if (limitsResponses(state)) enforceResponseLimits(state);
   return response;
@@ -161,7 +161,7 @@ function limitsResponses({ clusterVersion }: StoreState): boolean {
  */
 function enforceResponseLimits({ sessions, limits }: StoreState): void {
   const { open, order } = sessions;
-  while (order.sizeBytes > limits.answersBytesMax) {
+  while (order.sizeBytes > limits.responsesBytesMax) {
     const oldest = oldestLarge(order);
     if (oldest === undefined) break;
     const session = open.get(oldest.session);
@@ -170,7 +170,7 @@ function enforceResponseLimits({ sessions, limits }: StoreState): void {
     evictResponse(order, oldest);
     markChanged(sessions, oldest.session).add(blockOf(oldest.sequence));
   }
-  while (order.count > limits.answersMax) {
+  while (order.count > limits.responsesMax) {
     assert(order.oldest !== undefined, 'the response cache holds every response that it counts');
     endSession(sessions, order.oldest.session);
   }
@@ -189,11 +189,11 @@ function linkDeletion(
   if (deletion.hasPrevKvs) return ErrorCode.AnswerForgotten;
   deletion.session = session;
   deletion.sequence = sequence;
-  return { revision: deletion.main, isUnderWay: true };
+  return { revision: deletion.main, isInProgress: true };
 }
 
 /** Returns whether `once` would respond to a write without applying it. */
-export function isAnswered({ sessions }: StoreState, mark: SessionMark): boolean {
+export function hasCachedResponse({ sessions }: StoreState, mark: SessionMark): boolean {
   const session = sessions.open.get(mark.session);
   if (session === undefined) return true;
   return mark.sequence <= session.acknowledged || session.responses.has(mark.sequence);

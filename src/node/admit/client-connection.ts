@@ -328,7 +328,7 @@ function serveV2Waits(member: Member, connection: Connection): ClientV2Waits {
   const { writer } = connection;
   return new ClientV2Waits(member, {
     isFull: () => connection.queuedBytes >= WATCH_QUEUED_BYTES_MAX,
-    deliver: (watchId, answer) => writeV2WaitResult(writer, watchId, answer),
+    deliver: (watchId, result) => writeV2WaitResult(writer, watchId, result),
     cancelled: (watchId, code) =>
       writeWatchCancelled(writer, watchId, { code, compactRevision: 0 }),
   });

@@ -343,7 +343,7 @@ export class Applier {
     const command = unwrapCommand(logged);
     if (typeof result === 'number') {
       responder.reject(id, result, undefined);
-    } else if ('isUnderWay' in result) {
+    } else if ('isInProgress' in result) {
       this.#deletions.push({ revision: result.revision, proposal });
       return false;
     } else if (command.type === FrameType.Compact && this.#awaitsRemoval(command.body)) {

@@ -106,15 +106,15 @@ export function withDiskFullRetry(disk: Disk, diskRetry: DiskFullRetry): Disk {
   return {
     ...disk,
     create: (path, done) => {
-      let made = -1;
+      let createdFile = -1;
       diskRetry.run(
         (settled) => {
           disk.create(path, (error, file) => {
-            made = file;
+            createdFile = file;
             settled(error);
           });
         },
-        (error) => done(error, made),
+        (error) => done(error, createdFile),
       );
     },
     write: (file, chunks, offset, done) => {

@@ -119,8 +119,8 @@ export class Jwt {
     const { jwtVerify } = await import('jose');
     const key = this.#keys.verifying;
     const algorithms = [this.#settings.signMethod];
-    const how = { algorithms, currentDate: new Date(wallMs), requiredClaims: ['exp'] };
-    const found = await jwtVerify(token, key, how).catch(() => undefined);
+    const options = { algorithms, currentDate: new Date(wallMs), requiredClaims: ['exp'] };
+    const found = await jwtVerify(token, key, options).catch(() => undefined);
     const { username, revision, exp = 0 } = found?.payload ?? {};
     if (typeof username !== 'string' || !Number.isSafeInteger(revision)) return undefined;
     const identity = { user: username, authRevision: Number(revision), isVouchedFor: false };
@@ -135,9 +135,9 @@ export class Jwt {
 
   /** Reloads the keys. @throws NodeFault, in which case the old keys stay in use */
   #reload(): void {
-    const { publicKey, privateKey, ...how } = this.#settings;
+    const { publicKey, privateKey, ...options } = this.#settings;
     const keys = keysOf({
-      ...how,
+      ...options,
       publicKey: publicKey && readKeyFile('pub-key', publicKey.path),
       privateKey: privateKey && readKeyFile('priv-key', privateKey.path),
     });

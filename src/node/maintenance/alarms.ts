@@ -138,11 +138,11 @@ export class Alarms {
   /** Reports corruption until the alarm is applied. A halted store never applies it. */
   #reportCorruption(nowMs: number): void {
     const { store, raft, log } = this.#options;
-    const damage = store.corruption();
-    if (damage !== undefined && damage !== this.#loggedCorruption) {
-      log.error('store damaged', { reason: damage.message, isHalted: store.isHalted() });
+    const corruption = store.corruption();
+    if (corruption !== undefined && corruption !== this.#loggedCorruption) {
+      log.error('store damaged', { reason: corruption.message, isHalted: store.isHalted() });
     }
-    this.#loggedCorruption = damage;
+    this.#loggedCorruption = corruption;
     const alarm = { nodeId: raft.id, kind: AlarmKind.Corrupt };
     if (!this.#hasDetectedCorruption() || this.#isRaised(alarm)) return;
     if (nowMs - this.#corruptionRaisedMs < RAISE_RETRY_MS) return;

@@ -21,17 +21,20 @@ export function divergedMembers(
   const majority = majorityOf(voters.length);
   const compacted = new Set([...reports.values()].map(({ compactRevision }) => compactRevision));
   return [...compacted].flatMap((compactRevision) => {
-    const alike = [...reports].filter(([, report]) => report.compactRevision === compactRevision);
+    const matching = [...reports].filter(
+      ([, report]) => report.compactRevision === compactRevision,
+    );
     const votes = new Map<number, number>();
-    for (const [id, { hash }] of alike) {
+    for (const [id, { hash }] of matching) {
       votes.set(hash, (votes.get(hash) ?? 0) + (voters.includes(id) ? 1 : 0));
     }
     if (votes.size < 2) return [];
     const [leading, most] = [...votes].reduce((best, each) => (each[1] > best[1] ? each : best));
-    if (most >= majority) return alike.filter(([, { hash }]) => hash !== leading).map(([id]) => id);
-    const compared = new Set(alike.map(([id]) => id));
+    if (most >= majority)
+      return matching.filter(([, { hash }]) => hash !== leading).map(([id]) => id);
+    const compared = new Set(matching.map(([id]) => id));
     const missing = voters.filter((id) => !compared.has(id)).length;
-    return most + missing < majority ? alike.map(([id]) => id) : [];
+    return most + missing < majority ? matching.map(([id]) => id) : [];
   });
 }
 
@@ -48,11 +51,11 @@ export function hasMajorityHash(
 ): boolean {
   const own = reports.get(id);
   if (own === undefined) return false;
-  const alike = voters.filter((other) => {
+  const matching = voters.filter((other) => {
     const report = reports.get(other);
     return other !== without && report?.hash === own.hash && isSameRevision(report, own);
   });
-  return alike.length >= majorityOf(voters.length);
+  return matching.length >= majorityOf(voters.length);
 }
 
 function isSameRevision(one: HashResult, other: HashResult): boolean {

@@ -219,17 +219,17 @@ export class Fitness {
   #abstain(isFit: boolean, elapsedMs: number): void {
     const { raft, log } = this.#options;
     if (isFit || raft.leader !== NO_NODE) this.#leaderlessMs = 0;
-    const patienceMs = LAST_RESORT_ELECTIONS * this.#electionMs;
+    const waitMsMax = LAST_RESORT_ELECTIONS * this.#electionMs;
     const hasFitter = !isFit && voterIds(raft).some((id) => this.#isFitter(id));
-    if (hasFitter && raft.leader === NO_NODE && this.#leaderlessMs < patienceMs) {
+    if (hasFitter && raft.leader === NO_NODE && this.#leaderlessMs < waitMsMax) {
       // Without a reachable majority, the lack of a leader says nothing about the others' logs.
       const online = this.#onlineIds();
       if (isMajority(raft, (id) => online.has(id))) this.#leaderlessMs += elapsedMs;
-      if (this.#leaderlessMs >= patienceMs) {
+      if (this.#leaderlessMs >= waitMsMax) {
         log.warn('campaigning although unfit', { reason: causeOf(this.#own) });
       }
     }
-    const isAbstaining = hasFitter && this.#leaderlessMs < patienceMs;
+    const isAbstaining = hasFitter && this.#leaderlessMs < waitMsMax;
     if (isAbstaining !== raft.isAbstaining) core.setCampaignDisabled(raft, isAbstaining);
   }
 

@@ -44,11 +44,11 @@ function certificateFamily({ client, peer }: PortTls): MetricFamily {
     ['client', client],
     ['peer', peer],
   ] as const;
-  const samples = sides.flatMap(([shownTo, side]) => {
+  const samples = sides.flatMap(([presentedTo, side]) => {
     const end = side?.credentials.current.certificate?.validTo;
     return end === undefined
       ? []
-      : [{ labels: [['to', shownTo]] as const, value: Date.parse(end) / 1_000 }];
+      : [{ labels: [['to', presentedTo]] as const, value: Date.parse(end) / 1_000 }];
   });
   const help = "Unix time at which this member's certificate expires, in seconds.";
   return gauge('kvorum_certificate_end_seconds', help, samples);
@@ -59,7 +59,7 @@ function peerFamilies(
   server: Server,
   peers: readonly { readonly id: NodeId; readonly link: PeerLink }[],
 ): MetricFamily[] {
-  const facts = peers.map(({ id, link }) => {
+  const peerStats = peers.map(({ id, link }) => {
     const traffic = server.trafficOf(id);
     addTraffic(traffic, link.traffic());
     const both = [
@@ -79,37 +79,37 @@ function peerFamilies(
       'etcd_network_peer_round_trip_time_seconds',
       'Round-trip time of pings to a peer.',
       ROUND_TRIP_SECONDS_BOUNDS,
-      facts.map(({ to, link }) => link.roundTrips.sample(to)),
+      peerStats.map(({ to, link }) => link.roundTrips.sample(to)),
     ),
     counter(
       'etcd_network_peer_sent_bytes_total',
       'Bytes sent to a peer.',
-      facts.map(({ to, traffic }) => ({ labels: to, value: traffic.sentBytes })),
+      peerStats.map(({ to, traffic }) => ({ labels: to, value: traffic.sentBytes })),
     ),
     counter(
       'etcd_network_peer_received_bytes_total',
       'Bytes received from a peer.',
-      facts.map(({ from, traffic }) => ({ labels: from, value: traffic.receivedBytes })),
+      peerStats.map(({ from, traffic }) => ({ labels: from, value: traffic.receivedBytes })),
     ),
     counter(
       'etcd_network_peer_sent_failures_total',
       'Messages to a peer that could not be sent.',
-      facts.map(({ to, link }) => ({ labels: to, value: link.droppedCount })),
+      peerStats.map(({ to, link }) => ({ labels: to, value: link.droppedCount })),
     ),
     gauge(
       'etcd_network_known_peers',
       'Peers known to this member.',
-      facts.map(({ both }) => ({ labels: both, value: 1 })),
+      peerStats.map(({ both }) => ({ labels: both, value: 1 })),
     ),
     gauge(
       'etcd_network_active_peers',
       'Whether a peer is connected.',
-      facts.map(({ both, link }) => ({ labels: both, value: link.isOnline ? 1 : 0 })),
+      peerStats.map(({ both, link }) => ({ labels: both, value: link.isOnline ? 1 : 0 })),
     ),
     counter(
       'etcd_network_disconnected_peers_total',
       'Times that the connection to a peer was lost.',
-      facts.map(({ both, link }) => ({ labels: both, value: link.offlineCount })),
+      peerStats.map(({ both, link }) => ({ labels: both, value: link.offlineCount })),
     ),
   ];
 }

@@ -152,9 +152,9 @@ function withReauthorization<T extends object>(
 }
 
 /** Runs `answer`, and rejects the request if that encounters store corruption. */
-function rejectOnCorruption(responder: Responder, id: number, answer: () => void): void {
+function rejectOnCorruption(responder: Responder, id: number, respond: () => void): void {
   try {
-    answer();
+    respond();
   } catch (cause) {
     if (!(cause instanceof StoreCorruption)) throw cause;
     responder.reject(id, cause.code, cause.message);
@@ -309,10 +309,10 @@ function serveV2(
     const denial = checkV2Path(auth, responder.principal, PermissionType.Read, path, true);
     if (denial !== 0) return responder.reject(id, denial, undefined);
   }
-  const answer = v2.read(request, v2Clock.now().clockMs);
-  if (typeof answer === 'number') return responder.reject(id, answer, undefined);
+  const result = v2.read(request, v2Clock.now().clockMs);
+  if (typeof result === 'number') return responder.reject(id, result, undefined);
   const { clusterId, nodeId, revision, term } = header(store.revision());
-  const { index, logIndex, refusal, events } = answer;
+  const { index, logIndex, refusal, events } = result;
   const body = { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
   responder.respond(id, { type: FrameType.V2Read, body });
 }

@@ -14,8 +14,8 @@ export function makeDirectory(path: string): void {
   const first = fs.mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });
   fs.accessSync(path, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
   if (first === undefined) return;
-  for (let made = path; made.length >= first.length; made = dirname(made)) {
-    syncDirectory(dirname(made));
+  for (let created = path; created.length >= first.length; created = dirname(created)) {
+    syncDirectory(dirname(created));
   }
 }
 

@@ -79,7 +79,8 @@ export function planRollback(raft: Raft, store: Store, wal: Wal): (() => void) |
   const applied = store.applied();
   const found = raft.configurations.filter(({ configuration }) => configuration.incarnations);
   if (found.length === 0) return () => {};
-  const isCut = found.every(({ index }) => index <= applied.index);
-  if (!isCut || applied.index < wal.baseIndex || applied.index > wal.lastIndex) return undefined;
+  const areAllApplied = found.every(({ index }) => index <= applied.index);
+  if (!areAllApplied || applied.index < wal.baseIndex || applied.index > wal.lastIndex)
+    return undefined;
   return () => void wal.markCompacted(applied);
 }

@@ -60,7 +60,7 @@ export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
 
 /** Returns the error that permissions or a full store reject a write with, or 0. */
 function rejectionOf(store: Store, command: Command, principal: Principal): ErrorCode | 0 {
-  const rejection = store.auth.status().isEnabled ? judge(store, command, principal) : 0;
+  const rejection = store.auth.status().isEnabled ? checkPermission(store, command, principal) : 0;
   if (rejection !== 0) return rejection;
   return hasNoSpaceAlarm(store) && growsStore(command) ? ErrorCode.NoSpace : 0;
 }
@@ -100,7 +100,11 @@ function applyWrite(store: Store, command: Command, principal: Principal): Apply
  * Authorizes a command and returns the error, or 0. Only its owner or root may end a session. An
  * operation on a v2 directory counts as an operation on everything in it.
  */
-function judge({ auth, v2 }: Store, command: Command, principal: Principal): ErrorCode | 0 {
+function checkPermission(
+  { auth, v2 }: Store,
+  command: Command,
+  principal: Principal,
+): ErrorCode | 0 {
   if (command.type === FrameType.V2Write) {
     const { body } = command;
     return auth.runCheck(() => checkV2Write(auth, principal, body, v2.isDirectory(body.path)));

@@ -41,7 +41,7 @@ export type RecordVisitor = {
 };
 
 /** A record that cannot be decoded or is invalid at its position in the log. */
-export type RecordFault = { readonly offset: number; readonly why: string };
+export type RecordFault = { readonly offset: number; readonly reason: string };
 
 const MARKER_OVERHEAD_BYTES = 1 + 4;
 const MARKER_FIXED_BYTES = 8 + 8;
@@ -77,13 +77,13 @@ export function decodeRecords(payload: Buffer, visitor: RecordVisitor): RecordFa
   let at = 0;
   while (at < payload.length) {
     if (payload.length - at < MARKER_OVERHEAD_BYTES)
-      return { offset: at, why: 'a record is truncated' };
+      return { offset: at, reason: 'a record is truncated' };
     const kind = payload.readUInt8(at);
     const sizeBytes = payload.readUInt32BE(at + 1);
     if (isEntryType(kind)) {
       const start = at + ENTRY_OVERHEAD_BYTES;
       if (sizeBytes > ENTRY_DATA_BYTES_MAX || start + sizeBytes > payload.length) {
-        return { offset: at, why: `an entry has an invalid size of ${sizeBytes} bytes` };
+        return { offset: at, reason: `an entry has an invalid size of ${sizeBytes} bytes` };
       }
       const entry: Entry = {
         index: readCounter(payload, at + 13),
@@ -91,17 +91,17 @@ export function decodeRecords(payload: Buffer, visitor: RecordVisitor): RecordFa
         type: kind,
         data: payload.subarray(start, start + sizeBytes),
       };
-      const why = visitor.entry(entry);
-      if (why !== undefined) return { offset: at, why };
+      const reason = visitor.entry(entry);
+      if (reason !== undefined) return { offset: at, reason };
       at = start + sizeBytes;
     } else {
       const start = at + MARKER_OVERHEAD_BYTES;
       const meta = isMarkerKind(kind) ? decodeMeta(payload, start, sizeBytes) : undefined;
       if (!isMarkerKind(kind) || meta === undefined) {
-        return { offset: at, why: `a record of kind ${kind} and ${sizeBytes} bytes is invalid` };
+        return { offset: at, reason: `a record of kind ${kind} and ${sizeBytes} bytes is invalid` };
       }
-      const why = visitor.marker(kind, meta);
-      if (why !== undefined) return { offset: at, why };
+      const reason = visitor.marker(kind, meta);
+      if (reason !== undefined) return { offset: at, reason };
       at = start + sizeBytes;
     }
   }

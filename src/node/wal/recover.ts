@@ -328,7 +328,7 @@ function replaySegment(
   const visit: GroupVisitor = (header, payload, offset) => {
     const fault = replayGroup(replay, header, payload, head.firstIndex);
     if (fault !== undefined) {
-      throw logCorruptFault(path, offset + GROUP_HEADER_BYTES + fault.offset, fault.why);
+      throw logCorruptFault(path, offset + GROUP_HEADER_BYTES + fault.offset, fault.reason);
     }
     updateLastIndexes(segments, replay.supersedesFrom, replay.groupLastIndex);
   };

@@ -58,7 +58,7 @@ export function replayGroup(
   if (hardState.term < replay.hardState.term && !isForced) {
     return {
       offset: 0,
-      why: `the term decreases from ${replay.hardState.term} to ${hardState.term}`,
+      reason: `the term decreases from ${replay.hardState.term} to ${hardState.term}`,
     };
   }
   replay.hardState = hardState;

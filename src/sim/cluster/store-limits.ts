@@ -5,7 +5,7 @@ import { STORE_LIMITS, type StoreLimits } from '../../kvstore/state/store-state.
 /** A few in-flight writes overflow the session response cache, and the v2 history is short. */
 export const LIMITS: StoreLimits = {
   ...STORE_LIMITS,
-  answersBytesMax: 100,
-  answersMax: 7,
+  responsesBytesMax: 100,
+  responsesMax: 7,
   v2HistoryEventsMax: 50,
 };

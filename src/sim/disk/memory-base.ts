@@ -219,7 +219,7 @@ class MemoryBase implements MapBase {
 
   readonly snapshot = (): ByteMapSnapshot => new MemoryView(this.#load(), this.findings);
 
-  readonly damage = (): StoreCorruption | undefined => this.findings.first;
+  readonly corruption = (): StoreCorruption | undefined => this.findings.first;
   readonly scrub: MapBase['scrub'] = ({ table, from }) => {
     let readBytes = 0;
     let last: Buffer | undefined;
@@ -237,7 +237,7 @@ class MemoryBase implements MapBase {
       readBytes: readBytes + 1,
     };
   };
-  readonly noteDamage = (what: string): StoreCorruption => this.findings.corruption(what);
+  readonly recordCorruption = (what: string): StoreCorruption => this.findings.corruption(what);
 
   readonly size = (): StoreSize => {
     const sizeBytes = this.#load().reduce((sum, table) => sum + table.sizeBytes, 0);

@@ -114,7 +114,7 @@ t.test('a corrupt page may crash one process, and the next start reports it', as
     t.match(again, { status: 1, signal: null }, `page ${page}`);
     t.match(
       again.stdout,
-      /is corrupt: page \d+ has a record that ends outside the page, at offset \d+; the node crashed/,
+      /is corrupt: page \d+ has a record that ends outside the page.* \d+; the node crashed/,
     );
     writeFileSync(path, sound);
     t.equal(readAll(directory).status, 0, 'put back, it is opened');

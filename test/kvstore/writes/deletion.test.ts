@@ -204,7 +204,7 @@ t.test('the response is available once the deletion has ended', async (t) => {
   const begun = store.deleteRange(deleteOf('a', 'd', true));
   account(store);
   const revision = store.revision();
-  t.strictSame(begun, { revision, isUnderWay: true });
+  t.strictSame(begun, { revision, isInProgress: true });
   t.strictSame(store.deletions.takeFinished(), []);
   while (store.deletions.step());
   const [ended] = store.deletions.takeFinished();
@@ -250,7 +250,7 @@ t.test('a session caches a deletion as in progress, and then caches its result',
   fill();
   const begun = send(1, 0, false);
   const revision = store.revision();
-  t.strictSame(begun, { revision, isUnderWay: true });
+  t.strictSame(begun, { revision, isInProgress: true });
   t.strictSame(send(1, 0, false), begun, 'sent again');
   t.ok(store.deletions.hasCachedResponse({ session: 1, sequence: 1, acknowledged: 0 }));
   t.notOk(store.deletions.hasCachedResponse({ session: 1, sequence: 2, acknowledged: 0 }));
@@ -262,7 +262,7 @@ t.test('a session caches a deletion as in progress, and then caches its result',
   t.strictSame(send(1, 0, false), { revision, deleted: 3, prevKvs: [] });
 
   fill();
-  t.match(send(2, 0, true), { isUnderWay: true });
+  t.match(send(2, 0, true), { isInProgress: true });
   t.equal(send(2, 0, true), ErrorCode.AnswerForgotten, 'of pairs only the fact is remembered');
   while (store.deletions.step());
   t.equal(send(2, 0, true), ErrorCode.AnswerForgotten);

@@ -20,7 +20,11 @@ const ANSWER_BYTES = 100;
 const FACT_BYTES = 5;
 
 /** Room for three answers. */
-const LIMITS: StoreLimits = { ...STORE_LIMITS, answersBytesMax: 3 * ANSWER_BYTES, answersMax: 12 };
+const LIMITS: StoreLimits = {
+  ...STORE_LIMITS,
+  responsesBytesMax: 3 * ANSWER_BYTES,
+  responsesMax: 12,
+};
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
@@ -153,7 +157,7 @@ t.test('above the response count limit, the session with the oldest response end
   raise(store);
   for (let sequence = 1; sequence <= 6; sequence += 1) write(store, b, sequence);
   for (let sequence = 1; sequence <= 6; sequence += 1) write(store, a, sequence);
-  t.equal(store.listSessions(0).answers, LIMITS.answersMax);
+  t.equal(store.listSessions(0).answers, LIMITS.responsesMax);
   t.match(write(store, c, 1), /revision/);
   t.equal(write(store, b, 7), 'SessionExpired');
   t.strictSame(

@@ -113,7 +113,8 @@ t.test('a member older than its cluster is refused, and does not start', async (
   await t.rejects(cluster.startNode(id, { protocolVersion: OLDER }), {
     kind: 'directory-newer',
     message: new RegExp(
-      `cluster uses protocol version ${PROTOCOL_VERSION}, but this node supports up to version ${OLDER}; run the release`,
+      `cluster uses protocol version ${PROTOCOL_VERSION}, ` +
+        `but this node supports up to version ${OLDER}; run the release`,
     ),
   });
 });

@@ -88,9 +88,12 @@ t.test('decoding stops at the offset of a record that the visitor rejects', asyn
   const { payload, ends } = payloadOf();
   const accept = () => undefined;
   const refuse = () => 'no';
-  t.strictSame(decodeRecords(payload, { entry: refuse, marker: accept }), { offset: 0, why: 'no' });
+  t.strictSame(decodeRecords(payload, { entry: refuse, marker: accept }), {
+    offset: 0,
+    reason: 'no',
+  });
   const second = decodeRecords(payload, { entry: accept, marker: refuse });
-  t.strictSame(second, { offset: ends[0], why: 'no' });
+  t.strictSame(second, { offset: ends[0], reason: 'no' });
 });
 
 t.test('a marker holds members up to the limit and no more', async (t) => {
@@ -108,7 +111,7 @@ t.test('a marker holds members up to the limit and no more', async (t) => {
     /a configuration is within its member limit/,
   );
   bytes.writeUInt32BE(WAL_CONFIGURATION_MEMBERS_MAX + 1, 21);
-  t.match(decode(bytes).fault, { offset: 0, why: /kind 65/ });
+  t.match(decode(bytes).fault, { offset: 0, reason: /kind 65/ });
   bytes.writeUInt32BE(WAL_CONFIGURATION_MEMBERS_MAX, 21);
   bytes.writeUInt32BE(0xffff_ffff, 25);
   t.match(decode(bytes).fault, { offset: 0 });

@@ -16,7 +16,7 @@ function group(
   const state = options.state ?? hardState(5);
   const read = { group: 1, payloadBytes: payload.length, payloadCrc: 0, flags, blankSectors: 0 };
   const header = { ...read, hardState: state };
-  return replayGroup(replay, header, payload, options.firstIndex ?? 8)?.why;
+  return replayGroup(replay, header, payload, options.firstIndex ?? 8)?.reason;
 }
 
 const meta = (index: number, term = 1): SnapshotMeta => ({ ...INITIAL, index, term });
