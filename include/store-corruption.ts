@@ -13,7 +13,7 @@ export class StoreCorruption extends KvorumError {
 
   /** @param what a short description of the corruption */
   constructor(path: string, what: string, options?: ErrorOptions) {
-    super(ErrorCode.DataLoss, `kvorum: the store ${path} is damaged: ${what}`, options);
+    super(ErrorCode.DataLoss, `kvorum: the store ${path} is corrupt: ${what}`, options);
     this.path = path;
   }
 }

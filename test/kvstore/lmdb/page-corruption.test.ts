@@ -157,8 +157,8 @@ t.test('a scrub detects corrupt records that no request reads', async (t) => {
     await sound.close();
     t.ok(damage(path) > 0, name);
     const store = await openStore(createLmdbHome(directory));
-    t.throws(() => scrubAll(store), { message: /damaged/ }, name);
-    t.match(store.corruption(), { message: /damaged/ }, name);
+    t.throws(() => scrubAll(store), { message: /is corrupt/ }, name);
+    t.match(store.corruption(), { message: /is corrupt/ }, name);
     await store.close();
   }
 });
@@ -187,9 +187,9 @@ t.test('a flush that encounters corrupt pages halts the store without throwing',
     await store.flush();
     if (!wasHalted && store.isHalted()) {
       haltedCount += 1;
-      t.match(store.corruption(), { message: /damaged/ });
+      t.match(store.corruption(), { message: /is corrupt/ });
       t.equal(store.durableApplied(), index, 'the log is needed from there on');
-      await t.rejects(store.exportSnapshot(), { message: /damaged/ });
+      await t.rejects(store.exportSnapshot(), { message: /is corrupt/ });
     }
     await store.close();
   }
