@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
+import { connect } from '../../src/client/connect.ts';
 import { createCluster } from '../cluster/processes.ts';
 import { grpcCaller } from '../differential/auth/caller.ts';
 import { freePorts } from '../free-ports.ts';
@@ -37,6 +38,16 @@ t.test('a client certificate identifies a gRPC user, and a token takes precedenc
   t.teardown(() => {
     for (const caller of [root, ann, stranger]) caller?.close();
   });
+  // This client connects before authentication is enabled, as it also seems to a lagging member.
+  const { certFile, keyFile } = authority.issue('early', { commonName: 'ann', names: '' });
+  const early = connect({
+    endpoints: cluster.endpoints,
+    tls: { certFile, keyFile, trustedCaFile: authority.caFile },
+    user: 'root',
+    password: 'secret',
+  });
+  t.teardown(() => early.close());
+  await early.get('a');
   for (const [path, body] of [
     ['user/add', { name: 'root', password: 'secret' }],
     ['user/grant', { user: 'root', role: 'root' }],
@@ -48,6 +59,7 @@ t.test('a client certificate identifies a gRPC user, and a token takes precedenc
   ] as const) {
     t.notOk('error' in (await root!.ask(`/v3/auth/${path}`, body, undefined)), path);
   }
+  await t.resolves(early.get('b'), 'a password takes precedence on an earlier connection too');
   const denied = { error: 'etcdserver: permission denied', code: 7 };
   t.notOk('error' in (await root!.ask('/v3/kv/put', KEY, undefined)));
   t.match(await ann!.ask('/v3/kv/range', KEY, undefined), { count: '1' });

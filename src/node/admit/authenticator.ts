@@ -137,6 +137,7 @@ export class Authenticator {
     if (login.method === LoginMethod.Gateway)
       return this.#admitGateway(responder, id, login.secret);
     const { isEnabled } = store.auth.status();
+    responder.mustLogInAgain = !isEnabled;
     if (!isEnabled) return responder.reject(id, ErrorCode.AuthNotEnabled, undefined);
     if (login.method === LoginMethod.Password) return this.#checkPassword(responder, id, login);
     if (login.method === LoginMethod.Joiner) return this.#admitJoiner(responder, id, login);

@@ -33,6 +33,11 @@ export class ClientResponder implements Responder {
   identity: Identity | undefined;
   /** Returns whether the login is still valid. A token login ends when its token does. */
   isLoginValid: () => boolean = () => true;
+  /**
+   * The client tried to log in while this member had authentication disabled, perhaps only because
+   * it was lagging. The client must log in again, instead of becoming its certificate's user.
+   */
+  mustLogInAgain = false;
   /** The client is a gateway and may act on behalf of users. */
   isGateway = false;
   /** Set after a login as a joining server. */
@@ -49,6 +54,7 @@ export class ClientResponder implements Responder {
   /** The principal: the logged-in user, else the client certificate's CN, else undefined. */
   get principal(): Principal {
     if (this.identity !== undefined) return this.identity;
+    if (this.mustLogInAgain) return undefined;
     const { accepted } = this.connection;
     // A peer certificate names no user. The members' gateways log in instead.
     const user = accepted?.isPeer === true ? '' : (accepted?.certificate?.commonName ?? '');
