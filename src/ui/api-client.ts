@@ -106,7 +106,7 @@ async function send(
     signal: signal ?? null,
   }).catch((cause: Error) => {
     if (cause.name === 'AbortError') throw cause;
-    throw new ApiError(14, 'the node does not answer');
+    throw new ApiError(14, 'Cannot reach the node');
   });
   if (response.ok) return response;
   const text = await response.text();

@@ -44,8 +44,8 @@ export function Backup({ revision, attempt }: BackupProps) {
     <>
       <h2>Backup</h2>
       <p class="quiet">
-        All keys, leases, users and roles as they are now, in a file that{' '}
-        <code>kvorum snapshot restore</code> makes a new cluster of. The node serves on.
+        Download a snapshot of all keys, leases, users and roles while the node keeps serving. To
+        create a new cluster from it, run <code>kvorum snapshot restore</code>.
       </p>
       {now === undefined ? (
         <button type="button" onClick={() => void save()}>
@@ -56,7 +56,7 @@ export function Backup({ revision, attempt }: BackupProps) {
           <progress aria-label="Backup" value={now.done} max={Math.max(now.all, 1)} />
           {showBytes(now.done)} of about {showBytes(now.all)}
           <button type="button" onClick={() => leaving.current.abort()}>
-            Stop
+            Cancel
           </button>
         </p>
       )}

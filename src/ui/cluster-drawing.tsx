@@ -118,8 +118,8 @@ const MEANINGS: readonly (readonly [classes: string, text: string])[] = [
   ['entries', 'entries'],
   ['heartbeat', 'heartbeats'],
   ['read', 'reads'],
-  ['reply', 'answers'],
-  ['lost', 'lost, or a no'],
+  ['reply', 'responses'],
+  ['lost', 'lost or rejected'],
 ];
 
 function pointOf(slot: number, count: number): Point {
@@ -160,7 +160,7 @@ type LinkProps = {
 
 function Link({ a, b, from, to, isCut, onPress }: LinkProps) {
   const line = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
-  const label = `${isCut ? 'Mend' : 'Cut'} the link between ${a} and ${b}`;
+  const label = `${isCut ? 'Reconnect' : 'Disconnect'} the link between ${a} and ${b}`;
   return (
     <g class={isCut ? 'link cut' : 'link'} {...buttonOf(label, onPress && (() => onPress(a, b)))}>
       <line {...line} />
@@ -210,7 +210,7 @@ function noteOn({ id, vote }: RaftMemberView, members: readonly RaftMemberView[]
   const reporter = members.find(({ role }) => role === 'leader') ?? members[0];
   const { voters = [], outgoing = [] } = reporter ?? {};
   if (outgoing.length > 0 && voters.includes(id) !== outgoing.includes(id)) {
-    return voters.includes(id) ? 'joins' : 'leaves';
+    return voters.includes(id) ? 'joining' : 'leaving';
   }
   return vote === undefined ? '' : `voted for ${vote}`;
 }
@@ -226,7 +226,7 @@ type MemberProps = {
 
 function Member({ member, at, note, isFrozen, isChosen, onPress }: MemberProps) {
   const { id, role, term, electionLeftMs = 0, electionTimeoutMs = 0 } = member;
-  const state = isFrozen ? 'frozen' : role === 'unreachable' ? 'away' : role;
+  const state = isFrozen ? 'frozen' : role === 'unreachable' ? 'offline' : role;
   const left = electionTimeoutMs > 0 ? Math.max(0, electionLeftMs / electionTimeoutMs) : 0;
   // An unreachable member's term is unknown.
   const era = role === 'unreachable' ? '' : `term ${term}`;

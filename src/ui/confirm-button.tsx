@@ -37,7 +37,7 @@ export function ConfirmButton({ label, effect, onConfirm }: ConfirmButtonProps) 
         {label}
       </button>{' '}
       <button type="button" onClick={toggle}>
-        Leave it
+        Cancel
       </button>
     </span>
   );

@@ -27,39 +27,42 @@ export function assessHealth({ members, atSeconds }: ClusterView): Health {
   if (up.length < needed) {
     return {
       level: 'bad',
-      text: `No majority: ${describeUnreachable(unreachable)} Nothing can be written.`,
+      text: `No quorum: ${describeUnreachable(unreachable)} Writes are unavailable.`,
     };
   }
   if (!members.some(({ role }) => role === 'leader')) {
-    return { level: 'bad', text: 'No leader: an election is under way.' };
+    return { level: 'bad', text: 'No leader: an election is in progress.' };
   }
   for (const [alarm, what] of ALARMS) {
     const raised = members.filter(({ alarms = [] }) => alarms.includes(alarm)).map(nameOf);
     if (raised.length > 0) return { level: 'bad', text: `${capitalizedList(raised)} ${what}` };
   }
-  const spare = `${mayFail(up, needed)} may fail now.`;
+  const spare = `${mayFail(up, needed)} can fail without an outage.`;
   const warn = (text: string): Health => ({ level: 'warning', text: `${text} ${spare}` });
   if (unreachable.length > 0) return warn(describeUnreachable(unreachable));
   const full = members.filter(isNearlyFull).map(nameOf);
-  if (full.length > 0) return warn(`${capitalizedList(full)}: nearly full.`);
+  if (full.length > 0) return warn(`${capitalizedList(full)}: close to the space quota.`);
   const behind = members.filter(isBehind).map(nameOf);
-  if (behind.length > 0) return warn(`${capitalizedList(behind)}: behind the others.`);
+  if (behind.length > 0) return warn(`${capitalizedList(behind)}: lagging behind the leader.`);
   const expiring = findExpiringCertificate(members, atSeconds);
   if (expiring !== undefined) return warn(expiring);
-  return { level: 'well', text: `All is well. ${spare}` };
+  return { level: 'well', text: `The cluster is healthy. ${spare}` };
 }
 
 const ALARMS: readonly (readonly [string, string])[] = [
-  ['CORRUPT', 'holds other data than most: it has to be replaced.'],
-  ['STALLED', 'has a disk that does not complete writes: check the disk.'],
+  [
+    'CORRUPT',
+    'raised CORRUPT and stopped serving. Repair is automatic; check the log if the alarm persists.',
+  ],
+  ['STALLED', 'raised STALLED: disk writes are not completing. Check the disk.'],
   [
     'NOSPACE',
-    'has no space left: it takes no writes until there is room and the alarm is disarmed.',
+    'raised NOSPACE: puts may be rejected. Free up space, then disarm the alarm if it persists.',
   ],
 ];
 
 function describeUnreachable(names: readonly string[]): string {
-  return `${capitalizedList(names)} ${names.length === 1 ? 'does' : 'do'} not answer.`;
+  return `${capitalizedList(names)} ${names.length === 1 ? 'is' : 'are'} unreachable.`;
 }
 
 /** Describes which members can fail without an outage. An up-to-date majority must remain. */
@@ -89,7 +92,7 @@ function findExpiringCertificate(
   if (first === undefined) return undefined;
   const days = (endOf(first) - atSeconds) / DAY_SECONDS;
   if (days >= CERTIFICATE_WARNING_DAYS) return undefined;
-  return `The certificate of ${nameOf(first)} ends in ${Math.max(0, Math.floor(days))} days.`;
+  return `The certificate of ${nameOf(first)} expires in ${Math.max(0, Math.floor(days))} days.`;
 }
 
 /** Returns a name such as `node 2`, or the member's address if its ID is unknown. */

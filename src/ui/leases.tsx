@@ -61,7 +61,9 @@ export function Leases({ attempt }: { attempt: Attempt }) {
               <ConfirmButton
                 label="Revoke"
                 effect={
-                  keys.length === 0 ? 'It has no keys.' : `Its keys (${keys.length}) are deleted.`
+                  keys.length === 0
+                    ? 'No keys are attached to this lease.'
+                    : `The attached keys (${keys.length}) will be deleted.`
                 }
                 onConfirm={() => attempt(() => callGateway('lease/revoke', { ID })).then(refresh)}
               />

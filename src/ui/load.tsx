@@ -29,17 +29,17 @@ export function Load({ revision, attempt }: { revision: number; attempt: Attempt
     <>
       <h2>Load</h2>
       <p class="quiet">
-        Judged by the last 2,000 changes, 20 values of each folder and one call in 64 of this node:
-        looking takes some milliseconds of it, once.
+        Estimated from up to 2,000 recent changes, 20 values per folder and 1 in 64 calls to this
+        node. Each analysis costs the node a few milliseconds.
       </p>
       <button type="button" onClick={() => void refresh()}>
-        {now === undefined ? 'Where does it come from?' : 'Look again'}
+        {now === undefined ? 'Analyze load' : 'Analyze again'}
       </button>
       {now !== undefined && (
         <div class="shares">
-          <Shares title="Size, about" parts={now.sizes} show={showBytes} />
+          <Shares title="Estimated size" parts={now.sizes} show={showBytes} />
           <Shares title="Changes" parts={now.writes} />
-          <Shares title="Watches of this node" parts={now.watches} />
+          <Shares title="Watches on this node" parts={now.watches} />
           <Shares title="Clients of this node" parts={now.callers} />
         </div>
       )}

@@ -30,8 +30,8 @@ export function Logs({ members, columns }: LogsProps) {
   return (
     <>
       <p class="quiet">
-        Each member's log: what it knows to be committed is filled. <i class="mark commit" />{' '}
-        committed, <i class="mark applied" /> applied up to there.
+        Each member's log. Entries known to be committed are filled. <i class="mark commit" />{' '}
+        commit index, <i class="mark applied" /> applied index.
       </p>
       <table class="logs">
         <thead>

@@ -23,11 +23,14 @@ type Slow = {
 };
 
 const COLUMNS: readonly (readonly [head: string, show: (slow: Slow) => string])[] = [
-  ['When', ({ atMs }) => showMoment(atMs)],
+  ['Time', ({ atMs }) => showMoment(atMs)],
   ['Node', ({ nodeId }) => String(nodeId)],
   ['Request', ({ fields }) => String(fields.type ?? 'other').replaceAll('_', ' ')],
   ['Key', ({ fields }) => String(fields.key ?? '')],
-  ['Took', ({ fields, isGivenUp }) => `${part(fields.tookMs)}${isGivenUp ? ', given up' : ''}`],
+  [
+    'Duration',
+    ({ fields, isGivenUp }) => `${part(fields.tookMs)}${isGivenUp ? ', timed out' : ''}`,
+  ],
   ['Queue', ({ fields }) => part(fields.queueMs)],
   ['Sync', ({ fields }) => part(fields.syncMs)],
   ['Replication', ({ fields }) => part(fields.replicationMs)],
@@ -50,7 +53,7 @@ export function Logs({ attempt }: { attempt: Attempt }) {
       <h2>Log</h2>
       <p class="row">
         <label>
-          All members log from{' '}
+          Log level of all members:{' '}
           <select
             value={levels.size === 1 ? logs[0]?.level : ''}
             onChange={({ currentTarget }) =>
@@ -62,12 +65,12 @@ export function Logs({ attempt }: { attempt: Attempt }) {
               <option key={level}>{level}</option>
             ))}
           </select>{' '}
-          on, until they are started again.
+          (until they restart)
         </label>
       </p>
       <h2>Slow requests</h2>
       {slow.length === 0 ? (
-        <p class="quiet">None that the members remember.</p>
+        <p class="quiet">None in the members' recent logs.</p>
       ) : (
         <Table slow={slow} />
       )}

@@ -46,7 +46,7 @@ function Pages() {
         </nav>
         {user.value !== '' && (
           <button type="button" onClick={() => void logOut()}>
-            Log {user.value} out
+            Log out ({user.value})
           </button>
         )}
       </header>
@@ -68,7 +68,7 @@ function Login() {
     <main class="narrow">
       <form onSubmit={submit}>
         <h1>Log in</h1>
-        <p>This cluster answers its users only.</p>
+        <p>This cluster requires authentication.</p>
         <label>
           User <input name="name" required autocomplete="username" />
         </label>

@@ -44,7 +44,7 @@ export function NewMember({ label, effect, replaced, attempt }: NewMemberProps) 
           ref={focused}
           required
           pattern="\S+:\d+"
-          aria-label="Where the new one will be"
+          aria-label="Address of the new member"
           placeholder="HOST:PORT"
           value={address.value}
           onInput={({ currentTarget }) => {
@@ -55,7 +55,7 @@ export function NewMember({ label, effect, replaced, attempt }: NewMemberProps) 
           {label}
         </button>
         <button type="button" onClick={toggle}>
-          Leave it
+          Cancel
         </button>
       </span>
     </form>

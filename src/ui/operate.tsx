@@ -15,7 +15,7 @@ import './operate.css';
 
 const POLL_MS = 3_000;
 
-const JOINING = 'The new one gets all data first and then its vote';
+const JOINING = 'The new member joins as a learner and becomes a voter once it has caught up';
 
 type Member = {
   readonly ID: string;
@@ -89,7 +89,7 @@ export function Operate() {
           </p>
           <ConfirmButton
             label="Compact"
-            effect={`What was before revision ${showNumber(now.revision)} can no longer be read.`}
+            effect={`History before revision ${showNumber(now.revision)} will be discarded.`}
             onConfirm={() =>
               attempt(() => callGateway('kv/compaction', { revision: now.revision }))
             }
@@ -118,11 +118,11 @@ function Alarms({ cluster: { alarms, members }, attempt }: SectionProps) {
         return (
           <p key={memberID + alarm} class="row">
             <strong class="trouble">
-              {alarm} of {member === undefined ? memberID : displayName(member)}
+              {alarm} alarm on {member === undefined ? memberID : displayName(member)}
             </strong>
             <ConfirmButton
               label="Disarm"
-              effect="It is raised again if its cause is still there."
+              effect="The alarm will be raised again if its cause persists."
               onConfirm={() => attempt(() => callGateway('maintenance/alarm', body))}
             />
           </p>
@@ -153,7 +153,7 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
               {members.length > 1 && hasStarted(member) && (
                 <NewMember
                   label="Replace"
-                  effect={`${JOINING}; only then this one goes, for good.`}
+                  effect={`${JOINING}. This member is then removed permanently.`}
                   replaced={member.ID}
                   attempt={attempt}
                 />
@@ -161,7 +161,7 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
             </span>
             {!hasStarted(member) && (
               <p class="start">
-                It waits to be started, on its machine: <br />
+                Not started yet. Run this command on its host: <br />
                 <code>{startCommand(members, addressOf(member))}</code>
               </p>
             )}
@@ -176,7 +176,7 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
         />
       </div>
       <p class="quiet">
-        Another one also joins by itself when it is started on its machine, at HOST:PORT:
+        You can also start a new member at HOST:PORT directly. It joins automatically:
         <br />
         <code>{startCommand(members, 'HOST:PORT')}</code>
       </p>
@@ -185,7 +185,8 @@ function Members({ cluster: { members, leader }, attempt }: SectionProps) {
 }
 
 function describeFaultTolerance(voterCount: number): string {
-  return `Of ${voterCount} that vote then, ${Math.floor((voterCount - 1) / 2) || 'none'} may fail.`;
+  const tolerated = Math.floor((voterCount - 1) / 2);
+  return `Voters after this change: ${voterCount}. Failures tolerated: ${tolerated}.`;
 }
 
 function addressOf({ peerURLs }: Member): string {
@@ -213,21 +214,21 @@ function MemberActions({ member, leader, voterCount, attempt }: MemberActionsPro
       {isLearner === true && hasStarted(member) && (
         <ConfirmButton
           label="Promote"
-          effect="It votes from then on."
+          effect="The learner will become a voter."
           onConfirm={() => attempt(() => callGateway('cluster/member/promote', { ID }))}
         />
       )}
       {isLearner !== true && ID !== leader && (
         <ConfirmButton
           label="Make leader"
-          effect="The leader hands over to it: writes wait for some milliseconds."
+          effect="Leadership will be transferred to this member. Writes pause briefly."
           onConfirm={() => attempt(() => sendPut(`leader?to=${ID}`))}
         />
       )}
       {(isLearner === true || left > 0) && (
         <ConfirmButton
           label="Remove"
-          effect={`It stops, and cannot come back.${loss}`}
+          effect={`The member will stop and cannot rejoin.${loss}`}
           onConfirm={() => attempt(() => callGateway('cluster/member/remove', { ID }))}
         />
       )}

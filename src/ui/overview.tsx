@@ -25,7 +25,7 @@ const LOG_POLL_MS = 5_000;
 const CLOCK_SKEW_MINUTES = 2;
 
 /** The health shown while the node does not respond. */
-const UNKNOWN = { level: 'warning', text: 'How the cluster is now is not known.' } as const;
+const UNKNOWN = { level: 'warning', text: 'Cluster status is unknown.' } as const;
 
 /** Renders the overview page. @param wallMs returns the browser's wall-clock time */
 export function Overview({ wallMs }: { wallMs: () => number }) {
@@ -44,7 +44,9 @@ export function Overview({ wallMs }: { wallMs: () => number }) {
       <h1 class={`health ${level}`} aria-live="polite">
         {text}
       </h1>
-      <ErrorAlert text={errorMessage === '' ? '' : `${errorMessage}: this is how it was.`} />
+      <ErrorAlert
+        text={errorMessage === '' ? '' : `${errorMessage}. Showing the last known state.`}
+      />
       <ClockSkewWarning nodeId={nodeId} aheadSeconds={now.aheadSeconds} />
       <HeadedTable heads={COLUMNS.map(([head]) => head)}>
         {members.map((member) => (
@@ -77,8 +79,8 @@ function ClockSkewWarning({ nodeId, aheadSeconds }: { nodeId: number; aheadSecon
   return (
     <p role="status">
       The clock of node {nodeId} is {showNumber(minutes)} min{' '}
-      {aheadSeconds > 0 ? 'ahead of' : 'behind'} this computer's. Times are shown as the node has
-      them.
+      {aheadSeconds > 0 ? 'ahead of' : 'behind'} this computer's. Times are shown by the node's
+      clock.
     </p>
   );
 }
@@ -102,7 +104,7 @@ const COLUMNS: readonly Column[] = [
   ['Term', ({ term }) => shown(term, String)],
   ['Revision', ({ revision }) => shown(revision, showNumber)],
   ['Applied', ({ applied }) => shown(applied, showNumber)],
-  ['Behind', showLag],
+  ['Lag', showLag],
   ['Revisions/s', (_, { revisionRate }) => shown(revisionRate, showNumber)],
   ['Reads/s', (_, { readRate }) => shown(readRate, showNumber)],
   ['Put p99', (_, { putP99 }) => shown(putP99, showSeconds)],
@@ -141,9 +143,9 @@ function Row({ member, applyRate }: { member: MemberView; applyRate: number }) {
 function Hour({ nodeId, past }: { nodeId: number; past: readonly ActivitySample[] }) {
   return (
     <section class="hour">
-      <h2>The last hour of node {nodeId}</h2>
+      <h2>Last hour on node {nodeId}</h2>
       {past.length < 2 ? (
-        <p class="quiet">The first numbers come half a minute after its start.</p>
+        <p class="quiet">The first samples appear about 30 seconds after the node starts.</p>
       ) : (
         <Plots past={past} />
       )}
@@ -157,7 +159,7 @@ function Plots({ past }: { past: readonly ActivitySample[] }) {
   return (
     <div class="plots">
       <Plot
-        title="Requests a second"
+        title="Requests per second"
         times={times}
         lines={[
           ['writes', line('appliedRate')],
@@ -166,7 +168,7 @@ function Plots({ past }: { past: readonly ActivitySample[] }) {
         show={showNumber}
       />
       <Plot
-        title="Time of a put"
+        title="Put latency"
         times={times}
         lines={[
           ['p50', line('putP50')],
@@ -175,7 +177,7 @@ function Plots({ past }: { past: readonly ActivitySample[] }) {
         show={showSeconds}
       />
       <Plot
-        title="Time of a sync of the log"
+        title="WAL sync latency"
         times={times}
         lines={[['p99', line('syncP99')]]}
         show={showSeconds}

@@ -42,7 +42,7 @@ export function Plot({ title, times, lines, show }: PlotData) {
         padding: [null, 28, null, null],
         series: [
           {
-            label: 'at',
+            label: 'time',
             value: (_: uPlot, at: number | null) => (at === null ? '–' : showTime(at)),
           },
           ...lines.map(([label], slot) => ({

@@ -9,8 +9,8 @@ export function Requests({ members }: { members: readonly MemberView[] }) {
   return (
     <section class="asked">
       <h2>Requests</h2>
-      {kinds.length === 0 && <p class="quiet">None now.</p>}
-      <HeadedTable heads={kinds.length === 0 ? [] : ['Kind', 'A second', 'p50', 'p99']}>
+      {kinds.length === 0 && <p class="quiet">No recent requests.</p>}
+      <HeadedTable heads={kinds.length === 0 ? [] : ['Type', 'Per second', 'p50', 'p99']}>
         {kinds.map(([kind, { rate, p50, p99 }]) => (
           <tr key={kind}>
             <th scope="row">{kind.replaceAll('_', ' ')}</th>

@@ -15,7 +15,7 @@ export function Timeline({ logs }: { logs: readonly MemberLog[] }) {
   const shown = isWhole.value ? events : events.slice(0, LINES);
   return (
     <section class="happened">
-      <h2>What has happened</h2>
+      <h2>Recent events</h2>
       <p class="quiet">{backupOf(logs)}</p>
       <ErrorAlert text={describeClockSkew(logs)} />
       <ol class="times">
@@ -32,7 +32,7 @@ export function Timeline({ logs }: { logs: readonly MemberLog[] }) {
             isWhole.value = !isWhole.value;
           }}
         >
-          {isWhole.value ? 'Less' : `All ${events.length}`}
+          {isWhole.value ? 'Show fewer' : `Show all ${events.length}`}
         </button>
       )}
     </section>
@@ -41,7 +41,7 @@ export function Timeline({ logs }: { logs: readonly MemberLog[] }) {
 
 function backupOf(logs: readonly MemberLog[]): string {
   const last = lastBackup(logs);
-  if (last === undefined) return 'No backup that the members remember.';
+  if (last === undefined) return 'No recent backup is recorded.';
   const nowMs = Math.max(...logs.map((log) => log.nowMs - log.aheadMs));
-  return `Last backup: ${showAge(last.atMs, nowMs)}, of node ${last.nodeId}.`;
+  return `Last backup: ${showAge(last.atMs, nowMs)}, from node ${last.nodeId}.`;
 }

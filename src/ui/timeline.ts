@@ -21,22 +21,22 @@ const SAME_MS = 5_000;
 /** The fields of a log event. */
 type Fields = Readonly<Record<string, unknown>>;
 
-const AWAY = ' went away.';
-const BACK = ' is back.';
+const AWAY = ' went offline.';
+const BACK = ' is back online.';
 
 /** Formatters by log event name. */
 const FORMATTERS: Readonly<Record<string, (fields: Fields, nodeId: number) => string>> = {
-  'leader elected': ({ leader, term }) => `Node ${leader} leads, in term ${term}.`,
-  'node started': (_, nodeId) => `Node ${nodeId} has started.`,
-  'node stopping': (_, nodeId) => `Node ${nodeId} stops.`,
+  'leader elected': ({ leader, term }) => `Node ${leader} was elected leader in term ${term}.`,
+  'node started': (_, nodeId) => `Node ${nodeId} started.`,
+  'node stopping': (_, nodeId) => `Node ${nodeId} is stopping.`,
   'peer offline': ({ peer }) => `Node ${peer}${AWAY}`,
   'peer online': ({ peer }) => `Node ${peer}${BACK}`,
   configuration: formatMembers,
-  'alarm raised': ({ member, alarm }) => `${alarm}: alarm of node ${member}.`,
-  'alarm disarmed': ({ member, alarm }) => `${alarm}: alarm of node ${member} disarmed.`,
-  'backup sent': (_, nodeId) => `Node ${nodeId} has sent a backup.`,
-  'snapshot installed': (_, nodeId) => `Node ${nodeId} has the state of the others.`,
-  'disk has room again': (_, nodeId) => `Node ${nodeId} has room on its disk again.`,
+  'alarm raised': ({ member, alarm }) => `${alarm} alarm raised on node ${member}.`,
+  'alarm disarmed': ({ member, alarm }) => `${alarm} alarm disarmed on node ${member}.`,
+  'backup sent': (_, nodeId) => `Node ${nodeId} sent a backup.`,
+  'snapshot installed': (_, nodeId) => `Node ${nodeId} installed a snapshot.`,
+  'disk has room again': (_, nodeId) => `Node ${nodeId} has free disk space again.`,
 };
 
 /** Warnings that are about requests or connections, not about the cluster. */
@@ -49,9 +49,9 @@ function formatMembers({ voters, outgoing, learners }: Fields): string {
   const [voting, leaving, learning] = [voters, outgoing, learners].map((ids) =>
     Array.isArray(ids) ? ids.map(String) : [],
   );
-  const also = learning!.length === 0 ? '' : `; ${list(learning!)} learning`;
-  const change = leaving!.length === 0 ? '' : `, until now ${list(leaving!)}`;
-  return `Members: ${list(voting!)} voting${change}${also}.`;
+  const also = learning!.length === 0 ? '' : ` Learners: ${list(learning!)}.`;
+  const change = leaving!.length === 0 ? '' : ` (previously ${list(leaving!)})`;
+  return `Voters: ${list(voting!)}${change}.${also}`;
 }
 
 /** Returns the timeline's events, newest first. */

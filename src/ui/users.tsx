@@ -95,17 +95,17 @@ function Switch({ access: { isEnabled, users }, attempt }: PartProps & { access:
   const hasRoot = users.some(({ name, roles }) => name === 'root' && roles.includes('root'));
   return (
     <>
-      <h1>{isEnabled ? 'Only users are served.' : 'Everybody may do everything.'}</h1>
+      <h1>{isEnabled ? 'Authentication is enabled.' : 'Authentication is disabled.'}</h1>
       {!isEnabled && !hasRoot && (
-        <p class="quiet">To change that, add a user root first, and give it the role root.</p>
+        <p class="quiet">To enable it, first add a user named root and grant it the root role.</p>
       )}
       {(isEnabled || hasRoot) && (
         <ConfirmButton
-          label={isEnabled ? 'Serve everybody' : 'Serve users only'}
+          label={isEnabled ? 'Disable authentication' : 'Enable authentication'}
           effect={
             isEnabled
-              ? 'Whoever reaches the cluster may read and change everything.'
-              : 'Every client has to log in from then on, you too.'
+              ? 'Any client that can reach the cluster will have full access.'
+              : 'Every client, including this browser, will have to log in.'
           }
           onConfirm={() =>
             attempt(() => callGateway(`auth/${isEnabled ? 'disable' : 'enable'}`, {}))
@@ -127,7 +127,7 @@ function UserRow({ user, roles, attempt }: PartProps & { user: User; roles: read
         <button
           key={role}
           type="button"
-          title={`Take the role ${role} from ${name}`}
+          title={`Revoke the role ${role} from ${name}`}
           onClick={() => attempt(() => callGateway('auth/user/revoke', { name, role }))}
         >
           {role} ×
@@ -135,7 +135,7 @@ function UserRow({ user, roles, attempt }: PartProps & { user: User; roles: read
       ))}
       <span class="steps">
         <select
-          aria-label={`Give ${name} a role`}
+          aria-label={`Grant ${name} a role`}
           value=""
           onChange={({ currentTarget }) => {
             const role = currentTarget.value;
@@ -143,14 +143,14 @@ function UserRow({ user, roles, attempt }: PartProps & { user: User; roles: read
               void attempt(() => callGateway('auth/user/grant', { user: name, role }));
           }}
         >
-          <option value="">Give a role…</option>
+          <option value="">Grant a role…</option>
           {others.map((role) => (
             <option key={role}>{role}</option>
           ))}
         </select>
         <ConfirmButton
           label="Delete"
-          effect="Who is logged in as this user is refused at once."
+          effect="Clients logged in as this user will lose access immediately."
           onConfirm={() => attempt(() => callGateway('auth/user/delete', { name }))}
         />
       </span>
@@ -166,7 +166,7 @@ function RoleRow({ role: { name, permissions }, attempt }: PartProps & { role: R
         <button
           key={`${permType} ${key} ${range_end}`}
           type="button"
-          title={`Take this from ${name}`}
+          title={`Revoke this permission from ${name}`}
           onClick={() =>
             attempt(() => callGateway('auth/role/revoke', { role: name, key, range_end }))
           }
@@ -177,15 +177,15 @@ function RoleRow({ role: { name, permissions }, attempt }: PartProps & { role: R
       <span class="steps">
         <ConfirmButton
           label="Delete"
-          effect="Who has it loses what it permits."
+          effect="Users with this role will lose its permissions."
           onConfirm={() => attempt(() => callGateway('auth/role/delete', { role: name }))}
         />
       </span>
       <Form
-        fields={['keys that begin with']}
+        fields={['key prefix']}
         choices={['READWRITE', 'READ', 'WRITE']}
-        action="Permit"
-        onSubmit={({ 'keys that begin with': prefix = '', choice }) => {
+        action="Grant"
+        onSubmit={({ 'key prefix': prefix = '', choice }) => {
           const key = readKey(prefix);
           const perm = {
             permType: choice,
@@ -240,7 +240,7 @@ function Form({ fields, choices = [], action, onSubmit }: FormProps) {
       }}
     >
       {choices.length > 0 && (
-        <select name="choice" aria-label="What is permitted">
+        <select name="choice" aria-label="Permission type">
           {choices.map((choice) => (
             <option key={choice} value={choice}>
               {choice.toLowerCase()}

@@ -34,7 +34,7 @@ export class CompactedError extends ApiError {
   readonly revision: string;
 
   constructor(revision: string) {
-    super(11, 'What was before is compacted.');
+    super(11, 'The requested revision has been compacted.');
     this.revision = revision;
   }
 }
@@ -66,7 +66,8 @@ export async function watch(
       }
       const { events, created, canceled, compact_revision, cancel_reason } = result;
       if (compact_revision !== undefined) throw new CompactedError(compact_revision);
-      if (canceled === true) throw new ApiError(2, cancel_reason ?? 'the watch has ended');
+      if (canceled === true)
+        throw new ApiError(2, cancel_reason ?? 'The server cancelled the watch.');
       if (events !== undefined) onEvents(events);
       else if (created !== true) onCaughtUp?.();
     },
@@ -104,7 +105,7 @@ export async function keepWatching(
       if (cause instanceof ApiError && cause.code !== UNAVAILABLE) throw cause;
     });
     if (signal.aborted) return;
-    onStatus('The node does not answer: what follows may be late.');
+    onStatus('Cannot reach the node. The data shown may be stale.');
     await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
   }
 }

@@ -9,10 +9,10 @@ t.setTimeout(180_000);
 
 /** Each with something that it shows when it is all there. */
 const PAGES = [
-  ['#', 'What has happened'],
+  ['#', 'Recent events'],
   ['#keys', 'app/'],
-  ['#raft', 'Node 0 leads'],
-  ['#operate', 'All members log from'],
+  ['#raft', 'Node 0 is the leader'],
+  ['#operate', 'Log level of all members'],
   ['#users', 'Add role'],
 ] as const;
 
@@ -47,7 +47,7 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
 
   await t.test('clock skew between the node and the browser is reported', async (t) => {
     const page = await openPage(t, browser, address);
-    await page.getByText('All is well.').waitFor();
+    await page.getByText('The cluster is healthy.').waitFor();
     t.equal(await page.getByText('The clock of').count(), 0);
     await page.clock.setSystemTime(Date.now() + 3_600_000);
     await page.reload();
@@ -77,13 +77,13 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     const page = await openPage(t, browser, `${address}#operate`);
     const place = `127.0.0.1:${(await cluster.choosePlace()).port}`;
     await page.getByRole('button', { name: 'Add a member' }).press('Enter');
-    await page.getByText('Of 2 that vote then, none may fail.').waitFor();
-    await page.getByLabel('Where the new one will be').fill(place);
+    await page.getByText('Voters after this change: 2. Failures tolerated: 0.').waitFor();
+    await page.getByLabel('Address of the new member').fill(place);
     await page.keyboard.press('Enter');
-    const row = page.getByRole('listitem').filter({ hasText: 'It waits to be started' });
+    const row = page.getByRole('listitem').filter({ hasText: 'Not started yet' });
     t.match(await row.locator('code').innerText(), `--listen ${place}`);
     await row.getByRole('button', { name: 'Remove' }).click();
-    await row.getByText('It stops').waitFor();
+    await row.getByText('The member will stop').waitFor();
     await row.getByRole('button', { name: 'Remove' }).click();
     await row.waitFor({ state: 'detached' });
     t.equal((await cluster.client().members()).members.length, 1);

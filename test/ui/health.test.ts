@@ -16,30 +16,39 @@ function cluster(...changes: readonly Partial<MemberView>[]): ClusterView {
 const AWAY = { role: 'unreachable', error: 'no answer' };
 
 const cases: readonly (readonly [ClusterView, string, string])[] = [
-  [cluster(), 'well', 'All is well. Any one member may fail now.'],
-  [cluster({}, AWAY), 'warning', 'Node 1 does not answer. No member may fail now.'],
+  [cluster(), 'well', 'The cluster is healthy. Any one member can fail without an outage.'],
+  [cluster({}, AWAY), 'warning', 'Node 1 is unreachable. No member can fail without an outage.'],
   [
     cluster({}, AWAY, AWAY),
     'bad',
-    'No majority: Node 1 and node 2 do not answer. Nothing can be written.',
+    'No quorum: Node 1 and node 2 are unreachable. Writes are unavailable.',
   ],
-  [cluster({ role: 'candidate' }), 'bad', 'No leader: an election is under way.'],
+  [cluster({ role: 'candidate' }), 'bad', 'No leader: an election is in progress.'],
   [
     cluster({}, { alarms: ['CORRUPT'] }, AWAY),
     'bad',
-    'Node 1 holds other data than most: it has to be replaced.',
+    'Node 1 raised CORRUPT and stopped serving. Repair is automatic; ' +
+      'check the log if the alarm persists.',
   ],
   [
     cluster({ inUseBytes: 95, quotaBytes: 100 }),
     'warning',
-    'Node 0: nearly full. Any one member may fail now.',
+    'Node 0: close to the space quota. Any one member can fail without an outage.',
   ],
-  [cluster({}, { lag: 5_000 }), 'warning', 'Node 1: behind the others. Only node 1 may fail now.'],
-  [cluster({}, { lag: 5_000 }, AWAY), 'warning', 'Node 2 does not answer. No member may fail now.'],
+  [
+    cluster({}, { lag: 5_000 }),
+    'warning',
+    'Node 1: lagging behind the leader. Only node 1 can fail without an outage.',
+  ],
+  [
+    cluster({}, { lag: 5_000 }, AWAY),
+    'warning',
+    'Node 2 is unreachable. No member can fail without an outage.',
+  ],
   [
     cluster({}, {}, { work: { certificateEndSeconds: 6.5 * 86_400 } }),
     'warning',
-    'The certificate of node 2 ends in 6 days. Any one member may fail now.',
+    'The certificate of node 2 expires in 6 days. Any one member can fail without an outage.',
   ],
 ];
 

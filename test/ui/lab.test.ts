@@ -36,7 +36,7 @@ t.test('the laboratory runs the simulator in a browser', needsBrowser(), async (
     const button = (name: string) => page.getByRole('button', { name, exact: true });
     await page.getByRole('button', { name: /^Node 0: / }).press('Enter');
     await button('Kill').press('Enter');
-    await page.getByRole('button', { name: /^Node 0: away/ }).waitFor();
+    await page.getByRole('button', { name: /^Node 0: offline/ }).waitFor();
     for (let count = 0; count < 5; count += 1) await button('Step').press('Enter');
     await page.waitForFunction('/at=1[0-9]+&do=kill/.test(location.hash)');
     const link = await page.evaluate<string>('location.hash.slice(1)');
@@ -46,7 +46,7 @@ t.test('the laboratory runs the simulator in a browser', needsBrowser(), async (
 
     const other = await open(link);
     await shows(other, { kind: 'cluster', members: 3, seed: 1 }, step, [kill]);
-    await other.getByRole('button', { name: /^Node 0: away/ }).waitFor();
+    await other.getByRole('button', { name: /^Node 0: offline/ }).waitFor();
     t.pass('who opens the link sees the same');
 
     await other.setViewportSize({ width: 390, height: 800 });
@@ -60,9 +60,9 @@ t.test('the laboratory runs the simulator in a browser', needsBrowser(), async (
     const page = await open('scene=election&at=1');
     await page.getByLabel('Speed').selectOption('5');
     await page.getByRole('button', { name: 'Play' }).click();
-    await page.getByRole('heading', { name: /leads in term/ }).waitFor();
+    await page.getByRole('heading', { name: /is the leader in term/ }).waitFor();
     await page.getByRole('button', { name: 'Play' }).waitFor();
-    const moment = page.getByLabel('Moment');
+    const moment = page.getByLabel('Playback position');
     t.equal(await moment.inputValue(), await moment.getAttribute('max'));
     await page.close();
   });

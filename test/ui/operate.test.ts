@@ -25,7 +25,7 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
 
   const { nodeId: leader } = await nodes.cluster.leader();
   const next = (leader + 1) % 3;
-  await decide(`node-${next}`, 'Make leader', /hands over/);
+  await decide(`node-${next}`, 'Make leader', /Leadership will be transferred/);
   await row(`node-${next}`).getByText('leader', { exact: true }).waitFor();
   t.equal((await nodes.cluster.leader()).nodeId, next);
 
@@ -39,7 +39,7 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
   });
 
   await t.test('the log level changes on every member', async () => {
-    await page.getByLabel('All members log from').selectOption('debug');
+    await page.getByLabel('Log level of all members').selectOption('debug');
     const levels = async (): Promise<readonly string[]> => {
       const tails = nodes.cluster.endpoints.map((endpoint) => client.logTail({ endpoint }));
       return (await Promise.all(tails)).map(({ level }) => level);
@@ -48,12 +48,12 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
   });
 
   await t.test('load sampling attributes writes to their prefix', async () => {
-    await page.getByRole('button', { name: 'Where does it come from?' }).click();
+    await page.getByRole('button', { name: 'Analyze load' }).click();
     const changes = page.getByRole('figure').filter({ hasText: 'Changes' });
     await changes.getByRole('listitem').filter({ hasText: 'on/' }).getByText('100 %').waitFor();
   });
 
-  await decide('of 600 s left', 'Revoke', /Its keys \(1\) are deleted/);
+  await decide('of 600 s left', 'Revoke', /The attached keys \(1\) will be deleted/);
   await row('of 600 s left').waitFor({ state: 'detached' });
   t.equal(await client.get('on/lease'), undefined);
 
@@ -65,11 +65,11 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
     const place = `127.0.0.1:${port}`;
     const old = row(`node-${other}`);
     await old.getByRole('button', { name: 'Replace' }).click();
-    await page.getByLabel('Where the new one will be').fill(place);
+    await page.getByLabel('Address of the new member').fill(place);
     await old.getByRole('button', { name: 'Replace' }).click();
     const command = await row(place).locator('code').innerText();
     const raft = await openPage(t, browser, address.replace('operate', 'raft'));
-    await raft.getByText(`Node ${next} leads`).waitFor();
+    await raft.getByText(`Node ${next} is the leader`).waitFor();
 
     // As the page says it.
     const args = command.replace('DIRECTORY', 'new').split(' ').slice(1);
@@ -82,13 +82,13 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
       .first()
       .waitFor();
     // It takes some milliseconds, and is drawn for three seconds: by now it is the past.
-    const change = raft.getByText('Its members change: that takes both majorities.');
-    const moment = raft.getByRole('slider', { name: 'Moment' });
+    const change = raft.getByText('Membership is changing (joint consensus).');
+    const moment = raft.getByRole('slider', { name: 'Playback position' });
     while (!(await change.isVisible())) await moment.press('ArrowLeft');
     await old.waitFor({ state: 'detached' });
     t.strictSame(await cluster.node(other).ended, { code: 7, signal: null });
 
-    await decide(`node-${id}`, 'Remove', /Of 2 that vote then, none may fail/);
+    await decide(`node-${id}`, 'Remove', /Voters after this change: 2\. Failures tolerated: 0\./);
     await row(`node-${id}`).waitFor({ state: 'detached' });
     t.equal((await client.members()).members.length, 2);
   });

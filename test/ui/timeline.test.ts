@@ -23,8 +23,8 @@ t.test('an event logged by several members is listed once despite clock skew', a
     log(1, 3_600_000, [2_010, 'leader elected', elected], [2_020, 'slow request', {}, 'warn']),
   ];
   t.strictSame(buildTimeline(logs), [
-    { atMs: 2_000, level: 'well', text: 'Node 1 leads, in term 4.' },
-    { atMs: 1_000, level: 'well', text: 'Node 0 has started.' },
+    { atMs: 2_000, level: 'well', text: 'Node 1 was elected leader in term 4.' },
+    { atMs: 1_000, level: 'well', text: 'Node 0 started.' },
   ]);
   t.equal(describeClockSkew(logs), 'The clock of node 1 is 3600 s ahead.');
 });
@@ -42,7 +42,7 @@ t.test('a member that joins later adds no duplicates of earlier events', async (
   const logs = [log(0, 0, ...known, [95_000, 'configuration', joined]), log(1, 0, ...late)];
   t.strictSame(
     buildTimeline(logs).map(({ text }) => text),
-    ['Members: 0 and 1 voting.', 'Members: 0 voting; 1 learning.', 'Node 1 leads, in term 4.'],
+    ['Voters: 0 and 1.', 'Voters: 0. Learners: 1.', 'Node 1 was elected leader in term 4.'],
   );
 });
 
@@ -51,13 +51,13 @@ const cases: readonly (readonly [string, LogFields, LogLevel, string | undefined
     'configuration',
     { index: 1, voters: [0, 1, 2], outgoing: [], learners: [] },
     'info',
-    'Members: 0, 1 and 2 voting.',
+    'Voters: 0, 1 and 2.',
   ],
   [
     'configuration',
     { index: 1, voters: [0, 1, 3], outgoing: [0, 1], learners: [4] },
     'info',
-    'Members: 0, 1 and 3 voting, until now 0 and 1; 4 learning.',
+    'Voters: 0, 1 and 3 (previously 0 and 1). Learners: 4.',
   ],
   [
     'disk full',

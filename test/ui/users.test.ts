@@ -13,11 +13,11 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
   const address = `http://${nodes.clientEndpoints[0]}/ui/#users`;
   const page = await openPage(t, await openBrowser(t), address);
   const row = (name: string) => page.getByRole('listitem').filter({ hasText: name });
-  await page.getByRole('heading', { name: 'Everybody may do everything.' }).waitFor();
+  await page.getByRole('heading', { name: 'Authentication is disabled.' }).waitFor();
   await page.getByLabel('Add role: name').fill('app');
   await page.getByRole('button', { name: 'Add role' }).click();
-  await row('app').getByLabel('keys that begin with').fill('app/');
-  await row('app').getByRole('button', { name: 'Permit' }).click();
+  await row('app').getByLabel('key prefix').fill('app/');
+  await row('app').getByRole('button', { name: 'Grant' }).click();
   await row('app').getByRole('button', { name: 'readwrite app/…' }).waitFor();
   const next = page.getByLabel('Add user: name');
   await page.route(
@@ -35,14 +35,14 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
     await page.getByLabel('Add user: name').fill(name);
     await page.getByLabel('Add user: password').fill(`${name}'s`);
     await page.getByRole('button', { name: 'Add user' }).click();
-    await page.getByLabel(`Give ${name} a role`).selectOption(role);
+    await page.getByLabel(`Grant ${name} a role`).selectOption(role);
     await row(name)
       .getByRole('button', { name: `${role} ×` })
       .waitFor();
     if (name === 'root') t.equal(await next.inputValue(), 'another', 'what was typed stays');
   }
-  await page.getByRole('button', { name: 'Serve users only' }).click();
-  await page.getByRole('button', { name: 'Serve users only' }).click();
+  await page.getByRole('button', { name: 'Enable authentication' }).click();
+  await page.getByRole('button', { name: 'Enable authentication' }).click();
 
   await page.getByRole('heading', { name: 'Log in' }).waitFor();
   const ann = connect({ endpoints: nodes.cluster.endpoints, user: 'ann', password: "ann's" });
@@ -59,6 +59,6 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'a', exact: true }).click();
   t.equal(await page.getByLabel('Value').inputValue(), '1');
-  await page.getByRole('button', { name: 'Log root out' }).click();
+  await page.getByRole('button', { name: 'Log out (root)' }).click();
   await page.getByRole('heading', { name: 'Log in' }).waitFor();
 });

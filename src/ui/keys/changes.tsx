@@ -55,7 +55,7 @@ export function Changes({ range, from, onOpen }: ChangesProps) {
   return (
     <>
       <p class="quiet" role="status">
-        {count.value === 0 ? 'Nothing has happened yet.' : `${showNumber(count.value)} changes.`}
+        {count.value === 0 ? 'No changes yet.' : `${showNumber(count.value)} changes.`}
       </p>
       <ErrorAlert text={errorMessage.value} />
       <ol class="changes">

@@ -74,7 +74,7 @@ export function FolderView({ prefix, onOpen, onOpenFolder, onChanged }: FolderVi
             isFollowed.value = !isFollowed.value;
           }}
         >
-          Follow
+          Watch
         </button>
         {!isAll && now.count > 0 && (
           <ConfirmButton
@@ -114,7 +114,7 @@ function describeDeletion({ keys, count }: PrefixSummary): string {
   const names = keys.slice(0, NAMED_MAX).map(({ key }) => showKey(fromBase64(key)));
   const more = count - names.length;
   const rest = more > 0 ? ` and ${showNumber(more)} more` : '';
-  return `This goes: ${names.join(', ')}${rest}.`;
+  return `These keys will be deleted: ${names.join(', ')}${rest}.`;
 }
 
 async function deleteAll(range: KeyRange, { revision, count }: PrefixSummary): Promise<void> {
@@ -124,7 +124,8 @@ async function deleteAll(range: KeyRange, { revision, count }: PrefixSummary): P
     compare: isGuarded ? [compare] : [],
     success: [{ request_delete_range: range }],
   });
-  if (!succeeded) throw new Error('Somebody has written there meanwhile: look again.');
+  if (!succeeded)
+    throw new Error('Nothing was deleted: keys under this prefix have changed. Review and retry.');
 }
 
 /** Shows the state of a queue, barrier, lock or election. */
@@ -134,7 +135,7 @@ function RecipeView({ recipe, onOpen }: { recipe: Recipe; onOpen: (key: Uint8Arr
     const next = first === undefined ? undefined : fromBase64(first.key);
     return (
       <p class="row">
-        A queue. Next is taken:
+        Queue. Next item:
         <button type="button" class="name" onClick={() => next && onOpen(next)}>
           {next && showKey(next)}
         </button>
@@ -145,11 +146,11 @@ function RecipeView({ recipe, onOpen }: { recipe: Recipe; onOpen: (key: Uint8Arr
   const pairs = isBarrier ? recipe.inside : recipe.contenders;
   return (
     <>
-      <h2>{isBarrier ? 'A barrier: who is inside' : 'A lock, or an election'}</h2>
+      <h2>{isBarrier ? 'Barrier participants' : 'Lock or election'}</h2>
       <ol class="rows">
         {pairs.map((pair, place) => (
           <li key={pair.key}>
-            <span>{isBarrier ? 'inside' : place === 0 ? 'holds it' : `waits, ${place}.`}</span>
+            <span>{isBarrier ? 'entered' : place === 0 ? 'holder' : `waiter ${place}`}</span>
             <button type="button" class="name" onClick={() => onOpen(fromBase64(pair.key))}>
               lease {leaseOf(pair)}
             </button>

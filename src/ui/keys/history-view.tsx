@@ -24,7 +24,9 @@ export function History({ changes, newest, onRestore }: HistoryProps) {
   return (
     <>
       <h2>History</h2>
-      {changes.length === 0 && <p class="quiet">There is none: it is compacted, or never was.</p>}
+      {changes.length === 0 && (
+        <p class="quiet">No history: it was compacted, or the key never existed.</p>
+      )}
       <ol class="history">
         {changes.map(({ revision, pair }, slot) => (
           <li key={revision}>
@@ -38,7 +40,7 @@ export function History({ changes, newest, onRestore }: HistoryProps) {
               </span>
               {pair !== undefined && pair.mod_revision !== newest?.mod_revision && (
                 <button type="button" onClick={() => onRestore(pair)}>
-                  Make it this again
+                  Restore
                 </button>
               )}
             </p>
@@ -57,7 +59,7 @@ function Changed({ from, to }: { from: Pair | undefined; to: Pair }) {
     return diffLines(before, linesOf(valueBytes(to)));
   }, [from?.mod_revision, to.mod_revision]);
   if (lines.length === 0) {
-    return <p class="quiet">{from === undefined ? 'An empty value.' : 'The same value.'}</p>;
+    return <p class="quiet">{from === undefined ? 'Empty value.' : 'Value unchanged.'}</p>;
   }
   return (
     <pre>

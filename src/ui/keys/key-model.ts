@@ -141,7 +141,7 @@ async function write(key: string, revision: string, success: object): Promise<vo
   }>('kv/txn', { compare: [compare], success: [success], failure: [failure] });
   if (response.succeeded === true) return;
   const [now] = response.responses?.[0].response_range.kvs ?? [];
-  if (revision === '0') throw new Error('There is such a key already.');
-  if (now === undefined) throw new Error('Somebody was faster: it has been deleted.');
-  throw new Error(`Somebody was faster: it was written at revision ${now.mod_revision}.`);
+  if (revision === '0') throw new Error('The key already exists.');
+  if (now === undefined) throw new Error('Conflict: another client deleted the key.');
+  throw new Error(`Conflict: another client wrote the key at revision ${now.mod_revision}.`);
 }

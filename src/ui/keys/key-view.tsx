@@ -42,7 +42,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
       <ErrorAlert text={model.errorMessage.value} />
       {newest === undefined && (shown ?? history) !== undefined && (
         <p class="row" role="status">
-          It has been deleted.
+          This key has been deleted.
         </p>
       )}
       {newest !== undefined && newest !== shown && (
@@ -52,7 +52,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
         <Value
           key={shown.mod_revision}
           bytes={bytes}
-          action={newest === undefined ? 'Create it again' : 'Save'}
+          action={newest === undefined ? 'Recreate' : 'Save'}
           onSave={(value) => void notifyIfDone(model.save(value))}
           onEdit={() => model.edit()}
         />
@@ -66,7 +66,7 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
         {newest !== undefined && (
           <ConfirmButton
             label="Delete"
-            effect="It can be made again from its history, until that is compacted."
+            effect="You can restore the key from its history until that history is compacted."
             onConfirm={() => void notifyIfDone(model.remove())}
           />
         )}
@@ -86,9 +86,9 @@ export function KeyView({ path, onChanged }: KeyViewProps) {
 function StaleWarning({ revision, onShow }: { revision: string; onShow: () => void }) {
   return (
     <p class="row" role="status">
-      Somebody has written revision {revision} meanwhile.
+      Another client changed this key at revision {revision}.
       <button type="button" onClick={onShow}>
-        Show it
+        Show latest
       </button>
     </p>
   );
@@ -99,8 +99,8 @@ function Metadata({ pair }: { pair: Pair }) {
   const lease = leaseOf(pair);
   return (
     <p class="quiet">
-      revision {mod_revision}, version {version}, made at {create_revision}
-      {lease !== '' && `, on lease ${lease}`}
+      revision {mod_revision}, version {version}, created at revision {create_revision}
+      {lease !== '' && `, attached to lease ${lease}`}
     </p>
   );
 }

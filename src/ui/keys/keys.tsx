@@ -107,7 +107,7 @@ function Find({ onFind, onNew }: FindProps) {
         onFind(String(new FormData(event.currentTarget).get('prefix')));
       }}
     >
-      <input name="prefix" type="search" aria-label="Begins with" placeholder="Begins with…" />
+      <input name="prefix" type="search" aria-label="Key prefix" placeholder="Key prefix…" />
       <button type="submit">Find</button>
       <button type="button" onClick={onNew}>
         New key

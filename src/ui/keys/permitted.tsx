@@ -32,7 +32,7 @@ export function Permitted({ onOpen, onFind }: PermittedProps) {
   if (ranges.value.length === 0) return null;
   return (
     <>
-      <p>You may see:</p>
+      <p>You have permission to read:</p>
       <ul>
         {ranges.value.map(({ kind, path, text }) => (
           <li key={text}>

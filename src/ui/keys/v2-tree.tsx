@@ -45,7 +45,7 @@ export function V2Tree({ path, onOpen }: V2TreeProps) {
   if (nodes.value.length === 0) return null;
   return (
     <>
-      {path === '/' && <h2>Keys of v2</h2>}
+      {path === '/' && <h2>v2 keys</h2>}
       <ul>
         {nodes.value.map((node) => (
           <Item key={node.key} node={node} path={path} onOpen={onOpen} />
@@ -96,11 +96,11 @@ export function V2File({ path }: { path: string }) {
       <h1>{path}</h1>
       <ErrorAlert text={errorMessage.value} />
       {node.value === undefined ? (
-        <p class="quiet">It is not there.</p>
+        <p class="quiet">Key not found.</p>
       ) : (
         <>
           <p class="quiet">
-            index {modifiedIndex}, made at {createdIndex}
+            index {modifiedIndex}, created at index {createdIndex}
             {ttl !== undefined && `, ${ttl} s left`}
           </p>
           <Value
@@ -112,7 +112,7 @@ export function V2File({ path }: { path: string }) {
           <p class="row">
             <ConfirmButton
               label="Delete"
-              effect="v2 has no history: it is gone for good."
+              effect="v2 keys have no history, so this cannot be undone."
               onConfirm={() => void attempt(() => sendDelete(url))}
             />
           </p>

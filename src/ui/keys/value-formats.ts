@@ -60,5 +60,5 @@ function readJson(text: string): object | undefined {
 function readHex(bytes: Uint8Array): string {
   const lines = hexLines(bytes.subarray(0, HEX_BYTES_MAX));
   const left = bytes.length - HEX_BYTES_MAX;
-  return left > 0 ? `${lines}\n… and ${left.toLocaleString('en')} bytes more` : lines;
+  return left > 0 ? `${lines}\n… and ${left.toLocaleString('en')} more bytes` : lines;
 }

@@ -57,14 +57,14 @@ export function Value({ bytes, action, onSave, onEdit }: ValueProps) {
       )}
       {isCut && (
         <p class="row">
-          This is its beginning.
+          Only the start of the value is shown.
           <button
             type="button"
             onClick={() => {
               isWhole.value = true;
             }}
           >
-            {isText ? 'Edit all of it' : 'Show all of it'}
+            {isText ? 'Edit full value' : 'Show full value'}
           </button>
         </p>
       )}
@@ -110,5 +110,5 @@ function Picture({ bytes, type }: { bytes: Uint8Array; type: string }) {
     address.value = url;
     return () => URL.revokeObjectURL(url);
   }, []);
-  return address.value === '' ? null : <img src={address.value} alt="The value" />;
+  return address.value === '' ? null : <img src={address.value} alt="Preview of the value" />;
 }

@@ -14,7 +14,7 @@ export function Controls({ player, moment }: { player: Player; moment: LabSnapsh
     isPlaying.value = !isPlaying.value;
   };
   return (
-    <section class="controls" aria-label="Time">
+    <section class="controls" aria-label="Playback controls">
       <div class="row">
         <button type="button" class="main" onClick={toggle} disabled={isBusy.value}>
           {isPlaying.value ? 'Pause' : 'Play'}
@@ -47,7 +47,7 @@ export function Controls({ player, moment }: { player: Player; moment: LabSnapsh
       </div>
       <input
         type="range"
-        aria-label="Moment"
+        aria-label="Playback position"
         min={firstMs}
         max={lastMs}
         step="any"

@@ -20,7 +20,7 @@ export function Headline({ moment: { members, comment, end } }: { moment: LabSna
   return (
     <>
       <h1 class={`health ${isWell ? 'well' : 'bad'}`}>
-        {isWell ? `Node ${newest.id} leads in term ${newest.term}.` : 'Nobody leads.'}
+        {isWell ? `Node ${newest.id} is the leader in term ${newest.term}.` : 'No leader.'}
       </h1>
       {comment !== undefined && <p>{comment}</p>}
     </>

@@ -29,18 +29,18 @@ export function ExperimentForm({ player }: { player: Player }) {
             {COUNTS.map((count) => (
               <option key={count}>{count}</option>
             ))}
-            <option value={GENERATED}>drawn, and faults too</option>
+            <option value={GENERATED}>random, with faults</option>
           </select>
         </label>
         <label>
           Seed <input name="seed" type="number" min="1" max={2 ** 32 - 1} required value={seed} />
         </label>
         <button type="submit" class="main">
-          Begin
+          Run
         </button>
       </form>
       <label class="row">
-        or a scene{' '}
+        or a scenario{' '}
         <select
           class="scenes"
           value={scene}

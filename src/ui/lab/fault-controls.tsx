@@ -13,7 +13,7 @@ export function FaultControls({ player, moment }: { player: Player; moment: LabS
   if (player.isScene) return null;
   const member = moment.members.find(({ id }) => id === player.chosen.value);
   if (member === undefined) {
-    return <p class="quiet">Choose a member to break it, or a link to cut it.</p>;
+    return <p class="quiet">Select a member to inject a fault, or a link to disconnect it.</p>;
   }
   const { id, role } = member;
   const isFrozen = moment.frozen.includes(id);
@@ -22,9 +22,9 @@ export function FaultControls({ player, moment }: { player: Player; moment: LabS
       ? [['start', 'Start']]
       : [
           ['kill', 'Kill'],
-          ['power', 'Cut its power'],
-          ['tear', 'Tear its next write'],
-          isFrozen ? ['thaw', 'Thaw'] : ['freeze', 'Freeze'],
+          ['power', 'Power off'],
+          ['tear', 'Tear next disk write'],
+          isFrozen ? ['thaw', 'Resume'] : ['freeze', 'Freeze'],
         ];
   return (
     <fieldset class="row">
@@ -48,7 +48,7 @@ export function Messages({ player, moment }: { player: Player; moment: LabSnapsh
   // In a full simulation most messages travel over simulated TCP, which resends lost ones.
   const isAlone = player.position.value?.experiment.kind === 'cluster';
   return (
-    <ul class="rows" aria-label="Messages on their way">
+    <ul class="rows" aria-label="Messages in flight">
       {moment.messages.map(({ id, text, isLost }) => (
         <li key={id}>
           <code>{text}</code>
@@ -56,7 +56,7 @@ export function Messages({ player, moment }: { player: Player; moment: LabSnapsh
           {isAlone && !isLost && (
             <span class="steps">
               <button type="button" onClick={() => player.injectFault({ do: 'lose', message: id })}>
-                Lose
+                Drop
               </button>
               <button
                 type="button"

@@ -30,7 +30,7 @@ function Laboratory() {
         <ExperimentForm player={player} />
         <ErrorAlert text={player.errorMessage.value} />
         {moment === undefined ? (
-          <p>The simulator begins.</p>
+          <p>Starting the simulator…</p>
         ) : (
           <>
             <Headline moment={moment} />

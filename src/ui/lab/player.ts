@@ -54,7 +54,7 @@ export class Player {
       else this.#onReply(data);
     };
     this.#worker.onerror = (event) => {
-      this.errorMessage.value = event.message || 'The simulator cannot be loaded.';
+      this.errorMessage.value = event.message || 'The simulator failed to load. Reload the page.';
     };
   }
 

@@ -41,7 +41,7 @@ export function Faults({ view, chosen, onBreak }: FaultsProps) {
     act(...others.map((other) => ({ kind, between: [id, other.id] }) as const));
   return (
     <div class="faults">
-      <p class="quiet">Choose a member, or press a link to cut or mend it.</p>
+      <p class="quiet">Select a member, or click a link to disconnect or reconnect it.</p>
       <div class="row">
         <strong>Node {id}</strong>
         {isKilled
@@ -49,23 +49,23 @@ export function Faults({ view, chosen, onBreak }: FaultsProps) {
           : button('Kill', () => act({ kind: 'kill', member: id }))}
         {!isKilled &&
           (isFrozen
-            ? button('Thaw', () => act({ kind: 'thaw', member: id }))
+            ? button('Resume', () => act({ kind: 'thaw', member: id }))
             : button('Freeze', () => act({ kind: 'freeze', member: id })))}
         {others.length > 0 &&
-          (isCutOff ? button('Mend its links', toAll('mend')) : button('Cut it off', toAll('cut')))}
+          (isCutOff ? button('Reconnect', toAll('mend')) : button('Isolate', toAll('cut')))}
       </div>
       {member.role === 'leader' && (
         <form class="row" onSubmit={write}>
           <input
             aria-label="Key to write"
-            placeholder="a key"
+            placeholder="key"
             required
             value={key.value}
             onInput={(event) => {
               key.value = event.currentTarget.value;
             }}
           />
-          <button type="submit">Write it there</button>
+          <button type="submit">Write to this leader</button>
         </form>
       )}
     </div>

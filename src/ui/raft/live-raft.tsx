@@ -50,10 +50,12 @@ export function LiveRaft() {
       {errorMessage.value === '' || !isNow ? (
         <h1 class={leaderOf(view) ? 'health well' : 'health bad'}>{headline(view)}</h1>
       ) : (
-        <h1 class="health warning">Who leads now is not known.</h1>
+        <h1 class="health warning">The current leader is unknown.</h1>
       )}
       <ErrorAlert
-        text={errorMessage.value === '' ? '' : `${errorMessage.value}: this is how it was.`}
+        text={
+          errorMessage.value === '' ? '' : `${errorMessage.value}. Showing the last known state.`
+        }
       />
       <div class="live">
         {canInjectFaults && view.members.length >= TOUR_MEMBERS_MIN && <Tour view={view} />}
@@ -81,17 +83,17 @@ export function LiveRaft() {
 function headline(view: RaftView): string {
   const leader = leaderOf(view);
   const isChanging = history.outgoingAt(view.atMs).length > 0;
-  const change = isChanging ? ' Its members change: that takes both majorities.' : '';
+  const change = isChanging ? ' Membership is changing (joint consensus).' : '';
   return leader === undefined
-    ? 'Nobody leads.'
-    : `Node ${leader.id} leads in term ${leader.term}.${change}`;
+    ? 'No leader.'
+    : `Node ${leader.id} is the leader in term ${leader.term}.${change}`;
 }
 
 function LastSecond({ view }: { readonly view: RaftView }) {
   const { messageCount, readRounds } = history.lastSecond(view.atMs);
   return (
     <p class="quiet last-second">
-      Within a second: messages {showNumber(messageCount)}, rounds of reads {showNumber(readRounds)}
+      Last second: messages {showNumber(messageCount)}, read rounds {showNumber(readRounds)}
     </p>
   );
 }

@@ -57,7 +57,7 @@ export function ReplayBar({ history, playing, newestMs }: ReplayBarProps) {
       </svg>
       <input
         type="range"
-        aria-label="Moment"
+        aria-label="Playback position"
         aria-valuetext={isNow ? 'now' : showAgo(newestMs - atMs.value)}
         min={-Math.ceil(lengthMs / STEP_MS) * STEP_MS}
         max={0}
@@ -66,12 +66,12 @@ export function ReplayBar({ history, playing, newestMs }: ReplayBarProps) {
         onInput={pull}
       />
       <div class="row">
-        {button('Now', undefined)}
-        {button('Stand still', 0)}
+        {button('Live', undefined)}
+        {button('Pause', 0)}
         {button('Play', 1)}
-        {button('Slowly', 0.2)}
+        {button('Slow motion', 0.2)}
         <span class="quiet">
-          {isNow ? 'This is now.' : `${showAgo(newestMs - atMs.value)} ago`}
+          {isNow ? 'Showing the live state.' : `${showAgo(newestMs - atMs.value)} ago`}
         </span>
       </div>
     </section>

@@ -24,8 +24,8 @@ export const TOUR: readonly TourStep[] = [
   {
     title: 'A leader is elected',
     watch:
-      'All members start anew, and nobody leads. Whose timer runs out first asks the others for ' +
-      'their votes; a majority makes it the leader.',
+      'All members restart without a leader. The first member whose election timer expires ' +
+      'requests votes, and becomes the leader once a majority votes for it.',
     begin: ({ members, faults }) => [
       ...(faults?.cut ?? []).map((between) => ({ kind: 'mend', between }) as const),
       ...members.map(({ id }) => ({ kind: 'kill', member: id }) as const),
@@ -34,31 +34,31 @@ export const TOUR: readonly TourStep[] = [
     isComplete: (view, before) => isLed(view) && termOf(view) > termOf(before),
   },
   {
-    title: 'The leader dies',
-    watch: 'Its followers miss it, and one of them is voted for in a new term.',
+    title: 'The leader crashes',
+    watch: 'The followers detect the failure and elect a new leader in a new term.',
     begin: (view) => ofLeader(view, ({ id }) => [{ kind: 'kill', member: id }]),
     isComplete: (view, before) => termOf(view) > termOf(before) && leaderOf(view) !== undefined,
   },
   {
-    title: 'It comes back',
-    watch: 'It hears of the new term, follows, and is given the entries that it missed.',
+    title: 'The old leader rejoins',
+    watch: 'It learns of the new term, becomes a follower and receives the entries it missed.',
     begin: ({ faults }) => faults?.killed.map((member) => ({ kind: 'restart', member }) as const),
     isComplete: (view) => isLed(view) && areLogsSame(view),
   },
   {
-    title: 'much is written',
+    title: 'A write is replicated',
     watch:
-      'The leader appends it and sends it to all. It is committed, and filled, once a majority ' +
-      'has it.',
+      'The leader appends a write of the key "much" and replicates it. The entry is committed, ' +
+      'and drawn filled, once a majority has stored it.',
     begin: (view) => ofLeader(view, ({ id }) => [{ kind: 'write', member: id, key: 'much' }]),
     isComplete: ({ members }, before) =>
       members.every((member) => hasCommitted(member, 'much', before)),
   },
   {
-    title: 'The cluster is torn in two',
+    title: 'The network is partitioned',
     watch:
-      'The leader is left with a minority. It takes wow and cannot commit it: the entry stays ' +
-      'open. The others elect a leader of their own.',
+      'The leader is on the minority side. It appends a write of the key "wow" but cannot ' +
+      'commit it. The majority elects a new leader.',
     begin: (view) =>
       ofLeader(view, ({ id }) => {
         const [minority, majority] = sidesOf(view, id);
@@ -76,8 +76,8 @@ export const TOUR: readonly TourStep[] = [
     },
   },
   {
-    title: 'cool is written on the other side',
-    watch: 'There is a majority there, so cool is committed, while wow still stands open.',
+    title: 'The majority accepts a write',
+    watch: 'The new leader has a quorum and commits the key "cool". "wow" remains uncommitted.',
     begin: (view) => ofLeader(view, ({ id }) => [{ kind: 'write', member: id, key: 'cool' }]),
     isComplete: (view, before) => {
       const { members } = view;
@@ -86,10 +86,10 @@ export const TOUR: readonly TourStep[] = [
     },
   },
   {
-    title: 'The cluster heals',
+    title: 'The partition heals',
     watch:
-      'The old leader hears of the later term and steps down. wow is dropped, as nobody was ever ' +
-      'told that it is there; all hold much and cool.',
+      'The old leader sees the higher term and becomes a follower. "wow" was never ' +
+      'acknowledged and is discarded. All members now have "much" and "cool".',
     begin: ({ faults }) => faults?.cut.map((between) => ({ kind: 'mend', between }) as const),
     isComplete: (view) =>
       isLed(view) && areLogsSame(view) && view.members.every(({ log }) => !hasKey(log, 'wow')),

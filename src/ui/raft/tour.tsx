@@ -8,8 +8,8 @@ import { injectFaults } from './inject-faults.ts';
 import { TOUR } from './tour-steps.ts';
 
 const END =
-  'What a majority holds is never lost, whoever dies or is cut off. Of what it does not hold, ' +
-  'nobody was told that it is there.';
+  'Committed entries survive crashes and partitions. An uncommitted entry may be discarded, but ' +
+  'it was never acknowledged to a client.';
 
 /** The current step and the view when it started. Both survive navigation to other pages. */
 const stepIndex = signal(0);
@@ -53,7 +53,7 @@ export function Tour({ view }: { readonly view: RaftView }) {
           </li>
         ))}
       </ol>
-      <h2>{step?.title ?? 'That was Raft'}</h2>
+      <h2>{step?.title ?? 'Tour complete'}</h2>
       <p aria-live="polite">{step?.watch ?? END}</p>
       <div class="row">
         {step !== undefined && (
@@ -63,7 +63,7 @@ export function Tour({ view }: { readonly view: RaftView }) {
             disabled={isPlaying || faults.length === 0}
             onClick={play}
           >
-            {isPlaying ? 'Watch …' : 'Play this step'}
+            {isPlaying ? 'Running…' : 'Play this step'}
           </button>
         )}
         {(stepIndex.value > 0 || isPlaying) && (

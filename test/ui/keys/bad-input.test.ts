@@ -29,12 +29,12 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     await button('large').click();
     await page.getByText('1.5 MiB').waitFor();
     t.equal((await page.locator('pre').innerText()).length, 65_536, 'a browser takes long for all');
-    await button('Edit all of it').click();
+    await button('Edit full value').click();
     t.equal((await value.inputValue()).length, large.length);
     await value.fill(`${large}y`);
     await button('Save').click();
     await page.getByText('version 2').waitFor();
-    await button('Edit all of it').click();
+    await button('Edit full value').click();
     t.equal((await client.get('large'))?.value.length, large.length + 1);
     await value.fill(`${large}${'y'.repeat(100_000)}`);
     await button('Save').click();
@@ -65,12 +65,12 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     await page.getByRole('button', { name: 'a', exact: true }).click();
     await page.getByText('version 1').waitFor();
     await cluster.kill(0);
-    await page.getByText('The node does not answer: what follows may be late.').waitFor();
+    await page.getByText('Cannot reach the node. The data shown may be stale.').waitFor();
     await cluster.start(0);
     await client.put('a', '2');
     await page.getByText('version 2').waitFor();
     t.equal(await value.inputValue(), '2');
-    await page.getByText('The node does not answer').waitFor({ state: 'detached' });
+    await page.getByText('Cannot reach the node').waitFor({ state: 'detached' });
   });
 
   await t.test('a user whose permission is revoked sees an error on the open key', async (t) => {
@@ -84,7 +84,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     // Of all keys he may see some, and is told which.
     await page.getByText('permission denied').first().waitFor();
     await page.getByText('a to c').waitFor();
-    await page.getByLabel('Begins with').fill('b');
+    await page.getByLabel('Key prefix').fill('b');
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'b', exact: true }).click();
     await page.getByText('version 1').waitFor();

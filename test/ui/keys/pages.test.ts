@@ -61,11 +61,13 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     await button('race').click();
     await page.getByLabel('Value').fill('mine');
     const { revision } = await client.put('race', 'theirs');
-    await page.getByText(`Somebody has written revision ${revision} meanwhile.`).waitFor();
+    await page.getByText(`Another client changed this key at revision ${revision}.`).waitFor();
     await button('Save').click();
-    await page.getByText(`Somebody was faster: it was written at revision ${revision}.`).waitFor();
+    await page
+      .getByText(`Conflict: another client wrote the key at revision ${revision}.`)
+      .waitFor();
     t.equal(await page.getByLabel('Value').inputValue(), 'mine');
-    await button('Show it').click();
+    await button('Show latest').click();
     await page.getByText('version 2').waitFor();
     t.equal(await page.getByLabel('Value').inputValue(), 'theirs');
   });
@@ -80,7 +82,7 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     await page.locator('.considered:focus').waitFor();
     await page.keyboard.press('Tab');
     await page.keyboard.press('Enter');
-    await page.getByText('It has been deleted.').waitFor();
+    await page.getByText('This key has been deleted.').waitFor();
     t.equal(await client.get('past'), undefined);
 
     await button('History').click();
@@ -89,7 +91,7 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     await change('Deleted').waitFor();
     await change('Version 2').getByText('- "port": 80,').waitFor();
     await change('Version 2').getByText('+ "port": 81,').waitFor();
-    await change('Version 1').getByRole('button', { name: 'Make it this again' }).click();
+    await change('Version 1').getByRole('button', { name: 'Restore' }).click();
     await page.getByText(/revision \d+, version 1/).waitFor();
     t.equal(String((await client.get('past'))?.value), '{"port":80,"host":"a"}');
   });
@@ -107,7 +109,7 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
 
     await button('History').click();
     const first = page.getByRole('listitem').filter({ hasText: 'Version 1' });
-    await first.getByRole('button', { name: 'Make it this again' }).click();
+    await first.getByRole('button', { name: 'Restore' }).click();
     await page.getByText(/revision \d+, version 3/).waitFor();
     t.equal((await client.get('leased'))?.lease, lease);
   });
@@ -118,14 +120,16 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     const button = buttonsOf(page);
     await button('jobs/').click();
     await page.getByText('3 keys.').waitFor();
-    await button('Follow').click();
+    await button('Watch').click();
     await client.put('jobs/2', 'run');
     await page.getByRole('listitem').filter({ hasText: 'jobs/2' }).getByText('run').waitFor();
 
     await button('Delete all').click();
-    await page.getByText('This goes: jobs/1, jobs/2, jobs/3.').waitFor();
+    await page.getByText('These keys will be deleted: jobs/1, jobs/2, jobs/3.').waitFor();
     await button('Delete all').click();
-    await page.getByText('Somebody has written there meanwhile: look again.').waitFor();
+    await page
+      .getByText('Nothing was deleted: keys under this prefix have changed. Review and retry.')
+      .waitFor();
     await button('Delete all').click();
     await button('Delete all').click();
     await page.getByText('0 keys.').waitFor();
@@ -140,12 +144,12 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     const row = (text: string) => page.getByRole('listitem').filter({ hasText: text });
     await row('held, 1 waiting').getByRole('button', { name: 'nightly/' }).click();
     const holder = String(first.key).slice('nightly/'.length);
-    await row('holds it')
+    await row('holder')
       .getByRole('button', { name: `lease ${holder}` })
       .waitFor();
-    await row('waits, 1.').waitFor();
+    await row('waiter 1').waitFor();
     await first.release();
-    await row('waits, 1.').waitFor({ state: 'detached' });
+    await row('waiter 1').waitFor({ state: 'detached' });
     await (await next).release();
   });
 
@@ -161,10 +165,10 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     const read = async (): Promise<{ value: string; modifiedIndex: number }> =>
       ((await (await fetch(place)).json()) as { node: never }).node;
     while ((await read()).value !== 'new') await nextTick();
-    await page.getByText(`index ${(await read()).modifiedIndex}, made at`).waitFor();
+    await page.getByText(`index ${(await read()).modifiedIndex}, created at`).waitFor();
     await button('Delete').click();
     await button('Delete').click();
-    await page.getByText('It is not there.').waitFor();
+    await page.getByText('Key not found.').waitFor();
     t.equal((await fetch(place)).status, 404);
   });
 
@@ -177,7 +181,7 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     await button('way/').press('Enter');
     await title('way/…').waitFor();
     await page.keyboard.press('Tab');
-    await page.getByRole('button', { name: 'Follow' }).and(page.locator(':focus')).waitFor();
+    await page.getByRole('button', { name: 'Watch' }).and(page.locator(':focus')).waitFor();
     await button('down/').click();
     await button('a').click();
     t.equal(await page.getByLabel('Value').inputValue(), 'a');

@@ -95,7 +95,7 @@ for (const [name, bytes, forms] of cases) {
 t.test('the hex dump of a large value is truncated', async (t) => {
   const lines = linesOf(new Uint8Array(70_000)).split('\n');
   t.equal(lines.length, 4_097);
-  t.equal(lines.at(-1), '… and 4,464 bytes more');
+  t.equal(lines.at(-1), '… and 4,464 more bytes');
 });
 
 const show = (before: string, after: string): string =>

@@ -39,29 +39,34 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   await page.route('**/ui/faults*', lose, { times: 1 });
 
   await t.test('a leader is elected, is killed and rejoins', async (t) => {
-    const steps = ['A leader is elected', 'The leader dies', 'It comes back', 'much is written'];
+    const steps = [
+      'A leader is elected',
+      'The leader crashes',
+      'The old leader rejoins',
+      'A write is replicated',
+    ];
     for (const step of steps) {
       await title(step).waitFor();
       await press('Play this step');
     }
-    await title('The cluster is torn in two').waitFor();
+    await title('The network is partitioned').waitFor();
     t.equal(await entries('much', 'committed').count(), SIZE);
     t.strictSame(await heldKeys(cluster), Array(SIZE).fill('much'));
   });
 
   await t.test('a minority can append an entry but not commit it', async (t) => {
     await press('Play this step');
-    await title('cool is written on the other side').waitFor();
+    await title('The majority accepts a write').waitFor();
     t.ok((await entries('wow', 'not committed').count()) > 0);
     await press('Play this step');
-    await title('The cluster heals').waitFor();
+    await title('The partition heals').waitFor();
     const held = (await heldKeys(cluster)).sort();
     t.strictSame(held, ['much', 'much', 'much cool', 'much cool', 'much cool']);
   });
 
   await t.test('an uncommitted entry is discarded when the partition heals', async (t) => {
     await press('Play this step');
-    await title('That was Raft').waitFor();
+    await title('Tour complete').waitFor();
     t.equal(await entries('wow', '.*').count(), 0);
     t.equal(await entries('cool', 'committed').count(), SIZE);
     t.strictSame(await heldKeys(cluster), Array(SIZE).fill('much cool'));
@@ -72,21 +77,21 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
     await member('').press('Enter');
     await press('Freeze');
     await member('frozen').waitFor();
-    await press('Thaw');
+    await press('Resume');
     await member('follower').or(member('leader')).waitFor();
-    await page.getByRole('button', { name: 'Cut the link between 0 and 3' }).press('Enter');
-    await page.getByRole('button', { name: 'Mend the link between 0 and 3' }).press('Enter');
-    await page.getByRole('button', { name: 'Cut the link between 0 and 3' }).waitFor();
+    await page.getByRole('button', { name: 'Disconnect the link between 0 and 3' }).press('Enter');
+    await page.getByRole('button', { name: 'Reconnect the link between 0 and 3' }).press('Enter');
+    await page.getByRole('button', { name: 'Disconnect the link between 0 and 3' }).waitFor();
     t.pass();
   });
 
   await t.test('past states can be replayed, without fault controls', async (t) => {
-    const moment = page.getByRole('slider', { name: 'Moment' });
+    const moment = page.getByRole('slider', { name: 'Playback position' });
     await moment.press('Home');
-    await title('Nobody leads.').or(page.getByText(/ago$/)).first().waitFor();
+    await title('No leader.').or(page.getByText(/ago$/)).first().waitFor();
     t.equal(await page.getByRole('button', { name: 'Kill' }).count(), 0, 'the past stays');
-    await press('Now');
-    await page.getByText('This is now.').waitFor();
+    await press('Live');
+    await page.getByText('Showing the live state.').waitFor();
     await page.setViewportSize({ width: 390, height: 800 });
     const width = await page.evaluate('document.documentElement.scrollWidth');
     t.equal(width, 390, 'nothing sticks out on a phone');
@@ -94,7 +99,7 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
 
   await t.test('a cluster with a frozen member shuts down cleanly', async (t) => {
     await page.getByRole('button', { name: 'Freeze' }).click();
-    await page.getByRole('button', { name: 'Thaw' }).waitFor();
+    await page.getByRole('button', { name: 'Resume' }).waitFor();
     process.kill('SIGTERM');
     t.strictSame(await process.ended, { code: 0, signal: null });
   });

@@ -30,7 +30,7 @@ const calm = view(
 );
 
 t.test('the partition step isolates the leader in a minority and writes to it', async (t) => {
-  const { begin } = step('The cluster is torn in two');
+  const { begin } = step('The network is partitioned');
   t.strictSame(begin(calm), [
     { kind: 'cut', between: [1, 0] },
     { kind: 'cut', between: [1, 2] },
@@ -43,7 +43,7 @@ t.test('the partition step isolates the leader in a minority and writes to it', 
 });
 
 t.test('the partition step completes with a new leader and wow uncommitted', async (t) => {
-  const { isComplete } = step('The cluster is torn in two');
+  const { isComplete } = step('The network is partitioned');
   const alone = member(1, 'leader', 1, '1:a | 1:wow');
   const others = [member(0, 'leader', 2, '1:a 2:(leader) |'), member(2, 'follower', 2, '1:a |')];
   t.notOk(isComplete(view(alone, calm.members[0]!, calm.members[2]!), calm));
@@ -52,7 +52,7 @@ t.test('the partition step completes with a new leader and wow uncommitted', asy
 });
 
 t.test('the heal step completes when all logs match and wow is gone', async (t) => {
-  const { isComplete } = step('The cluster heals');
+  const { isComplete } = step('The partition heals');
   const log = '1:a 2:(leader) 2:cool |';
   const [leader, other] = [member(0, 'leader', 2, log), member(2, 'follower', 2, log)];
   t.notOk(isComplete(view(leader, member(1, 'follower', 2, '1:a | 1:wow'), other), calm));
@@ -61,7 +61,7 @@ t.test('the heal step completes when all logs match and wow is gone', async (t) 
 });
 
 t.test('the write step completes only when a new write of the key commits', async (t) => {
-  const { isComplete } = step('much is written');
+  const { isComplete } = step('A write is replicated');
   const all = (log: string): RaftView =>
     view(member(0, 'leader', 1, log), member(1, 'follower', 1, log), member(2, 'follower', 1, log));
   const before = all('1:a 1:much |');
