@@ -72,7 +72,7 @@ export async function openPort(place: DnsAddress, options: PortOptions): Promise
       connections.close();
       const where = formatEndpoint(place.host, place.port);
       const reason = cause instanceof Error ? cause.message : String(cause);
-      throw new Error(`the DNS port ${where} cannot be opened: ${reason}`, { cause });
+      throw new Error(`cannot listen for DNS on ${where}: ${reason}`, { cause });
     }
   }
 }
@@ -110,8 +110,8 @@ async function openDatagrams(
 
 function boundTo(server: Server): DnsAddress {
   const bound = server.address();
-  assert(typeof bound === 'object', 'a TCP server has no path');
-  assert(bound !== null, 'a server that listens has an address');
+  assert(typeof bound === 'object', 'the DNS listener is bound to TCP, not to a Unix socket');
+  assert(bound !== null, 'the DNS listener has a bound address');
   return { host: bound.address, port: bound.port };
 }
 

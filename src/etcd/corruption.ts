@@ -9,7 +9,7 @@ import { ProtobufError } from './protobuf/wire.ts';
  * Returns the error for a corrupt etcd file. @param detail a short description of the corruption
  */
 export function corruptFileError(detail: string): KvorumError {
-  return new KvorumError(ErrorCode.FrameMalformed, `not a whole file of etcd: ${detail}`);
+  return new KvorumError(ErrorCode.FrameMalformed, `invalid etcd file: ${detail}`);
 }
 
 /** Decodes a record of an etcd file. Bytes fields are views. @throws KvorumError FrameMalformed */
@@ -24,5 +24,5 @@ export function decodeRecord<T>(type: MessageType<T>, bytes: Buffer): T {
 /** Converts a ProtobufError to the error for a corrupt file. Returns other errors unchanged. */
 export function asCorruption(error: unknown): unknown {
   if (!(error instanceof ProtobufError)) return error;
-  return corruptFileError(`a record is cut short or malformed: ${error.message}`);
+  return corruptFileError(`a record is truncated or malformed: ${error.message}`);
 }

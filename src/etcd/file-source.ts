@@ -51,7 +51,7 @@ function readExactly(descriptor: number, offset: number, sizeBytes: number): Buf
   const bytes = Buffer.allocUnsafeSlow(sizeBytes);
   for (let end = 0; end < sizeBytes; ) {
     const readBytes = readSync(descriptor, bytes, end, sizeBytes - end, offset + end);
-    if (readBytes === 0) throw corruptFileError('it became shorter');
+    if (readBytes === 0) throw corruptFileError('the file was truncated while it was being read');
     end += readBytes;
   }
   return bytes;

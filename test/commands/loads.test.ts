@@ -99,10 +99,7 @@ t.test('a busy client port is found before anything is started or written', asyn
   const places = [`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`];
   const { code, complaint, loads } = await start(['etcd', `--data-dir=${dataDir}`, ...places]);
   t.equal(code, 1);
-  t.match(
-    complaint,
-    /^Error: the client port 127\.0\.0\.1:\d+ cannot be opened: .*EADDRINUSE.*\n$/,
-  );
+  t.match(complaint, /^Error: cannot listen for clients on 127\.0\.0\.1:\d+: .*EADDRINUSE.*\n$/);
   t.notOk(existsSync(dataDir));
 
   t.ok(loads.includes('src/server/server.ts'));

@@ -136,6 +136,6 @@ t.test('the DNS listener keeps serving despite slow and malformed clients', asyn
 
   await t.test('the error for a port in use names its address', async (t) => {
     const again = openPort({ ...LOCAL, port }, { responder, clock, log: NO_LOG });
-    await t.rejects(again, { message: /^the DNS port 127\.0\.0\.1:\d+ cannot be opened: .*EADDR/ });
+    await t.rejects(again, { message: /^cannot listen for DNS on 127\.0\.0\.1:\d+: .*EADDR/ });
   });
 });

@@ -75,12 +75,12 @@ function refusal(bytes: Buffer): string {
 t.test('a database that is truncated or has a corrupt page is rejected', async (t) => {
   const whole = databaseOf({ a: pairs(3_000, 100) });
   for (let length = 0; length < whole.length; length += 1_000) {
-    t.match(refusal(whole.subarray(0, length)), /^not a whole file of etcd: /);
+    t.match(refusal(whole.subarray(0, length)), /^invalid etcd file: /);
   }
   for (const offset of [2 * PAGE, 2 * PAGE + 8, 2 * PAGE + 12, 2 * PAGE + 20, 2 * PAGE + 29]) {
     const damaged = Buffer.from(whole);
     damaged[offset]! ^= 0x55;
-    t.match(refusal(damaged), /^not a whole file of etcd: /, `byte ${offset}`);
+    t.match(refusal(damaged), /^invalid etcd file: /, `byte ${offset}`);
   }
 });
 
@@ -137,34 +137,54 @@ function leaf(...elements: readonly (readonly number[])[]): MakePage {
 }
 
 const hostile: readonly (readonly [string, Buffer, RegExp])[] = [
-  ['a page that is its own child', withPages(branch(2), free()), /page 2 is in use twice/],
-  ['the same child twice', withPages(branch(4, 4), free(), leaf()), /page 4 is in use twice/],
+  ['a page that is its own child', withPages(branch(2), free()), /page 2 is referenced twice/],
+  ['the same child twice', withPages(branch(4, 4), free(), leaf()), /page 4 is referenced twice/],
   [
     'a child that is free',
     withPages(branch(4), free(4), leaf()),
-    /page 4 is in use twice, or free/,
+    /page 4 is referenced twice, or is both in use and free/,
   ],
-  ['a child out of range', withPages(branch(2 ** 40), free()), /there is no page 1099511627776/],
-  ['a branch without children', withPages(branch(), free()), /page 2 is neither leaf nor branch/],
-  ['a page with the wrong ID', withPages(branch(4), free(), (page) => leaf()(page, 5)), /another/],
-  ['a pair beyond its page', withPages(leaf([1, 16, 1, 5_000]), free()), /page 2 is cut short/],
+  [
+    'a child out of range',
+    withPages(branch(2 ** 40), free()),
+    /page 1099511627776 is past the end/,
+  ],
+  [
+    'a branch without children',
+    withPages(branch(), free()),
+    /page 2 is not a valid leaf or branch page/,
+  ],
+  [
+    'a page with the wrong ID',
+    withPages(branch(4), free(), (page) => leaf()(page, 5)),
+    /wrong page ID/,
+  ],
+  ['a pair beyond its page', withPages(leaf([1, 16, 1, 5_000]), free()), /page 2 is truncated/],
   [
     'overlapping pairs',
     withPages(leaf([1, 48, 1, 40], [1, 32, 2, 40]), free()),
-    /pairs of page 2 overlap/,
+    /pairs overlap in page 2/,
   ],
   ['a bucket without a root', withPages(leaf([1, 16, 1, 4]), free()), /has no root/],
-  ['a pair among the buckets', withPages(leaf([0, 16, 1, 4]), free()), /what etcd does not put/],
+  [
+    'a pair among the buckets',
+    withPages(leaf([0, 16, 1, 4]), free()),
+    /entry of an unexpected type/,
+  ],
   [
     'overflow pages past the end',
     withPages(
       (page, id) => writePageHeader(page, { id, kind: PageKind.Leaf, count: 0 }, 9),
       free(),
     ),
-    /page 2 is cut short/,
+    /page 2 is truncated/,
   ],
-  ['a freelist of the wrong type', withPages(leaf(), leaf()), /page 3 is no freelist/],
-  ['a duplicate freelist entry', withPages(leaf(), free(4, 4), leaf()), /page 4 is in use/],
+  ['a freelist of the wrong type', withPages(leaf(), leaf()), /page 3 is not a freelist page/],
+  [
+    'a duplicate freelist entry',
+    withPages(leaf(), free(4, 4), leaf()),
+    /page 4 is referenced twice/,
+  ],
   [
     'too many levels',
     withPages(branch(4), free(), ...Array.from({ length: 60 }, (_, slot) => branch(slot + 5))),

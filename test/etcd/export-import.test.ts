@@ -171,23 +171,23 @@ function revisionKey(main: number, sub = 0, mark = ''): Buffer {
 const KV = Buffer.from('\n\u0001k\u0010\u0002\u0018\u0002 \u0001', 'latin1');
 
 const wrong: readonly (readonly [string, Buffer, RegExp])[] = [
-  ['a short revision key', withRevisions([Buffer.alloc(5), KV]), /a revision has 5 bytes/],
-  ['an empty revision', withRevisions([revisionKey(2), Buffer.alloc(0)]), /names no key/],
-  ['a truncated field', withRevisions([revisionKey(2), KV.subarray(0, 2)]), /is cut short/],
+  ['a short revision key', withRevisions([Buffer.alloc(5), KV]), /a revision key has 5 bytes/],
+  ['an empty revision', withRevisions([revisionKey(2), Buffer.alloc(0)]), /has an empty key/],
+  ['a truncated field', withRevisions([revisionKey(2), KV.subarray(0, 2)]), /is truncated/],
   [
     'a key that is created twice',
     withRevisions([revisionKey(2), KV], [revisionKey(3), KV]),
-    /creates a key that is there/,
+    /creates a key that already exists/,
   ],
   [
     'a put and a tombstone at one revision',
     withRevisions([revisionKey(2), KV], [revisionKey(2, 0, 't'), KV]),
-    /revision 2 is there twice/,
+    /revision 2 is zero, duplicated or out of order/,
   ],
   [
     'a create revision in the future',
     withRevisions([revisionKey(1), KV]),
-    /revision 1 was made by revision 2/,
+    /revision 1 has an invalid create revision \(2\)/,
   ],
   [
     'a key that is too long',
@@ -195,7 +195,7 @@ const wrong: readonly (readonly [string, Buffer, RegExp])[] = [
       revisionKey(2),
       Buffer.concat([Buffer.of(10, 0x81, 0x80, 0x60), Buffer.alloc(KEY_BYTES_MAX + 1)]),
     ]),
-    /a key of 1572865 bytes, kvorum takes 1 to 1572864/,
+    /a key of 1572865 bytes; kvorum's limit is 1572864/,
   ],
 ];
 for (const [name, database, why] of wrong) {

@@ -164,7 +164,7 @@ t.test('a stream whose client reads no responses is ended', async (t) => {
   exchange.queuedBytes += 1;
   call.onBody(Buffer.from('{}'));
   t.ok(call.isEnded);
-  t.match(exchange.text, 'kvorum: too many requests whose answers are not read');
+  t.match(exchange.text, 'kvorum: too many requests with unread responses');
 });
 
 t.test('too many pending lease renewals end the stream', async (t) => {

@@ -138,7 +138,7 @@ export class BoltReader {
 
   *#leafPages(page: Page, level: number): Generator<Page, void> {
     const { id, bytes } = page;
-    if (bytes.length < PAGE_HEADER_BYTES) throw corruptFileError(`page ${id} is cut short`);
+    if (bytes.length < PAGE_HEADER_BYTES) throw corruptFileError(`page ${id} is truncated`);
     const kind = bytes.readUInt16LE(8);
     if (kind === PageKind.Leaf) {
       yield page;
@@ -147,10 +147,10 @@ export class BoltReader {
     const count = bytes.readUInt16LE(10);
     const isBranch = kind === PageKind.Branch && count > 0;
     if (!isBranch || PAGE_HEADER_BYTES + count * ELEMENT_BYTES > bytes.length) {
-      throw corruptFileError(`page ${id} is neither leaf nor branch`);
+      throw corruptFileError(`page ${id} is not a valid leaf or branch page`);
     }
     if (level >= BBOLT_LEVELS_MAX)
-      throw corruptFileError(`it has more than ${BBOLT_LEVELS_MAX} levels`);
+      throw corruptFileError(`the B+tree has more than ${BBOLT_LEVELS_MAX} levels`);
     for (let slot = 0; slot < count; slot += 1) {
       const child = readU64(bytes, PAGE_HEADER_BYTES + slot * ELEMENT_BYTES + 8);
       yield* this.#leafPages(this.#page(child), level + 1);
@@ -166,7 +166,9 @@ export class BoltReader {
     if (overflowPages === 0) return { id, bytes };
     const runBytes = (overflowPages + 1) * pageBytes;
     if (runBytes > BBOLT_PAGE_RUN_BYTES_MAX)
-      throw corruptFileError(`page ${id} has ${runBytes} bytes`);
+      throw corruptFileError(
+        `page ${id} spans ${runBytes} bytes; the limit is ${BBOLT_PAGE_RUN_BYTES_MAX}`,
+      );
     for (let overflow = 1; overflow <= overflowPages; overflow += 1)
       this.#markVisited(id + overflow);
     return { id, bytes: this.#source.read(id * pageBytes, runBytes) };
@@ -174,19 +176,21 @@ export class BoltReader {
 
   /** Validates a page's ID and extent. @returns its number of overflow pages */
   #checkHeader(id: number, bytes: Buffer): number {
-    if (readU64(bytes, 0) !== id) throw corruptFileError(`page ${id} is another one`);
+    if (readU64(bytes, 0) !== id)
+      throw corruptFileError(`page ${id} has the wrong page ID in its header`);
     const overflowPages = bytes.readUInt32LE(12);
     if (id + overflowPages >= this.#meta.pageCount)
-      throw corruptFileError(`page ${id} is cut short`);
+      throw corruptFileError(`page ${id} is truncated`);
     return overflowPages;
   }
 
   #markVisited(id: number): void {
-    if (id >= this.#meta.pageCount) throw corruptFileError(`there is no page ${id}`);
+    if (id >= this.#meta.pageCount)
+      throw corruptFileError(`page ${id} is past the end of the database`);
     const slot = Math.floor(id / 8);
     const bit = 1 << (id % 8);
     if ((this.#visited[slot]! & bit) !== 0)
-      throw corruptFileError(`page ${id} is in use twice, or free`);
+      throw corruptFileError(`page ${id} is referenced twice, or is both in use and free`);
     this.#visited[slot]! |= bit;
   }
 
@@ -197,7 +201,7 @@ export class BoltReader {
     const head = this.#source.read(id * pageBytes, pageBytes);
     const overflowPages = this.#checkHeader(id, head);
     if (head.readUInt16LE(8) !== PageKind.Freelist)
-      throw corruptFileError(`page ${id} is no freelist`);
+      throw corruptFileError(`page ${id} is not a freelist page`);
     for (let overflow = 1; overflow <= overflowPages; overflow += 1)
       this.#markVisited(id + overflow);
     const isLong = head.readUInt16LE(10) === FREELIST_COUNT_OVERFLOW;
@@ -205,7 +209,7 @@ export class BoltReader {
     let rest = isLong ? readU64(head, PAGE_HEADER_BYTES) : countInHead;
     let offset = PAGE_HEADER_BYTES + (isLong ? 8 : 0);
     if (offset + rest * 8 > (overflowPages + 1) * pageBytes)
-      throw corruptFileError('its freelist is cut');
+      throw corruptFileError('the freelist is truncated');
     while (rest > 0) {
       const count = Math.min(rest, FREE_IDS_PER_BATCH);
       const ids = this.#source.read(id * pageBytes + offset, count * 8);
@@ -229,11 +233,11 @@ function findMeta(source: ByteSource): Meta {
     if (newest === undefined) continue;
     if (newest.pageCount * pageBytes > source.sizeBytes) {
       const sizeBytes = newest.pageCount * pageBytes;
-      throw corruptFileError(`it has ${source.sizeBytes} bytes of ${sizeBytes}`);
+      throw corruptFileError(`the file is truncated to ${source.sizeBytes} of ${sizeBytes} bytes`);
     }
     return newest;
   }
-  throw corruptFileError('its first pages are not those of a database');
+  throw corruptFileError('no valid bbolt meta page was found');
 }
 
 function keyOrderError({ id }: Page, name: string): Error {
@@ -244,7 +248,7 @@ function keyOrderError({ id }: Page, name: string): Error {
 function readLeaf({ id, bytes }: Page, name: string, hasBuckets: boolean): Leaf {
   const count = bytes.readUInt16LE(10);
   const dataOffset = PAGE_HEADER_BYTES + count * ELEMENT_BYTES;
-  if (dataOffset > bytes.length) throw corruptFileError(`page ${id} is cut short`);
+  if (dataOffset > bytes.length) throw corruptFileError(`page ${id} is truncated`);
   let end = dataOffset;
   let lastStart = 0;
   let lastKeyBytes = 0;
@@ -252,12 +256,12 @@ function readLeaf({ id, bytes }: Page, name: string, hasBuckets: boolean): Leaf 
     const element = PAGE_HEADER_BYTES + slot * ELEMENT_BYTES;
     const isBucket = (bytes.readUInt32LE(element) & BUCKET_FLAG) !== 0;
     if (isBucket !== hasBuckets)
-      throw corruptFileError(`bucket ${name} has what etcd does not put there`);
+      throw corruptFileError(`bucket ${name} contains an entry of an unexpected type`);
     const start = element + bytes.readUInt32LE(element + 4);
-    if (start < end) throw corruptFileError(`pairs of page ${id} overlap`);
+    if (start < end) throw corruptFileError(`key-value pairs overlap in page ${id}`);
     const keyEnd = start + bytes.readUInt32LE(element + 8);
     end = keyEnd + bytes.readUInt32LE(element + 12);
-    if (end > bytes.length) throw corruptFileError(`a pair of page ${id} is cut short`);
+    if (end > bytes.length) throw corruptFileError(`a key-value pair in page ${id} is truncated`);
     const keyBytes = keyEnd - start;
     if (slot > 0 && compareBytes(bytes, lastStart, lastKeyBytes, bytes, start, keyBytes) >= 0) {
       throw keyOrderError({ id, bytes }, name);

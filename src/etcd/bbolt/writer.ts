@@ -230,7 +230,7 @@ export class BoltWriter {
   #emit(page: Buffer): void {
     this.#nextPage += page.length / PAGE_BYTES;
     if (this.#nextPage > this.#freelistPage) {
-      const reason = `kvorum: the snapshot does not fit into the ${this.sizeBytes} bytes announced`;
+      const reason = `kvorum: the snapshot exceeds its announced size of ${this.sizeBytes} bytes`;
       throw new KvorumError(ErrorCode.SnapshotFailed, reason);
     }
     this.#sink(page);

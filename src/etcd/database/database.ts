@@ -61,7 +61,7 @@ export function checkRevisionKey(bytes: Buffer, start: number, end: number): boo
   const isDeletion =
     sizeBytes === TOMBSTONE_BYTES && bytes[start + REVISION_BYTES] === TOMBSTONE_MARK;
   if (!isDeletion && sizeBytes !== REVISION_BYTES) {
-    throw corruptFileError(`a revision has ${sizeBytes} bytes`);
+    throw corruptFileError(`a revision key has ${sizeBytes} bytes; expected ${REVISION_BYTES}`);
   }
   return isDeletion;
 }
@@ -130,7 +130,7 @@ export function* readRoles(database: BoltReader) {
 }
 
 function toPermission({ permType, key, range_end }: StoredPermission): Permission {
-  if (permType > 2) throw corruptFileError(`a permission has type ${permType}`);
+  if (permType > 2) throw corruptFileError(`a permission has unknown type ${permType}`);
   return {
     type: permType as PermissionType,
     key: Buffer.from(key ?? []),

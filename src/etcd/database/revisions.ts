@@ -42,8 +42,10 @@ export class RevisionReader {
     const { main, sub } = this;
     this.#read(this.#leaf, this.#slot);
     const isLater = this.main > main || (this.main === main && this.sub > sub);
-    if (!isLater || this.main === 0) throw corruptFileError(`revision ${this.main} is there twice`);
-    if (this.keyStart === this.keyEnd) throw corruptFileError(`revision ${this.main} names no key`);
+    if (!isLater || this.main === 0)
+      throw corruptFileError(`revision ${this.main} is zero, duplicated or out of order`);
+    if (this.keyStart === this.keyEnd)
+      throw corruptFileError(`revision ${this.main} has an empty key`);
     return true;
   }
 

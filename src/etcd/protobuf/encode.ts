@@ -163,7 +163,11 @@ export function encodeField<T>(
   values: readonly unknown[],
 ): Buffer {
   const field = type.fields.find((each) => each.name === name);
-  assert(field?.isRepeated === true, 'a repeated field is written by itself', name);
+  assert(
+    field?.isRepeated === true,
+    'a field that is encoded separately is a repeated field',
+    name,
+  );
   writer.clear();
   writeRepeated(field, values);
   return writer.take(0);
@@ -224,6 +228,6 @@ function writeScalar(kind: Kind, value: unknown): void {
     case Kind.Uint64:
       return writer.big(value as bigint);
     default:
-      assert(false, 'a scalar is a number or a truth', kind);
+      assert(false, 'a scalar field is a number or a boolean', kind);
   }
 }

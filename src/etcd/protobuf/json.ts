@@ -134,7 +134,8 @@ function parse(text: string): unknown {
 }
 
 function readMessage(type: MessageType, value: unknown, depth: number): Message {
-  if (depth > MESSAGE_DEPTH_MAX) throw new JsonError('messages lie within each other too deep');
+  if (depth > MESSAGE_DEPTH_MAX)
+    throw new JsonError(`messages are nested more than ${MESSAGE_DEPTH_MAX} levels deep`);
   const message = type.create() as Message;
   if (value === null) return message;
   if (typeof value !== 'object' || Array.isArray(value)) {

@@ -165,7 +165,8 @@ class DatabaseFormat implements SnapshotFormat {
     this.#state = decodeState(record, 'snapshot');
     this.isDeleting = this.#state.deletions.length > 0;
     if (!this.isDeleting) return;
-    const reason = 'kvorum: many keys are being deleted: ask again when that has ended';
+    const reason =
+      'kvorum: a large range deletion is in progress; retry the snapshot when it finishes';
     throw new KvorumError(ErrorCode.SnapshotFailed, reason);
   }
 
@@ -254,7 +255,7 @@ function dataSizeOf(sizes: readonly TableSize[]) {
   );
   if (revisions === undefined || leases === undefined || auth === undefined) {
     const reason =
-      'kvorum: the node is of an older release, which cannot be saved as etcd saves it';
+      'kvorum: the node runs an older release that cannot export etcd snapshots; upgrade it';
     throw new KvorumError(ErrorCode.SnapshotFailed, reason);
   }
   const pairCount = revisions.pairCount + leases.pairCount;

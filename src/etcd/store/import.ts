@@ -90,7 +90,7 @@ export async function importEtcdDatabase(
   const meta = readMeta(database);
   const { scheduledCompaction, finishedCompaction } = meta;
   if (finishedCompaction > scheduledCompaction)
-    throw corruptFileError('it removed more than it compacted');
+    throw corruptFileError('the finished compaction is ahead of the scheduled compaction');
   const auth = readAuth(database, meta);
   const counts = await new Importer(fill, meta, directory).run(open);
 
@@ -129,11 +129,13 @@ function readAuth(database: BoltReader, meta: EtcdMeta): AuthTable {
   auth.status = { isEnabled: meta.isAuthEnabled, revision: Math.max(1, meta.authRevision) };
   for (const { name, permissions } of readRoles(database)) {
     if (name === '' || Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX) {
-      throw corruptFileError(`role ${JSON.stringify(name)} has a name that kvorum does not take`);
+      throw corruptFileError(
+        `role ${JSON.stringify(name)} must have a name of 1 to ${AUTH_NAME_BYTES_MAX} bytes`,
+      );
     }
     if (isRoleTooLarge(permissions)) {
       throw corruptFileError(
-        `role ${JSON.stringify(name)} names more than ${ROLE_BYTES_MAX} bytes of keys`,
+        `role ${JSON.stringify(name)} has more than ${ROLE_BYTES_MAX} bytes of permission keys`,
       );
     }
     auth.roles.set(name, { name, permissions, filtersRanges: false });
@@ -143,7 +145,10 @@ function readAuth(database: BoltReader, meta: EtcdMeta): AuthTable {
       Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX ||
       Buffer.byteLength(passwordHash) > PASSWORD_HASH_BYTES_MAX;
     if (name === '' || isLong)
-      throw corruptFileError(`user ${JSON.stringify(name)} cannot be taken over`);
+      throw corruptFileError(
+        `user ${JSON.stringify(name)} must have a name of 1 to ${AUTH_NAME_BYTES_MAX} bytes ` +
+          `and a password hash of at most ${PASSWORD_HASH_BYTES_MAX} bytes`,
+      );
     const known = roles.filter((role) => role === ROOT || auth.roles.has(role));
     auth.users.set(name, { name, passwordHash, roles: known, passwordRevision: 1 });
   }
@@ -159,16 +164,18 @@ function checkRevision(revision: RevisionReader): void {
   const keyBytes = revision.keyEnd - revision.keyStart;
   if (keyBytes > KEY_BYTES_MAX) {
     const what = `revision ${main} has a key of ${keyBytes} bytes`;
-    throw corruptFileError(`${what}, kvorum takes 1 to ${KEY_BYTES_MAX}`);
+    throw corruptFileError(`${what}; kvorum's limit is ${KEY_BYTES_MAX}`);
   }
   const valueBytes = revision.valueEnd - revision.valueStart;
   if (valueBytes > REQUEST_BYTES_CEILING) {
     const what = `revision ${main} has a value of ${valueBytes} bytes`;
-    throw corruptFileError(`${what}, kvorum takes ${REQUEST_BYTES_CEILING}`);
+    throw corruptFileError(`${what}; kvorum's limit is ${REQUEST_BYTES_CEILING}`);
   }
   if (sub > SUB_MAX) throw corruptFileError(`revision ${main} has more than ${SUB_MAX} changes`);
   if (!isDeletion && (version < 1 || createRevision < 1 || createRevision > main)) {
-    throw corruptFileError(`revision ${main} was made by revision ${createRevision}`);
+    throw corruptFileError(
+      `revision ${main} has an invalid create revision (${createRevision}) or version (${version})`,
+    );
   }
 }
 
@@ -243,7 +250,9 @@ class Importer {
     let next = leased.next().value;
     for (const lease of readLeases(database)) {
       if (lease.id === 0n || lease.ttlSeconds <= 0)
-        throw corruptFileError(`lease ${lease.id} has no time`);
+        throw corruptFileError(
+          `lease ${lease.id} has a zero ID or an invalid TTL (${lease.ttlSeconds} s)`,
+        );
       putLease(target, { ...lease, grantIndex });
       const id = encodeLeaseId(lease.id);
       for (; next !== undefined && next.key.compare(id) <= 0; next = leased.next().value) {
@@ -280,7 +289,7 @@ class Importer {
   #put(table: Table, key: Buffer, value: Buffer): void {
     this.#oversized.trackPair(table, key);
     if (!this.#fill.put(table, key, value))
-      throw corruptFileError(`table ${table} is out of order`);
+      throw corruptFileError(`the keys of table ${table} are out of order`);
   }
 }
 

@@ -113,7 +113,7 @@ export class KeyChains {
     const step = readStep(bytes, keyEnd);
     const compactRevision = this.#compactRevision;
     if (!step.isDeletion && step.version === 1 && this.#liveRecord !== undefined) {
-      throw corruptFileError(`revision ${step.main} creates a key that is there`);
+      throw corruptFileError(`revision ${step.main} creates a key that already exists`);
     }
     const chain = this.#liveRecord ?? this.#lastDeletion(compactRevision);
     if (chain !== undefined) {

@@ -55,17 +55,18 @@ export function createLog(): EtcdLog {
 export function readSegment(log: EtcdLog, source: ByteSource, name: string, after: number): void {
   const records = new Records(source, name);
   const first = records.next();
-  if (first?.type !== Kind.Checksum) throw corruptFileError(`${name} does not begin as a log does`);
+  if (first?.type !== Kind.Checksum)
+    throw corruptFileError(`${name} does not start with a WAL checksum record`);
   let checksum = first.crc;
   for (let record = records.next(); record !== undefined; record = records.next()) {
     const { type: kind, crc, data } = record;
     checksum = crc32c(data, checksum);
     if (checksum !== crc)
-      throw corruptFileError(`${name} has a wrong checksum at ${records.offset}`);
+      throw corruptFileError(`${name} has a checksum mismatch at offset ${records.offset}`);
     if (kind === Kind.Entry) applyEntryRecord(log, data, after);
     else if (kind === Kind.State) applyStateRecord(log, data);
     else if (kind !== Kind.Metadata && kind !== Kind.Snapshot) {
-      throw corruptFileError(`${name} has a record of kind ${kind}`);
+      throw corruptFileError(`${name} has a record of unknown type ${kind}`);
     }
   }
 }
@@ -106,7 +107,7 @@ class Records {
     if (recordBytes === 0) return undefined;
     const end = this.offset + FRAME_BYTES + recordBytes + paddingBytes;
     if (recordBytes > WAL_RECORD_BYTES_MAX || end > this.#source.sizeBytes) {
-      throw corruptFileError(`${this.#name} is torn at ${this.offset}`);
+      throw corruptFileError(`${this.#name} has a torn record at offset ${this.offset}`);
     }
     const record = this.#at(this.offset + FRAME_BYTES, recordBytes);
     this.offset = end;

@@ -17,7 +17,7 @@ import {
 /** The status for a client that does not read. */
 export const UNREAD: RpcStatus = {
   code: GrpcCode.ResourceExhausted,
-  message: 'kvorum: too many requests whose answers are not read',
+  message: 'kvorum: too many requests with unread responses; read the stream before sending more',
 };
 
 /** Counts the requests of one stream that arrive while it has a backlog. */

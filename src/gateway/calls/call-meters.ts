@@ -86,12 +86,12 @@ export class CallMeters {
       this.clients.family(),
       counter(
         'grpc_server_started_total',
-        'Calls begun.',
+        'RPCs started on the server.',
         each((meter) => meter.startedCount),
       ),
       counter(
         'grpc_server_handled_total',
-        'Calls ended, by how.',
+        'RPCs completed on the server, by gRPC status code.',
         this.#meters.flatMap(({ method, handledCounts }) =>
           CODE_NAMES.map((name, code) => ({
             labels: [['grpc_code', name] as const, ...labelsOf(method)],
@@ -101,17 +101,17 @@ export class CallMeters {
       ),
       counter(
         'grpc_server_msg_received_total',
-        'Messages received.',
+        'gRPC messages received from clients.',
         each((meter) => meter.receivedCount),
       ),
       counter(
         'grpc_server_msg_sent_total',
-        'Messages sent.',
+        'gRPC messages sent to clients.',
         each((meter) => meter.sentCount),
       ),
       histogram(
         'grpc_server_handling_seconds',
-        'From the start of a call to its end.',
+        'RPC latency in seconds, from the start of a call to its end.',
         REQUEST_SECONDS_BOUNDS,
         this.#meters.map(({ method, durations }) => durations.sample(labelsOf(method))),
       ),

@@ -36,7 +36,7 @@ export class ClientVersions {
         value: counts[type],
       })),
     );
-    const help = 'Calls by the release of the client.';
+    const help = 'Client requests, by client API version.';
     return counter(
       'etcd_server_client_requests_total',
       help,

@@ -152,7 +152,7 @@ export class NodeClient extends MemberClient {
     timeoutMs: number,
   ): () => void {
     const settle = (reply: Reply): void => {
-      assert(reply.type === request.type, 'an answer is that of its request', reply.type);
+      assert(reply.type === request.type, 'a response has the type of its request', reply.type);
       this.recordHeader(reply.body);
       resolve(reply.body as Replies[Type]);
     };

@@ -16,7 +16,7 @@ export class PendingRequests {
 
   /** Adds a request. @param abort cancels it when the call ends, unless it was deleted */
   add(abort: () => void): void {
-    assert(!this.#isEnded, 'nothing is asked for a call that has ended');
+    assert(!this.#isEnded, 'no request is added after its call has ended');
     if (this.#first === undefined) this.#first = abort;
     else {
       this.#more ??= new Set();

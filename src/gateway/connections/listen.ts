@@ -24,7 +24,7 @@ export function listen(server: Server, listenAddress: ListenAddress): Promise<nu
   return new Promise((resolve, reject) => {
     const onError = (cause: Error): void => {
       const where = formatEndpoint(host, port);
-      const reason = `the client port ${where} cannot be opened: ${cause.message}`;
+      const reason = `cannot listen for clients on ${where}: ${cause.message}`;
       reject(new Error(reason, { cause }));
     };
     server.once('error', onError);

@@ -14,12 +14,8 @@ export function admit(rules: AccessRules, isSecure: boolean, exchange: Exchange)
   if (isSecure || rules.hosts.includes('*')) return true;
   const host = hostOf(exchange);
   if (rules.hosts.includes(host)) return true;
-  const remedy = `give it with --host-whitelist, or have TLS`;
-  respondText(
-    exchange,
-    421,
-    `${JSON.stringify(host)} is no name that this node goes by: ${remedy}\n`,
-  );
+  const remedy = 'add it to --host-whitelist, or use TLS';
+  respondText(exchange, 421, `${JSON.stringify(host)} is not an allowed Host header: ${remedy}\n`);
   return false;
 }
 

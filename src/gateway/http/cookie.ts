@@ -40,7 +40,7 @@ export function cookiePrincipal(exchange: Exchange): ForwardedPrincipal | undefi
 export function handleSession(exchange: Exchange, isSecure: boolean): void {
   const token = exchange.header('authorization') ?? '';
   if (token.length > TOKEN_BYTES_MAX || !TOKEN.test(token)) {
-    return respondText(exchange, 400, 'authorization: not a token\n');
+    return respondText(exchange, 400, 'the Authorization header is not a valid token\n');
   }
   const age = token === '' ? '; Max-Age=0' : '';
   const rules = `Path=/ui/; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}${age}`;

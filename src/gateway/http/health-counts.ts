@@ -70,16 +70,16 @@ export class HealthCounts {
       { labels: [...labels, ['status', 'error'] as const], value: failed },
     ]);
     return [
-      counter('etcd_server_health_success', 'Checks of health passed.', this.#passed),
-      counter('etcd_server_health_failures', 'Checks of health failed.', this.#failed),
+      counter('etcd_server_health_success', 'Successful health checks.', this.#passed),
+      counter('etcd_server_health_failures', 'Failed health checks.', this.#failed),
       gauge(
         'etcd_server_healthcheck',
-        'Whether a check of /livez or /readyz passed the last time.',
+        'Latest result of each /livez and /readyz check: 1 if it passed, otherwise 0.',
         all.map(({ labels, check }) => ({ labels, value: Number(check.isPassed) })),
       ),
       counter(
         'etcd_server_healthchecks_total',
-        'Those checks, by how they ended.',
+        'Completed /livez and /readyz checks, by result.',
         ended.filter(({ value }) => value > 0),
       ),
     ];

@@ -87,9 +87,24 @@ function constantFamilies({ node, release }: MetricsSources): MetricFamily[] {
   const one = (name: string, help: string, label: string, value: string): MetricFamily =>
     gauge(name, help, [{ labels: [[label, value]], value: 1 }]);
   return [
-    one('etcd_server_version', 'The version of etcd stood for.', 'server_version', version),
-    one('etcd_cluster_version', 'Likewise, of its cluster.', 'cluster_version', minor),
-    one('etcd_server_id', 'The member.', 'server_id', node.memberId.toString(16)),
+    one(
+      'etcd_server_version',
+      'The etcd version that this server reports.',
+      'server_version',
+      version,
+    ),
+    one(
+      'etcd_cluster_version',
+      'The etcd cluster version that this server reports.',
+      'cluster_version',
+      minor,
+    ),
+    one(
+      'etcd_server_id',
+      'The ID of this member, in hexadecimal.',
+      'server_id',
+      node.memberId.toString(16),
+    ),
   ];
 }
 
@@ -99,21 +114,21 @@ function countedFamilies({ meters, traffic }: MetricsSources): MetricFamily[] {
   return [
     counter(
       'etcd_network_client_grpc_received_bytes_total',
-      'Bytes from clients of the gateway.',
+      'Bytes received from gateway clients.',
       receivedBytes,
     ),
     counter(
       'etcd_network_client_grpc_sent_bytes_total',
-      'Bytes to clients of the gateway.',
+      'Bytes sent to gateway clients.',
       sentBytes,
     ),
-    gauge('kvorum_gateway_connections', 'Connections of clients.', traffic.connectionCount),
+    gauge('kvorum_gateway_connections', 'Open client connections.', traffic.connectionCount),
     counter(
       'kvorum_gateway_connections_refused_total',
-      'Connections closed at once: too many.',
+      'Client connections refused because the connection limit was reached.',
       traffic.refusedCount,
     ),
-    gauge('kvorum_gateway_calls', 'Unary calls under way.', meters.counts.callCount),
+    gauge('kvorum_gateway_calls', 'Unary calls in flight.', meters.counts.callCount),
     ...meters.families(),
   ];
 }

@@ -38,10 +38,10 @@ export function openApiText(methods: Methods, release: EtcdRelease): string {
   return JSON.stringify({
     openapi: '3.0.3',
     info: {
-      title: 'etcd v3 API by JSON',
+      title: 'etcd v3 JSON API',
       description:
-        'Fields that are zero or empty are left out of answers. Where answers are a stream, ' +
-        'each is a line of its own. Served by kvorum.',
+        'Responses omit fields that are zero or empty. Streaming methods return one JSON ' +
+        'object per line. Served by kvorum.',
       version: release.version,
     },
     servers: [{ url: '/' }],
@@ -66,10 +66,10 @@ function operation(method: Method, at: number, schemas: Map<string, Part>): Part
     requestBody: { required: true, content: json(refer(method.request, schemas)) },
     responses: {
       200: {
-        description: method.streamsResponses ? 'lines, one an answer' : 'the answer',
+        description: method.streamsResponses ? 'One response per line' : 'The response',
         content: json(method.streamsResponses ? lines : response),
       },
-      default: { description: 'what was wrong', content: json(error) },
+      default: { description: 'An error response', content: json(error) },
     },
   };
 }

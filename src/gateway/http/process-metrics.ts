@@ -14,28 +14,28 @@ export function processFamilies(clock: Pick<Clock, 'wallMs'>): MetricFamily[] {
   const families = [
     counter(
       'process_cpu_seconds_total',
-      'Processor time, user and system.',
+      'User and system CPU time in seconds.',
       (user + system) / 1_000_000,
     ),
-    gauge('process_resident_memory_bytes', 'Memory resident.', process.memoryUsage.rss()),
+    gauge('process_resident_memory_bytes', 'Resident memory in bytes.', process.memoryUsage.rss()),
     gauge(
       'process_start_time_seconds',
-      'When the process started, since 1970.',
+      'Process start time in seconds since the Unix epoch.',
       clock.wallMs() / 1_000 - process.uptime(),
     ),
   ];
   const virtualBytes = readVirtualBytes();
   if (virtualBytes !== undefined) {
-    families.push(gauge('process_virtual_memory_bytes', 'Address space in use.', virtualBytes));
+    families.push(gauge('process_virtual_memory_bytes', 'Virtual memory in bytes.', virtualBytes));
   }
   const openFiles = countOpenFiles();
   const limit = readFileLimit();
   if (openFiles !== undefined && limit !== undefined) {
     families.push(
-      gauge('process_open_fds', 'Open files.', openFiles),
-      gauge('process_max_fds', 'Most open files.', limit),
-      gauge('os_fd_used', 'Open files.', openFiles),
-      gauge('os_fd_limit', 'Most open files.', limit),
+      gauge('process_open_fds', 'Open file descriptors.', openFiles),
+      gauge('process_max_fds', 'Limit on open file descriptors.', limit),
+      gauge('os_fd_used', 'Open file descriptors.', openFiles),
+      gauge('os_fd_limit', 'Limit on open file descriptors.', limit),
     );
   }
   return families;

@@ -161,7 +161,7 @@ export class Http2Connection implements StreamOwner {
 
   #onFrame(type: number, flags: number, streamId: number, payload: Buffer): void {
     if (this.#block.isOpen && type !== H2Frame.Continuation) {
-      throw new ConnectionError(H2Error.Protocol, 'a header block is not whole');
+      throw new ConnectionError(H2Error.Protocol, 'expected CONTINUATION for an open header block');
     }
     switch (type) {
       case H2Frame.Data:
@@ -184,7 +184,7 @@ export class Http2Connection implements StreamOwner {
         this.#isDraining = true;
         return this.#closeWhenDone();
       case H2Frame.PushPromise:
-        throw new ConnectionError(H2Error.Protocol, 'a client pushes nothing');
+        throw new ConnectionError(H2Error.Protocol, 'clients must not send PUSH_PROMISE');
       case H2Frame.Priority:
         if (payload.length !== 5) throw new ConnectionError(H2Error.FrameSize, 'PRIORITY');
         return this.#guard.countControlFrame();
@@ -218,7 +218,8 @@ export class Http2Connection implements StreamOwner {
   }
 
   #onHeaders(flags: number, streamId: number, payload: Buffer): void {
-    if (streamId % 2 === 0) throw new ConnectionError(H2Error.Protocol, 'a client has odd streams');
+    if (streamId % 2 === 0)
+      throw new ConnectionError(H2Error.Protocol, 'client stream IDs must be odd');
     let block = (flags & H2Flag.Padded) === 0 ? payload : unpad(payload);
     if ((flags & H2Flag.Priority) !== 0) {
       if (block.length < 5) throw new ConnectionError(H2Error.FrameSize, 'HEADERS');
@@ -265,7 +266,7 @@ export class Http2Connection implements StreamOwner {
 
   #onTrailers(stream: Http2Stream, isEndStream: boolean): void {
     if (!isEndStream || stream.isRemoteEnded) {
-      throw new ConnectionError(H2Error.Protocol, 'headers within a request');
+      throw new ConnectionError(H2Error.Protocol, 'unexpected HEADERS on an open stream');
     }
     stream.isRemoteEnded = true;
     stream.listener?.onEnd();
@@ -281,7 +282,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   #onSettings(flags: number, streamId: number, payload: Buffer): void {
-    if (streamId !== 0) throw new ConnectionError(H2Error.Protocol, 'SETTINGS of a stream');
+    if (streamId !== 0) throw new ConnectionError(H2Error.Protocol, 'SETTINGS must use stream 0');
     if ((flags & H2Flag.Ack) !== 0) {
       if (payload.length > 0) throw new ConnectionError(H2Error.FrameSize, 'SETTINGS');
       return;
@@ -297,22 +298,23 @@ export class Http2Connection implements StreamOwner {
 
   #onSetting(name: number, value: number): void {
     if (name === H2Setting.InitialWindowSize) {
-      if (value > WINDOW_BYTES_MAX) throw new ConnectionError(H2Error.FlowControl, 'window size');
+      if (value > WINDOW_BYTES_MAX)
+        throw new ConnectionError(H2Error.FlowControl, 'SETTINGS_INITIAL_WINDOW_SIZE is too large');
       const increment = value - this.#sender.streamWindow;
       this.#sender.streamWindow = value;
       for (const stream of this.#streams.values()) adjustSendWindow(stream, increment);
     } else if (name === H2Setting.MaxFrameSize) {
       if (value < FRAME_BYTES_MAX || value > 0xff_ffff) {
-        throw new ConnectionError(H2Error.Protocol, 'frame size');
+        throw new ConnectionError(H2Error.Protocol, 'SETTINGS_MAX_FRAME_SIZE is out of range');
       }
       this.#sender.setFrameBytesMax(value);
     } else if (name === H2Setting.EnablePush && value > 1) {
-      throw new ConnectionError(H2Error.Protocol, 'push is on or off');
+      throw new ConnectionError(H2Error.Protocol, 'SETTINGS_ENABLE_PUSH must be 0 or 1');
     }
   }
 
   #onPing(flags: number, streamId: number, payload: Buffer): void {
-    if (streamId !== 0) throw new ConnectionError(H2Error.Protocol, 'PING of a stream');
+    if (streamId !== 0) throw new ConnectionError(H2Error.Protocol, 'PING must use stream 0');
     if (payload.length !== 8) throw new ConnectionError(H2Error.FrameSize, 'PING');
     if ((flags & H2Flag.Ack) !== 0) return;
     this.#guard.countPing(this.#streams.size > 0);
@@ -335,7 +337,8 @@ export class Http2Connection implements StreamOwner {
       else stream.resume();
       return;
     }
-    if (increment === 0) throw new ConnectionError(H2Error.Protocol, 'WINDOW_UPDATE of nothing');
+    if (increment === 0)
+      throw new ConnectionError(H2Error.Protocol, 'WINDOW_UPDATE increment is 0');
     if (!this.#sender.isBlocked) this.#guard.countControlFrame();
     this.#sender.growWindow(increment);
   }

@@ -20,7 +20,7 @@ export class FrameSplitter {
         return;
       }
       if (!buffer.subarray(0, PREFACE.length).equals(PREFACE)) {
-        throw new ConnectionError(H2Error.Protocol, 'no preface');
+        throw new ConnectionError(H2Error.Protocol, 'invalid connection preface');
       }
       this.#hasPreface = true;
       at = PREFACE.length;

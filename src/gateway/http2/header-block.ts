@@ -29,7 +29,7 @@ export class HeaderBlock {
 
   /** Starts a block with the payload of a HEADERS frame. */
   begin(streamId: number, bytes: Buffer, isEndStream: boolean): void {
-    assert(!this.isOpen, 'a block is taken before the next begins', streamId);
+    assert(!this.isOpen, 'the previous header block has been consumed', streamId);
     this.#streamId = streamId;
     this.#isEndStream = isEndStream;
     this.#partBytes = 0;
@@ -39,7 +39,7 @@ export class HeaderBlock {
   /** Appends the payload of a CONTINUATION frame. @throws ConnectionError */
   append(streamId: number, bytes: Buffer): void {
     if (!this.isOpen || streamId !== this.#streamId) {
-      throw new ConnectionError(H2Error.Protocol, 'CONTINUATION of nothing');
+      throw new ConnectionError(H2Error.Protocol, 'CONTINUATION without a matching HEADERS frame');
     }
     this.#add(bytes);
   }

@@ -102,7 +102,7 @@ export class HpackReader {
         listBytes += sizeOf(header);
       } else if ((first & 0xe0) === 0x20) {
         isPure = false;
-        if (headers.length > 0) throw new HpackError('the table is resized behind a header');
+        if (headers.length > 0) throw new HpackError('table size update after a header field');
         this.#resize(this.#integer(5));
       } else {
         const isIndexed = first >= 0x40;
@@ -165,11 +165,11 @@ export class HpackReader {
       value += (byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
-    throw new HpackError('an integer is too long');
+    throw new HpackError('an HPACK integer is too long');
   }
 
   #byte(): number {
-    if (this.#position >= this.#end) throw new HpackError('the block ends too early');
+    if (this.#position >= this.#end) throw new HpackError('the header block is truncated');
     const byte = this.#block[this.#position]!;
     this.#position += 1;
     return byte;
@@ -180,14 +180,14 @@ export class HpackReader {
     const count = this.#integer(7);
     const start = this.#position;
     const end = start + count;
-    if (end > this.#end) throw new HpackError('the block ends too early');
+    if (end > this.#end) throw new HpackError('the header block is truncated');
     this.#position = end;
     if (!isHuffman) return this.#block.toString('latin1', start, end);
 
     const most = Math.ceil(count * HUFFMAN_GROWTH_MAX);
     if (most > this.#scratch.length) this.#scratch = Buffer.allocUnsafeSlow(most * 2);
     const decodedEnd = decodeHuffman(this.#block, start, end, this.#scratch, 0);
-    if (decodedEnd < 0) throw new HpackError('a string is not Huffman coded');
+    if (decodedEnd < 0) throw new HpackError('invalid Huffman encoding');
     return this.#scratch.toString('latin1', 0, decodedEnd);
   }
 }

@@ -167,7 +167,7 @@ export class Sender {
   growWindow(bytes: number): void {
     this.#window += bytes;
     if (this.#window > WINDOW_BYTES_MAX) {
-      throw new ConnectionError(H2Error.FlowControl, 'the window is too large');
+      throw new ConnectionError(H2Error.FlowControl, 'connection flow-control window overflow');
     }
     this.resumeAll();
   }

@@ -172,6 +172,6 @@ export class Http2Stream {
 export function adjustSendWindow(stream: Http2Stream, bytes: number): void {
   stream.sendWindow += bytes;
   if (stream.sendWindow > WINDOW_BYTES_MAX) {
-    throw new ConnectionError(H2Error.FlowControl, 'the window is too large');
+    throw new ConnectionError(H2Error.FlowControl, 'stream flow-control window overflow');
   }
 }

@@ -59,10 +59,12 @@ export class OtlpExporter implements SpanExporter {
       status = headers['grpc-status'] ?? status;
     };
     stream.on('response', read).on('trailers', read).on('error', reject).resume();
-    stream.setTimeout(COLLECTOR_TIMEOUT_MS, () => stream.destroy(new Error('no answer in time')));
+    stream.setTimeout(COLLECTOR_TIMEOUT_MS, () =>
+      stream.destroy(new Error(`no response within ${COLLECTOR_TIMEOUT_MS} ms`)),
+    );
     stream.on('close', () => {
       if (status === '0') resolve();
-      else reject(new Error(status === undefined ? 'no answer' : `grpc-status ${status}`));
+      else reject(new Error(status === undefined ? 'no response' : `grpc-status ${status}`));
     });
     const prefix = Buffer.alloc(PREFIX_BYTES);
     prefix.writeUInt32BE(message.length, 1);

@@ -34,7 +34,8 @@ export function handleFaults(
     const rejection = await checkObservePermission(node, caller);
     if (rejection !== undefined && isDenial(rejection)) throw rejection;
     const list = readFaults(new URLSearchParams(exchange.search).get('do') ?? '');
-    if (list === undefined) throw new RpcError(GrpcCode.InvalidArgument, 'do: no list of faults');
+    if (list === undefined)
+      throw new RpcError(GrpcCode.InvalidArgument, 'parameter "do" must be a JSON array of faults');
     await faults.run(list);
     return {};
   });

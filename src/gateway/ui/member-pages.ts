@@ -54,7 +54,11 @@ export function setLevel(
 ): Promise<void> {
   return handleAsRoot(node, exchange, async (parameters, caller) => {
     const level = LOG_LEVELS.find((each) => each === parameters.get('level'));
-    if (level === undefined) throw new RpcError(GrpcCode.InvalidArgument, 'level: not a level');
+    if (level === undefined)
+      throw new RpcError(
+        GrpcCode.InvalidArgument,
+        `parameter "level" must be one of ${LOG_LEVELS.join(', ')}`,
+      );
     const request = { type: FrameType.LogLevel, body: { level } } as const;
     const endpoints = (await findAddresses()).map((place) => parseEndpoint(place));
     await Promise.all(
@@ -78,6 +82,7 @@ function handleAsRoot(
 /** Returns the node ID for the etcd member ID in a query parameter. */
 function memberIn(node: NodeClient, parameters: URLSearchParams, name: string): Promise<number> {
   const id = parameters.get(name) ?? '';
-  if (!/^\d{1,20}$/.test(id)) throw new RpcError(GrpcCode.InvalidArgument, `${name}: not an id`);
+  if (!/^\d{1,20}$/.test(id))
+    throw new RpcError(GrpcCode.InvalidArgument, `parameter "${name}" must be a decimal member ID`);
   return nodeIdOf(node, BigInt(id));
 }

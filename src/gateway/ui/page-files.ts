@@ -55,6 +55,6 @@ async function serveFile(
     const { files } = await load();
     respondWith(exchange, 200, headers, files[name] ?? '');
   } catch {
-    respondText(exchange, 503, 'the pages are not built: `make build` does it\n');
+    respondText(exchange, 503, 'the web UI is not built; run `make build`\n');
   }
 }

@@ -35,7 +35,8 @@ export async function createDiscoveryToken(
   exchange: Exchange,
 ): Promise<string> {
   const size = new URLSearchParams(exchange.search).get('size') ?? SIZE_DEFAULT;
-  if (!/^[1-9]\d{0,3}$/.test(size)) throw new MessageError(400, `the size ${size} is none`);
+  if (!/^[1-9]\d{0,3}$/.test(size))
+    throw new MessageError(400, `invalid size ${size}: must be an integer from 1 to 9999`);
   const token = randomBytes(TOKEN_BYTES).toString('hex');
   const path = `${REGISTRY}/${token}`;
   const body: V2WriteRequest = {

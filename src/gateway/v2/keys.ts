@@ -59,7 +59,7 @@ export class Keys {
     }
     // Invalid UTF-8 was decoded to the replacement character.
     if (path.includes('\ufffd')) {
-      const cause = 'kvorum: a path is UTF-8';
+      const cause = 'kvorum: the key path must be valid UTF-8';
       return this.#reject(exchange, { errorCode: KeysErrorCode.InvalidField, cause, index: 0 });
     }
     // Only PUT and POST have parameters in their bodies.

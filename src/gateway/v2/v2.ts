@@ -188,7 +188,7 @@ export class V2Api {
       );
     };
     readBody(exchange, this.#budget, JSON_BYTES_MAX, begin, () =>
-      fail(new MessageError(413, `a body of JSON is at most ${JSON_BYTES_MAX} bytes long`)),
+      fail(new MessageError(413, `the JSON body exceeds the limit of ${JSON_BYTES_MAX} bytes`)),
     );
   }
 }

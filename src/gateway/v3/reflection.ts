@@ -170,7 +170,9 @@ class Reflection implements Receiver<ServerReflectionRequest> {
     if (name !== undefined) return filesOf(this.#index().byName(name), name);
     if (symbol !== undefined) return filesOf(this.#index().bySymbol(symbol), symbol);
     const code = GrpcCode.Unimplemented;
-    return { error_response: { error_code: code, error_message: 'there are no extensions' } };
+    return {
+      error_response: { error_code: code, error_message: 'protobuf extensions are not supported' },
+    };
   }
 }
 

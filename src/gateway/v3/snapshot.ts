@@ -45,7 +45,7 @@ class SnapshotCall {
     this.#call = call;
     call.onDrain = () => this.#onDrained?.();
     call.onEnded = () => {
-      this.#abort.abort(new KvorumError(ErrorCode.Stopped, 'kvorum: nobody waits for it'));
+      this.#abort.abort(new KvorumError(ErrorCode.Stopped, 'kvorum: the snapshot was cancelled'));
       this.#onDrained?.();
     };
   }

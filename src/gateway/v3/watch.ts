@@ -46,7 +46,7 @@ export function addWatch(methods: Methods, node: NodeClient, streams: WatchStrea
 /** The status for a client that queues too many requests behind a pending watch creation. */
 const TOO_MANY_QUEUED = statusOf(
   ErrorCode.TooManyRequests,
-  'kvorum: too many requests behind a watch that is not there yet',
+  'kvorum: too many requests are queued while a watch is being created',
 );
 
 /**

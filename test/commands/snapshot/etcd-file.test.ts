@@ -47,7 +47,7 @@ t.test('a corrupt file is rejected with one line, and nothing is written', async
     return copy;
   };
   const files = [
-    ['cut short', whole.subarray(0, 5_000), /it has 5000 bytes of \d+|checksum/],
+    ['cut short', whole.subarray(0, 5_000), /truncated to 5000 of \d+ bytes|checksum/],
     ['with a changed byte', flip(3 * 4_096), /its checksum is wrong/],
     ['with a changed checksum', flip(whole.length - 1), /its checksum is wrong/],
     ['without a checksum', whole.subarray(0, -32), /it has no checksum: use --skip-hash-check/],
@@ -57,14 +57,14 @@ t.test('a corrupt file is rejected with one line, and nothing is written', async
     await writeFile(path, bytes);
     const outcome = await restore(path);
     t.equal(outcome.exitCode, 6, name);
-    t.match(outcome.err, /^Error: [^\n]*\/wrong: not a whole file of etcd: [^\n]+\n$/, name);
+    t.match(outcome.err, /^Error: [^\n]*\/wrong: invalid etcd file: [^\n]+\n$/, name);
     t.match(outcome.err, why);
   }
   await writeFile(path, flip(2 * 4_096));
   const outcome = await restore(path, '--skip-hash-check');
   t.match(outcome, {
     exitCode: 6,
-    err: /wrong: not a whole file of etcd: page 2 is another one\n$/,
+    err: /wrong: invalid etcd file: page 2 has the wrong page ID in its header\n$/,
   });
   t.strictSame((await readdir(directory)).sort(), ['backup', 'nodes.conf', 'wrong']);
   await writeFile(path, whole.subarray(0, -32));

@@ -71,7 +71,7 @@ t.test('invalid paths and parameters are rejected, and the next request is serve
   });
   t.match(await ask('GET', '/v2/keys/%zz'), { status: 400 });
   const refusals: readonly (readonly [path: string, cause: RegExp])[] = [
-    ['%FF', /a path is UTF-8/],
+    ['%FF', /the key path must be valid UTF-8/],
     ['a/'.repeat(10_000), /a path of \d+ (bytes|segments) exceeds the limit/],
     ['a/'.repeat(200), /a path of \d+ segments exceeds the limit of 128/],
     ['a?waitIndex=99999999999999999999', /invalid value for ."waitIndex/],

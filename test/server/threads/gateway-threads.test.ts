@@ -97,7 +97,7 @@ t.test('a port that another gateway shares is reported as in use', async (t) => 
   const [first, second] = [await open(), await open()];
   t.teardown(() => Promise.all([first.stop(), second.stop()]));
   await first.open();
-  const why = `the client port 127.0.0.1:${data.listens[0]?.port} cannot be opened: `;
+  const why = `cannot listen for clients on 127.0.0.1:${data.listens[0]?.port}: `;
   await t.rejects(second.open(), { message: new RegExp(`^${why}listen EADDRINUSE`) });
 });
 
