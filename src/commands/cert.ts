@@ -20,6 +20,7 @@ const NAME_DEFAULT = 'kvorum CA';
 /** The `--dir` flag, shared by all subcommands. */
 const DIRECTORY = {
   type: 'string',
+  valueType: 'directory',
   requiresArg: true,
   describe: 'directory that holds the certificates and private keys',
   defaultDescription: DIRECTORY_DEFAULT,
@@ -31,6 +32,7 @@ const days = (defaultDescription: string) =>
   ({
     type: 'string',
     requiresArg: true,
+    valueType: 'integer',
     coerce: readDays,
     describe: 'validity period of the certificate, in days',
     defaultDescription,
@@ -54,17 +56,20 @@ export const CERT_ISSUE_FLAGS = {
   dir: DIRECTORY,
   conf: {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'nodes.conf file that lists the nodes to issue certificates for',
     defaultDescription: 'nodes.conf',
   },
   id: {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'issue a certificate only for the node with this ID',
   },
   hosts: {
     type: 'string',
+    valueType: 'list',
     requiresArg: true,
     describe: 'extra host names and IP addresses (SANs) for node certificates, comma-separated',
   },

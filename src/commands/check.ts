@@ -45,6 +45,7 @@ export const CHECK_PERF_FLAGS = {
   ...CHECK_FLAGS,
   duration: {
     type: 'string',
+    valueType: 'duration',
     requiresArg: true,
     describe: 'how long to run the write load',
     defaultDescription: '60s',

@@ -17,6 +17,7 @@ export const DEFRAG_FLAGS = {
   ...ENDPOINT_FLAGS,
   'data-dir': {
     type: 'string',
+    valueType: 'directory',
     requiresArg: true,
     describe: 'data directory of a stopped node; accepted for compatibility and left unchanged',
   },

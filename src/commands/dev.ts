@@ -29,7 +29,8 @@ export function devCommand(context: CommandContext): CommandModule {
   return {
     command: 'dev',
     describe: 'run a development cluster in this process',
-    builder: (yargs) => yargs.usage(USAGE).options(DEV_FLAGS),
+    builder: (yargs) =>
+      yargs.usage(USAGE).options(DEV_FLAGS).example('$0 dev', '').example('$0 dev --tls', ''),
     handler: async (argv) => {
       rejectPositionals(argv);
       const { runDev } = await import('./server/run-dev.ts');

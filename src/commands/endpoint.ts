@@ -26,6 +26,7 @@ export const ENDPOINT_HASHKV_FLAGS = {
   ...ENDPOINT_FLAGS,
   rev: {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'hash the key history up to this revision',
     defaultDescription: 'the current revision',

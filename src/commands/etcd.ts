@@ -5,22 +5,51 @@
 
 import { ETCD_VERSION } from '../../include/gateway.ts';
 import { RELEASE } from '../../include/release.ts';
-import { ETCD_FLAGS } from './etcd/flags.ts';
+import { ETCD_FLAGS, type FlagSupport } from './etcd/flags.ts';
+import type { CommandHelp } from './help/command-help.ts';
 import type { CommandContext } from './line/context.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
 import { parseBoolean } from './line/flag-values.ts';
-import type { Flags } from './line/settings.ts';
+import type { Flag, Flags } from './line/settings.ts';
 
 /** Arguments that request help in Go's flag package. */
 const HELP_ARGS = ['-h', '-help', '--h', '--help'];
 
-/** etcd's flags in the form that shell completion uses. */
+/** The help's heading for each kind of flag. */
+const HEADINGS: Readonly<Record<FlagSupport, string>> = {
+  used: 'Flags',
+  ignored: 'Ignored flags (a non-default value logs a warning)',
+  refused: 'Unsupported flags (a non-default value is an error)',
+};
+
+/** etcd's flags in the form that help and shell completion use. */
 export const ETCD_COMMAND_FLAGS: Flags = Object.fromEntries(
-  [...ETCD_FLAGS].map(([name, { kind, text }]) => {
-    const type = kind === 'boolean' ? ('boolean' as const) : ('string' as const);
-    return [name, { type, describe: text }];
-  }),
+  [...ETCD_FLAGS].map(([name, { kind, initial, fate, text }]): [string, Flag] => [
+    name,
+    {
+      type: kind === 'boolean' ? 'boolean' : 'string',
+      valueType: kind,
+      describe: text,
+      defaultDescription: initial,
+      group: HEADINGS[fate],
+    },
+  ]),
 );
+
+/** The help of `kvorum etcd`. */
+export const ETCD_HELP: CommandHelp = {
+  name: 'kvorum etcd',
+  aliases: [],
+  summary: "run a node configured with etcd's flags",
+  synopsis: ['kvorum etcd [flags]'],
+  details: [
+    'Each flag is also a variable (ETCD_DATA_DIR for --data-dir) and a key of the file that ' +
+      '--config-file names.',
+  ],
+  flags: ETCD_COMMAND_FLAGS,
+  examples: ['kvorum etcd --name a --data-dir a.etcd', 'kvorum etcd --config-file etcd.yaml'],
+  subcommands: [],
+};
 
 /**
  * Runs `kvorum etcd`.
@@ -37,7 +66,10 @@ export async function etcdCommand(args: readonly string[], context: CommandConte
     const { runTcpGateway } = await import('./etcd/tcp-gateway.ts');
     return runTcpGateway(args.slice(1), context);
   }
-  if (args.some((word) => HELP_ARGS.includes(word))) return write(helpText());
+  if (args.some((word) => HELP_ARGS.includes(word))) {
+    const { formatHelp } = await import('./help/format-help.ts');
+    return write(formatHelp(ETCD_HELP, {}, context.terminal.columns));
+  }
   const { optionOf, readOptions } = await import('./etcd/options.ts');
   const options = await readOptions(args, environment);
   if (parseBoolean(optionOf(options.given, 'version'))) {
@@ -47,25 +79,4 @@ export async function etcdCommand(args: readonly string[], context: CommandConte
   const config = readEtcdConfig(options, context.terminal);
   const { runServer } = await import('./server/run-server.ts');
   await runServer(config, context.terminal);
-}
-
-function helpText(): string {
-  const lines = [
-    'usage: kvorum etcd [flags]',
-    '',
-    'Starts a node from the flags of etcd. Each is also a variable, ETCD_DATA_DIR for --data-dir,',
-    'and a key of the file that --config-file names.',
-    '',
-  ];
-  const shown = [...ETCD_FLAGS].filter(([, { fate }]) => fate === 'used');
-  for (const [name, { initial, text }] of shown) {
-    lines.push(`  --${name} '${initial}'`, `    ${text}`);
-  }
-  const ignored = [...ETCD_FLAGS].filter(([, { fate }]) => fate === 'ignored');
-  const rejected = [...ETCD_FLAGS].filter(([, { fate }]) => fate === 'refused');
-  lines.push('', 'Without effect, and warned about when given another value than the default:');
-  for (const [name, { text }] of ignored) lines.push(`  --${name}: ${text}`);
-  lines.push('', 'Refused when given another value than the default:');
-  for (const [name, { text }] of rejected) lines.push(`  --${name}: ${text}`);
-  return `${lines.join('\n')}\n`;
 }

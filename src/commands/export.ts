@@ -19,6 +19,7 @@ export const EXPORT_FLAGS = {
   prefix: { type: 'string', requiresArg: true, describe: 'export only keys with this prefix' },
   rev: {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'revision to export; the current revision if omitted',
   },

@@ -12,6 +12,7 @@ import { DEV_NODES_CONF } from './server/conf-file.ts';
 export const INIT_FLAGS = {
   conf: {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'file to create',
     defaultDescription: NODES_CONF_DEFAULT,

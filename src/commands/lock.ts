@@ -16,6 +16,7 @@ import { runChild } from './terminal/child-command.ts';
 export const LOCK_FLAGS = {
   ttl: {
     type: 'string',
+    valueType: 'seconds',
     requiresArg: true,
     describe: 'TTL in seconds: the lock is released this long after its holder crashes',
     defaultDescription: '10',

@@ -29,15 +29,22 @@ export const MAKE_MIRROR_FLAGS = {
   'no-dest-prefix': { type: 'boolean', describe: 'remove --prefix from the destination keys' },
   'dest-cacert': {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'CA bundle used to verify the certificates of the destination cluster',
   },
   'dest-cert': {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'TLS client certificate for the destination cluster',
   },
-  'dest-key': { type: 'string', requiresArg: true, describe: 'private key file for --dest-cert' },
+  'dest-key': {
+    type: 'string',
+    valueType: 'file',
+    requiresArg: true,
+    describe: 'private key file for --dest-cert',
+  },
   'dest-insecure-transport': {
     type: 'boolean',
     describe: 'allow plaintext connections to the destination; =false enables TLS',
@@ -51,11 +58,13 @@ export const MAKE_MIRROR_FLAGS = {
   'dest-password': { type: 'string', requiresArg: true, describe: 'password for --dest-user' },
   rev: {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'skip the initial copy and replicate changes from this revision on',
   },
   'max-txn-ops': {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'maximum number of operations per transaction on the destination',
     defaultDescription: String(TXN_OPS_MAX),

@@ -34,6 +34,7 @@ const ADDRESS_FLAGS = {
   },
   'client-port': {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'port on which the member serves etcd clients',
   },

@@ -23,11 +23,13 @@ import type { Side } from './migrate/side.ts';
 export const MIGRATE_FLAGS = {
   from: {
     type: 'string',
+    valueType: 'list',
     requiresArg: true,
     describe: 'endpoints of the etcd cluster to migrate from, comma-separated',
   },
   to: {
     type: 'string',
+    valueType: 'list',
     requiresArg: true,
     describe: 'endpoints of the etcd cluster to migrate to, comma-separated',
   },
@@ -38,15 +40,22 @@ export const MIGRATE_FLAGS = {
   verify: { type: 'boolean', describe: 'compare the two clusters without replicating' },
   'etcd-cacert': {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'CA bundle used to verify the certificates of the etcd cluster',
   },
   'etcd-cert': {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'TLS client certificate for the etcd cluster',
   },
-  'etcd-key': { type: 'string', requiresArg: true, describe: 'private key file for --etcd-cert' },
+  'etcd-key': {
+    type: 'string',
+    valueType: 'file',
+    requiresArg: true,
+    describe: 'private key file for --etcd-cert',
+  },
   'etcd-insecure-skip-tls-verify': {
     type: 'boolean',
     describe: 'do not verify the certificates of the etcd cluster (for testing only)',

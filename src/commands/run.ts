@@ -18,9 +18,6 @@ import { unknownCommand } from './line/subcommands.ts';
 import { addCommands } from './table/commands.ts';
 import { createTerminal, withEnvironment } from './terminal/terminal.ts';
 
-/** Maximum width of help text, in columns. */
-const HELP_COLUMNS_MAX = 100;
-
 /** Exit code when stdout's reader has closed the pipe: 128 + SIGPIPE, as for a C program. */
 const EXIT_BROKEN_PIPE = 141;
 
@@ -92,13 +89,25 @@ async function parse(args: readonly string[], context: CommandContext): Promise<
       terminal: withEnvironment(terminal, translated.environment),
     });
   }
-  let help = '';
   const line = context.isEtcdctl ? await readBooleanFlags(translate(args)) : translate(args);
   const parser = await createParser(line, context);
-  await parser.parseAsync([...line], {}, (_error, _argv, output) => {
-    help = output;
+  let wantsHelp = false;
+  // The only output of yargs is its help, which printHelp replaces.
+  const argv = await parser.parseAsync([...line], {}, (_error, _argv, output) => {
+    wantsHelp = output !== '';
   });
-  if (help !== '') context.terminal.write(`${help}\n`);
+  if (wantsHelp) await printHelp(argv._.map(String), context);
+}
+
+/** Prints the help of the command that the words name, or else the help of the program. */
+async function printHelp(words: readonly string[], context: CommandContext): Promise<void> {
+  if (words[0] === ETCD_COMMAND) return parse([ETCD_COMMAND, '--help'], context);
+  const { findCommand, readCommands } = await import('./help/command-help.ts');
+  const { formatHelp } = await import('./help/format-help.ts');
+  const { COMMON_FLAGS, programHelp } = await import('./help/program-help.ts');
+  const commands = await readCommands((parser) => addCommands(parser, words.slice(0, 1), context));
+  const help = findCommand(programHelp(commands), words);
+  context.terminal.write(formatHelp(help, COMMON_FLAGS, context.terminal.columns));
 }
 
 /** Rewrites common spellings for yargs: `help get` to `get --help`, `--version` to `version`. */
@@ -131,17 +140,14 @@ async function createParser(line: readonly string[], context: CommandContext): P
     .scriptName('kvorum')
     .locale('en')
     .parserConfiguration(PARSER_CONFIGURATION)
-    .usage('$0 <command>\n\nThe client of a kvorum cluster, and its server.')
     .options(GLOBAL_FLAGS)
-    .group('help', 'Options:')
-    .group(Object.keys(GLOBAL_FLAGS), 'Global options (also KVORUM_ENDPOINTS, ...):')
     .help('help')
     .alias('help', 'h')
     .version(false)
     .strictOptions()
     .exitProcess(false)
     .showHelpOnFail(false)
-    .wrap(Math.min(context.terminal.columns, HELP_COLUMNS_MAX))
+    .wrap(null)
     .fail((text, failure) => {
       throw failure instanceof Error && failure.name !== 'YError' ? failure : usageError(text);
     });
@@ -152,7 +158,7 @@ async function createParser(line: readonly string[], context: CommandContext): P
     handler: async (argv) => {
       const [command] = argv._;
       if (command !== undefined) throw unknownCommand(String(command));
-      context.terminal.write(`${await parser.getHelp()}\n`);
+      await printHelp([], context);
     },
   });
 }

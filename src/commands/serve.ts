@@ -11,9 +11,10 @@ import { flagsOf, readServerSettings } from './server/flags.ts';
 export const SERVE_FLAGS: Flags = {
   config: {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'YAML config file; its keys are the names of the other server flags',
-    group: 'Config file:',
+    group: 'Config file',
   },
   ...flagsOf(SETTING_NAMES),
 };
@@ -35,7 +36,12 @@ export function serveCommand(context: CommandContext): CommandModule {
   return {
     command: 'serve',
     describe: 'run a single node, or one node of a cluster',
-    builder: (yargs) => yargs.usage(USAGE).options(SERVE_FLAGS),
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(SERVE_FLAGS)
+        .example('$0 serve --data-dir data', '')
+        .example('$0 serve --id 0 --conf nodes.conf', ''),
     handler: async (argv) => {
       rejectPositionals(argv);
       await serve(argv, context);

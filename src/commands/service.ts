@@ -30,6 +30,7 @@ const TAG_FLAG = {
 export const SERVICE_REGISTER_FLAGS = {
   port: {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'port on which the service listens (required)',
   },
@@ -42,6 +43,7 @@ export const SERVICE_REGISTER_FLAGS = {
   ...TAG_FLAG,
   weight: {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'load-balancing weight, relative to the other instances',
     defaultDescription: '100',
@@ -63,18 +65,21 @@ export const SERVICE_REGISTER_FLAGS = {
   },
   interval: {
     type: 'string',
+    valueType: 'duration',
     requiresArg: true,
     describe: 'interval between health checks, which is also their timeout',
     defaultDescription: '2s',
   },
   'deregister-after': {
     type: 'string',
+    valueType: 'duration',
     requiresArg: true,
     describe: 'deregister the instance after health checks have failed for this long',
     defaultDescription: '0s',
   },
   ttl: {
     type: 'string',
+    valueType: 'seconds',
     requiresArg: true,
     describe: 'lease TTL in seconds: the registration expires this long after a crash',
     defaultDescription: '10',

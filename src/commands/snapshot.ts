@@ -21,9 +21,15 @@ export const SNAPSHOT_SAVE_FLAGS = {
 
 /** Flags of `snapshot restore`. */
 export const SNAPSHOT_RESTORE_FLAGS = {
-  id: { type: 'string', requiresArg: true, describe: 'ID in nodes.conf of the node to restore' },
+  id: {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe: 'ID in nodes.conf of the node to restore',
+  },
   conf: {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'nodes.conf file that lists the members of the new cluster',
     defaultDescription: 'nodes.conf',
@@ -36,6 +42,7 @@ export const SNAPSHOT_RESTORE_FLAGS = {
   },
   'data-dir': {
     type: 'string',
+    valueType: 'directory',
     requiresArg: true,
     describe: 'data directory to create; must be empty or not exist',
     defaultDescription: 'data',
@@ -62,6 +69,7 @@ export const SNAPSHOT_RESTORE_FLAGS = {
   },
   'bump-revision': {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     coerce: integerFlag('bump-revision'),
     describe: 'add this amount to the revision of the snapshot; requires --mark-compacted',
@@ -81,6 +89,7 @@ export const SNAPSHOT_RESTORE_FLAGS = {
 export const SNAPSHOT_HASHKV_FLAGS = {
   rev: {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'hash the key history up to this revision',
     defaultDescription: 'the latest revision',

@@ -24,6 +24,7 @@ const INTERVAL_MS_MIN = 100;
 export const TOP_FLAGS = {
   interval: {
     type: 'string',
+    valueType: 'duration',
     requiresArg: true,
     describe: 'refresh interval',
     default: '1s',

@@ -81,6 +81,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'run.ts',
     'table',
     TOP,
+    'help',
     'shell',
     'cert',
     'txn',

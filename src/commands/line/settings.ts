@@ -13,8 +13,14 @@ import { CommandError, ExitCode } from './errors.ts';
 import { durationFlag, parseBoolean, readFlag, sizeFlag } from './flag-values.ts';
 import { readTls, TLS_FLAGS } from './tls-flags.ts';
 
-/** Flags by name, as yargs takes them. */
-export type Flags = { readonly [name: string]: Options };
+/** A flag's definition, as yargs takes it. Commands parse the values themselves, from strings. */
+export type Flag = Options & {
+  /** The type of the value as help shows it, such as `duration`. Default: `string`. */
+  readonly valueType?: string;
+};
+
+/** Flags by name. */
+export type Flags = { readonly [name: string]: Flag };
 
 /** The file, in the working directory, that lists a cluster's initial members. */
 export const NODES_CONF_DEFAULT = 'nodes.conf';
@@ -36,6 +42,7 @@ const MAX_REQUEST_BYTES_FLAG = 'max-request-bytes';
 export const GLOBAL_FLAGS = {
   endpoints: {
     type: 'string',
+    valueType: 'list',
     requiresArg: true,
     describe: 'addresses (host:port) of the nodes to connect to, comma-separated',
     defaultDescription: `${ENDPOINT_DEFAULT}; if it is down, the members in ./nodes.conf`,
@@ -50,18 +57,21 @@ export const GLOBAL_FLAGS = {
   hex: { type: 'boolean', describe: 'print keys and values in hexadecimal' },
   'dial-timeout': {
     type: 'string',
+    valueType: 'duration',
     requiresArg: true,
     describe: 'timeout for establishing a connection',
     defaultDescription: '2s',
   },
   'command-timeout': {
     type: 'string',
+    valueType: 'duration',
     requiresArg: true,
     describe: 'timeout for a request, including retries',
     defaultDescription: '5s',
   },
   [MAX_REQUEST_BYTES_FLAG]: {
     type: 'string',
+    valueType: 'size',
     requiresArg: true,
     describe: 'maximum size of a write request; use the value that the servers have',
     defaultDescription: String(REQUEST_BYTES_MAX),

@@ -1,6 +1,5 @@
 /** The client's TLS flags. They match etcdctl's and accept its variables (ETCDCTL_CACERT). */
 
-import type { Options } from 'yargs';
 import type { TlsClientSettings } from '../../../include/tls.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import { parseBoolean, readFlag } from './flag-values.ts';
@@ -9,16 +8,19 @@ import { parseBoolean, readFlag } from './flag-values.ts';
 export const TLS_FLAGS = {
   cacert: {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'CA bundle used to verify server certificates',
   },
   cert: {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'client certificate (PEM) to present to servers',
   },
   key: {
     type: 'string',
+    valueType: 'file',
     requiresArg: true,
     describe: 'private key (PEM) of the client certificate',
   },
@@ -31,7 +33,7 @@ export const TLS_FLAGS = {
     describe: 'use plaintext unless a flag or an endpoint selects TLS; =false requires TLS',
     defaultDescription: 'true',
   },
-} as const satisfies Readonly<Record<string, Options>>;
+} as const;
 
 /** Flag names that error messages use for the TLS files. */
 export const TLS_FILE_FLAGS: FileSettings = {

@@ -22,9 +22,15 @@ export const GET_FLAGS = {
     requiresArg: true,
     describe: 'sort target: CREATE, KEY, MODIFY, VALUE or VERSION',
   },
-  limit: { type: 'string', requiresArg: true, describe: 'maximum number of keys to return' },
+  limit: {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe: 'maximum number of keys to return',
+  },
   rev: {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'read at this revision instead of the current one',
   },
@@ -36,21 +42,25 @@ export const GET_FLAGS = {
   },
   'min-mod-rev': {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'return only keys last modified at or after this revision',
   },
   'max-mod-rev': {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'return only keys last modified at or before this revision',
   },
   'min-create-rev': {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'return only keys created at or after this revision',
   },
   'max-create-rev': {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'return only keys created at or before this revision',
   },

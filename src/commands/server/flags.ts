@@ -3,14 +3,13 @@
  * overrides a variable, and a variable overrides the config file.
  */
 
-import type { Options } from 'yargs';
 import {
   type GivenSetting,
   type ServerSettings,
   settingsFrom,
 } from '../../server/settings/settings.ts';
 import { describeDefault, type SettingName, settingOf } from '../../server/settings/table.ts';
-import { environmentName, type Flags } from '../line/settings.ts';
+import { environmentName, type Flag, type Flags } from '../line/settings.ts';
 
 /** The settings of a config file. */
 export type FileSettings = ReadonlyMap<SettingName, GivenSetting>;
@@ -23,14 +22,15 @@ export function flagsOf(names: readonly SettingName[]): Flags {
   return Object.fromEntries(names.map((name) => [name, flagOf(name)]));
 }
 
-function flagOf(name: SettingName): Options {
+function flagOf(name: SettingName): Flag {
   const { type, group, description } = settingOf(name);
   const describe = type.kind === 'list' ? `${description}; comma-separated` : description;
-  const shared = { describe, group: `${group}:` };
+  const shared = { describe, group };
   if (type.kind === 'boolean') return { ...shared, type: 'boolean' };
   return {
     ...shared,
     type: 'string',
+    valueType: type.kind === 'integer' ? (type.unit ?? type.kind) : type.kind,
     requiresArg: true,
     defaultDescription: describeDefault(name),
   };

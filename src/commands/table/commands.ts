@@ -10,7 +10,7 @@ import { ETCD_COMMAND } from '../line/special-commands.ts';
 /** Loads a command and adds it to a parser. */
 type AddCommand = (parser: Argv, context: CommandContext) => Promise<Argv>;
 
-/** Command loaders by name, in the order of the help text. */
+/** Command loaders by name. help/program-help.ts assigns each to a topic. */
 const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
   ['put', async (to, context) => to.command((await import('../put.ts')).putCommand(context))],
   ['get', async (to, context) => to.command((await import('../get.ts')).getCommand(context))],

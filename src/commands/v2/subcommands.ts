@@ -14,7 +14,12 @@ export const V2_FLAGS = {
 } as const satisfies Flags;
 
 const TTL = {
-  ttl: { type: 'string', requiresArg: true, describe: 'time to live in seconds (0 never expires)' },
+  ttl: {
+    type: 'string',
+    valueType: 'seconds',
+    requiresArg: true,
+    describe: 'time to live in seconds (0 never expires)',
+  },
 } as const satisfies Flags;
 
 const READ = {
@@ -30,6 +35,7 @@ const READ = {
 const WATCH = {
   'after-index': {
     type: 'string',
+    valueType: 'integer',
     requiresArg: true,
     describe: 'start with the first change after this index',
   },
@@ -61,6 +67,7 @@ export const V2_SUBCOMMANDS = {
       },
       'swap-with-index': {
         type: 'string',
+        valueType: 'integer',
         requiresArg: true,
         describe: 'proceed only if the key has this modified index',
       },
@@ -102,6 +109,7 @@ export const V2_SUBCOMMANDS = {
       },
       'with-index': {
         type: 'string',
+        valueType: 'integer',
         requiresArg: true,
         describe: 'proceed only if the key has this modified index',
       },

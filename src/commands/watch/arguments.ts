@@ -15,7 +15,12 @@ import type { Flags } from '../line/settings.ts';
 /** The flags of a watch, on the command line and in the lines of `watch -i`. */
 export const WATCH_LINE_FLAGS = {
   prefix: { type: 'boolean', describe: 'watch all keys with this prefix' },
-  rev: { type: 'string', requiresArg: true, describe: 'start watching at this revision' },
+  rev: {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe: 'start watching at this revision',
+  },
   'prev-kv': { type: 'boolean', describe: 'also print the previous key and value for each event' },
   'progress-notify': {
     type: 'boolean',
