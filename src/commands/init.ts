@@ -26,7 +26,8 @@ export function initCommand({
   return {
     command: 'init',
     describe: 'write a commented nodes.conf for three nodes',
-    builder: (yargs) => yargs.usage('$0 init [flags]').options(INIT_FLAGS),
+    builder: (yargs) =>
+      yargs.usage('$0 init [flags]').options(INIT_FLAGS).example('$0 init --conf nodes.conf', ''),
     handler: (argv) => {
       rejectPositionals(argv);
       const path = flagReader(argv, terminal.environment)('conf') ?? NODES_CONF_DEFAULT;

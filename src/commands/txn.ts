@@ -37,10 +37,7 @@ export function txnCommand(
       yargs
         .usage(USAGE)
         .options(TXN_FLAGS)
-        .example(
-          'printf \'version("mode") = "0"\\n\\nput mode blue\\n\\nget mode\\n\\n\' | $0 txn',
-          '',
-        )
+        .example('printf \'version("a") = "0"\\n\\nput a 1\\n\\nget a\\n\\n\' | $0 txn', '')
         .example('$0 txn --interactive', ''),
     handler: async (argv) => {
       if (commandArguments(argv).length > 0) {

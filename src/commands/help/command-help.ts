@@ -56,25 +56,27 @@ class Recorder {
 export async function readCommands(add: (parser: Argv) => Promise<void>): Promise<CommandHelp[]> {
   const recorder = new Recorder();
   await add(recorder.parser);
-  return recorder.modules.map((module) => readCommand(module, 'kvorum'));
+  return recorder.modules.map((module) => readCommand(module, 'kvorum', {}));
 }
 
-function readCommand(module: CommandModule, parent: string): CommandHelp {
+/** @param inherited the parent's flags, which its subcommands also accept */
+function readCommand(module: CommandModule, parent: string, inherited: Flags): CommandHelp {
   const { command, aliases = [], describe, builder } = module;
   assert(typeof describe === 'string', 'a command has a description');
   const name = `${parent} ${command}`;
   const recorder = new Recorder();
   if (typeof builder === 'function') builder(recorder.parser);
   const [synopsis = '', ...details] = (recorder.text || name).split('\n\n');
+  const flags = { ...recorder.flags, ...inherited };
   return {
     name,
     aliases: [aliases].flat(),
     summary: describe,
     synopsis: synopsis.split('\n'),
     details,
-    flags: recorder.flags,
+    flags,
     examples: recorder.examples,
-    subcommands: recorder.modules.map((each) => readCommand(each, name)),
+    subcommands: recorder.modules.map((each) => readCommand(each, name, flags)),
   };
 }
 

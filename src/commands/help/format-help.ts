@@ -85,6 +85,10 @@ function formatSections(sections: readonly [string, Row[]][], columns: number): 
   const indent = ' '.repeat(start);
   const formatRow = ([term, description]: Row): string[] => {
     const lines = wrap(description, columns - start);
+    if (lines.some((line) => start + line.length > columns)) {
+      // A word is wider than the second column, so the description takes the whole width.
+      return [`  ${term}`, ...hang(wrap(description, columns - 4), '    ', '    ')];
+    }
     if (term.length + 4 <= start) return hang(lines, `  ${term}`.padEnd(start), indent);
     return [...hang(wrap(term, columns - 4), '  ', '    '), ...hang(lines, indent, indent)];
   };

@@ -30,8 +30,8 @@ export function programHelp(subcommands: readonly CommandHelp[]): CommandHelp {
     summary: 'the client and the server of a distributed, strongly consistent key-value store',
     synopsis: ['kvorum <command> [flags]'],
     details: [
-      'Run `kvorum help <command>` for the flags and examples of a command. Global flags can also ' +
-        'be set as variables, such as KVORUM_ENDPOINTS for --endpoints.',
+      'Run `kvorum help <command>` for the flags and examples of a command. Global flags can ' +
+        'also be set as variables, such as KVORUM_ENDPOINTS for --endpoints.',
     ],
     flags: {},
     examples: ['kvorum dev', 'kvorum put app/mode fast', 'kvorum get app/ --prefix'],
