@@ -66,7 +66,10 @@ export type AlarmRequest = Alarm & { readonly action: AlarmAction };
 /** The alarm that was raised or disarmed. The list is empty if the alarm to disarm was inactive. */
 export type AlarmResult = { readonly revision: number; readonly alarms: readonly Alarm[] };
 
-/** Default store quota, in bytes of pages in use. Large enough not to limit typical stores. */
+/**
+ * Default store quota, in bytes of pages in use. Large enough not to limit typical stores. Beyond
+ * it, the NOSPACE alarm is raised and puts fail with NoSpace.
+ */
 export const QUOTA_BYTES: number = 64 * 1024 ** 3;
 
 /** Maximum store quota: half of the address space that a store reserves. */

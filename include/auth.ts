@@ -21,7 +21,10 @@ import type { ErrorCode } from './errors.ts';
 /** Name of the user that must exist, and of the role it must have, before auth can be enabled. */
 export const ROOT = 'root';
 
-/** Maximum bytes of a user or role name. An email address has up to 254, a certificate CN 64. */
+/**
+ * Maximum bytes of a user or role name. An email address has up to 254, a certificate CN 64. A
+ * longer name fails with AuthNameTooLong.
+ */
 export const AUTH_NAME_BYTES_MAX = 256;
 
 /** Maximum bytes of a password hash. A bcrypt hash has 60. */
@@ -29,23 +32,32 @@ export const PASSWORD_HASH_BYTES_MAX = 256;
 
 /**
  * Maximum number of users. All are held in memory, about 300 bytes each, and one response lists all
- * their names.
+ * their names. More fail with AuthFull.
  */
 export const USERS_MAX = 10_000;
 
-/** Maximum number of roles. All are held in memory, and one response lists all their names. */
+/**
+ * Maximum number of roles. All are held in memory, and one response lists all their names. More
+ * fail with AuthFull.
+ */
 export const ROLES_MAX = 10_000;
 
 /**
  * Maximum roles per user. Merging the permissions of this many full roles takes 0.1 s, once after
- * each change. Ten roles of a hundred permissions take 2 ms.
+ * each change. Ten roles of a hundred permissions take 2 ms. More fail with AuthFull.
  */
 export const USER_ROLES_MAX = 32;
 
-/** Maximum permissions per role. A role's permissions are stored as one record. */
+/**
+ * Maximum permissions per role. A role's permissions are stored as one record. More fail with
+ * AuthFull.
+ */
 export const ROLE_PERMISSIONS_MAX = 1_000;
 
-/** Maximum total bytes of the keys and range ends in one role's permissions. */
+/**
+ * Maximum total bytes of the keys and range ends in one role's permissions. More fail with
+ * AuthFull.
+ */
 export const ROLE_BYTES_MAX = 4_000_000;
 
 /**

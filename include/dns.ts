@@ -51,13 +51,16 @@ export const DNS_UDP_BYTES_PLAIN = 512;
 /** Maximum bytes of a DNS message over TCP, whose length prefix is a u16. */
 export const DNS_TCP_BYTES_MAX = 65_535;
 
-/** Maximum keys in the DNS table. Further keys do not resolve until others are deleted. */
+/**
+ * Maximum keys in the DNS table. Further keys do not resolve until others are deleted. The server
+ * logs this.
+ */
 export const DNS_KEYS_MAX = 100_000;
 
 /** Maximum bytes of a key plus its value. A larger pair produces no DNS record. */
 export const DNS_KEY_BYTES_MAX = 4_096;
 
-/** Maximum bytes of keys and values in the DNS table. */
+/** Maximum bytes of keys and values in the DNS table. Further keys do not resolve. */
 export const DNS_TABLE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Maximum table entries in one DNS response. */
@@ -78,7 +81,7 @@ export const DNS_CACHE_BYTES_MAX = 16 * 1024 * 1024;
 /** Maximum DNS connections over TCP; further ones are closed immediately. */
 export const DNS_CONNECTIONS_MAX = 512;
 
-/** Maximum DNS connections over TCP from one address. */
+/** Maximum DNS connections over TCP from one address; further ones are closed. */
 export const DNS_CONNECTIONS_PER_ADDRESS_MAX = 64;
 
 /** Milliseconds without a complete query after which a connection is closed (RFC 7766 6.2.3). */

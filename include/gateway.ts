@@ -60,7 +60,10 @@ export const OPEN_ACCESS: AccessRules = { origins: ['*'], hosts: ['*'], hasJson:
 /** Maximum bytes of a gRPC request message (etcd's --max-request-bytes plus 512 KiB). */
 export const MESSAGE_BYTES_MAX = 2_097_152;
 
-/** Maximum bytes of partly received requests across all connections. */
+/**
+ * Maximum bytes of partly received requests across all connections. A request that would exceed it
+ * fails with ResourceExhausted. Scales with memory.
+ */
 export const UNFINISHED_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
@@ -97,7 +100,7 @@ export const METRICS_TIMEOUT_MS = 5_000;
 /** Default maximum of client connections to the gateway; further ones are closed immediately. */
 export const GATEWAY_CONNECTIONS_MAX = 10_000;
 
-/** Maximum client connections to the gateway from one address. */
+/** Default maximum of gateway connections from one address; further ones are closed. */
 export const GATEWAY_CONNECTIONS_PER_ADDRESS_MAX = 5_000;
 
 /** Maximum threads of a gateway. Three are enough to saturate a node. */
@@ -125,7 +128,7 @@ export const OUTBOX_BYTES_MAX = 4 * 1024 * 1024;
 /**
  * Maximum bytes of unread responses across a gateway's clients, excluding the largest backlog (one
  * response may be RANGE_BYTES_MAX). Beyond it, the gateway disconnects the client that has gone
- * longest without reading.
+ * longest without reading. Scales with memory (two shares).
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 

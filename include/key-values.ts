@@ -3,7 +3,10 @@
  * include/kvstore.ts.
  */
 
-/** Maximum bytes of a replicated request, key and value included (etcd --max-request-bytes). */
+/**
+ * Default maximum bytes of a replicated request, key and value included (--max-request-bytes). A
+ * larger one fails with RequestTooLarge.
+ */
 export const REQUEST_BYTES_MAX = 1_572_864;
 
 /** Maximum bytes of a key: the request limit. The revision record format allows up to 2^23 - 1. */
@@ -214,12 +217,14 @@ export type TxnResult = {
 /**
  * Maximum compares, and maximum operations per branch, of a transaction (etcd --max-txn-ops). A
  * nested transaction's limit is its parent's limit minus the longest of the parent's three lists.
+ * This is the default. More fail with TooManyOperations.
  */
 export const TXN_OPS_MAX = 128;
 
 /**
  * Maximum total compares and operations of a transaction, including both branches and nested
- * transactions. Validating and applying a transaction blocks all other requests.
+ * transactions. Validating and applying a transaction blocks all other requests. More fail with
+ * TooManyOperations.
  */
 export const TXN_PARTS_MAX = 8_192;
 
@@ -239,5 +244,8 @@ export const TXN_COPIED_BYTES_MAX = 32 * 1024 * 1024;
 /** The cluster version from which TXN_COPIED_BYTES_MAX applies. */
 export const COPIED_BYTES_VERSION = 6;
 
-/** Maximum nesting depth of transactions, counting the outermost. TXN_OPS_MAX also bounds it. */
+/**
+ * Maximum nesting depth of transactions, counting the outermost. TXN_OPS_MAX also bounds it. A
+ * deeper one fails with TooManyOperations.
+ */
 export const TXN_DEPTH_MAX = 16;

@@ -48,8 +48,8 @@ export const LIMITS: Limits = {
 };
 
 /**
- * The maximum for `requestBytesMax`; etcd warns above this size. A request of this size plus its
- * envelope fits into a log entry (ENTRY_DATA_BYTES_MAX).
+ * The largest value of --max-request-bytes; etcd warns above this size. A request of this size plus
+ * its envelope fits into a log entry (ENTRY_DATA_BYTES_MAX).
  */
 export const REQUEST_BYTES_CEILING: number = 10 * 1024 * 1024;
 

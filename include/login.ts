@@ -8,7 +8,10 @@
 
 import type { CLUSTER, Identity } from './auth.ts';
 
-/** Maximum bytes of a password. bcrypt would ignore any further bytes. */
+/**
+ * Maximum bytes of a password. A longer one fails with PasswordTooLong, because bcrypt would ignore
+ * the rest.
+ */
 export const PASSWORD_BYTES_MAX = 72;
 
 /** Maximum bytes of a token. A JWT with the longest name and an RSA-8192 signature has 2,000. */

@@ -69,11 +69,15 @@ export type MemberChangeReport = MembersReport & { readonly added: readonly Node
 /** Maximum steps per membership change. */
 export const MEMBER_STEPS_MAX = 64;
 
-/** Maximum members, including learners. Beyond a few dozen, more members only add cost. */
+/**
+ * Maximum members, including learners. Beyond a few dozen, more members only add cost. Adding more
+ * fails with TooManyMembers.
+ */
 export const MEMBERS_MAX = 64;
 
 /**
  * Maximum learners, including those awaiting promotion. Each costs the leader a replication stream.
+ * Adding more fails with TooManyLearners. --max-learners can raise it.
  */
 export const LEARNERS_MAX = 8;
 

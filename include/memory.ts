@@ -10,15 +10,19 @@ const MIB = 1024 * 1024;
 export const MEMORY_BASE_BYTES: number = 256 * MIB;
 
 /**
- * Each limit is the memory above MEMORY_BASE_BYTES divided by this. A response is held about four
+ * A limit that scales with memory gets one share: the memory above MEMORY_BASE_BYTES divided by
+ * this, up to the limit's own value. With 1 GiB, a share is 96 MiB. A response is held about four
  * times on its way through the node and a gateway.
  */
 export const MEMORY_SHARE_DIVISOR = 8;
 
-/** The smallest value of each limit, however little memory there is. The largest request fits. */
+/** The smallest share, however little memory there is. The largest request fits. */
 export const MEMORY_SHARE_BYTES_MIN: number = 16 * MIB;
 
-/** Bytes budgeted per pair of a range. Even a small pair is several objects on the heap. */
+/**
+ * Bytes budgeted per pair of a range, since even a small pair is several objects on the heap. A
+ * range with more pairs than fit into one share of memory fails with ReplyTooLarge.
+ */
 export const MEMORY_PAIR_BYTES = 256;
 
 /** The limits of one server. Those in bytes are capped by the constant that is named. */
@@ -47,5 +51,6 @@ export type MemoryBudget = {
 
 /**
  * Maximum bytes that reads other than the oldest may accumulate before they wait for the oldest.
+ * Scales with memory.
  */
 export const READS_GATHERED_BYTES_MAX: number = 128 * MIB;

@@ -347,8 +347,9 @@ export const DISK_STALL_MS_MIN = 1_500;
 export const TRIM_INTERVAL_MS = 1_000;
 
 /**
- * Maximum bytes of keys and values in one range response. A larger range is rejected; the client
- * must set a limit.
+ * Maximum bytes of one response: keys, values and 64 bytes per pair. A larger read fails with
+ * ReplyTooLarge; read it in pages. A write with a larger response takes effect, but returns
+ * AnswerForgotten. Scales with memory (MEMORY_SHARE_DIVISOR).
  */
 export const RANGE_BYTES_MAX = 512 * 1024 * 1024;
 
@@ -384,11 +385,12 @@ export const APPEND_BYTES_MAX = 1024 * 1024;
 /** Maximum Appends in flight per follower: enough to fill a 100 ms round trip with full batches. */
 export const INFLIGHT_MESSAGES_MAX = 256;
 
-/** Maximum bytes of entries in flight per follower. */
+/** Maximum bytes of entries in flight per follower. Further entries wait in the log. */
 export const INFLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
  * Maximum bytes proposed but not yet committed. Bounds a leader's memory while it has no quorum.
+ * Further writes are rejected.
  */
 export const UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024;
 
@@ -404,7 +406,10 @@ export const READS_WAITING_MAX = 65_536;
  */
 export const FAST_CAMPAIGNS_MAX = 8;
 
-/** Bytes of entries kept in memory for lagging followers. One that lags further gets a snapshot. */
+/**
+ * Bytes of entries kept in memory for lagging followers. One that lags further gets a snapshot.
+ * Scales with memory.
+ */
 export const LOG_KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Maximum entries kept in memory for lagging followers, whatever their size. */
@@ -418,6 +423,7 @@ export const LOG_START_READ_SHARE = 1 / 16;
 
 /**
  * Bytes of entries that a leader keeps, instead of LOG_KEPT_BYTES_MAX, while a member receives a
- * snapshot and catches up. Concurrent writes then do not force a second snapshot.
+ * snapshot and catches up. Concurrent writes then do not force a second snapshot. Scales with
+ * memory (two shares).
  */
 export const LOG_CATCH_UP_BYTES_MAX = 256 * 1024 * 1024;

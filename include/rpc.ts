@@ -92,7 +92,10 @@ export const SNAPSHOT_SILENCE_MAX_MS = 60_000;
 /** Queued snapshot bytes at which the sender stops reading further chunks. */
 export const SNAPSHOT_QUEUED_BYTES = 1024 * 1024;
 
-/** Maximum concurrent snapshot streams to clients. Each pins space in the store's file. */
+/**
+ * Maximum concurrent snapshot streams to clients. Each pins space in the store's file. Further
+ * requests are rejected.
+ */
 export const SNAPSHOT_STREAMS_MAX = 4;
 
 /** Maximum bytes queued for a peer that is not reading; beyond it, the peer is disconnected. */
@@ -110,7 +113,7 @@ export const CLIENT_QUEUED_BYTES_MAX = REPLY_FRAME_LENGTH_MAX + CLIENT_QUEUED_BY
 /**
  * Maximum bytes of unread replies across a node's clients, excluding the largest backlog. Beyond
  * it, the node disconnects the client that has gone longest without reading. Checked every
- * PING_INTERVAL_MS.
+ * PING_INTERVAL_MS. Scales with memory (two shares).
  */
 export const CLIENTS_QUEUED_BYTES_MAX = 512 * 1024 * 1024;
 
@@ -136,11 +139,14 @@ export const CLIENT_INFLIGHT_MAX = 4_096;
 /**
  * Default maximum of native client connections per node; further ones get an ERROR frame. Together
  * with CONNECTIONS_RESERVED and GATEWAY_CONNECTIONS_MAX, it stays below the service unit's limit of
- * 65,536 open files.
+ * 65,536 open files. Each gateway thread counts as one client.
  */
 export const CONNECTIONS_MAX = 50_000;
 
-/** Maximum client connections from one address, so that a runaway host cannot lock out others. */
+/**
+ * Default maximum of native client connections from one address, so that a runaway host cannot lock
+ * out others. Further ones are refused.
+ */
 export const CONNECTIONS_PER_ADDRESS_MAX = 20_000;
 
 /** Extra connection slots for peers and for connections that have not sent HELLO yet. */
@@ -148,7 +154,7 @@ export const CONNECTIONS_RESERVED = 1_000;
 
 /**
  * Maximum connections from peers that this node does not know as members: they are joining, or were
- * added by entries that this node lacks. Equals the maximum cluster size.
+ * added by entries that this node lacks. Equals the maximum cluster size. Further ones are refused.
  */
 export const UNKNOWN_PEER_CONNECTIONS_MAX = 64;
 

@@ -22,19 +22,25 @@
 
 import type { ErrorCode } from './error-codes.ts';
 
-/** Maximum bytes of a v2 path, limited by the size of a B+tree page. */
+/** Maximum bytes of a v2 path, limited by the size of a B+tree page. A longer one is rejected. */
 export const V2_PATH_BYTES_MAX = 1_800;
 
-/** Maximum components of a v2 path. A write creates all missing parent directories. */
+/**
+ * Maximum components of a v2 path. A write creates all missing parent directories. A deeper path is
+ * rejected.
+ */
 export const V2_PATH_NAMES_MAX = 128;
 
 /**
  * Maximum files and directories per v2 response. The response is built in one event-loop iteration,
- * at about 3 µs each.
+ * at about 3 µs each. A larger read is rejected.
  */
 export const V2_RESPONSE_NODES_MAX = 100_000;
 
-/** Maximum bytes of the files and directories in one v2 response. */
+/**
+ * Maximum bytes of the files and directories in one v2 response. The limits of a range
+ * (RANGE_BYTES_MAX) also apply.
+ */
 export const V2_RESPONSE_BYTES_MAX: number = 32 * 1024 * 1024;
 
 /** Maximum events in the v2 history, which serves waits on past indexes (etcd: 1,000). */

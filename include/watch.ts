@@ -151,7 +151,7 @@ export const WATCH_BYTES = 384;
 
 /**
  * Maximum bytes of all watches on a member; further ones fail with TooManyWatches. Without it, one
- * connection could hold a million watches of 4 kB each.
+ * connection could hold a million watches of 4 kB each. Scales with memory.
  */
 export const WATCHES_BYTES_MAX = 512 * 1024 * 1024;
 
@@ -176,7 +176,10 @@ export const CATCH_UP_STEP_BYTES_MAX = 1024 * 1024;
  */
 export const CATCH_UP_COHORTS_MAX = 8;
 
-/** Bytes of events queued for a client at which its watches are paused. */
+/**
+ * Bytes of events queued for a client at which its watches are paused. They catch up from the
+ * history once the client reads again.
+ */
 export const WATCH_QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Milliseconds between progress notifications on an idle watch (etcd: 10 minutes). */

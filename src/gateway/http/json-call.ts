@@ -31,8 +31,8 @@ import { errorLine, httpStatusOf, respondError } from './json-errors.ts';
 import { JsonSplitter } from './json-splitter.ts';
 
 /**
- * Maximum size of a body, or of one object in it, as a multiple of the maximum message size. The
- * factor allows for base64, plus headroom.
+ * Maximum size of a JSON body, or of one object in it, as a multiple of the maximum message size.
+ * The factor allows for base64, plus headroom. A larger body is rejected.
  */
 export const BODY_FACTOR_MAX = 4;
 

@@ -6,7 +6,7 @@ export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 /** Size of a frame header. */
 export const FRAME_HEAD_BYTES = 9;
 
-/** Maximum frame payload: the protocol's default, in both directions. */
+/** Maximum HTTP/2 frame payload: the protocol's default. A larger frame closes the connection. */
 export const FRAME_BYTES_MAX = 16_384;
 
 /** The protocol's initial flow-control window. */
@@ -21,25 +21,28 @@ export const STREAM_WINDOW_BYTES = 1024 * 1024;
 /** Receive window per connection. */
 export const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 
-/** Maximum compressed size of a header block, across all its frames. */
+/** Maximum compressed size of an HTTP/2 header block. A larger one closes the connection. */
 export const HEADER_BLOCK_BYTES_MAX = 64 * 1024;
 
-/** Maximum number of frames in a header block. */
+/** Maximum frames in an HTTP/2 header block. More close the connection. */
 export const HEADER_BLOCK_FRAMES_MAX = 32;
 
 /** Socket backlog above which the server stops sending DATA and stops reading. */
 export const SOCKET_QUEUED_BYTES_MAX = 1024 * 1024;
 
-/** The period over which the two flood limits below are counted. */
+/** The period over which CONTROL_FRAMES_MAX and RAPID_RESETS_MAX are counted. */
 export const FLOOD_WINDOW_MS = 10_000;
 
 /**
- * Most frames per period that carry no request (PING, SETTINGS, WINDOW_UPDATE, empty DATA and so
- * on), beyond those that responses account for.
+ * Maximum frames per FLOOD_WINDOW_MS that carry no request (PING, SETTINGS, WINDOW_UPDATE, empty
+ * DATA and so on), beyond those that responses account for. More close the connection.
  */
 export const CONTROL_FRAMES_MAX = 50_000;
 
-/** Most rapid resets (CVE-2023-44487) per period, beyond one per response frame. */
+/**
+ * Maximum rapid resets (CVE-2023-44487) per FLOOD_WINDOW_MS, beyond one per response frame. More
+ * close the connection.
+ */
 export const RAPID_RESETS_MAX = 20_000;
 
 /** A reset is rapid if its stream is younger than this. Real deadlines are longer. */

@@ -10,7 +10,10 @@
 
 import { decodeHuffman } from './huffman.ts';
 
-/** Maximum size of a request's headers: names, values and 32 bytes per header. */
+/**
+ * Maximum size of a request's headers: names, values and 32 bytes per header. A request with more
+ * is rejected.
+ */
 export const HEADER_LIST_BYTES_MAX = 64 * 1024;
 
 /** Size of the dynamic table: the default of SETTINGS_HEADER_TABLE_SIZE. */

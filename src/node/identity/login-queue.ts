@@ -11,10 +11,12 @@
 
 import type { Clock, Timer } from '../../base/clock.ts';
 
-/** Maximum number of queued logins: about a minute of work. */
+/**
+ * Maximum number of queued logins: about a minute of work. Further ones fail with TooManyRequests.
+ */
 export const LOGINS_WAITING_MAX = 1_000;
 
-/** Maximum number of queued logins from one origin. */
+/** Maximum number of queued logins from one origin. Further ones fail with TooManyRequests. */
 export const LOGINS_PER_ORIGIN_MAX = 100;
 
 /** Maximum number of lanes whose failures are tracked, about 200 bytes each. */
