@@ -18,6 +18,7 @@
 #   make bench               benchmark kvorum and the installed etcd, or ETCD=path,path;
 #                            BENCH=--check reports regressions from the recorded ratios
 #   make lab                 build the Raft lab as a static site in LAB_DIR=target/lab
+#   make docs                regenerate the reference pages in docs/reference/ from the code
 #   make screenshots         regenerate the screenshots in the docs
 #   make lint                lint all code and type-check the source
 #   make fmt                 format all code
@@ -54,7 +55,7 @@ sources := $(shell find src include -name '*.ts' -not -path 'src/sim/*' 2>/dev/n
 pages := build/ui.js build/lab.js
 laboratory := $(sources) $(shell find src/ui src/sim scripts -type f 2>/dev/null)
 
-.PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab screenshots
+.PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab docs screenshots
 .PHONY: unlink-global lint typecheck-tests fmt install uninstall deb clean help
 .DELETE_ON_ERROR:
 
@@ -136,6 +137,9 @@ fuzz: $(deps)
 
 bench: target/kvorum
 	node test/bench/main.ts --binary=target/kvorum $(if $(ETCD),--etcd='$(ETCD)') $(BENCH)
+
+docs: $(deps) $(pages)
+	node scripts/docs/main.ts
 
 screenshots: $(deps) $(pages)
 	node test/ui/screenshots.ts

@@ -28,7 +28,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'ui/raft/live-raft',
     'examples/voting',
   ],
-  docs: ['cluster/operations', 'conformance/tutorials', 'examples/*'],
+  docs: ['cluster/operations', 'conformance/tutorials', 'examples/*', 'reference-pages'],
   etcd: [
     'conformance/*',
     'differential/**/*',

@@ -39,7 +39,10 @@ export function networkFamilies(
 }
 
 /** Returns the expiry times of the certificates presented to clients and to peers. */
-function certificateFamily({ client, peer }: PortTls): MetricFamily {
+export function certificateFamily({
+  client,
+  peer,
+}: Pick<PortTls, 'client' | 'peer'>): MetricFamily {
   const sides = [
     ['client', client],
     ['peer', peer],

@@ -1,0 +1,90 @@
+/** The API reference: every export of the package's entry points. */
+
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { type Declaration, type Exports, readExports } from './declarations.ts';
+import { code, codeBlock, page, prose } from './markdown.ts';
+
+const ROOT = resolve(import.meta.dirname, '../..');
+
+/** Each entry point's import name, file in src/, and introduction. */
+const ENTRY_POINTS = [
+  ['kvorum', 'kvorum', 'Start with the [client guide](../develop/client.md).'],
+  ['kvorum/raft', 'raft', 'The Raft core alone. See [embedding](../develop/embedding.md).'],
+] as const;
+
+/** Headings by the kind of a name's first declaration. */
+const SECTIONS = [
+  ['Functions', ['function']],
+  ['Classes', ['class']],
+  ['Types', ['type', 'interface']],
+  ['Constants and enumerations', ['const']],
+] as const;
+
+/** Returns the text of api.md. */
+export function apiPage(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'kvorum-api-'));
+  try {
+    emitDeclarations(directory);
+    const blocks = ENTRY_POINTS.flatMap(([name, file, introduction]) => [
+      `## ${code(name)}`,
+      introduction,
+      ...moduleBlocks(file, readExports(join(directory, 'src', `${file}.d.ts`))),
+    ]);
+    return page('Library API', 'the declarations of `src/kvorum.ts` and `src/raft.ts`', blocks);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+function emitDeclarations(directory: string): void {
+  const flags = ['-p', 'tsconfig.build.json', '--emitDeclarationOnly', '--noCheck'];
+  const output = ['--outDir', directory, '--tsBuildInfoFile', join(directory, 'build-info')];
+  execFileSync(join(ROOT, 'node_modules/.bin/tsc'), [...flags, ...output], {
+    cwd: ROOT,
+    stdio: ['ignore', 2, 2],
+  });
+}
+
+function moduleBlocks(prefix: string, exports: Exports): string[] {
+  const names = [...exports.keys()].sort();
+  const link = (name: string): string => `[${code(name)}](#${prefix}.${name})`;
+  const sections = SECTIONS.map(([heading, kinds]) => ({
+    heading,
+    members: names.filter((name) => kinds.some((kind) => kind === exports.get(name)![0]!.kind)),
+  })).filter(({ members }) => members.length > 0);
+  const entry = (name: string): string[] => {
+    const declarations = exports.get(name)!;
+    const text = declarations.map((each) => each.text).join('\n');
+    const words = new Set(text.match(/\b[A-Z]\w+/g));
+    const related = names.filter((other) => other !== name && words.has(other));
+    return [
+      `<a id="${prefix}.${name}"></a>`,
+      `#### ${code(name)}`,
+      describe(declarations[0]!),
+      codeBlock('ts', text),
+      related.length === 0 ? '' : `See ${related.map(link).join(', ')}.`,
+    ];
+  };
+  return [
+    ...sections.map(({ heading, members }) => `**${heading}:** ${members.map(link).join(', ')}`),
+    ...sections.flatMap(({ heading, members }) => [`### ${heading}`, ...members.flatMap(entry)]),
+  ];
+}
+
+/** Converts a docstring to Markdown: indented paragraphs become code, and tags become a list. */
+function describe({ docstring }: Declaration): string {
+  const [body = '', ...tags] = `\n${docstring}`.split(/\s@(?=param|returns|throws|deprecated)/);
+  const paragraphs = body
+    .trim()
+    .split('\n\n')
+    .map((text) => (text.startsWith('  ') ? codeBlock('text', text) : prose(text)));
+  const items = tags.map((tag) =>
+    prose(tag.trim().replace(/\s+/g, ' '))
+      .replace(/^param (\S+)/, '`$1`:')
+      .replace(/^[a-z]+/, (word) => `**${word[0]!.toUpperCase()}${word.slice(1)}:**`),
+  );
+  return [...paragraphs, items.map((item) => `- ${item}`).join('\n')].join('\n\n').trim();
+}
