@@ -35,7 +35,7 @@ import {
   toBuffer,
 } from './key-requests.ts';
 
-const RESULTS: ReadonlyMap<CompareOperator, CompareResult> = new Map<
+const COMPARE_RESULTS: ReadonlyMap<CompareOperator, CompareResult> = new Map<
   CompareOperator,
   CompareResult
 >([
@@ -109,7 +109,7 @@ function buildCompare(condition: Condition, path: string): Compare {
     throw malformed(path, `expected one operand of ${names}; found ${found}`);
   }
   const operator = condition.operator ?? '=';
-  const result = RESULTS.get(operator);
+  const result = COMPARE_RESULTS.get(operator);
   if (result === undefined) {
     throw malformed(path, `operator ${JSON.stringify(operator)} is not one of = != < >`);
   }

@@ -5,7 +5,8 @@
  *   to    [ d     q     z ]      b <= key < d, ...
  *
  * Keys are latin-1 strings, which sort like their bytes. Adding an interval shifts the later ones,
- * so this suits thousands of intervals, not millions.
+ * so this suits thousands of intervals, not millions. duplicate-keys.ts uses it for the ranges that
+ * a transaction deletes.
  */
 
 /** A set of key intervals. */
@@ -19,11 +20,11 @@ export class KeyIntervals {
     // Merge the intervals that overlap or touch the new one.
     const first = lowerBound(this.#to, from);
     const end = upperBound(this.#from, to);
-    const isAlone = first === end;
-    const least = isAlone || from < this.#from[first]! ? from : this.#from[first]!;
-    const most = isAlone || to > this.#to[end - 1]! ? to : this.#to[end - 1]!;
-    this.#from.splice(first, end - first, least);
-    this.#to.splice(first, end - first, most);
+    const isDisjoint = first === end;
+    const mergedFrom = isDisjoint || from < this.#from[first]! ? from : this.#from[first]!;
+    const mergedTo = isDisjoint || to > this.#to[end - 1]! ? to : this.#to[end - 1]!;
+    this.#from.splice(first, end - first, mergedFrom);
+    this.#to.splice(first, end - first, mergedTo);
   }
 
   /** Adds all intervals of another set. */

@@ -23,11 +23,14 @@ import type { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 
 const LEASE_ID_BYTES = 8;
+
+/** Minimum bytes of an encoded key: its length prefix. */
 const SIZED_BYTES_MIN = 4;
 
 /** Bytes of one expired item: a lease or session id, and a log index. */
 const EXPIRED_BYTES = 16;
 
+/** Bytes of one checkpoint: a lease id and its remaining TTL. */
 const CHECKPOINT_BYTES = 16;
 
 // ---- requests ----
@@ -160,7 +163,11 @@ export function putTimeToLiveReply(writer: FrameWriter, reply: LeaseTimeToLiveRe
   for (let slot = 0; slot < reply.keys.length; slot += 1) writer.sized(reply.keys[slot]!);
 }
 
-/** Reads the reply to a LEASE_TIME_TO_LIVE; keys are views. @throws KvorumError FrameMalformed */
+/**
+ * Reads the reply to a LEASE_TIME_TO_LIVE. The keys share the frame's buffer and are not copied.
+ *
+ * @throws KvorumError FrameMalformed
+ */
 export function readTimeToLiveReply(body: BodyReader, header: ReplyHeader): LeaseTimeToLiveReply {
   const id = body.lease('lease');
   const ttlSeconds = body.i64('seconds left');
@@ -181,8 +188,9 @@ export function readLeaseListReply(body: BodyReader, header: ReplyHeader): Lease
   return { ...header, ids };
 }
 
-function readMany<T>(body: BodyReader, field: string, leastBytes: number, read: () => T): T[] {
-  const count = body.count(field, leastBytes);
+/** Reads a count and that many elements, each of which takes at least `bytesMin` bytes. */
+function readMany<T>(body: BodyReader, field: string, bytesMin: number, read: () => T): T[] {
+  const count = body.count(field, bytesMin);
   const elements: T[] = [];
   for (let slot = 0; slot < count; slot += 1) elements.push(read());
   return elements;

@@ -24,7 +24,7 @@ export type FrontendNode = {
   readonly secret: string;
   readonly log: Log;
   readonly connect: ConnectToNode;
-  /** Shared memory in which the node signals state changes. Without it, nothing is cached. */
+  /** The node's state version counter. Without it, the gateway caches no responses. */
   readonly mark?: StateVersionMemory;
   readonly isEmbedded: boolean;
   /** Whether the web UI can inject faults into the cluster. */
@@ -81,7 +81,9 @@ async function createGateway(
   } as const;
   const thread = await startGatewayThreads(startWorker, data, node.log, node.connect);
   if (!isOptional) return thread;
-  return optional(thread, (reason) => node.log.warn('client port not served', { reason }));
+  return tolerateOpenFailure(thread, (reason) =>
+    node.log.warn('client port not served', { reason }),
+  );
 }
 
 async function createDns(
@@ -93,7 +95,9 @@ async function createDns(
   const { listen: place, zones, staleMs, isOptional } = config.dns;
   const data = { ...frontendData(config, node), kind: 'dns', place, zones, staleMs } as const;
   const thread = startFrontendThread(startWorker, data, node.log, node.connect);
-  return isOptional ? optional(thread, (reason) => node.log.info('no DNS', { reason })) : thread;
+  return isOptional
+    ? tolerateOpenFailure(thread, (reason) => node.log.info('no DNS', { reason }))
+    : thread;
 }
 
 function frontendData(
@@ -104,14 +108,20 @@ function frontendData(
 }
 
 /** Wraps a thread so that a failure to open its port is reported and not thrown. */
-function optional(thread: FrontendThread, report: (reason: string) => void): FrontendThread {
+function tolerateOpenFailure(
+  thread: FrontendThread,
+  report: (reason: string) => void,
+): FrontendThread {
   return {
     open: () => thread.open().catch((cause: Error) => report(cause.message)),
     stop: () => thread.stop(),
   };
 }
 
-/** An application's Node.js options, such as `--input-type`, may be invalid for a worker. */
+/**
+ * Starts a front-end worker. An embedded node's workers do not inherit the application's Node.js
+ * options, because some, such as `--input-type`, are invalid for a worker.
+ */
 const startWorker: StartWorker = (data) =>
   startThread(ENTRY_POINTS[data.kind], {
     workerData: data,
