@@ -1,5 +1,5 @@
 /**
- * etcd's on-disk files: the bbolt database (a member's store or a backup) and the WAL.
+ * Types and limits for etcd's files: the bbolt database (a member's store or a backup) and the WAL.
  *
  * kvorum reads and writes these formats directly and converts them to and from store records, so
  * that a cluster can migrate from etcd, and back, with its revisions intact.

@@ -15,7 +15,7 @@ export type Experiment =
   | { readonly kind: 'cluster'; readonly members: number; readonly seed: number }
   /** The run of `make sim SEED=…`, including its injected faults. */
   | { readonly kind: 'simulation'; readonly seed: number }
-  /** A script from test/interaction. */
+  /** A script from src/sim/interaction/scripts. */
   | { readonly kind: 'scene'; readonly name: string };
 
 /** Maximum members of a simulated lab cluster. */

@@ -33,7 +33,7 @@ const INCARNATION_ROW_BYTES = 4 + INCARNATION_BYTES + 1;
 /** Maximum bytes of an address, which is longer than any host name. */
 const ADDRESS_BYTES_MAX = 255;
 
-/** A sequential reader. `isShort` is set once the input is found truncated or invalid. */
+/** A sequential reader. `isInvalid` is set once the input is found truncated or invalid. */
 type Cursor = { readonly bytes: Buffer; offset: number; isInvalid: boolean };
 
 /** Encodes a configuration. */
@@ -115,7 +115,7 @@ function takeIncarnations(cursor: Cursor): Incarnations | undefined {
   return { cluster, isUpgraded, members };
 }
 
-/** Reads a byte that must be 0 or 1. Any other value sets `isShort`. */
+/** Reads a byte that must be 0 or 1. Any other value sets `isInvalid`. */
 function takeFlag(cursor: Cursor): boolean {
   const value = take(cursor, 1);
   if (value > 1) cursor.isInvalid = true;
@@ -176,7 +176,7 @@ function takeRecord(cursor: Cursor): MemberRecord | undefined {
   return { id, name, address, port, clientPort: clientPort === 0 ? undefined : clientPort, goal };
 }
 
-/** Reads a length-prefixed string. Sets `isShort` if it is too long or changes size as UTF-8. */
+/** Reads a length-prefixed string. Sets `isInvalid` if it is too long or changes size as UTF-8. */
 function takeText(cursor: Cursor, bytesMax: number): string {
   const sizeBytes = take(cursor, 2);
   const start = cursor.offset;

@@ -25,7 +25,7 @@ const HIGH_MAX = 0x1f_ffff;
 /** Maximum nesting: the root, the components of the longest path, and the one that a Post adds. */
 const DEPTH_MAX = V2_PATH_NAMES_MAX + 2;
 
-/** A sequential reader or writer. `isBad` is set once the input is found truncated or invalid. */
+/** A sequential reader or writer. `isMalformed` is set on truncated or invalid input. */
 type Cursor = { readonly bytes: Buffer; offset: number; isMalformed: boolean };
 
 /** Caches the last encoding: history, session cache and reply encode the same event in a row. */
@@ -212,7 +212,7 @@ function takeText(cursor: Cursor, sizeBytes: number): string {
   return text ?? '';
 }
 
-/** Advances by `sizeBytes`, or sets `isBad` if too few bytes remain. Returns the old offset. */
+/** Advances by `sizeBytes`, or sets `isMalformed` if fewer remain. Returns the old offset. */
 function advance(cursor: Cursor, sizeBytes: number): number {
   const { bytes, offset } = cursor;
   if (offset + sizeBytes > bytes.length) cursor.isMalformed = true;

@@ -74,7 +74,8 @@ import { beginWrite, finishWrite, put } from './writes/write-transaction.ts';
 export type { SnapshotReader, SnapshotWriter, Store } from '../../include/kvstore.ts';
 
 /**
- * Opens the store in `home` (createLmdbHome, or an in-memory disk in tests). A new store is empty.
+ * Opens the store at `location` (createLmdbHome, or an in-memory disk in tests).
+ * A new store is empty.
  * @param limits overridden by tests
  */
 export async function openStore(location: StoreLocation, limits = STORE_LIMITS): Promise<Store> {

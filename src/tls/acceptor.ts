@@ -1,5 +1,5 @@
 /**
- * The TLS acceptor of a port ("door"). It identifies each connection before the server sends any
+ * The TLS acceptor of a port. It identifies each connection before the server sends any
  * application data. A TLS handshake starts with byte 22, which no other protocol on kvorum's ports
  * does.
  *

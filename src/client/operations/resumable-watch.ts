@@ -160,8 +160,8 @@ export class ResumableWatch implements WatchListener<Link> {
    * Ends the watch.
    *
    * @param error rejects pending progress requests
-   * @param told called with the node's revision once the node has cancelled the watch, or with 0 if
-   *   the node cannot be reached; may be called synchronously
+   * @param onDone called with the node's revision once the node has cancelled the watch, or with 0
+   *   if the node cannot be reached; may be called synchronously
    */
   end(error: KvorumError, onDone: (revision: number) => void = NO_OP): void {
     if (this.#hasEnded) {
@@ -293,7 +293,7 @@ export class ResumableWatch implements WatchListener<Link> {
     this.#options.sink.onFailed(error);
   }
 
-  /** Stops listening and cancels the watch at the node. See `#sendCancel` for `told`. */
+  /** Stops listening and cancels the watch at the node. See `#sendCancel` for `onDone`. */
   #cancel(onDone: (revision: number) => void = NO_OP): void {
     const link = this.#link;
     const watchId = this.#watchId;
@@ -302,7 +302,7 @@ export class ResumableWatch implements WatchListener<Link> {
     else this.#sendCancel(link, watchId, onDone);
   }
 
-  /** Cancels the watch at the node. `told` receives the node's revision, or 0 on failure. */
+  /** Cancels the watch at the node. `onDone` receives the node's revision, or 0 on failure. */
   #sendCancel(link: Link, watchId: number, onDone: (revision: number) => void): void {
     if (!link.isConnected) {
       onDone(0);

@@ -2,7 +2,7 @@
  * Downloads a snapshot of one node's state over a dedicated connection, so that the bulk transfer
  * does not delay other requests.
  *
- * The download stops reading until the promise from `take` settles, which applies backpressure to
+ * Reading pauses until the promise from `consume` settles, which applies backpressure to
  * the node. It also pings the node, and fails after PEER_SILENCE_MAX_MS of silence.
  */
 
@@ -57,10 +57,10 @@ export type DownloadOptions = {
 type ChunkConsumer = (piece: Buffer) => Promise<void> | void;
 
 /**
- * Downloads a snapshot and passes the file to `take`, piece by piece.
+ * Downloads a snapshot and passes the file to `consume`, piece by piece.
  *
  * @throws KvorumError (as rejection) Unreachable, ConnectionLost, DeadlineExceeded or the node's
- *   own error. Errors from `take` and the signal's abort reason are propagated.
+ *   own error. Errors from `consume` and the signal's abort reason are propagated.
  */
 export async function downloadSnapshot(
   options: DownloadOptions,
@@ -99,7 +99,7 @@ class Download {
   /** Fails the download. Only the first reason is reported. */
   fail: (reason: unknown) => void = () => {};
   #isReady = false;
-  /** Number of writes that `take` has not finished, and the promise of the last one. */
+  /** Number of writes that `consume` has not finished, and the promise of the last one. */
   #pendingCount = 0;
   #consumed: Promise<void> = Promise.resolve();
   #streamBytes = 0;
@@ -220,7 +220,7 @@ class Download {
     }, this.fail);
   }
 
-  /** Passes the pieces from `make` to `take`, and pauses the connection until they are consumed. */
+  /** Passes the pieces from `make` to `consume`, and pauses the connection until it has finished. */
   #deliver(make: () => Iterable<Buffer>): Promise<void> {
     this.#pendingCount += 1;
     this.connection.pause();

@@ -28,7 +28,7 @@ import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
 
 /**
- * Callbacks of a v2 wait. Exactly one of `onAnswer` and `onFailed` is called, once. They must not
+ * Callbacks of a v2 wait. Exactly one of `onResponse` and `onFailed` is called, once. They must not
  * throw.
  */
 export type V2WaitSink = {

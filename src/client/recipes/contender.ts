@@ -143,7 +143,7 @@ async function enter(
   return entry;
 }
 
-/** Waits until `place` has no predecessor. Returns a revision at which that was true. */
+/** Waits until the contender has no predecessor. Returns a revision at which that was true. */
 async function awaitPredecessors(
   client: Client,
   entry: QueueEntry,

@@ -13,7 +13,7 @@ const NAMED_MAX = 16;
 /**
  * Returns the error for a call whose deadline has passed.
  *
- * @param asked the request in flight: the call itself, or the session open that it waited for
+ * @param inFlight the request in flight: the call itself, or the session open that it waited for
  * @param links the nodes that may have been tried
  * @returns DeadlineExceeded, or Unreachable if no node was connected, so nothing took effect
  */

@@ -35,7 +35,7 @@ import { parseEndpoint } from './endpoint.ts';
 import type { Router } from './router.ts';
 
 /**
- * Sends the request that `shape` builds. The promise rejects if `shape` throws.
+ * Sends the request that `build` builds. The promise rejects if `build` throws.
  *
  * @param endpoint the only node to use; any node if omitted
  */

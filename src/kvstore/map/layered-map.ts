@@ -74,7 +74,7 @@ class LayeredMap {
   #spare: Overlay | undefined;
   /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
-  /** Counts commits to the base. An entry's cached `isBelow` flag is valid for one epoch. */
+  /** Counts commits to the base. An entry's cached `isInBase` flag is valid for one epoch. */
   #epoch = 0;
   /** Whether the base has long keys; undefined if not checked since the last commit. */
   #baseHasLongKeys: boolean | undefined;

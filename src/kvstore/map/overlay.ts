@@ -48,7 +48,7 @@ export class OverlayTable {
   #count = 0;
   /** Indexes the entries that are not in the tail. */
   readonly #index: EntryIndex;
-  /** Per entry, the cached `isBelow` flag and the epoch in which it was set. */
+  /** Per entry, the cached `isInBase` flag and the epoch in which it was set. */
   #inBaseFlags = new Int32Array(0);
   readonly #order: EntryOrder;
   readonly #sorted: SortedEntries;

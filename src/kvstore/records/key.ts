@@ -176,7 +176,7 @@ export function jumpOffset(chain: Buffer | undefined, restartsChain: boolean): n
   return kept === 0 ? -1 : LANDMARKS_OFFSET + (kept - 1) * REVISION_KEY_BYTES;
 }
 
-/** Encodes a key's record after a change. See jumpOffset for `chain` and `startsAnew`. */
+/** Encodes a key's record after a change. See jumpOffset for `chain` and `restartsChain`. */
 export function encodeKeyRecord(
   arena: Arena,
   chain: Buffer | undefined,

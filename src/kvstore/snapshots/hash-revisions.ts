@@ -17,15 +17,15 @@ import { isSwept } from '../writes/compaction.ts';
 const ZERO_BYTE = Buffer.alloc(1);
 
 /**
- * Computes the CRC-32 of all revisions up to `asked`, in order.
- * @param asked a revision; 0 for the current one
+ * Computes the CRC-32 of all revisions up to `requested`, in order.
+ * @param requested a revision; 0 for the current one
  */
 export function* hashRevisions(pace: StepBudget, requested: number): Steps<HashResult | ErrorCode> {
   const revision = requested > 0 ? requested : pace.state().revision;
   for (;;) {
     const state = pace.state();
     const { compactRevision } = state;
-    // As in etcd 3.4, the compact revision itself is rejected, unless it is implied by `asked` = 0.
+    // As in etcd 3.4, the compact revision itself is rejected, unless `requested` = 0 implies it.
     if (revision < compactRevision || requested === compactRevision) return ErrorCode.Compacted;
     if (revision > state.revision) return ErrorCode.FutureRevision;
     if (isSettled(state, revision)) {

@@ -56,7 +56,7 @@ export function fillFromSnapshot(chunks: AsyncIterable<Buffer>, hash: number): F
 }
 
 /**
- * Creates the store in `home` from `fill`, with `changes` applied.
+ * Creates the store at `location` from `fill`, with `changes` applied.
  *
  * @throws KvorumError, StoreError (as a rejection) if the snapshot is corrupt or the disk fails
  */

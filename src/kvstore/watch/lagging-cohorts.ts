@@ -1,6 +1,9 @@
 /**
- * The cohorts of lagging range watches. Each step reads history once for all watches of a cohort,
- * so their number is kept small: a lagging watch joins a cohort that is not far behind it.
+ * Tracks lagging range watches ("unsynced watchers" in etcd) by cohort. A cohort is a set of
+ * watches at the same position in history: change `sub` of revision `main` (watch-state.ts).
+ *
+ * Each catch-up step reads history once for a whole cohort. To keep the number of cohorts small, a
+ * lagging watch joins a cohort that is not far behind it.
  */
 
 import {
@@ -35,7 +38,10 @@ export class LaggingCohorts {
     this.#cohorts.delete(cohort);
   }
 
-  /** Returns whether a formerly held cohort still needs events at or below `revision`. */
+  /**
+   * Returns whether a cohort that waited for an incomplete revision (held-cohorts.ts) still needs
+   * events at or below `revision`.
+   */
   needsRevision(revision: number): boolean {
     for (const cohort of this.#cohorts) {
       if (cohort.wasHeld && cohort.main <= revision) return true;

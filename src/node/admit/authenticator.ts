@@ -301,7 +301,7 @@ export class Authenticator {
 
   /**
    * Completes a login. A gateway only verifies credentials, so its connection keeps its identity.
-   * @param holds returns whether the credentials are still valid; always true if omitted
+   * @param isValid returns whether the credentials are still valid; always true if omitted
    */
   #completeLogin(
     responder: ClientResponder,

@@ -21,7 +21,7 @@ import { CompactionPacer } from './compaction-pacer.ts';
  */
 const PAUSE_FACTORS = { deletion: 1, compaction: 3 } as const;
 
-/** What a Removal needs from its member. */
+/** What a BackgroundRemoval needs from its member. */
 export type BackgroundRemovalOptions = {
   readonly store: Store;
   readonly clock: Clock;

@@ -52,7 +52,7 @@ const FOREIGN_REASON =
   'belong to different clusters with the same member list: stop the one from the earlier ' +
   'cluster, move its data directory away and start it again';
 
-/** What a Standing needs from its member. */
+/** What an IncarnationGuard needs from its member. */
 export type IncarnationGuardOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<Store, 'clusterVersion' | 'revision'>;

@@ -18,7 +18,7 @@ export type HeapTimer = {
   slot: number;
 };
 
-/** A min-heap of timers, ordered by `ringMs`. */
+/** A min-heap of timers, ordered by `fireMs`. */
 export class TimerHeap<T extends HeapTimer> {
   readonly #timers: T[] = [];
 

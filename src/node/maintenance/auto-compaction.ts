@@ -34,7 +34,7 @@ export type AutoCompactorOptions = {
 /** The automatic compaction of one member. */
 export class AutoCompactor {
   readonly #options: AutoCompactorOptions;
-  /** Milliseconds between compactions. `#lookMs` is the time between samples. */
+  /** Milliseconds between compactions. `#sampleMs` is the time between samples. */
   readonly #intervalMs: number;
   readonly #sampleMs: number;
   /** Sampled revisions, oldest first. Once it is full, the first is one retention period old. */

@@ -18,7 +18,7 @@ export class Traffic {
   readonly #clock: Pick<Clock, 'every'>;
   #counts: Map<NodeId, Float64Array> | undefined;
   #timer: Timer | undefined;
-  /** Whether `look` was called since the timer last fired. */
+  /** Whether `observe` was called since the timer last fired. */
   #isObserved = false;
 
   constructor(clock: Pick<Clock, 'every'>) {

@@ -144,7 +144,7 @@ export function advanceMatch(progress: Progress, index: LogIndex): boolean {
 }
 
 /**
- * Handles a rejected Append: the member's log does not match at index `refused`.
+ * Handles a rejected Append: the member's log does not match at index `rejectedIndex`.
  *
  * @param hint the highest index that may still match, given both logs
  * @returns false if the rejection is stale

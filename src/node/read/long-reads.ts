@@ -5,7 +5,7 @@
  * A cancelled read ends. A read whose client has too much unread output neither starts nor
  * continues until the client has caught up.
  *
- * A step buffers one or two megabytes. `gatheredBytesMax` bounds the bytes buffered for all reads
+ * A step buffers one or two megabytes. `bufferedBytesMax` bounds the bytes buffered for all reads
  * except the oldest runnable one; above that limit only that read continues. Follow-up work on a
  * result (writing a large reply) takes the read's queue position, so results do not pile up.
  */

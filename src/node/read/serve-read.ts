@@ -151,7 +151,7 @@ function withReauthorization<T extends object>(
   };
 }
 
-/** Runs `answer`, and rejects the request if that encounters store corruption. */
+/** Runs `respond`, and rejects the request if that encounters store corruption. */
 function rejectOnCorruption(responder: Responder, id: number, respond: () => void): void {
   try {
     respond();

@@ -1,9 +1,9 @@
 /**
- * The responder interface (Asker): the member's view of a client, independent of the transport.
+ * The responder interface: the member's view of a client, independent of the transport.
  *
  * The server implements it on a connection, and tests and the simulator on an array. Every request
- * gets exactly one call of `answer`, `refuse` or `redirect`, with its id. A cancelled request gets
- * `refuse`.
+ * gets exactly one call of `respond`, `reject` or `redirect`, with its id. A cancelled request gets
+ * `reject`.
  */
 
 import type { Principal } from '../../../include/kvstore.ts';
@@ -31,5 +31,5 @@ export type FlowControl = {
   readonly isFull: () => boolean;
 };
 
-/** A Reader that never cancels and never applies backpressure. */
+/** A FlowControl that never cancels and never applies backpressure. */
 export const NO_FLOW_CONTROL: FlowControl = { isGone: () => false, isFull: () => false };

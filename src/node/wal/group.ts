@@ -151,8 +151,8 @@ export function addMarker(group: Group, kind: MarkerKind, meta: SnapshotMeta): v
 }
 
 /**
- * Finalizes a group for writing at `place`: adds the header, checksums and padding, plus zero fill
- * that extends the segment if the group ends past the allocated size.
+ * Finalizes a group for writing at `placement`: adds the header, checksums and padding, plus zero
+ * fill that extends the segment if the group ends past the allocated size.
  *
  * @returns the buffers to write; they belong to the group and are valid until it is reset
  */

@@ -1,5 +1,6 @@
 /**
- * Tracks the segments of the log, oldest first, and which of them are still needed.
+ * Tracks the WAL segments, oldest first, and which of them are still needed. A marker is the WAL
+ * record of a snapshot or log compaction (records.ts).
  *
  * Invariant: a segment's `lastIndex` is at least the highest index among its entries that no later
  * entry or marker has superseded. A segment can be deleted when that is not above the latest marker
@@ -15,7 +16,12 @@ export type Segment = {
   lastIndex: LogIndex;
 };
 
-/** Updates the segments' last indexes after a group is written. The arguments are as in Group. */
+/**
+ * Updates the segments' last indexes after a group (a batch of WAL records) is written.
+ *
+ * @param supersedesFrom the first index at which the group replaces entries; Infinity if none
+ * @param lastIndex the log's last index after the group; -1 if unchanged
+ */
 export function updateLastIndexes(
   segments: readonly Segment[],
   supersedesFrom: LogIndex,
@@ -28,7 +34,11 @@ export function updateLastIndexes(
   if (newest !== undefined && lastIndex > newest.lastIndex) newest.lastIndex = lastIndex;
 }
 
-/** Returns the oldest segment if it is no longer needed and is not the only one. */
+/**
+ * Returns the oldest segment if it is no longer needed and is not the only one.
+ *
+ * @param base the latest marker
+ */
 export function removableSegment(
   segments: readonly Segment[],
   base: SnapshotMeta,

@@ -25,7 +25,7 @@ export type TlsRoleRules = {
 /**
  * Checks an accepted connection's TLS credentials against the role that it claims.
  *
- * @param guest the TLS acceptor's result; undefined if the connection did not go through one
+ * @param accepted the TLS acceptor's result; undefined if the connection did not go through one
  * @throws KvorumError TlsExpected, CertificateRefused
  */
 export function checkTlsRole(

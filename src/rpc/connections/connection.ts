@@ -52,7 +52,7 @@ export type OnFrame = (
 ) => void;
 
 /**
- * Called once when the connection ends, possibly from within `close` or `refuse`. `error` is
+ * Called once when the connection ends, possibly from within `close` or `reject`. `error` is
  * undefined for an orderly close.
  */
 export type OnClose = (

@@ -29,7 +29,7 @@ export type PortOptions = {
   readonly tls?: PortTls | undefined;
   readonly clock: Clock;
   readonly log: Log;
-  /** A connection was accepted. `guest` is the TLS acceptor's result, if the port has TLS. */
+  /** Called for each accepted connection, with the TLS acceptor's result if the port has TLS. */
   readonly onConnection: (
     stream: Duplex,
     remote: string,

@@ -30,7 +30,7 @@ export class ConnectionQuota {
     this.#counts = counts;
   }
 
-  /** Counts a new connection, which `give` releases. @returns an error if it exceeds a limit */
+  /** Counts a new connection until `release`. @returns an error if it exceeds a limit */
   acquire(address: string): KvorumError | undefined {
     const { inAll, perAddress } = this.#max;
     const now = this.#counts.add(address, 1);
@@ -44,7 +44,7 @@ export class ConnectionQuota {
     return new KvorumError(ErrorCode.TooManyConnections, reason);
   }
 
-  /** Releases a connection that `take` counted. */
+  /** Releases a connection that `acquire` counted. */
   release(address: string): void {
     this.#counts.add(address, -1);
   }

@@ -7,7 +7,7 @@
  * counter has not changed since its request was sent. The counter wraps modulo 2^32.
  */
 
-/** The shared memory that holds a StateMark. */
+/** The shared memory that holds a StateVersion. */
 export type StateVersionMemory = SharedArrayBuffer;
 
 const COUNTER_BYTES = Int32Array.BYTES_PER_ELEMENT;
@@ -32,7 +32,7 @@ export class StateVersion {
   }
 }
 
-/** Creates the shared memory for a StateMark. */
+/** Creates the shared memory for a StateVersion. */
 export function createStateVersionMemory(): StateVersionMemory {
   return new SharedArrayBuffer(COUNTER_BYTES);
 }

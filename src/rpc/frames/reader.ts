@@ -4,7 +4,7 @@
  * All frames in a chunk are delivered in one synchronous loop, as offsets into the chunk, without
  * copying. Only a frame that spans chunks is assembled in its own buffer. That buffer grows with
  * the bytes received (to at most twice as many) rather than with the announced length, which is
- * trusted only up to `believedBytes`.
+ * trusted only up to `preallocatedBytes`.
  *
  * Invariants: a delivered buffer is never modified, so a view of it stays valid after the call (but
  * pins the chunk, so copy long-lived data). While the reader is stopped, at most the rest of one

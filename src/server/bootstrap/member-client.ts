@@ -57,7 +57,7 @@ export function connectAsMember(options: ClientOptions, { tls }: MemberCredentia
 }
 
 /**
- * Makes a client for a server that has no data yet. It may only list the member at `place`.
+ * Creates a client for a server that has no data yet. It may only list the member at its address.
  *
  * @throws KvorumError BadEndpoint, BadCredentials
  */

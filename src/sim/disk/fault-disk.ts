@@ -1,6 +1,6 @@
 /**
  * An in-memory disk that loses unsynced data, tears writes in progress, and fails on request. It
- * implements the contract of src/node/disk/disk.ts, as the real disk does (test/wal/disk).
+ * implements the contract of src/node/disk/disk.ts (tested in test/node/disk/disk.test.ts).
  *
  * Each file has two versions: the page cache, which survives a process crash, and the platter,
  * which survives a power failure. So do a directory's entries. A write reaches the cache
@@ -25,45 +25,45 @@ type Write = { readonly offset: number; readonly bytes: Buffer };
 type FaultFile = {
   readonly cached: Content;
   readonly stable: Content;
-  /** Writes that the platter may hold in parts: under way, or failed. */
+  /** In-flight and failed writes, which may have reached the platter only in part. */
   loose: Write[];
 };
 
 type Pending = { readonly finish: () => void };
 
-/** Thrown by the synchronous half when the disk stops in the middle of an operation. */
+/** Thrown by a synchronous operation when the disk stops in the middle of it. */
 export class DiskStopped extends Error {
   override readonly name = 'DiskStopped';
 }
 
-/** The disk, and the handles by which a test makes it misbehave. */
+/** The disk, and the controls that a test uses to inject faults. */
 export type FaultDisk = {
   readonly disk: Disk;
-  /** Completes the oldest operation under way; false when there is none. */
+  /** Completes the oldest operation in progress. Returns false if there is none. */
   readonly finishOne: () => boolean;
-  /** Completes operations until none is under way. */
+  /** Completes operations until none is in progress. */
   readonly finishAll: () => void;
-  /** How many operations that change something have begun. */
+  /** Returns the number of mutating operations started. */
   readonly operationCount: () => number;
-  /** How many writes have begun: each is a sync. */
+  /** Returns the number of writes started. Every write is also a sync. */
   readonly writeCount: () => number;
-  /** The n-th changing operation from now on, from 0, begins and never ends; then nothing does. */
+  /** Allows this many more mutating operations. The next one hangs, and the disk stops. */
   readonly stopAfter: (operations: number) => void;
-  /** The n-th changing operation from now on, from 0, fails. */
+  /** Allows this many more mutating operations, then fails the next one. */
   readonly failAfter: (operations: number) => void;
-  /** Whether the stop has happened. */
+  /** Returns whether the stop scheduled by `stopAfter` has happened. */
   readonly hasStopped: () => boolean;
-  /** The process dies: what is under way is lost to it, the page cache stays. */
+  /** Simulates a process crash: pending operations never call back, and the page cache survives. */
   readonly crashProcess: () => void;
-  /** The power fails: what is not stable is lost, whole or in parts. */
+  /** Simulates a power failure: unsynced data is lost, completely or in part. */
   readonly crashPower: () => void;
   /** Paths of all files, in order. */
   readonly paths: () => readonly string[];
-  /** The content of a file; a copy. */
+  /** Returns a copy of a file's content. */
   readonly contentOf: (path: string) => Buffer;
-  /** Replaces a file behind the log's back. */
+  /** Replaces a file directly, without the WAL's knowledge. */
   readonly replace: (path: string, content: Buffer) => void;
-  /** Takes a file away behind the log's back. */
+  /** Deletes a file directly, without the WAL's knowledge. */
   readonly lose: (path: string) => void;
 };
 

@@ -1,12 +1,12 @@
-/** Parses the arguments of a script command. */
+/** Parses the arguments of a command in a Raft interaction script (script.ts). */
 
 import type { Configuration, Entry } from '../../../include/node.ts';
 import { EntryType } from '../../../include/node.ts';
 
-/** A command's words after its name. */
+/** A command's arguments: positional (`plain`) and `name=value` (`named`). */
 export type Words = { readonly plain: string[]; readonly named: Map<string, string> };
 
-/** The first word, and the lists that are named, as a configuration. */
+/** Parses a configuration: voters from the first argument, then `outgoing=` and `learners=`. */
 export function configurationOf({ plain, named }: Words): Configuration {
   return {
     voters: idsOf(plain[0]),
@@ -15,23 +15,23 @@ export function configurationOf({ plain, named }: Words): Configuration {
   };
 }
 
-/** Numbers with commas between them. */
+/** Parses a comma-separated list of node IDs. */
 export function idsOf(list: string | undefined): number[] {
   return (list ?? '').split(',').filter(Boolean).map(Number);
 }
 
-/** An entry named by its place: `3/1`. */
+/** Creates an entry with placeholder data from `index/term`, such as `3/1`. */
 export function entryFrom(text: string): Entry {
   const [index, term] = text.split('/').map(Number);
   return entryOf(index ?? 0, term ?? 0, `x${text}`);
 }
 
-/** A command as an entry. */
+/** Creates a Command entry whose data is `text`. */
 export function entryOf(index: number, term: number, text: string): Entry {
   return { index, term, type: EntryType.Command, data: Buffer.from(text) };
 }
 
-/** What a value is called in a table. */
+/** Returns the name of a value in an enum-like object, or `?` if it has none. */
 export function nameOf(table: Readonly<Record<string, number>>, value: number): string {
   return Object.keys(table).find((name) => table[name] === value) ?? '?';
 }

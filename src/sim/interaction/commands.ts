@@ -79,12 +79,12 @@ import {
   typeName,
 } from './format.ts';
 
-/** A script under way. */
+/** The state of a running script. */
 export type Session = {
   cluster: Cluster;
   /** Members whose disk does not sync in settle. */
   readonly held: Set<NodeId>;
-  /** Links that carry nothing, as `from->to`. */
+  /** Partitioned links, as `from->to`. */
   readonly cut: Set<string>;
   /** Called in settle each time before messages are delivered. */
   onTurn: () => void;

@@ -1,6 +1,6 @@
 /**
- * Runs the interaction scripts in test/interaction. Each block is a command, `----` and the
- * expected output. Comments are preserved.
+ * Runs the interaction scripts in src/sim/interaction/scripts. Each block is a command, `----` and
+ * the expected output. Comments are preserved.
  *
  * The invariants of every core are checked after every command.
  */
@@ -10,9 +10,9 @@ import type { Words } from './args.ts';
 import type { Session } from './commands.ts';
 import { COMMANDS, createSession } from './commands.ts';
 
-/** A command that was run, or is under way. */
+/** A command that has finished or is in progress. */
 export type Ran = {
-  /** What the script says before it, without the `#`. */
+  /** The script comment that precedes the command, without the `#`. */
   readonly comment: string;
   readonly command: string;
   readonly shown: readonly string[];
@@ -21,8 +21,8 @@ export type Ran = {
 /**
  * Runs a script.
  *
- * @param onRan told of each command when it is done, and of each turn of one that has many
- * @returns the script with what its commands show now
+ * @param onRan called after each command, and before each delivery round within a command
+ * @returns the script with the actual output of each command
  */
 export function runScript(
   script: string,
