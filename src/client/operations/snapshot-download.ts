@@ -220,7 +220,7 @@ class Download {
     }, this.fail);
   }
 
-  /** Passes the pieces from `make` to `consume`, and pauses the connection until it has finished. */
+  /** Passes pieces from `make` to `consume`, pausing the connection until they are consumed. */
   #deliver(make: () => Iterable<Buffer>): Promise<void> {
     this.#pendingCount += 1;
     this.connection.pause();
