@@ -6,7 +6,7 @@
 import { basename } from 'node:path';
 import type { Argv } from 'yargs';
 import { type CommandContext, closeClients } from './line/context.ts';
-import { ExitCode, exitCodeOf, ReportedFailure, UsageError } from './line/errors.ts';
+import { ExitCode, exitCodeOf, HelpRequest, ReportedFailure, UsageError } from './line/errors.ts';
 import {
   bindBooleanFlags,
   isFollowedByBoolean,
@@ -91,12 +91,12 @@ async function parse(args: readonly string[], context: CommandContext): Promise<
   }
   const line = context.isEtcdctl ? await readBooleanFlags(translate(args)) : translate(args);
   const parser = await createParser(line, context);
-  let wantsHelp = false;
-  // The only output of yargs is its help, which printHelp replaces.
-  const argv = await parser.parseAsync([...line], {}, (_error, _argv, output) => {
-    wantsHelp = output !== '';
-  });
-  if (wantsHelp) await printHelp(argv._.map(String), context);
+  try {
+    await parser.parseAsync([...line]);
+  } catch (failure) {
+    if (!(failure instanceof HelpRequest)) throw failure;
+    await printHelp(failure.words, context);
+  }
 }
 
 /** Prints the help of the command that the words name, or else the help of the program. */
@@ -141,13 +141,16 @@ async function createParser(line: readonly string[], context: CommandContext): P
     .locale('en')
     .parserConfiguration(PARSER_CONFIGURATION)
     .options(GLOBAL_FLAGS)
-    .help('help')
-    .alias('help', 'h')
+    // yargs' own help would also take a last argument `help`, which may be a key or a value.
+    .help(false)
+    .option('help', { alias: 'h', type: 'boolean' })
+    .middleware((argv) => {
+      if (argv.help === true) throw new HelpRequest(argv._.map(String));
+    }, true)
     .version(false)
     .strictOptions()
     .exitProcess(false)
     .showHelpOnFail(false)
-    .wrap(null)
     .fail((text, failure) => {
       throw failure instanceof Error && failure.name !== 'YError' ? failure : usageError(text);
     });
@@ -155,10 +158,9 @@ async function createParser(line: readonly string[], context: CommandContext): P
   return parser.command({
     command: '$0',
     describe: false,
-    handler: async (argv) => {
-      const [command] = argv._;
-      if (command !== undefined) throw unknownCommand(String(command));
-      await printHelp([], context);
+    handler: (argv) => {
+      const [command = 'help', ...rest] = argv._.map(String);
+      throw command === 'help' ? new HelpRequest(rest) : unknownCommand(command);
     },
   });
 }

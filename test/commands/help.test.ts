@@ -74,6 +74,9 @@ t.test('help finds the command behind an alias, flags and arguments', async (t) 
   for (const [line, command] of [
     ['compact --help', 'compaction'],
     ['--endpoints get lease grant 60 -h', 'lease grant'],
+    ['lease help', 'lease'],
+    ['-v help put', 'put'],
+    ['top --interval never --bogus -h', 'top'],
     ['help member add', 'member add'],
     ['-v etcd --help', 'etcd'],
     ['unknown --help', '<command>'],

@@ -30,6 +30,7 @@ const puts = [
   [['put', 'a', '"10"'], { key: 'a', value: '"10"' }],
   [['put', 'a', ''], { key: 'a', value: '' }],
   [['put', '--', '-k', '--prev-kv'], { key: '-k', value: '--prev-kv' }],
+  [['put', 'a', 'help'], { key: 'a', value: 'help' }],
   [['put', 'a', '--lease', '12cd', 'b'], { key: 'a', value: 'b', lease: 0x12cdn }],
   [['put', 'a', '--lease=7fffffffffffffff', 'b'], { key: 'a', lease: 2n ** 63n - 1n }],
   [['put', '--prev-kv', 'true', 'a', 'b'], { prevKv: true, key: 'a', value: 'b' }],

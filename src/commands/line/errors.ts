@@ -85,3 +85,14 @@ export function exitCodeOf(failure: unknown): ExitCode {
   }
   return ExitCode.Error;
 }
+
+/** Ends the parsing of a command line that asks for help. It is not a failure. */
+export class HelpRequest extends Error {
+  /** The positional arguments. The leading ones name the command. */
+  readonly words: readonly string[];
+
+  constructor(words: readonly string[]) {
+    super('help requested');
+    this.words = words;
+  }
+}

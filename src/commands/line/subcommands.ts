@@ -1,7 +1,7 @@
 /** Errors for commands that require a subcommand, such as `lease` and `member`. */
 
 import { commandArguments, type ParsedArguments } from './arguments.ts';
-import { CommandError, ExitCode, UsageError } from './errors.ts';
+import { CommandError, ExitCode, HelpRequest, UsageError } from './errors.ts';
 
 /**
  * Throws the error for a missing or unknown subcommand.
@@ -15,6 +15,7 @@ export function rejectSubcommand(
   subcommands: readonly string[],
 ): never {
   const [word] = commandArguments(argv);
+  if (word === 'help') throw new HelpRequest([command]);
   if (word !== undefined) throw unknownCommand(word, command);
   const words = `${subcommands.slice(0, -1).join(', ')} or ${subcommands.at(-1)}`;
   throw new CommandError(ExitCode.Error, `${command} needs a command: ${words}`);
