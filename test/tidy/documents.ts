@@ -53,14 +53,18 @@ export function findBrokenLinks(
   read: (path: string) => Source,
 ): string[] {
   const prose = without(without(document.text, CODE_BLOCK), CODE_SPAN);
+  // A reference page links to itself many hundreds of times.
+  const anchorsByPath = new Map<string, Set<string>>();
   return [...prose.matchAll(LINK)].flatMap(({ 1: target = '', index }) => {
     if (URL_SCHEME.test(target)) return [];
     const [file = '', anchor] = target.split('#');
     const path = file === '' ? document.path : posix.join(posix.dirname(document.path), file);
-    const place = `${document.path}:${lineAt(prose, index)}`;
-    if (!exists(path)) return [`${place}: there is no ${path}`];
+    const place = (): string => `${document.path}:${lineAt(prose, index)}`;
+    if (!exists(path)) return [`${place()}: there is no ${path}`];
     if (anchor === undefined || !path.endsWith('.md')) return [];
-    return anchorsOf(read(path)).has(anchor) ? [] : [`${place}: ${path} has no anchor #${anchor}`];
+    const anchors = anchorsByPath.get(path) ?? anchorsOf(read(path));
+    anchorsByPath.set(path, anchors);
+    return anchors.has(anchor) ? [] : [`${place()}: ${path} has no anchor #${anchor}`];
   });
 }
 
