@@ -43,7 +43,7 @@ export const ETCD_HELP: CommandHelp = {
   summary: "run a node configured with etcd's flags",
   synopsis: ['kvorum etcd [flags]'],
   details: [
-    'Each flag is also a variable (ETCD_DATA_DIR for --data-dir) and a key of the file that ' +
+    'Each flag is also a variable, ETCD_DATA_DIR for --data-dir, and a key of the file that ' +
       '--config-file names.',
   ],
   flags: ETCD_COMMAND_FLAGS,
