@@ -138,7 +138,7 @@ function endpointHashkvCommand(
   };
 }
 
-/** Calls `ask` for each endpoint and logs failures to stderr. Returns responses and failures. */
+/** Calls `query` for each endpoint and logs failures to stderr. Returns responses and failures. */
 export async function queryEach<T>(
   { terminal }: CommandContext,
   endpoints: readonly string[],

@@ -47,7 +47,7 @@ export class NameTable {
   }
 
   /**
-   * Replaces the entries that a key registers. An empty `places` removes the key.
+   * Replaces the entries that a key registers. An empty `namedEntries` removes the key.
    *
    * @returns false if the key is dropped because the table is full
    */
@@ -63,7 +63,7 @@ export class NameTable {
     return !isDropped;
   }
 
-  /** Removes the keys under `prefix` that are not in `there`. */
+  /** Removes the keys under `prefix` that are not in `present`. */
   keepOnly(prefix: string, present: ReadonlySet<string>): void {
     for (const key of this.#sources.keys()) {
       if (key.startsWith(prefix) && !present.has(key)) this.set(key, [], 0);

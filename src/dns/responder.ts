@@ -32,7 +32,7 @@ const NETWORKS_MAX = 4_096;
 
 /** The cached responses to one question. */
 type CacheEntry = {
-  /** Indexed by round-robin ordering (`turn`). */
+  /** Indexed by round-robin ordering (`rotation`). */
   readonly answers: Buffer[];
   rotationCount: number;
   rotation: number;

@@ -43,7 +43,7 @@ export type RangeResponse = {
 /** Error messages which mean that a login is required. */
 const LOGIN_REQUIRED = /user name is empty|invalid auth token|user name not found/;
 
-/** Calls a JSON gateway method, such as `kv/range`. @throws Refusal */
+/** Calls a JSON gateway method, such as `kv/range`. @throws ApiError */
 export async function callGateway<Result>(
   path: string,
   body: object,
@@ -53,12 +53,12 @@ export async function callGateway<Result>(
   return (await response.json()) as Result;
 }
 
-/** Gets JSON from a web UI endpoint or a v2 path. @throws Refusal */
+/** Gets JSON from a web UI endpoint or a v2 path. @throws ApiError */
 export async function getJson<Result>(path: string): Promise<Result> {
   return (await send(path, 'GET')).json() as Promise<Result>;
 }
 
-/** Sends a PUT to a web UI endpoint or a v2 path. @throws Refusal */
+/** Sends a PUT to a web UI endpoint or a v2 path. @throws ApiError */
 export async function sendPut(
   path: string,
   form?: Readonly<Record<string, string>>,
@@ -68,12 +68,12 @@ export async function sendPut(
   else await send(path, 'PUT', new URLSearchParams(form).toString(), type);
 }
 
-/** Deletes a v2 path. @throws Refusal */
+/** Deletes a v2 path. @throws ApiError */
 export async function sendDelete(path: string): Promise<void> {
   await send(path, 'DELETE');
 }
 
-/** Logs in. The session cookie authenticates later requests. @throws Refusal */
+/** Logs in. The session cookie authenticates later requests. @throws ApiError */
 export async function logIn(name: string, password: string): Promise<void> {
   const { token } = await callGateway<{ token: string }>('auth/authenticate', { name, password });
   await send('session', 'PUT', undefined, { authorization: token });
@@ -115,7 +115,7 @@ async function send(
   throw new ApiError(code, message);
 }
 
-/** Streams JSON lines from a web UI endpoint until the node ends the response. @throws Refusal */
+/** Streams JSON lines from a web UI endpoint until the node ends the response. @throws ApiError */
 export function streamJson<Line>(
   path: string,
   onLine: (line: Line) => void,
@@ -125,10 +125,10 @@ export function streamJson<Line>(
 }
 
 /**
- * Requests a stream and passes each line to `tell`.
+ * Requests a stream and passes each line to `onLine`.
  *
  * @param body the POST body for the JSON gateway; undefined to GET a web UI endpoint
- * @throws Refusal
+ * @throws ApiError
  */
 export async function readLines(
   path: string,

@@ -36,13 +36,13 @@ async function readAccess(): Promise<Access> {
   };
 }
 
-/** Reads a user's roles. @throws Refusal */
+/** Reads a user's roles. @throws ApiError */
 export async function readUser(name: string): Promise<User> {
   const { roles = [] } = await callGateway<{ roles?: string[] }>('auth/user/get', { name });
   return { name, roles };
 }
 
-/** Reads a role's permissions. @throws Refusal */
+/** Reads a role's permissions. @throws ApiError */
 export async function readRole(name: string): Promise<Role> {
   const { perm = [] } = await callGateway<{ perm?: Permission[] }>('auth/role/get', { role: name });
   return { name, permissions: perm };

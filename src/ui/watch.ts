@@ -45,7 +45,7 @@ export class CompactedError extends ApiError {
  *
  * @param onEvents receives the events of a revision
  * @param onCaughtUp called once all past events have been delivered
- * @throws Refusal
+ * @throws ApiError
  */
 export async function watch(
   watched: Watched,
@@ -84,8 +84,8 @@ const UNAVAILABLE = 14;
 /**
  * Watches until `signal` aborts. After a disconnect it reconnects and resumes where it stopped.
  *
- * @param onWarning receives a message while the watch is interrupted, and '' once it recovers
- * @throws Refusal for any error other than UNAVAILABLE
+ * @param onStatus receives a message while the watch is interrupted, and '' once it recovers
+ * @throws ApiError for any error other than UNAVAILABLE
  */
 export async function keepWatching(
   watched: Watched,

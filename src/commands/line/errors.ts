@@ -45,7 +45,7 @@ export class ReportedFailure extends CommandError {
 /** An unknown flag, without its dashes, or an unknown command. */
 export type UnknownArgument =
   | { readonly kind: 'flag'; readonly word: string }
-  /** `behind` is the parent command; empty for a top-level command. */
+  /** `parent` is the parent command; empty for a top-level command. */
   | { readonly kind: 'command'; readonly word: string; readonly parent: string };
 
 /** An invalid command line. It is printed with a suggestion and a pointer to the help. */

@@ -13,7 +13,7 @@ type Interruptible = { readonly interrupts?: Interrupts };
 
 /** A source of interrupts. */
 export type Interrupts = {
-  /** Calls `told` on each interrupt. Returns a function that removes the listener. */
+  /** Calls `listener` on each interrupt. Returns a function that removes the listener. */
   readonly listen: (listener: () => void) => () => void;
 };
 

@@ -21,7 +21,7 @@ export function rejectSubcommand(
   throw new CommandError(ExitCode.Error, `${command} needs a command: ${words}`);
 }
 
-/** Builds the error for an unknown command. `behind` is its parent command, if any. */
+/** Builds the error for an unknown command. `parent` is its parent command, if any. */
 export function unknownCommand(word: string, parent = ''): UsageError {
   const whole = parent === '' ? 'kvorum' : `kvorum ${parent}`;
   const text = `unknown command ${JSON.stringify(word)} for "${whole}"`;

@@ -137,7 +137,7 @@ async function repeat(
   }
 }
 
-/** Calls `act` for every item, in concurrent batches of ASKED_MAX. */
+/** Calls `act` for every item, in concurrent batches of REQUESTS_IN_FLIGHT_MAX. */
 async function inBatches<T>(
   items: readonly T[],
   act: (item: T) => Promise<unknown>,

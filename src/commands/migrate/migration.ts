@@ -59,7 +59,7 @@ export class Migration {
   }
 
   /**
-   * Replicates the source. After `switching` aborts, resolves once the destination has reached the
+   * Replicates the source. After `cutover` aborts, resolves once the destination has reached the
    * revision that the source had at that point.
    */
   async follow(cutover: AbortSignal, signal: AbortSignal): Promise<void> {

@@ -37,7 +37,7 @@ export class MigrationRunner {
   }
 
   /**
-   * Replicates until `switching` aborts, catches up to the source's last revision, and compares the
+   * Replicates until `cutover` aborts, catches up to the source's last revision, and compares the
    * clusters. If `signal` aborts, rejects with its reason.
    */
   async run(cutover: AbortSignal, signal: AbortSignal): Promise<Outcome> {

@@ -7,7 +7,7 @@ import { UnavailableError } from '../../server/discovery/registry.ts';
 /** Delay between retries, in milliseconds. */
 const RETRY_PAUSE_MS = 500;
 
-/** Options for `persist`. */
+/** Options for `retryTransient`. */
 export type RetryOptions = {
   /** The cluster's name in messages. */
   readonly serverName: string;

@@ -21,7 +21,7 @@ const HEADER_BYTES = 8;
 
 /** Collects pairs and yields them in sorted order. */
 export class PairSorter {
-  /** The buffer in which `place` reserves space. */
+  /** The buffer in which `reserve` allocates space. */
   bytes: Buffer = Buffer.alloc(0);
   readonly #path: string;
   readonly #runBytes: number;

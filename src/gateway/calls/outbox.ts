@@ -144,7 +144,7 @@ export class Outboxes {
     return this.#queuedBytes;
   }
 
-  /** Records that an outbox's backlog changed by `more` bytes, which may be negative. */
+  /** Records that an outbox's backlog changed by `deltaBytes`, which may be negative. */
   changed(outbox: Outbox, deltaBytes: number): void {
     this.#queuedBytes += deltaBytes;
     if (outbox.queuedBytes === 0) this.#nonEmpty.delete(outbox);

@@ -40,9 +40,9 @@ export type Exchange = {
   readonly outbox: Outbox;
   listener: ExchangeListener | undefined;
   /**
-   * Caches the coming response for identical requests, for as long as the node's StateMark is
+   * Caches the coming response for identical requests, for as long as the node's StateVersion is
    * unchanged. Absent if the transport has no cache.
-   * @param asOf the mark's value before the request was sent to the node
+   * @param asOf the state version before the request was sent to the node
    * @param onHit called on each cache hit
    */
   readonly cacheResponse?: (asOf: number, onHit: () => void) => void;

@@ -1,9 +1,9 @@
 /**
  * A response cache for byte-identical requests. Entries are valid while the node's state,
- * permissions and leader are unchanged (StateMark). A hit saves the request to the node, which is
- * most of the cost of a small read.
+ * permissions and leader are unchanged (StateVersion). A hit saves the request to the node, which
+ * is most of the cost of a small read.
  *
- * Invariant: every cached response was requested while the mark had the value `#asOf`.
+ * Invariant: every cached response was requested while the state version was `#asOf`.
  *
  * Limit: an entry that would exceed RESPONSE_CACHE_BYTES_MAX evicts all others.
  */
@@ -53,7 +53,7 @@ export class ResponseCache {
     return entry.text;
   }
 
-  /** Caches a response. @param asOf the mark's value before the request was sent to the node */
+  /** Caches a response. @param asOf the state version before the request was sent to the node */
   add(head: string, asOf: number, response: CachedResponse): void {
     if (asOf !== this.#mark.current) return;
     if (asOf === this.#asOf && this.#entries.has(head)) return; // a concurrent duplicate

@@ -2,7 +2,7 @@
  * Queries between a gateway's threads, so that gateway-wide data such as metrics is the same
  * whichever thread accepted the connection.
  *
- * A thread that does not reply within ANSWER_MS is omitted. It is presumed dead and restarting.
+ * A thread that does not reply within REPLY_TIMEOUT_MS is omitted, and presumed to be restarting.
  */
 
 import { BroadcastChannel } from 'node:worker_threads';

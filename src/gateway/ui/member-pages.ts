@@ -46,7 +46,7 @@ export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
   });
 }
 
-/** Sets the log level on every member that `findPlaces` returns, then responds. */
+/** Sets the log level on every member that `findAddresses` returns, then responds. */
 export function setLevel(
   node: NodeClient,
   exchange: Exchange,

@@ -116,7 +116,7 @@ function wait(
   wait.start();
 }
 
-/** Calls `goOn` once the client's backlog is small enough. */
+/** Calls `resume` once the client's backlog is small enough. */
 function whenDrained(exchange: Exchange, resume: () => void): void {
   const { listener } = exchange;
   if (listener === undefined || exchange.queuedBytes < STREAM_QUEUED_BYTES_MAX) return resume();

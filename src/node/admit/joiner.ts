@@ -23,7 +23,7 @@ export type Joiner = {
 /**
  * Checks the claim against the certificate, as strictly as the port checks a peer.
  *
- * @param guest undefined if the port has no TLS
+ * @param accepted undefined if the port has no TLS
  * @returns undefined if the connection could not act as that member
  */
 export function admitJoiner(

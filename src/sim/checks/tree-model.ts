@@ -18,20 +18,20 @@ type Node = {
   value: string;
   modified: number;
   readonly created: number;
-  /** Undefined: never. */
+  /** Undefined if the node never expires. */
   expires: number | undefined;
 };
 
-/** What a write came to, as text. */
+/** A rejected write. The message is the v2 error code and its cause. */
 class Refused extends Error {}
 
-/** A tree. */
+/** The reference model of a v2 tree. */
 export class TreeModel {
   index = 0;
   readonly root: Node = directory('/', 0);
   #gapMs = 0;
 
-  /** As V2Tree.write, as text. */
+  /** Models V2Tree.write and returns the result as text. */
   write(request: V2WriteRequest): string {
     this.#gapMs = request.time.wallMs - request.time.clockMs;
     try {
@@ -42,7 +42,7 @@ export class TreeModel {
     }
   }
 
-  /** As V2Tree.expire: what went, in order. */
+  /** Models V2Tree.expire and returns the expiry events in order. */
   expire({ clockMs, wallMs }: V2Time): string[] {
     this.#gapMs = wallMs - clockMs;
     const told: string[] = [];
@@ -58,7 +58,7 @@ export class TreeModel {
     }
   }
 
-  /** All that is in it, hidden names too. */
+  /** Formats every node, including hidden ones. */
   show(): string[] {
     return this.#all(this.root).map((node) => this.#tell(node));
   }
@@ -97,7 +97,7 @@ export class TreeModel {
     if (path === '/') throw new Refused('107 /');
     const names = path.split('/').slice(1);
     let above = this.root;
-    // Nothing is made before it is known that no file is in the way.
+    // Check that no ancestor is a file before creating any directory.
     for (const name of names.slice(0, -1)) {
       const next = above.children?.get(name);
       if (next === undefined) break;
@@ -187,12 +187,12 @@ export class TreeModel {
   }
 }
 
-/** An event in the same words. */
+/** Formats an event of the real store in the model's format. */
 export function eventText({ action, node, prevNode }: V2Event): string {
   return `${action} ${nodeText(node)} <- ${prevNode && nodeText(prevNode)}`;
 }
 
-/** A node in the same words. */
+/** Formats a node of the real store in the model's format. */
 export function nodeText(node: V2Node): string {
   const { key, isDirectory, value, modifiedIndex, createdIndex, expirationMs } = node;
   const kind = isDirectory

@@ -81,7 +81,7 @@ type State = {
   hasStopped: boolean;
 };
 
-/** Makes an empty disk. */
+/** Creates an empty disk. */
 export function createFaultDisk(random: Random): FaultDisk {
   const state: State = {
     random,
@@ -139,7 +139,7 @@ export function createFaultDisk(random: Random): FaultDisk {
   };
 }
 
-/** What an operation may do: begin and end, begin and fail, or begin and never end. */
+/** The outcome of an operation: it completes, it fails, or it hangs because the disk stops. */
 type Outcome = 'ends' | 'fails' | 'stops';
 
 function begin(state: State): Outcome {
@@ -152,7 +152,7 @@ function begin(state: State): Outcome {
   return operation === state.failAt ? 'fails' : 'ends';
 }
 
-/** Runs an operation of the synchronous half. */
+/** Runs a synchronous operation. */
 function runNow(state: State, change: () => void, settle: () => void): void {
   if (state.hasStopped) throw new DiskStopped('the disk has stopped');
   const outcome = begin(state);
@@ -162,7 +162,7 @@ function runNow(state: State, change: () => void, settle: () => void): void {
   settle();
 }
 
-/** Runs an operation of the half that calls back. */
+/** Starts an asynchronous operation, which `finishOne` completes. */
 function run(state: State, change: () => void, settle: () => void, done: DiskDone): void {
   if (state.hasStopped) return;
   const outcome = begin(state);
@@ -271,7 +271,7 @@ function writeFile(
   offset: number,
 ): { change: () => void; settle: () => void } {
   const file = fileOf(state, id);
-  // Held against the buffers when the write ends: the real disk reads them until then.
+  // This copy is compared with the buffers on completion, since a real disk reads them until then.
   const write = { offset, bytes: Buffer.concat(chunks) };
   return {
     change: () => {
@@ -288,7 +288,7 @@ function writeFile(
   };
 }
 
-/** What is left of a write that failed never comes over what was written and synced later. */
+/** Patches a failed write so that its remains never overwrite data that was synced later. */
 function overwrite(failed: Write, write: Write): void {
   const from = Math.max(failed.offset, write.offset);
   const to = Math.min(failed.offset + failed.bytes.length, write.offset + write.bytes.length);
@@ -339,7 +339,7 @@ function lookUp(state: State, path: string): FaultFile {
   return file;
 }
 
-/** Ends the process that used the disk: a new one opens it. */
+/** Drops the state of the crashed process: open files, pending operations and scheduled faults. */
 function forget(state: State): void {
   state.open = new Map();
   state.pending = [];
@@ -361,7 +361,7 @@ function loseUnstable(state: State): void {
   state.stableNames = new Map(survivors);
 }
 
-/** Leaves of each write that did not end a random part: any of its sectors, or all, or none. */
+/** Keeps a random subset of the sectors of each unsynced write, possibly all or none. */
 function loseSectors(random: Random, file: FaultFile): void {
   for (const { offset, bytes } of file.loose) {
     const keepIn4 = random.below(5);

@@ -1,19 +1,19 @@
 /** The bytes of a simulated file. They grow in place while the buffer has spare capacity. */
 
-/** The room is all zeros. */
+/** A file's bytes. The buffer's spare capacity is zero-filled. */
 export type Content = { room: Buffer; sizeBytes: number };
 
-/** A content of its own with the same bytes. */
+/** Creates file content from a copy of `bytes`. */
 export function contentFrom(bytes: Buffer): Content {
   return { room: Buffer.from(bytes), sizeBytes: bytes.length };
 }
 
-/** Borrowed: valid until the next `put`. */
+/** Returns the bytes without copying them. They are valid until the next `put`. */
 export function bytesOf({ room, sizeBytes }: Content): Buffer {
   return room.subarray(0, sizeBytes);
 }
 
-/** Puts bytes into a content, in place unless it must grow. */
+/** Writes bytes at an offset, growing the buffer if necessary. */
 export function put(content: Content, offset: number, bytes: Buffer): void {
   const end = offset + bytes.length;
   if (content.room.length < end) {

@@ -23,11 +23,11 @@ import { createLayeredMap } from '../../kvstore/map/layered-map.ts';
 import { isEmptyRange, mergePairs, type PairCursor } from '../../kvstore/map/pair-cursor.ts';
 import { type SharedRecords, visitRecords } from '../../kvstore/map/slabs.ts';
 
-/** What a simulated disk holds for one map. */
+/** The flushed contents of one map. */
 type Tables = readonly MemoryTable[];
 type MemoryPair = { readonly key: Buffer; readonly value: Buffer; readonly seal: number };
 
-/** One table, never changed: a flush makes a new one. */
+/** An immutable table. A flush creates a new one. */
 class MemoryTable {
   readonly pairs: ReadonlyMap<string, MemoryPair>;
   #keys: readonly string[] | undefined;
@@ -37,13 +37,13 @@ class MemoryTable {
     this.pairs = pairs;
   }
 
-  /** The keys in order, sorted when first asked for. */
+  /** The keys in order, sorted lazily. */
   get keys(): readonly string[] {
     this.#keys ??= [...this.pairs.keys()].sort();
     return this.#keys;
   }
 
-  /** Of all keys and values, added up when first asked for. */
+  /** The total size of all keys and values, computed lazily. */
   get sizeBytes(): number {
     if (this.#sizeBytes !== undefined) return this.#sizeBytes;
     let sizeBytes = 0;
@@ -53,49 +53,47 @@ class MemoryTable {
   }
 }
 
-/** The contents of a home: survives crashes. */
+/** The contents of a location, which survive crashes. */
 type MemoryDisk = { current: Tables; incoming: Tables | undefined };
 
-/** A home in memory. */
+/** An in-memory StoreLocation with fault injection. */
 export type MemoryHome = StoreLocation & {
-  /**
-   * Loses what no completed flush covers. Maps opened before are dead: their flushes never resolve.
-   */
+  /** Discards all unflushed data. Flushes of maps opened before the crash never resolve. */
   readonly crash: () => void;
   /**
-   * Flips a bit of a value on the disk, or of a key that has none.
-   * @param below draws from 0 to below a bound
-   * @returns the table; undefined when there is nothing yet
+   * Flips a bit in a stored value, or in its key if the value is empty.
+   * @param below returns a random integer in [0, bound)
+   * @returns the corrupted table, or undefined if the store is empty
    */
   readonly rot: (below: (bound: number) => number) => Table | undefined;
-  /** Returns what is on the disk now. */
+  /** Returns the current contents of the disk. */
   readonly save: () => Tables;
-  /** Replaces what is on the disk, while no map is open. Empties it if left out. */
+  /** Replaces the contents of the disk, by default with empty tables. No map may be open. */
   readonly load: (tables?: Tables) => void;
 };
 
-/** How a simulated disk behaves. */
+/** Options of an in-memory location. */
 export type MemoryHomeOptions = {
-  /** Waits as long as a flush takes; by default a flush is done in the next microtask. */
+  /** Simulates flush latency. By default a flush completes in the next microtask. */
   readonly flushDelay?: () => Promise<void>;
-  /** Whether records are held to their seals; true when left out. */
+  /** Whether record checksums are verified. Defaults to true. */
   readonly checksSeals?: boolean;
 };
 
-/** What one step of a look reads, about. */
+/** Approximate number of bytes that one scrub step reads. */
 const SCRUB_BYTES = 4_096;
 
 const NO_TABLES: Tables = Array.from({ length: TABLE_COUNT }, () => new MemoryTable(new Map()));
 
-/** Makes an empty home in memory. */
+/** Creates an empty in-memory location. */
 export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
   const disk: MemoryDisk = { current: NO_TABLES, incoming: undefined };
   const flushDelay = options.flushDelay ?? (() => Promise.resolve());
   const { checksSeals = true } = options;
   let life = 0;
-  /** Those that read the disk now. */
+  /** The bases that currently read the disk. */
   let bases: MemoryBase[] = [];
-  /** Makes a base over one of the disk's maps that belongs to the life it was opened in. */
+  /** Creates a base over one of the disk's maps. It can write only until the next crash. */
   const createBase = (which: keyof MemoryDisk): MapBase => {
     const born = life;
     const isAlive = () => born === life;
@@ -145,7 +143,7 @@ export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
   };
 }
 
-/** Fills a map as if it were any other. */
+/** Implements BulkLoad with a map's ordinary puts and flushes. */
 function fillOf(map: ByteMap): BulkLoad {
   const lastKeys = new Map<Table, Buffer>();
   return {
@@ -249,7 +247,7 @@ class MemoryBase implements MapBase {
   };
 }
 
-/** The table with a bit of a record flipped. */
+/** Returns a copy of the table with one bit of a random record flipped. */
 function rotten({ pairs }: MemoryTable, below: (bound: number) => number): MemoryTable {
   const [text, { key, value, seal }] = [...pairs][below(pairs.size)]!;
   const flip = (bytes: Buffer): Buffer => {
@@ -281,7 +279,7 @@ function applyWrites(tables: Tables, records: SharedRecords): Tables {
   });
 }
 
-/** The tables at one moment. */
+/** A point-in-time view of the tables. */
 class MemoryView implements ByteMapSnapshot {
   readonly #tables: Tables;
   readonly #findings: CorruptionTracker;
@@ -318,7 +316,7 @@ class MemoryView implements ByteMapSnapshot {
   readonly close = (): void => {};
 }
 
-/** Walks over a sorted array of keys, either way. */
+/** Iterates over a sorted array of keys, forward or in reverse. */
 class MemoryCursor implements PairCursor {
   key: Buffer | undefined;
   value: Buffer | undefined;
@@ -355,7 +353,7 @@ class MemoryCursor implements PairCursor {
   }
 }
 
-/** The slot of the first key at or behind another. */
+/** Returns the index of the first key that is greater than or equal to `key`. */
 function slotOf(keys: readonly string[], key: Buffer): number {
   const text = key.toString('latin1');
   let low = 0;

@@ -11,12 +11,12 @@ export type Frame = { readonly type: number; readonly id: number; readonly body:
 
 const pool = new SegmentPool();
 
-/** A writer of its own, connected to nothing. */
+/** Creates a writer that is not attached to a connection. */
 export function createWriter(lengthMax: number = PEER_FRAME_LENGTH_MAX): FrameWriter {
   return new FrameWriter(pool, lengthMax, ErrorCode.RequestTooLarge, () => {});
 }
 
-/** Takes all that a writer has pending. */
+/** Removes and returns a writer's pending bytes. */
 export function takeBytes(writer: FrameWriter): Buffer {
   const parts: Buffer[] = [];
   for (let segment = writer.take(); segment !== undefined; segment = writer.take()) {
@@ -26,14 +26,14 @@ export function takeBytes(writer: FrameWriter): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The bytes that `write` makes. */
+/** Returns the bytes that `write` produces. */
 export function bytesOf(write: (writer: FrameWriter) => void): Buffer {
   const writer = createWriter();
   write(writer);
   return takeBytes(writer);
 }
 
-/** Cuts bytes into frames. */
+/** Splits bytes into frames. */
 export function framesOf(bytes: Buffer, lengthMax: number = PEER_FRAME_LENGTH_MAX): Frame[] {
   const frames: Frame[] = [];
   const reader = new FrameReader(lengthMax, (type, _flags, id, buffer, start, end) => {
@@ -43,14 +43,14 @@ export function framesOf(bytes: Buffer, lengthMax: number = PEER_FRAME_LENGTH_MA
   return frames;
 }
 
-/** The only frame that `write` makes. */
+/** Returns the frame that `write` produces. Throws unless there is exactly one. */
 export function frameOf(write: (writer: FrameWriter) => void): Frame {
   const frames = framesOf(bytesOf(write));
   if (frames.length !== 1) throw new Error(`${frames.length} frames instead of one`);
   return frames[0]!;
 }
 
-/** A request without a body. */
+/** Writes a Status request, which has no body. */
 export function writeStatus(writer: FrameWriter, id: number): void {
   writeRequest(writer, id, { type: FrameType.Status });
 }

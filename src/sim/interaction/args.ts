@@ -3,7 +3,7 @@
 import type { Configuration, Entry } from '../../../include/node.ts';
 import { EntryType } from '../../../include/node.ts';
 
-/** A command's arguments: positional (`plain`) and `name=value` (`named`). */
+/** A command's arguments: `positional` ones and `name=value` (`named`). */
 export type Words = { readonly plain: string[]; readonly named: Map<string, string> };
 
 /** Parses a configuration: voters from the first argument, then `outgoing=` and `learners=`. */

@@ -32,27 +32,27 @@ import {
   stepSnapshot,
 } from '../../node/raft/raft.ts';
 
-/** What a member's disk holds for good. */
+/** A member's durable state. */
 export type Disk = { hardState: HardState; snapshot: SnapshotMeta; entries: Entry[] };
 
-/** One member: its core, its disk, and a store that is the list of what was applied. */
+/** One member: its core, its disk, and a state machine that lists the applied entries. */
 export type Member = {
   readonly id: NodeId;
   raft: Raft;
   readonly disk: Disk;
-  /** Readys whose sync is still to come. */
+  /** Each Ready that has not been synced yet. */
   unsynced: CoreReady[];
-  /** What was applied, by index - 1. */
+  /** The effects of the applied entries, by index - 1. */
   applied: string[];
-  /** A snapshot that has arrived and that the core may take. */
+  /** A received snapshot that the core may decide to install. */
   arrived: ArrivedSnapshot | undefined;
   isUp: boolean;
 };
 
-/** A snapshot and the state that it stands for. */
+/** A snapshot's metadata and the state that it contains. */
 export type ArrivedSnapshot = { readonly meta: SnapshotMeta; readonly applied: readonly string[] };
 
-/** A message on its way, with a snapshot if it is of that type. */
+/** A message in flight. A Snapshot message also carries the snapshot. */
 export type Parcel = { readonly message: CoreMessage; readonly snapshot?: ArrivedSnapshot };
 
 /** The tuning that all members share. */
@@ -60,11 +60,11 @@ export type ClusterSettings = Omit<
   RaftOptions,
   'id' | 'snapshot' | 'hardState' | 'entries' | 'applied' | 'randomBelow'
 > & {
-  /** The chance of each member. */
+  /** Returns a member's random number generator. */
   readonly randomOf: (id: NodeId) => (bound: number) => number;
 };
 
-/** The whole. */
+/** The members and the messages in flight between them. */
 export type Cluster = {
   readonly settings: ClusterSettings;
   readonly configuration: Configuration;
@@ -73,8 +73,8 @@ export type Cluster = {
 };
 
 /**
- * Small numbers that scripts can count: a heartbeat every other tick, member n campaigns after
- * 10 + n ticks without one. Read sequences, drawn from a large range, begin at 1.
+ * Small values that keep scripts readable: a heartbeat every other tick; member n campaigns after
+ * 10 + n ticks without one. Read sequences, which are normally random, begin at 1.
  */
 export const DEFAULT_SETTINGS: ClusterSettings = {
   heartbeatTicks: 2,
@@ -88,7 +88,7 @@ export const DEFAULT_SETTINGS: ClusterSettings = {
   randomOf: (id) => (bound) => (bound > 1_000_000 ? 0 : Math.min(id, bound - 1)),
 };
 
-/** Makes a cluster whose members have empty disks. */
+/** Creates a cluster whose members have empty disks. */
 export function createCluster(configuration: Configuration, settings: ClusterSettings): Cluster {
   const cluster: Cluster = { settings, configuration, members: new Map(), wire: [] };
   const { voters, outgoing, learners } = configuration;
@@ -99,10 +99,10 @@ export function createCluster(configuration: Configuration, settings: ClusterSet
   return cluster;
 }
 
-/** The configuration of a member that joins: it learns from the log who belongs to the cluster. */
+/** The configuration of a joining member, which learns the membership from the log. */
 export const NO_MEMBERS: Configuration = { voters: [], outgoing: [], learners: [] };
 
-/** A disk on which nothing but the first configuration was ever written. */
+/** Creates a disk that holds only the initial configuration. */
 export function emptyDisk(configuration: Configuration): Disk {
   return {
     hardState: { term: 0, vote: NO_NODE, commit: 0 },
@@ -128,14 +128,14 @@ export function addMember(cluster: Cluster, id: NodeId, disk: Disk): Member {
   return member;
 }
 
-/** The member with this id. */
+/** Returns the member with this ID. Throws if there is none. */
 export function memberOf(cluster: Cluster, id: NodeId): Member {
   const member = cluster.members.get(id);
   if (member === undefined) throw new Error(`no member ${id}`);
   return member;
 }
 
-/** Takes one Ready and does all of it that needs no disk. */
+/** Takes one Ready and processes the parts that do not wait for a sync. */
 export function takeReady(cluster: Cluster, member: Member): CoreReady | undefined {
   if (!member.isUp || !hasReady(member.raft)) return undefined;
   const output = ready(member.raft);
@@ -151,8 +151,8 @@ export function takeReady(cluster: Cluster, member: Member): CoreReady | undefin
 }
 
 /**
- * Syncs the first `count` Readys that wait: the disk has them, what rested on them leaves, and one
- * report stands for all.
+ * Syncs the oldest `count` unsynced Readys: writes them to the disk, sends their messagesAfterSync,
+ * and calls `persisted` once for all of them.
  */
 export function syncMember(cluster: Cluster, member: Member, count: number): void {
   const synced = member.unsynced.splice(0, count);
@@ -165,7 +165,7 @@ export function syncMember(cluster: Cluster, member: Member, count: number): voi
   if (newestNumber > 0) persisted(member.raft, newestNumber);
 }
 
-/** Hands one parcel over, if its receiver is there. A snapshot's sender learns it. */
+/** Delivers a message if its receiver is up. The sender of a snapshot is notified of delivery. */
 export function deliver(cluster: Cluster, parcel: Parcel): void {
   const { message, snapshot } = parcel;
   const member = cluster.members.get(message.to);
@@ -174,7 +174,7 @@ export function deliver(cluster: Cluster, parcel: Parcel): void {
     step(member.raft, message);
     return;
   }
-  takeReady(cluster, member); // One snapshot a Ready, as a loop that receives one at a time has it.
+  takeReady(cluster, member); // At most one snapshot per Ready, as in the real member loop.
   member.arrived = snapshot;
   stepSnapshot(member.raft, message.from, message.term, snapshot.meta);
   const sender = cluster.members.get(message.from);
@@ -184,7 +184,7 @@ export function deliver(cluster: Cluster, parcel: Parcel): void {
 /**
  * Kills a member.
  *
- * @param writtenCount how many of the Readys not yet synced reach the disk all the same
+ * @param writtenCount how many unsynced Readys reach the disk despite the crash
  */
 export function crash(member: Member, writtenCount: number): void {
   for (const output of member.unsynced.slice(0, writtenCount)) writeToDisk(member.disk, output);
@@ -194,20 +194,20 @@ export function crash(member: Member, writtenCount: number): void {
 }
 
 /**
- * Starts a member again from its disk.
+ * Restarts a member from its disk.
  *
  * @param appliedIndex how much of the store survived: a prefix, at least the snapshot
  */
 export function restart(cluster: Cluster, member: Member, appliedIndex: number): void {
   member.applied.length = appliedIndex;
   member.raft = startCore(cluster, member.id, member.disk, appliedIndex);
-  // What it promised may still hold.
+  // A read lease promise made before the crash may still be in force.
   const { lease } = member.raft;
   lease.boundUntilMs = lease.promiseMs;
   member.isUp = true;
 }
 
-/** Cuts the disk's log behind what the core has compacted. */
+/** Removes the entries that the core has compacted from the disk's log. */
 export function cutDisk(member: Member): void {
   const { disk, raft } = member;
   const { startIndex, startTerm } = raft.log;
@@ -220,7 +220,7 @@ export function cutDisk(member: Member): void {
   };
 }
 
-/** The lists of a configuration; those that are empty are left out, but for the voters. */
+/** Formats a configuration. Empty lists other than the voters are omitted. */
 export function describeConfiguration({ voters, outgoing, learners }: Configuration): string {
   const shown = [`voters=${voters}`];
   if (outgoing.length > 0) shown.push(`outgoing=${outgoing}`);
@@ -228,7 +228,7 @@ export function describeConfiguration({ voters, outgoing, learners }: Configurat
   return shown.join(' ');
 }
 
-/** What an entry does to a store. */
+/** Returns the text that applying an entry appends to the state machine. */
 export function effectOf(entry: Entry): string {
   switch (entry.type) {
     case EntryType.Empty:
@@ -264,7 +264,7 @@ function apply(member: Member, entry: Entry): void {
   member.applied.push(effectOf(entry));
 }
 
-/** A snapshot of all that the member has applied; nothing is sent before anything is. */
+/** Sends a snapshot of the member's state at its applied index. */
 export function sendSnapshot(cluster: Cluster, member: Member, to: NodeId): void {
   const { raft, applied } = member;
   const index = applied.length;

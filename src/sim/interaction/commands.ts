@@ -8,9 +8,9 @@
  *   tick 1 count=10                         ticks members, and their clocks, one after the other
  *   elect 1                                 member 1 times out and wins; shows nothing
  *   timeout 3                               ticks member 3 until it campaigns
- *   ready 1 / sync 1                        one Ready in full / syncs what waits
+ *   ready 1 / sync 1                        prints one Ready / syncs pending writes
  *   deliver / drop / wire [1->2] [type=X]   the messages in flight, all or some
- *   settle [quiet]                          Readys, syncs and deliveries until nothing moves
+ *   settle [quiet]                          Readys, syncs and deliveries until all are idle
  *   hold 1 / release 1                      pauses or resumes the syncs of disk 1 in settle
  *   cut 1,2 / cut 1-2 / heal                isolates members / partitions two / heals all
  *   crash 1 / start 1                       unsynced writes are lost / restarts from the disk
@@ -92,10 +92,10 @@ export type Session = {
 
 type Command = (session: Session, words: Words) => string[];
 
-/** More turns than any script needs to come to rest. */
+/** Maximum delivery rounds in `settle`. No script needs this many. */
 const SETTLE_TURNS_MAX = 500;
 
-/** Makes a session; a script begins with `nodes`. */
+/** Creates a session. A script begins with `nodes`. */
 export function createSession(): Session {
   const configuration = { voters: [1], outgoing: [], learners: [] };
   const cluster = createCluster(configuration, DEFAULT_SETTINGS);
@@ -262,7 +262,7 @@ function tickMembers(session: Session, words: Words): string[] {
   return [];
 }
 
-/** Its clock moves on by as much; those of others do not. */
+/** Ticks one member and advances only that member's clock by one tick. */
 function tickOne({ raft }: Member): void {
   setTime(raft, raft.lease.nowMs + TICK_MS);
   tick(raft);
@@ -326,7 +326,7 @@ function proposeAll(session: Session, words: Words): string[] {
   const { raft } = first(session, words);
   const refused: string[] = [];
   for (const text of words.plain.slice(1)) {
-    // `x*500` is 500 times x.
+    // `x*500` is x repeated 500 times.
     const [body = '', times = '1'] = text.split('*');
     const result = propose(raft, EntryType.Command, Buffer.from(body.repeat(Number(times))));
     if (result !== ProposeResult.Accepted) refused.push(nameOf(ProposeResult, result));
@@ -356,7 +356,7 @@ function stepMessage(session: Session, words: Words): string[] {
   return [];
 }
 
-/** Takes the messages meant off the wire. */
+/** Removes and returns the in-flight messages that the arguments select. */
 function take(session: Session, words: Words): Parcel[] {
   const { cluster } = session;
   const taken = cluster.wire.filter((parcel) => isMeant(parcel, words));

@@ -18,22 +18,22 @@ const ROLE_NAMES = ['follower', 'pre-candidate', 'candidate', 'leader'] as const
 
 const TYPE_NAMES = new Map(Object.entries(MessageType).map(([name, type]) => [type, name]));
 
-/** The name of a role. */
+/** Returns the name of a role. */
 export function roleName(role: Role): string {
   return ROLE_NAMES[role];
 }
 
-/** The name of a message's type. */
+/** Returns the name of a message type. */
 export function typeName(type: MessageType): string {
   return TYPE_NAMES.get(type) ?? '?';
 }
 
-/** An id, or a dash for none. */
+/** Formats a node ID, or a dash for none. */
 export function nodeName(id: NodeId): string {
   return id === NO_NODE ? '-' : String(id);
 }
 
-/** `index/term "data"`, nothing more for an Empty entry, `{lists}` for a configuration. */
+/** Formats an entry as `index/term`, followed by its `"data"` or `{configuration}` if any. */
 export function formatEntry(entry: Entry): string {
   const effect = effectOf(entry);
   if (entry.type === EntryType.Configuration) return `${entry.index}/${entry.term} {${effect}}`;
@@ -41,7 +41,7 @@ export function formatEntry(entry: Entry): string {
   return `${entry.index}/${entry.term}${effect === '' ? '' : ` "${shown}"`}`;
 }
 
-/** A message with the fields that its type uses. */
+/** Formats a message with the fields that its type uses. */
 export function formatMessage(message: CoreMessage): string {
   const { type, from, to, term, logIndex, logTerm, commit, context, reject, entries } = message;
   const { leaderClockMs, promiseMs } = message;
@@ -81,13 +81,13 @@ export function formatMessage(message: CoreMessage): string {
   }
 }
 
-/** A hard state. */
+/** Formats a hard state. */
 export function formatHardState(hardState: HardState): string {
   const { term, vote, commit } = hardState;
   return `term=${term} vote=${nodeName(vote)} commit=${commit}`;
 }
 
-/** An event, as a line of its member. */
+/** Formats an event as a line that starts with the member's ID. */
 export function formatEvent(id: NodeId, event: RaftEvent): string {
   switch (event.kind) {
     case 'role':
@@ -116,7 +116,7 @@ export function formatEvent(id: NodeId, event: RaftEvent): string {
   }
 }
 
-/** What a Ready means to clients and operators: events, applied entries, reads, snapshots. */
+/** Formats the externally visible parts of a Ready: events, applied entries, reads, snapshots. */
 export function formatOutcome(id: NodeId, output: CoreReady): string[] {
   const lines = output.events.map((event) => formatEvent(id, event));
   if (output.snapshot !== undefined) {
@@ -132,7 +132,7 @@ export function formatOutcome(id: NodeId, output: CoreReady): string[] {
   return lines;
 }
 
-/** All of a Ready. */
+/** Formats a whole Ready, including its writes and messages. */
 export function formatReady(id: NodeId, output: CoreReady): string[] {
   const lines = formatOutcome(id, output);
   const { hardState, entries, writeNumber } = output;
@@ -149,7 +149,7 @@ export function formatReady(id: NodeId, output: CoreReady): string[] {
   return lines;
 }
 
-/** One line about a member. */
+/** Formats a member's status as one line. */
 export function formatStatus(member: Member): string {
   if (!member.isUp) return `${member.id} is down`;
   const status = raftStatus(member.raft);
@@ -160,7 +160,7 @@ export function formatStatus(member: Member): string {
   return `${id} ${name} term=${term} ${leading} ${log} applied=${member.applied.length}`;
 }
 
-/** How a leader sees its peers, a line each. */
+/** Formats a leader's replication progress, one line per peer. */
 export function formatProgress(raft: Raft): string[] {
   const names = Object.fromEntries(Object.entries(ProgressState).map(([name, at]) => [at, name]));
   return raftStatus(raft).progress.map((peer) => {
@@ -172,7 +172,7 @@ export function formatProgress(raft: Raft): string[] {
   });
 }
 
-/** A log, with what is committed before the bar. */
+/** Formats a log. A bar follows the last committed entry. */
 export function formatLog(raft: Raft): string {
   const { log } = raft;
   const shown: string[] = [];
