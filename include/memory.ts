@@ -33,7 +33,7 @@ export type MemoryBudget = {
   readonly responseBytesMax: number;
   /** Pairs of one range or deletion in a response. */
   readonly responsePairsMax: number;
-  /** Partial results of all reads but the oldest (READS_GATHERED_BYTES_MAX). */
+  /** Partial results of all reads but the oldest (READS_BUFFERED_BYTES_MAX). */
   readonly gatheredBytesMax: number;
   /** Unread responses and events of all native clients (CLIENTS_QUEUED_BYTES_MAX). */
   readonly clientsQueuedBytesMax: number;
@@ -53,4 +53,4 @@ export type MemoryBudget = {
  * Maximum bytes that reads other than the oldest may accumulate before they wait for the oldest.
  * Scales with memory.
  */
-export const READS_GATHERED_BYTES_MAX: number = 128 * MIB;
+export const READS_BUFFERED_BYTES_MAX: number = 128 * MIB;

@@ -10,7 +10,7 @@ import {
   MEMORY_SHARE_BYTES_MIN,
   MEMORY_SHARE_DIVISOR,
   type MemoryBudget,
-  READS_GATHERED_BYTES_MAX,
+  READS_BUFFERED_BYTES_MAX,
 } from '../../include/memory.ts';
 import { LOG_CATCH_UP_BYTES_MAX, LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX } from '../../include/node.ts';
 import { CLIENTS_QUEUED_BYTES_MAX } from '../../include/rpc.ts';
@@ -25,7 +25,7 @@ export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): M
     memoryBytes,
     responseBytesMax: upTo(RANGE_BYTES_MAX),
     responsePairsMax: Math.floor(upTo(Number.POSITIVE_INFINITY) / MEMORY_PAIR_BYTES),
-    gatheredBytesMax: upTo(READS_GATHERED_BYTES_MAX),
+    gatheredBytesMax: upTo(READS_BUFFERED_BYTES_MAX),
     // Exceeding these two disconnects a client, so they allow for several large responses.
     clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),
     unreadBytesMax: upTo(UNREAD_BYTES_MAX, 2),

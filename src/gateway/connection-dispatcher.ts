@@ -148,13 +148,13 @@ export class ConnectionDispatcher {
   }
 
   #createFastHttp1(): FastHttp1 {
-    const { mark } = this.#options.node;
+    const { mark: stateVersion } = this.#options.node;
     return new FastHttp1({
       clock: this.#options.clock,
       outboxes: this.#outboxes,
       timeouts: this.#timeouts,
       target: FAST_PATH_TARGET,
-      cache: mark && new ResponseCache(mark),
+      cache: stateVersion && new ResponseCache(stateVersion),
       onExchange: (exchange) => this.#onExchange(exchange),
       handOver: (socket, head) => this.#http1.accept(socket, head),
     });

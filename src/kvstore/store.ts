@@ -74,7 +74,7 @@ import { beginWrite, finishWrite, put } from './writes/write-transaction.ts';
 export type { SnapshotReader, SnapshotWriter, Store } from '../../include/kvstore.ts';
 
 /**
- * Opens the store at `location` (createLmdbHome, or an in-memory disk in tests).
+ * Opens the store at `location` (createLmdbLocation, or an in-memory disk in tests).
  * A new store is empty.
  * @param limits overridden by tests
  */

@@ -24,7 +24,7 @@ import {
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { memoryBudget } from '../base/memory.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
-import { createLmdbHome, storeFileOf } from '../kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation, storeFileOf } from '../kvstore/lmdb/store-directory.ts';
 import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
 import { openStore } from '../kvstore/store.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
@@ -234,7 +234,7 @@ function createMachine({ limits }: NodeOptions): NodeMachine {
     disk: createSystemDisk(),
     openStore: (path, diskRetry) =>
       openStore(
-        createLmdbHome(path, (attempt) => diskRetry.runAsync(attempt)),
+        createLmdbLocation(path, (attempt) => diskRetry.runAsync(attempt)),
         storeLimits,
       ),
     openStream: openTcp,

@@ -149,18 +149,23 @@ async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
   const restored = new Promise<bigint>((resolve) => {
     onRestored = resolve;
   });
-  const mark = createStateVersionMemory();
+  const stateVersionMemory = createStateVersionMemory();
   const frontends = await createFrontends(config, {
     id: identity.id,
     clusterId: identity.cluster.clusterId,
     secret,
-    mark,
+    mark: stateVersionMemory,
     log,
     isEmbedded: host.isEmbedded ?? false,
     connect: (memory) => node?.adopt(openEnd(memory, End.Second), 'this process'),
   });
   try {
-    node = await openNode(start, config.followsRestore ? { mark, onRestored } : { mark });
+    node = await openNode(
+      start,
+      config.followsRestore
+        ? { mark: stateVersionMemory, onRestored }
+        : { mark: stateVersionMemory },
+    );
     await frontends.open();
   } catch (cause) {
     await frontends.stop();

@@ -22,7 +22,7 @@ import { importEtcdDatabase } from '../../src/etcd/store/import.ts';
 import { restoreStore } from '../../src/kvstore/snapshots/restore.ts';
 import { STORE_LIMITS } from '../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
 import { applyRandomCommands, KEYS } from '../fuzz/random-store.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../kvstore/store-requests.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
@@ -32,7 +32,7 @@ const CONFIGURATION = { voters: [7], outgoing: [], learners: [] };
 const CHANGES = { configuration: CONFIGURATION, bumpRevision: 0, marksCompacted: false };
 
 async function adopt(database: Buffer): Promise<Store> {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const reader = () => new BoltReader(sourceOf(database));
   await restoreStore(home, (map, path) => importEtcdDatabase(map, reader, path), CHANGES);
   return openStore(home);
@@ -55,7 +55,7 @@ function show(store: Store): object {
 
 t.test('a store is unchanged by an export to etcd and an import', async (t) => {
   for (let seed = 1; seed <= 20; seed += 1) {
-    const source = await openStore(createMemoryHome());
+    const source = await openStore(createMemoryLocation());
     applyRandomCommands(source, createRandom(seed), 20 * seed);
     const saved = await savedFor(source);
     const store = await adopt(saved);
@@ -73,7 +73,7 @@ t.test('a store is unchanged by an export to etcd and an import', async (t) => {
 });
 
 t.test('long keys survive export and import, even if leased or deleted', async (t) => {
-  const source = await openStore(createMemoryHome());
+  const source = await openStore(createMemoryLocation());
   source.leaseGrant({ id: 5n, ttlSeconds: 60 });
   const lengths = [1_901, 2_000, 70_000, 1_500_000];
   for (const length of lengths) source.put(putOf('k'.repeat(length), 'v', { lease: 5n }));
@@ -117,7 +117,7 @@ function keysHash(database: Buffer): number {
 
 t.test('an export waits for a large range deletion to finish', async (t) => {
   const limits = { ...STORE_LIMITS, deleteAtOnceKeysMax: 2, deleteStepKeysMax: 1 };
-  const store = await openStore(createMemoryHome(), limits);
+  const store = await openStore(createMemoryLocation(), limits);
   for (const key of KEYS) store.put(putOf(key, 'x'));
   store.deleteRange(deleteOf(KEYS[0]!, String(FROM_KEY)));
   store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
@@ -134,7 +134,7 @@ t.test('an export waits for a large range deletion to finish', async (t) => {
 });
 
 t.test('keys that any role denies are removed from every exported role', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const { ReadWrite, Read } = PermissionType;
   const grant = (
     role: string,

@@ -8,7 +8,7 @@ import { importEtcdDatabase } from '../../src/etcd/store/import.ts';
 import { createLog, readSegment } from '../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { alarmChangeOf, changeOf, principalOf } from '../../src/server/etcd-import/raft-request.ts';
-import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
 import { type EntryText, segmentOf } from '../etcd/log-bytes.ts';
 import { savedFor, sourceOf } from '../etcd/memory-source.ts';
 import { applyRandomCommands } from './random-store.ts';
@@ -56,7 +56,7 @@ function unpack(bytes: Buffer): Buffer {
 }
 
 async function databaseOf(commandCount: number): Promise<Buffer> {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   applyRandomCommands(store, createRandom(commandCount), commandCount);
   const saved = await savedFor(store);
   await store.close();
@@ -68,7 +68,7 @@ const database: Target = {
   draw: (random: Random) => DATABASES[random.below(DATABASES.length)]!,
   read: async (packed) => {
     const bytes = unpack(packed);
-    const home = createMemoryHome();
+    const home = createMemoryLocation();
     const fill = await home.createIncoming();
     try {
       await importEtcdDatabase(fill, () => new BoltReader(sourceOf(bytes)), 'in memory');

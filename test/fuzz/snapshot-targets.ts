@@ -19,7 +19,7 @@ import { openSnapshot } from '../../src/commands/snapshot/open-snapshot.ts';
 import { SnapshotImport } from '../../src/kvstore/snapshots/import.ts';
 import { END_BYTES, END_MARK, PAIR_HEADER_BYTES } from '../../src/kvstore/snapshots/stream.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
 import { applyRandomCommands } from './random-store.ts';
 import type { Target } from './target.ts';
 import { useStore } from './use-store.ts';
@@ -27,7 +27,7 @@ import { useStore } from './use-store.ts';
 const SNAPSHOTS = await Promise.all([0, 3, 10, 30].map(snapshotOf));
 
 async function snapshotOf(commandCount: number): Promise<Buffer> {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   applyRandomCommands(store, createRandom(commandCount), commandCount);
   const reader = await store.exportSnapshot();
   const chunks: Buffer[] = [];
@@ -42,7 +42,7 @@ function draw(random: Random): Buffer {
 }
 
 async function read(bytes: Buffer): Promise<boolean> {
-  const fill = await createMemoryHome().createIncoming();
+  const fill = await createMemoryLocation().createIncoming();
   const incoming = new SnapshotImport(fill);
   try {
     const cut = bytes.length === 0 ? 0 : bytes[0]! % bytes.length;
@@ -71,7 +71,7 @@ const CROSS_REFERENCES = [
 
 /** A member that takes it, and all that is asked of it from then on. */
 async function live(bytes: Buffer): Promise<boolean> {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   try {
     const incoming = await store.importSnapshot();
     await incoming.write(bytes);

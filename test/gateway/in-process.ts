@@ -38,8 +38,11 @@ export async function startInProcess(
     Partial<Pick<GatewayOptions, 'clock'>> = {},
   nodeOptions: Partial<NodeOptions> = {},
 ): Promise<InProcess> {
-  const mark = createStateVersionMemory();
-  const { endpoint, member } = await LoneMember.start(t, { mark, ...nodeOptions });
+  const stateVersionMemory = createStateVersionMemory();
+  const { endpoint, member } = await LoneMember.start(t, {
+    mark: stateVersionMemory,
+    ...nodeOptions,
+  });
   const client = clientOf(t, [endpoint]);
   const { clusterId } = member.options;
   let toldBytes = 0;
@@ -51,7 +54,7 @@ export async function startInProcess(
     return stream;
   };
   const gateway = await startGateway({
-    ...{ endpoint, clusterId, nodeId: 0, openStream, mark, log: QUIET },
+    ...{ endpoint, clusterId, nodeId: 0, openStream, mark: stateVersionMemory, log: QUIET },
     ...{ clock: createSystemClock(), random: createRandom(1) },
     listens: [{ host: '127.0.0.1', port: 0 }],
     ...limits,

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FLUSH_BYTES, type WatchSink, type WatchStream } from '../../include/kvstore.ts';
-import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { putOf } from './store-requests.ts';
 import { watchOf } from './watch/watch-requests.ts';
@@ -18,7 +18,7 @@ const WATCHES = 10_000;
 const MANY_WATCHES = 100_000;
 const VALUE = 'v'.repeat(256);
 const directory = mkdtempSync(join(tmpdir(), 'kvorum-bench-'));
-const store = await openStore(createLmdbHome(directory));
+const store = await openStore(createLmdbLocation(directory));
 let told = 0;
 const sink: WatchSink = {
   isFull: () => false,

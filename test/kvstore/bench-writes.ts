@@ -15,7 +15,7 @@ import {
   type Store,
 } from '../../include/kvstore.ts';
 import { createRandom } from '../../src/base/random.ts';
-import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { compareOf, putOf, putOp, rangeOf, txnOf } from './store-requests.ts';
 
@@ -29,7 +29,7 @@ const VALUE = 'v'.repeat(256);
 const configuration = { voters: [0, 1, 2], outgoing: [], learners: [] };
 const random = createRandom(1);
 const directory = mkdtempSync(join(tmpdir(), 'kvorum-bench-'));
-const store = await openStore(createLmdbHome(directory));
+const store = await openStore(createLmdbLocation(directory));
 
 function keyName(number: number): string {
   return `key-${String(number).padStart(12, '0')}`;
@@ -208,6 +208,6 @@ measurePages(store);
 await measureLease();
 await store.close();
 const start = cpuMs();
-await openStore(createLmdbHome(directory)).then((again) => again.close());
+await openStore(createLmdbLocation(directory)).then((again) => again.close());
 show('open and close', cpuMs() - start, 'ms');
 rmSync(directory, { recursive: true });

@@ -15,7 +15,7 @@ import {
   Table,
 } from '../../include/kvstore.ts';
 import { createRandom } from '../../src/base/random.ts';
-import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { putOf, rangeOf } from './store-requests.ts';
 
@@ -66,7 +66,7 @@ async function measure(
 }
 
 async function measureMap(): Promise<void> {
-  const home = createLmdbHome(directory);
+  const home = createLmdbLocation(directory);
   const map = await home.open();
   let next = 0;
   const order = Array.from({ length: KEYS }, (_, slot) => slot);
@@ -93,7 +93,7 @@ async function measureMap(): Promise<void> {
 }
 
 async function measureStore(): Promise<void> {
-  const store = await openStore(createLmdbHome(directory));
+  const store = await openStore(createLmdbLocation(directory));
   const puts = (pick: () => number) => () => {
     const requests = Array.from({ length: ROUND }, () => putOf(keyName(pick()), VALUE));
     return () => {
@@ -135,7 +135,7 @@ async function measureStore(): Promise<void> {
   console.log(store.size(), `${KEYS} keys`);
   await store.close();
   const start = performance.now();
-  const again = await openStore(createLmdbHome(directory));
+  const again = await openStore(createLmdbLocation(directory));
   show('open', performance.now() - start, 'ms');
   await again.close();
 }

@@ -5,12 +5,12 @@
  */
 
 import { writeSync } from 'node:fs';
-import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { applyEntry, CRASH_LIMITS, FLUSH_ENTRIES } from './crash-entries.ts';
 
 const [directory = '', seed = '0'] = process.argv.slice(2);
-const store = await openStore(createLmdbHome(directory), CRASH_LIMITS);
+const store = await openStore(createLmdbLocation(directory), CRASH_LIMITS);
 writeSync(1, `${store.durableApplied()}\n`);
 for (;;) {
   for (let count = 0; count < FLUSH_ENTRIES; count += 1) applyEntry(store, Number(seed));

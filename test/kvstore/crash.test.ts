@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../include/kvstore.ts';
 import { createRandom } from '../../src/base/random.ts';
-import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
 import { applyEntry, CRASH_LIMITS } from './crash-entries.ts';
 import { temporaryDirectory } from './map/map-homes.ts';
 import { putOf, rangeOf } from './store-requests.ts';
@@ -41,12 +41,12 @@ t.test('after kill -9 the store is in the state of its applied index', async (t)
   const directory = await temporaryDirectory(t);
   const seed = 7;
   const random = createRandom(seed);
-  const twin = await openStore(createMemoryHome(), CRASH_LIMITS);
+  const twin = await openStore(createMemoryLocation(), CRASH_LIMITS);
   let durableBefore = 0;
   let underWay = 0;
   for (let kill = 0; kill < KILLS; kill += 1) {
     const said = await runAndKill(directory, seed, 1 + random.below(12));
-    const store = await openStore(createLmdbHome(directory), CRASH_LIMITS);
+    const store = await openStore(createLmdbLocation(directory), CRASH_LIMITS);
     const applied = store.applied();
     underWay += store.deletions.count();
     t.ok(applied.index >= said, `what was called durable is there: ${applied.index} of ${said}`);
@@ -77,7 +77,7 @@ t.test('a flush fails with the path and a remedy if the file cannot grow', async
   const seen: unknown = JSON.parse(output);
   const path = join(directory, 'store', 'store.lmdb');
   t.match(seen, { path, message: /cannot write the store .*free some space/, isFinal: true });
-  const store = await openStore(createLmdbHome(directory));
+  const store = await openStore(createLmdbLocation(directory));
   t.match(seen, { durableApplied: store.applied().index }, 'the last good flush is what is there');
   t.match(store.range(rangeOf('large-', 'large.')), { count: store.applied().index });
   await store.close();
@@ -85,7 +85,7 @@ t.test('a flush fails with the path and a remedy if the file cannot grow', async
 
 t.test('a store that cannot be opened reports its path and the cause', async (t) => {
   const directory = await temporaryDirectory(t);
-  const good = await openStore(createLmdbHome(directory));
+  const good = await openStore(createLmdbLocation(directory));
   for (let count = 0; count < 50; count += 1) applyEntry(good, 1);
   await good.close();
   const path = join(directory, 'store', 'store.lmdb');
@@ -104,19 +104,22 @@ t.test('a store that cannot be opened reports its path and the cause', async (t)
   ];
   for (const [content, message] of files) {
     await writeFile(path, content);
-    const opened = openStore(createLmdbHome(directory));
+    const opened = openStore(createLmdbLocation(directory));
     await t.rejects(opened, { name: 'StoreError', path, message }, String(message));
   }
   await rm(path);
   await mkdir(path);
-  const refused = openStore(createLmdbHome(directory));
+  const refused = openStore(createLmdbLocation(directory));
   await t.rejects(refused, { name: 'StoreError', path, message: /EISDIR.*make the file readable/ });
 
   const missing = join(await temporaryDirectory(t), 'none');
   await writeFile(missing, '');
-  await t.rejects(openStore(createLmdbHome(missing)), { name: 'StoreError', message: /check the/ });
+  await t.rejects(openStore(createLmdbLocation(missing)), {
+    name: 'StoreError',
+    message: /check the/,
+  });
 
-  const newer = createMemoryHome();
+  const newer = createMemoryLocation();
   const map = await newer.open();
   for (const version of [2, 99]) {
     map.put(Table.Meta, Buffer.from('state'), Buffer.from([0, 0, 0, version]));
@@ -135,7 +138,7 @@ t.test('a crash while a snapshot is installed leaves the old state or the new on
   /** Fills an incoming map, stops at a point as a crash would, and looks which state is there. */
   const crashAt = async (point: 'written' | 'closed' | 'renamed'): Promise<number> => {
     const directory = await temporaryDirectory(t);
-    const home = createLmdbHome(directory);
+    const home = createLmdbLocation(directory);
     const store = await openStore(home);
     store.put(putOf('old', 'x'));
     store.setApplied({ index: 1, ...position });
@@ -150,7 +153,7 @@ t.test('a crash while a snapshot is installed leaves the old state or the new on
     await map.close();
     if (point === 'renamed') await home.installIncoming();
     if (point === 'written') await incoming.close();
-    const found = await openStore(createLmdbHome(directory));
+    const found = await openStore(createLmdbLocation(directory));
     const { index } = found.applied();
     await found.close();
     return index;

@@ -4,12 +4,12 @@
  */
 
 import { StoreError } from '../../include/kvstore.ts';
-import { createLmdbHome } from '../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { applyEntry } from './crash-entries.ts';
 import { putOf } from './store-requests.ts';
 
-const store = await openStore(createLmdbHome(process.argv[2] ?? ''));
+const store = await openStore(createLmdbLocation(process.argv[2] ?? ''));
 
 async function failureOf(run: () => Promise<void>): Promise<StoreError | undefined> {
   try {

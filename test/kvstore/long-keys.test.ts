@@ -12,7 +12,7 @@ import {
 import { ErrorCode } from '../../include/rpc.ts';
 import { STORE_LIMITS } from '../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
 import { HOMES } from './map/map-homes.ts';
 import { deleteOf, putOf, rangeOf } from './store-requests.ts';
 
@@ -42,7 +42,7 @@ function lengthsIn(store: Store, more: object = {}): number[] {
 }
 
 async function copyOf(source: Store): Promise<Store> {
-  const target = await openStore(createMemoryHome(), LIMITS);
+  const target = await openStore(createMemoryLocation(), LIMITS);
   const reader = await source.exportSnapshot();
   const writer = await target.importSnapshot();
   for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
@@ -94,7 +94,7 @@ for (const { name, create } of HOMES) {
 }
 
 t.test('a role may have permissions on long keys, up to a total size', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await openStore(home);
   const grant = (key: string) => {
     const rangeEnd = Buffer.alloc(0);

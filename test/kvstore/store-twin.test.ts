@@ -15,7 +15,7 @@ import { ErrorCode } from '../../include/rpc.ts';
 import { createRandom, type Random } from '../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
 import { HOMES } from './map/map-homes.ts';
 import { PatientMachine } from './patient-machine.ts';
 import { type Command, randomCommand, randomDeletion } from './random-commands.ts';
@@ -171,7 +171,7 @@ class Twin {
   /** Goes on with a store that a snapshot of this one made. */
   async move(): Promise<void> {
     const applied = this.store.applied().index;
-    const place = createMemoryHome();
+    const place = createMemoryLocation();
     const moved = await openStore(place, this.#limits);
     await replace(moved, this.store);
     await this.store.close();
@@ -246,8 +246,8 @@ t.test(
       };
       const limits = { ...smallLimits(random), ...answers };
       const boundAt = random.below(300);
-      const eager = await openStore(createMemoryHome(), limits);
-      const lazy = await openStore(createMemoryHome(), limits);
+      const eager = await openStore(createMemoryLocation(), limits);
+      const lazy = await openStore(createMemoryLocation(), limits);
       for (let step = 0; step < 300; step += 1) {
         const draw = random.below(6) === 0 ? randomDeletion : randomCommand;
         const command = draw(random, model);

@@ -15,7 +15,7 @@ import {
 } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
 import { HOMES } from './map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, showError, showPair, showRange } from './store-requests.ts';
 
@@ -287,7 +287,7 @@ for (const home of HOMES) {
 
 t.test('a read at an old revision visits few of the revisions of a key', async (t) => {
   let gets = 0;
-  const memory = createMemoryHome();
+  const memory = createMemoryLocation();
   const counting = (map: ByteMap): ByteMap => ({
     ...map,
     get: (table, key) => {
@@ -316,7 +316,7 @@ t.test('a read at an old revision visits few of the revisions of a key', async (
 });
 
 t.test('a flush is triggered by size or by time, and only one runs at a time', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   t.equal(store.flushIfDue(0), undefined, 'nothing to flush');
   apply(store, 'put a 1');
   t.equal(store.flushIfDue(1000), undefined, 'too young');
@@ -337,7 +337,7 @@ t.test('a flush is triggered by size or by time, and only one runs at a time', a
 });
 
 t.test('a flush before setApplied, or a skipped index, fails an assertion', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   store.put(putOf('a', '1'));
   t.throws(() => store.flush(), /every effect belongs to an applied entry/);
   account(store);
@@ -349,7 +349,7 @@ t.test('a flush before setApplied, or a skipped index, fails an assertion', asyn
 });
 
 t.test('a simulated crash loses the writes that no completed flush covers', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   let store = await openStore(home);
   apply(store, 'put a 1');
   await store.flush();

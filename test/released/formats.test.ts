@@ -9,7 +9,7 @@ import { SNAPSHOT_FILE_VERSION } from '../../src/client/operations/snapshot-file
 import { checksumOf } from '../../src/kvstore/lmdb/checksum.ts';
 import { TREE_NAMES } from '../../src/kvstore/lmdb/trees.ts';
 import { openStore } from '../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../kvstore/store-requests.ts';
 import { treePut } from '../kvstore/v2/tree-requests.ts';
 import { RELEASES } from './releases.ts';
@@ -23,7 +23,7 @@ const RECORDS_BY_FORMAT: Readonly<Record<number, string>> = {
 };
 
 t.test('stored records have the bytes that their format version stands for', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const configuration = { voters: [0], outgoing: [], learners: [] };
   const writes = [
     () => store.raiseClusterVersion(RELEASES['0.2'].protocolVersion),

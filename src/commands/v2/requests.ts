@@ -10,7 +10,7 @@ import { eventOf, printNames, printResult, type V2Format, v2Error } from './resp
 import type { V2Command } from './subcommands.ts';
 
 /** A parsed v2 command line with its client and terminal. */
-export type V2Line = {
+export type V2Invocation = {
   readonly args: readonly string[];
   readonly argv: Readonly<Record<string, unknown>>;
   readonly format: V2Format;
@@ -22,7 +22,7 @@ export type V2Line = {
 export type V2Request = Exclude<V2Command, 'watch' | 'exec-watch'>;
 
 /** Runs a single-request v2 command. @throws CommandError */
-export async function runRequest(command: V2Request, line: V2Line): Promise<void> {
+export async function runRequest(command: V2Request, line: V2Invocation): Promise<void> {
   const { terminal, format, argv } = line;
   const result = eventOf(await send(command, line));
   const { node } = result;
@@ -38,15 +38,15 @@ export async function runRequest(command: V2Request, line: V2Line): Promise<void
   printResult(terminal.write, format, result);
 }
 
-async function send(command: V2Request, line: V2Line): Promise<V2Reply> {
+async function send(command: V2Request, line: V2Invocation): Promise<V2Reply> {
   const { v2 } = line.client;
   const flags = line.argv;
   const options = { ...timeToLive(flags) };
   const serializable = flags.quorum === false;
-  const isRecursive = { recursive: flags.recursive === true };
+  const recursiveOption = { recursive: flags.recursive === true };
   switch (command) {
     case 'ls':
-      return v2.get(line.args[0] ?? '/', { serializable, ...isRecursive });
+      return v2.get(line.args[0] ?? '/', { serializable, ...recursiveOption });
     case 'get':
       return v2.get(readKey(line), { serializable });
     case 'set':
@@ -59,7 +59,7 @@ async function send(command: V2Request, line: V2Line): Promise<V2Reply> {
     case 'rm':
       return v2.delete(readKey(line), {
         ...swap(flags, ''),
-        ...isRecursive,
+        ...recursiveOption,
         directory: flags.dir === true,
       });
     case 'rmdir':
@@ -74,14 +74,14 @@ async function send(command: V2Request, line: V2Line): Promise<V2Reply> {
 }
 
 /** Returns the key argument. @throws CommandError */
-export function readKey({ args }: Pick<V2Line, 'args'>): string {
+export function readKey({ args }: Pick<V2Invocation, 'args'>): string {
   const [key = ''] = args;
   if (key !== '') return key;
   throw v2Error('key required');
 }
 
 /** Returns the value argument or, if there is none, reads it from stdin. */
-async function readValue({ args, terminal }: V2Line): Promise<Buffer> {
+async function readValue({ args, terminal }: V2Invocation): Promise<Buffer> {
   const [, value] = args;
   if (value !== undefined) return textToBytes(value);
   const chunks: Buffer[] = [];
@@ -92,19 +92,19 @@ async function readValue({ args, terminal }: V2Line): Promise<Buffer> {
 }
 
 /** Returns a flag's integer value, or undefined if it is unset or not positive. */
-export function numberOf(flags: V2Line['argv'], name: string): number | undefined {
+export function numberOf(flags: V2Invocation['argv'], name: string): number | undefined {
   const text = flags[name];
   const number = typeof text === 'string' ? integerFlag(name)(text) : 0;
   return number > 0 ? number : undefined;
 }
 
-function timeToLive(flags: V2Line['argv']): { readonly ttlSeconds?: number } {
+function timeToLive(flags: V2Invocation['argv']): { readonly ttlSeconds?: number } {
   const ttlSeconds = numberOf(flags, 'ttl');
   return ttlSeconds === undefined ? {} : { ttlSeconds };
 }
 
 /** Reads the compare-and-swap conditions from `--swap-with-*` or `--with-*`, by `prefix`. */
-function swap(flags: V2Line['argv'], prefix: '' | 'swap-') {
+function swap(flags: V2Invocation['argv'], prefix: '' | 'swap-') {
   const value = flags[`${prefix}with-value`];
   const prevIndex = numberOf(flags, `${prefix}with-index`);
   return {

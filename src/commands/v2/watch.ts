@@ -3,11 +3,11 @@
 import type { CommandContext } from '../line/context.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import { runChild } from '../terminal/child-command.ts';
-import { numberOf, readKey, type V2Line } from './requests.ts';
+import { numberOf, readKey, type V2Invocation } from './requests.ts';
 import { eventOf, printResult, type V2Result, v2Error } from './responses.ts';
 
 /** Prints the next change of a key or, with --forever, every change. @throws CommandError */
-export async function watchKey(line: V2Line, context: CommandContext): Promise<void> {
+export async function watchKey(line: V2Invocation, context: CommandContext): Promise<void> {
   const { terminal, argv, format } = line;
   await untilInterrupted(context, async (signal) => {
     for await (const result of follow(line, signal)) {
@@ -21,7 +21,7 @@ export async function watchKey(line: V2Line, context: CommandContext): Promise<v
 }
 
 /** Runs a command for each change of a key, one after the other. @throws CommandError */
-export async function runForChanges(line: V2Line, context: CommandContext): Promise<void> {
+export async function runForChanges(line: V2Invocation, context: CommandContext): Promise<void> {
   const { terminal, args } = line;
   const [, ...words] = args;
   if (words.length === 0) throw v2Error('key and command to exec required');
@@ -44,7 +44,7 @@ export async function runForChanges(line: V2Line, context: CommandContext): Prom
 }
 
 /** Yields a key's events in order, each with the index from its response. */
-async function* follow(line: V2Line, signal: AbortSignal): AsyncGenerator<V2Result> {
+async function* follow(line: V2Invocation, signal: AbortSignal): AsyncGenerator<V2Result> {
   const { client, argv } = line;
   const key = readKey(line);
   const recursive = argv.recursive === true;

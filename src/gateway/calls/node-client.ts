@@ -59,7 +59,7 @@ export class NodeClient extends MemberClient {
 
   constructor(options: NodeClientOptions) {
     super(options);
-    const { clusterId, nodeId, tls, mark, forwardsOrigins = false } = options;
+    const { clusterId, nodeId, tls, mark: memory, forwardsOrigins = false } = options;
     this.clusterId = clusterId;
     this.nodeId = nodeId;
     this.memberId = memberIdOf(clusterId, nodeId);
@@ -67,7 +67,7 @@ export class NodeClient extends MemberClient {
     this.peerScheme = tls?.peer === undefined ? 'http' : 'https';
     this.clientScheme = tls?.client === undefined ? 'http' : 'https';
     // Auditing disables caching, because the audit log needs a line per response.
-    this.mark = mark === undefined || forwardsOrigins ? undefined : new StateVersion(mark);
+    this.mark = memory === undefined || forwardsOrigins ? undefined : new StateVersion(memory);
   }
 
   /**

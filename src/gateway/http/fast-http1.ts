@@ -23,7 +23,7 @@ import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } f
 import { dateHeader, Http1Response } from './http1-response.ts';
 import { HEAD_BYTES_MAX, type RequestHead, readHead } from './request-head.ts';
 import {
-  type Awaited,
+  type ExpectedInput,
   IDLE_MS,
   type RequestTimeouts,
   type TimedConnection,
@@ -120,7 +120,7 @@ class FastConnection implements TimedConnection {
   }
 
   /** Incomplete headers are passed on to node:http, so only a body is awaited here. */
-  awaited(): Awaited {
+  awaited(): ExpectedInput {
     return this.#bodyBytesLeft > 0 ? 'body' : 'nothing';
   }
 

@@ -6,7 +6,7 @@ import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import { HEADER_LIST_BYTES_MAX } from '../http2/hpack.ts';
 import { type Exchange, type ExchangeListener, type HttpHeaders, splitTarget } from './exchange.ts';
 import {
-  type Awaited,
+  type ExpectedInput,
   IDLE_MS,
   type RequestTimeouts,
   type TimedConnection,
@@ -123,7 +123,7 @@ class Pipeline implements TimedConnection {
   }
 
   /** node:http may stop reading while an earlier response is unfinished, so that is not timed. */
-  awaited(): Awaited {
+  awaited(): ExpectedInput {
     const { receiving } = this;
     if (receiving === undefined) return this.#responses.size === 0 ? 'headers' : 'nothing';
     const mayPause = this.#responses.size > 1 || receiving.listener?.mayBodyPause?.() === true;

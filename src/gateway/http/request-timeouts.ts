@@ -26,19 +26,19 @@ export const BODY_SILENCE_MS = 60_000;
 export const POLL_MS = 10_000;
 
 /** The input that a connection expects from its client. */
-export type Awaited = 'nothing' | 'headers' | 'body';
+export type ExpectedInput = 'nothing' | 'headers' | 'body';
 
 /** A connection whose requests are timed. */
 export type TimedConnection = {
   readonly socket: Socket;
   /** Number of requests whose headers have arrived. */
   readonly requestCount: number;
-  readonly awaited: () => Awaited;
+  readonly awaited: () => ExpectedInput;
 };
 
 /** A connection's state at the last poll, and how long it has been in that state. */
 type Wait = {
-  readonly awaited: Awaited;
+  readonly awaited: ExpectedInput;
   readonly requestCount: number;
   bytesRead: number;
   totalMs: number;

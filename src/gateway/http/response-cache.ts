@@ -32,8 +32,8 @@ export class ResponseCache {
   #asOf = 0;
   #heldBytes = 0;
 
-  constructor(mark: StateVersion) {
-    this.#mark = mark;
+  constructor(stateVersion: StateVersion) {
+    this.#mark = stateVersion;
   }
 
   /** Returns the complete cached response, if any. @param date the current Date header */

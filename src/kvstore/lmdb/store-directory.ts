@@ -47,7 +47,7 @@ export function storeFileOf(dataDir: string): string {
  * @param retryOnFullDisk how flushes wait for disk space. An incoming snapshot fails instead of
  *   waiting, because it may itself be what fills the disk
  */
-export function createLmdbHome(
+export function createLmdbLocation(
   dataDir: string,
   retryOnFullDisk: FullDiskRetry = NO_RETRY,
 ): StoreLocation {

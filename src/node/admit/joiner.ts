@@ -28,13 +28,14 @@ export type Joiner = {
  */
 export function admitJoiner(
   { address, port }: Pick<Joiner, 'address' | 'port'>,
-  guest: AcceptedConnection | undefined,
+  accepted: AcceptedConnection | undefined,
   tls: PortTls | undefined,
 ): Joiner | undefined {
   if (tls?.peer === undefined || tls.peer.clientCertificates === ClientCertificates.Ignored) {
     return { address, port, isVerified: false };
   }
-  const isVerified = guest?.isPeer === true && (!tls.checksPeerNames || guest.isValidFor(address));
+  const isVerified =
+    accepted?.isPeer === true && (!tls.checksPeerNames || accepted.isValidFor(address));
   return isVerified || tls.isPlainAllowed ? { address, port, isVerified } : undefined;
 }
 

@@ -11,7 +11,7 @@
  */
 
 import type { LongRead } from '../../../include/kvstore.ts';
-import { READS_GATHERED_BYTES_MAX } from '../../../include/memory.ts';
+import { READS_BUFFERED_BYTES_MAX } from '../../../include/memory.ts';
 import { LONG_READS_MAX } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import type { FlowControl } from '../respond/responder.ts';
@@ -42,7 +42,7 @@ export class LongReads {
   /** Total steps that the younger reads may take before they must wait for the oldest. */
   readonly #youngStepsMax: number;
 
-  constructor(bufferedBytesMax: number = READS_GATHERED_BYTES_MAX) {
+  constructor(bufferedBytesMax: number = READS_BUFFERED_BYTES_MAX) {
     this.#youngStepsMax = bufferedBytesMax / STEP_BYTES;
   }
 

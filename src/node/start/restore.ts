@@ -21,7 +21,7 @@ import {
 } from '../../../include/node.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { createRandom, generateSeed } from '../../base/random.ts';
-import { createLmdbHome } from '../../kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../kvstore/lmdb/store-directory.ts';
 import {
   type FillStore,
   type RestoredStore,
@@ -130,7 +130,7 @@ async function fill(path: string, options: RestoreOptions): Promise<RestoredStor
   const { clusterId, nodeId, bornId } = options;
   const directory = await openDataDirectory({ path, clusterId, nodeId, bornId });
   try {
-    const restored = await restoreStore(createLmdbHome(path), options.fill, options);
+    const restored = await restoreStore(createLmdbLocation(path), options.fill, options);
     await beginLog(directory, options, restored);
     if (options.origin !== undefined) {
       fs.writeFileSync(join(path, ORIGIN_NAME), options.origin, { mode: 0o600, flush: true });

@@ -73,7 +73,7 @@ export async function replay(
   entries: readonly LoggedEntry[],
   firstAlarms: readonly EtcdAlarm[],
 ): Promise<readonly EtcdAlarm[]> {
-  const store = await openStore(homeOf(map, path));
+  const store = await openStore(locationOf(map, path));
   const { configuration } = store.applied();
   const passwords = new Passwords();
   let alarms = firstAlarms;
@@ -135,7 +135,7 @@ function unusable(index: number, code: ErrorCode): Error {
 }
 
 /** Wraps the caller's map as a StoreLocation, which neither closes nor replaces it. */
-function homeOf(map: ByteMap, path: string): StoreLocation {
+function locationOf(map: ByteMap, path: string): StoreLocation {
   const never = (): Promise<never> => Promise.reject(new Error('nobody sends it a snapshot'));
   return {
     path,

@@ -24,7 +24,7 @@ import { recordRevisions } from '../checks/ground-truth-watch.ts';
 import type { SafetyChecker, TrackedProcess } from '../checks/safety.ts';
 import { createFaultDisk, type FaultDisk } from '../disk/fault-disk.ts';
 import { isInjected } from '../disk/injected-errors.ts';
-import { createMemoryHome, type MemoryHome } from '../disk/memory-base.ts';
+import { createMemoryLocation, type MemoryLocation } from '../disk/memory-base.ts';
 import { SimDirectory } from '../disk/sim-directory.ts';
 import { createTimedDisk, type DiskCondition, HUNG_POLL_MS, noSpace } from '../disk/timed-disk.ts';
 import { flipLastGroup } from '../disk/wal-corruption.ts';
@@ -118,7 +118,7 @@ export class SimNode {
   /** True if it will never run again, because it was removed or its machine is lost. */
   isGone = false;
   readonly disk: FaultDisk;
-  readonly #home: MemoryHome;
+  readonly #home: MemoryLocation;
   readonly directory: SimDirectory;
   #tracked: TrackedProcess | undefined;
   #space: DiskFullRetry | undefined;
@@ -135,7 +135,7 @@ export class SimNode {
     this.options = options;
     this.disk = createFaultDisk(createRandom(random.below(2 ** 32)));
     const { verifiesChecksums = true } = options.mutationHooks;
-    this.#home = createMemoryHome({
+    this.#home = createMemoryLocation({
       flushDelay: () => this.#flushDelay(),
       checksSeals: verifiesChecksums,
     });

@@ -26,7 +26,7 @@ type FaultFile = {
   readonly cached: Content;
   readonly stable: Content;
   /** In-flight and failed writes, which may have reached the platter only in part. */
-  loose: Write[];
+  unsynced: Write[];
 };
 
 type Pending = { readonly finish: () => void };
@@ -102,7 +102,7 @@ export function createFaultDisk(random: Random): FaultDisk {
     return next !== undefined;
   };
   return {
-    disk: { ...startHalf(state), ...runningHalf(state) },
+    disk: { ...syncOperations(state), ...asyncOperations(state) },
     finishOne,
     finishAll: () => {
       while (finishOne());
@@ -116,10 +116,10 @@ export function createFaultDisk(random: Random): FaultDisk {
       state.failAt = state.operations + operations;
     },
     hasStopped: () => state.hasStopped,
-    crashProcess: () => forget(state),
+    crashProcess: () => resetProcessState(state),
     crashPower: () => {
-      loseUnstable(state);
-      forget(state);
+      loseUnsynced(state);
+      resetProcessState(state);
     },
     paths: () => [...state.cachedNames.keys()].sort(),
     contentOf: (path) => Buffer.from(bytesOf(lookUp(state, path).cached)),
@@ -127,7 +127,7 @@ export function createFaultDisk(random: Random): FaultDisk {
       const file: FaultFile = {
         cached: contentFrom(content),
         stable: contentFrom(content),
-        loose: [],
+        unsynced: [],
       };
       state.cachedNames.set(path, file);
       state.stableNames.set(path, file);
@@ -153,32 +153,32 @@ function begin(state: State): Outcome {
 }
 
 /** Runs a synchronous operation. */
-function runNow(state: State, change: () => void, settle: () => void): void {
+function runNow(state: State, change: () => void, persist: () => void): void {
   if (state.hasStopped) throw new DiskStopped('the disk has stopped');
   const outcome = begin(state);
   change();
   if (outcome === 'stops') throw new DiskStopped('the disk stops');
   if (outcome === 'fails') throw new Error('injected fault');
-  settle();
+  persist();
 }
 
 /** Starts an asynchronous operation, which `finishOne` completes. */
-function run(state: State, change: () => void, settle: () => void, done: DiskDone): void {
+function run(state: State, change: () => void, persist: () => void, done: DiskDone): void {
   if (state.hasStopped) return;
   const outcome = begin(state);
   change();
   if (outcome === 'stops') return;
   state.pending.push({
     finish: () => {
-      if (outcome === 'ends') settle();
+      if (outcome === 'ends') persist();
       done(outcome === 'fails' ? new Error('injected fault') : null);
     },
   });
 }
 
-type StartHalf = Omit<Disk, 'create' | 'write' | 'rename' | 'remove'>;
+type SyncOperations = Omit<Disk, 'create' | 'write' | 'rename' | 'remove'>;
 
-function startHalf(state: State): StartHalf {
+function syncOperations(state: State): SyncOperations {
   return {
     listNow: (directory) =>
       [...state.cachedNames.keys()]
@@ -192,13 +192,13 @@ function startHalf(state: State): StartHalf {
       state.open.delete(file);
     },
     createNow: (path) => {
-      const made = createFile(state, path);
-      runNow(state, made.change, () => {});
-      return openFile(state, made.file);
+      const created = createFile(state, path);
+      runNow(state, created.change, () => {});
+      return openFile(state, created.file);
     },
     writeNow: (file, chunks, offset) => {
-      const { change, settle } = writeFile(state, file, chunks, offset);
-      runNow(state, change, settle);
+      const { change, persist } = writeFile(state, file, chunks, offset);
+      runNow(state, change, persist);
     },
     renameNow: (from, to) => {
       runNow(
@@ -223,22 +223,22 @@ function startHalf(state: State): StartHalf {
   };
 }
 
-function runningHalf(state: State): Pick<Disk, 'create' | 'write' | 'rename' | 'remove'> {
+function asyncOperations(state: State): Pick<Disk, 'create' | 'write' | 'rename' | 'remove'> {
   return {
     create: (path, done) => {
-      const made = createFile(state, path);
+      const created = createFile(state, path);
       run(
         state,
-        made.change,
+        created.change,
         () => {},
         (error) => {
-          done(error, error === null ? openFile(state, made.file) : -1);
+          done(error, error === null ? openFile(state, created.file) : -1);
         },
       );
     },
     write: (file, chunks, offset, done) => {
-      const { change, settle } = writeFile(state, file, chunks, offset);
-      run(state, change, settle, done);
+      const { change, persist } = writeFile(state, file, chunks, offset);
+      run(state, change, persist, done);
     },
     rename: (from, to, done) => {
       run(
@@ -260,7 +260,11 @@ function runningHalf(state: State): Pick<Disk, 'create' | 'write' | 'rename' | '
 }
 
 function createFile(state: State, path: string): { file: FaultFile; change: () => void } {
-  const file: FaultFile = { cached: contentFrom(NOTHING), stable: contentFrom(NOTHING), loose: [] };
+  const file: FaultFile = {
+    cached: contentFrom(NOTHING),
+    stable: contentFrom(NOTHING),
+    unsynced: [],
+  };
   return { file, change: () => state.cachedNames.set(path, file) };
 }
 
@@ -269,7 +273,7 @@ function writeFile(
   id: FileId,
   chunks: readonly Buffer[],
   offset: number,
-): { change: () => void; settle: () => void } {
+): { change: () => void; persist: () => void } {
   const file = fileOf(state, id);
   // This copy is compared with the buffers on completion, since a real disk reads them until then.
   const write = { offset, bytes: Buffer.concat(chunks) };
@@ -277,13 +281,13 @@ function writeFile(
     change: () => {
       state.writes += 1;
       put(file.cached, write.offset, write.bytes);
-      file.loose.push(write);
+      file.unsynced.push(write);
     },
-    settle: () => {
+    persist: () => {
       if (!isUnchanged(chunks, write.bytes)) throw new Error('a buffer changed under way');
       put(file.stable, write.offset, write.bytes);
-      file.loose = file.loose.filter((other) => other !== write);
-      for (const failed of file.loose) overwrite(failed, write);
+      file.unsynced = file.unsynced.filter((other) => other !== write);
+      for (const failed of file.unsynced) overwrite(failed, write);
     },
   };
 }
@@ -340,7 +344,7 @@ function lookUp(state: State, path: string): FaultFile {
 }
 
 /** Drops the state of the crashed process: open files, pending operations and scheduled faults. */
-function forget(state: State): void {
+function resetProcessState(state: State): void {
   state.open = new Map();
   state.pending = [];
   state.stopAt = Number.POSITIVE_INFINITY;
@@ -348,7 +352,7 @@ function forget(state: State): void {
   state.hasStopped = false;
 }
 
-function loseUnstable(state: State): void {
+function loseUnsynced(state: State): void {
   const names = new Set([...state.cachedNames.keys(), ...state.stableNames.keys()]);
   const survivors = new Map<string, FaultFile>();
   for (const name of [...names].sort()) {
@@ -363,7 +367,7 @@ function loseUnstable(state: State): void {
 
 /** Keeps a random subset of the sectors of each unsynced write, possibly all or none. */
 function loseSectors(random: Random, file: FaultFile): void {
-  for (const { offset, bytes } of file.loose) {
+  for (const { offset, bytes } of file.unsynced) {
     const keepIn4 = random.below(5);
     for (let at = 0; at < bytes.length; ) {
       const end = Math.min(bytes.length, at + SECTOR_BYTES - ((offset + at) % SECTOR_BYTES));
@@ -374,5 +378,5 @@ function loseSectors(random: Random, file: FaultFile): void {
     }
   }
   Object.assign(file.cached, contentFrom(bytesOf(file.stable)));
-  file.loose = [];
+  file.unsynced = [];
 }

@@ -25,7 +25,7 @@ import { type SharedRecords, visitRecords } from '../../kvstore/map/slabs.ts';
 
 /** The flushed contents of one map. */
 type Tables = readonly MemoryTable[];
-type MemoryPair = { readonly key: Buffer; readonly value: Buffer; readonly seal: number };
+type MemoryPair = { readonly key: Buffer; readonly value: Buffer; readonly checksum: number };
 
 /** An immutable table. A flush creates a new one. */
 class MemoryTable {
@@ -57,7 +57,7 @@ class MemoryTable {
 type MemoryDisk = { current: Tables; incoming: Tables | undefined };
 
 /** An in-memory StoreLocation with fault injection. */
-export type MemoryHome = StoreLocation & {
+export type MemoryLocation = StoreLocation & {
   /** Discards all unflushed data. Flushes of maps opened before the crash never resolve. */
   readonly crash: () => void;
   /**
@@ -73,7 +73,7 @@ export type MemoryHome = StoreLocation & {
 };
 
 /** Options of an in-memory location. */
-export type MemoryHomeOptions = {
+export type MemoryLocationOptions = {
   /** Simulates flush latency. By default a flush completes in the next microtask. */
   readonly flushDelay?: () => Promise<void>;
   /** Whether record checksums are verified. Defaults to true. */
@@ -86,23 +86,23 @@ const SCRUB_BYTES = 4_096;
 const NO_TABLES: Tables = Array.from({ length: TABLE_COUNT }, () => new MemoryTable(new Map()));
 
 /** Creates an empty in-memory location. */
-export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
+export function createMemoryLocation(options: MemoryLocationOptions = {}): MemoryLocation {
   const disk: MemoryDisk = { current: NO_TABLES, incoming: undefined };
   const flushDelay = options.flushDelay ?? (() => Promise.resolve());
   const { checksSeals = true } = options;
-  let life = 0;
+  let crashCount = 0;
   /** The bases that currently read the disk. */
   let bases: MemoryBase[] = [];
   /** Creates a base over one of the disk's maps. It can write only until the next crash. */
   const createBase = (which: keyof MemoryDisk): MapBase => {
-    const born = life;
-    const isAlive = () => born === life;
+    const crashCountAtOpen = crashCount;
+    const isAlive = () => crashCountAtOpen === crashCount;
     const load = () => disk[which] ?? NO_TABLES;
     const store = (tables: Tables) => {
       disk[which] = tables;
     };
     const base = new MemoryBase(load, store, flushDelay, isAlive);
-    if (!checksSeals) base.findings.check = () => {};
+    if (!checksSeals) base.tracker.check = () => {};
     bases = [...bases.filter((other) => other.isOpen), base];
     return base;
   };
@@ -114,7 +114,7 @@ export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
     },
     createIncoming: async () => {
       disk.incoming = NO_TABLES;
-      return fillOf(createLayeredMap(createBase('incoming')));
+      return bulkLoadOf(createLayeredMap(createBase('incoming')));
     },
     discardIncoming: async () => {
       disk.incoming = undefined;
@@ -130,13 +130,15 @@ export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
       disk.incoming = undefined;
     },
     crash: () => {
-      life += 1;
+      crashCount += 1;
     },
     rot: (below) => {
       const filled = disk.current.flatMap(({ pairs }, table) => (pairs.size > 0 ? [table] : []));
       if (filled.length === 0) return undefined;
       const table = filled[below(filled.length)]! as Table;
-      disk.current = disk.current.map((one, slot) => (slot === table ? rotten(one, below) : one));
+      disk.current = disk.current.map((one, slot) =>
+        slot === table ? withFlippedBit(one, below) : one,
+      );
       for (const base of bases) base.refresh();
       return table;
     },
@@ -144,7 +146,7 @@ export function createMemoryHome(options: MemoryHomeOptions = {}): MemoryHome {
 }
 
 /** Implements BulkLoad with a map's ordinary puts and flushes. */
-function fillOf(map: ByteMap): BulkLoad {
+function bulkLoadOf(map: ByteMap): BulkLoad {
   const lastKeys = new Map<Table, Buffer>();
   return {
     put: (table, key, value) => {
@@ -168,7 +170,7 @@ class MemoryBase implements MapBase {
   readonly #store: (tables: Tables) => void;
   readonly #flushDelay: () => Promise<void>;
   readonly #isAlive: () => boolean;
-  readonly findings = new CorruptionTracker('in memory');
+  readonly tracker = new CorruptionTracker('in memory');
   isOpen = true;
   #view: MemoryView;
 
@@ -182,7 +184,7 @@ class MemoryBase implements MapBase {
     this.#store = store;
     this.#flushDelay = flushDelay;
     this.#isAlive = isAlive;
-    this.#view = new MemoryView(load(), this.findings);
+    this.#view = new MemoryView(load(), this.tracker);
   }
 
   readonly get: MapBase['get'] = (table, key) => this.#view.get(table, key);
@@ -212,12 +214,12 @@ class MemoryBase implements MapBase {
   };
 
   readonly refresh = (): void => {
-    this.#view = new MemoryView(this.#load(), this.findings);
+    this.#view = new MemoryView(this.#load(), this.tracker);
   };
 
-  readonly snapshot = (): ByteMapSnapshot => new MemoryView(this.#load(), this.findings);
+  readonly snapshot = (): ByteMapSnapshot => new MemoryView(this.#load(), this.tracker);
 
-  readonly corruption = (): StoreCorruption | undefined => this.findings.first;
+  readonly corruption = (): StoreCorruption | undefined => this.tracker.first;
   readonly scrub: MapBase['scrub'] = ({ table, from }) => {
     let readBytes = 0;
     let last: Buffer | undefined;
@@ -235,7 +237,7 @@ class MemoryBase implements MapBase {
       readBytes: readBytes + 1,
     };
   };
-  readonly recordCorruption = (what: string): StoreCorruption => this.findings.corruption(what);
+  readonly recordCorruption = (what: string): StoreCorruption => this.tracker.corruption(what);
 
   readonly size = (): StoreSize => {
     const sizeBytes = this.#load().reduce((sum, table) => sum + table.sizeBytes, 0);
@@ -248,15 +250,15 @@ class MemoryBase implements MapBase {
 }
 
 /** Returns a copy of the table with one bit of a random record flipped. */
-function rotten({ pairs }: MemoryTable, below: (bound: number) => number): MemoryTable {
-  const [text, { key, value, seal }] = [...pairs][below(pairs.size)]!;
+function withFlippedBit({ pairs }: MemoryTable, below: (bound: number) => number): MemoryTable {
+  const [text, { key, value, checksum }] = [...pairs][below(pairs.size)]!;
   const flip = (bytes: Buffer): Buffer => {
     const flipped = Buffer.from(bytes);
     flipped[below(bytes.length)]! ^= 1 << below(8);
     return flipped;
   };
   const pair =
-    value.length > 0 ? { key, value: flip(value), seal } : { key: flip(key), value, seal };
+    value.length > 0 ? { key, value: flip(value), checksum } : { key: flip(key), value, checksum };
   return new MemoryTable(new Map([...pairs, [text, pair]]));
 }
 
@@ -269,8 +271,8 @@ function applyWrites(tables: Tables, records: SharedRecords): Tables {
     const text = copy.toString('latin1');
     if (value === undefined) pairs.delete(text);
     else {
-      const seal = checksumOf(table, key, value);
-      pairs.set(text, { key: copy, value: Buffer.from(value), seal });
+      const checksum = checksumOf(table, key, value);
+      pairs.set(text, { key: copy, value: Buffer.from(value), checksum });
     }
   });
   return tables.map((table, slot) => {
@@ -282,11 +284,11 @@ function applyWrites(tables: Tables, records: SharedRecords): Tables {
 /** A point-in-time view of the tables. */
 class MemoryView implements ByteMapSnapshot {
   readonly #tables: Tables;
-  readonly #findings: CorruptionTracker;
+  readonly #tracker: CorruptionTracker;
 
-  constructor(tables: Tables, findings: CorruptionTracker) {
+  constructor(tables: Tables, tracker: CorruptionTracker) {
     this.#tables = tables;
-    this.#findings = findings;
+    this.#tracker = tracker;
   }
 
   get sizes(): readonly TableSize[] {
@@ -295,7 +297,7 @@ class MemoryView implements ByteMapSnapshot {
 
   readonly get = (table: Table, key: Buffer): Buffer | undefined => {
     const pair = this.#tables[table]!.pairs.get(key.toString('latin1'));
-    if (pair !== undefined) this.#findings.check(table, key, pair.value, pair.seal);
+    if (pair !== undefined) this.#tracker.check(table, key, pair.value, pair.checksum);
     return pair?.value;
   };
 
@@ -303,8 +305,8 @@ class MemoryView implements ByteMapSnapshot {
     this.#tables[table]!.pairs.has(key.toString('latin1'));
 
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
-    const check = ({ key, value, seal }: MemoryPair): void =>
-      this.#findings.check(table, key, value, seal);
+    const check = ({ key, value, checksum }: MemoryPair): void =>
+      this.#tracker.check(table, key, value, checksum);
     return new MemoryCursor(this.#tables[table]!, bounds, check);
   };
 
@@ -334,17 +336,17 @@ class MemoryCursor implements PairCursor {
     this.#step = bounds.reverse ? -1 : 1;
     this.#slot = bounds.reverse ? to - 1 : from;
     this.#endSlot = bounds.reverse ? from - 1 : to;
-    this.#settle();
+    this.#loadPair();
   }
 
   advance(): void {
     this.#slot += this.#step;
-    this.#settle();
+    this.#loadPair();
   }
 
   close(): void {}
 
-  #settle(): void {
+  #loadPair(): void {
     const text = this.#slot === this.#endSlot ? undefined : this.#table.keys[this.#slot];
     const pair = text === undefined ? undefined : this.#table.pairs.get(text);
     if (pair !== undefined) this.#check(pair);

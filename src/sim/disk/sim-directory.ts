@@ -4,7 +4,7 @@ import type { NodeId } from '../../../include/node.ts';
 import type { OwnIncarnation } from '../../node/incarnation/own-incarnation.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { FaultDisk } from './fault-disk.ts';
-import type { MemoryHome } from './memory-base.ts';
+import type { MemoryLocation } from './memory-base.ts';
 
 type MetadataFiles = { hasIdentity: boolean; promisedMs: number; own: OwnIncarnation | undefined };
 
@@ -12,7 +12,7 @@ type MetadataFiles = { hasIdentity: boolean; promisedMs: number; own: OwnIncarna
 export type DirectoryImage = {
   readonly metadata: Readonly<MetadataFiles>;
   readonly log: ReadonlyMap<string, Buffer>;
-  readonly store: ReturnType<MemoryHome['save']> | undefined;
+  readonly store: ReturnType<MemoryLocation['save']> | undefined;
 };
 
 /** The image of a directory in which no member has run. */
@@ -28,10 +28,10 @@ export class SimDirectory {
   onSetAside: () => void = () => {};
   readonly #path: string;
   readonly #disk: FaultDisk;
-  readonly #home: MemoryHome;
+  readonly #home: MemoryLocation;
   #metadata: MetadataFiles = { ...EMPTY_IMAGE.metadata };
 
-  constructor(id: NodeId, disk: FaultDisk, home: MemoryHome) {
+  constructor(id: NodeId, disk: FaultDisk, home: MemoryLocation) {
     this.#path = `/data/${id}`;
     this.#disk = disk;
     this.#home = home;

@@ -4,12 +4,12 @@ import type { Configuration, Entry } from '../../../include/node.ts';
 import { EntryType } from '../../../include/node.ts';
 
 /** A command's arguments: `positional` ones and `name=value` (`named`). */
-export type Words = { readonly plain: string[]; readonly named: Map<string, string> };
+export type CommandArgs = { readonly positional: string[]; readonly named: Map<string, string> };
 
 /** Parses a configuration: voters from the first argument, then `outgoing=` and `learners=`. */
-export function configurationOf({ plain, named }: Words): Configuration {
+export function configurationOf({ positional, named }: CommandArgs): Configuration {
   return {
-    voters: idsOf(plain[0]),
+    voters: idsOf(positional[0]),
     outgoing: idsOf(named.get('outgoing')),
     learners: idsOf(named.get('learners')),
   };

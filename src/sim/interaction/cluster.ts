@@ -45,15 +45,15 @@ export type Member = {
   /** The effects of the applied entries, by index - 1. */
   applied: string[];
   /** A received snapshot that the core may decide to install. */
-  arrived: ArrivedSnapshot | undefined;
+  arrived: ReceivedSnapshot | undefined;
   isUp: boolean;
 };
 
 /** A snapshot's metadata and the state that it contains. */
-export type ArrivedSnapshot = { readonly meta: SnapshotMeta; readonly applied: readonly string[] };
+export type ReceivedSnapshot = { readonly meta: SnapshotMeta; readonly applied: readonly string[] };
 
 /** A message in flight. A Snapshot message also carries the snapshot. */
-export type Parcel = { readonly message: CoreMessage; readonly snapshot?: ArrivedSnapshot };
+export type Envelope = { readonly message: CoreMessage; readonly snapshot?: ReceivedSnapshot };
 
 /** The tuning that all members share. */
 export type ClusterSettings = Omit<
@@ -69,7 +69,7 @@ export type Cluster = {
   readonly settings: ClusterSettings;
   readonly configuration: Configuration;
   readonly members: Map<NodeId, Member>;
-  wire: Parcel[];
+  wire: Envelope[];
 };
 
 /**
@@ -166,8 +166,8 @@ export function syncMember(cluster: Cluster, member: Member, count: number): voi
 }
 
 /** Delivers a message if its receiver is up. The sender of a snapshot is notified of delivery. */
-export function deliver(cluster: Cluster, parcel: Parcel): void {
-  const { message, snapshot } = parcel;
+export function deliver(cluster: Cluster, envelope: Envelope): void {
+  const { message, snapshot } = envelope;
   const member = cluster.members.get(message.to);
   if (member === undefined || !member.isUp) return;
   if (snapshot === undefined) {
@@ -208,7 +208,7 @@ export function restart(cluster: Cluster, member: Member, appliedIndex: number):
 }
 
 /** Removes the entries that the core has compacted from the disk's log. */
-export function cutDisk(member: Member): void {
+export function compactDisk(member: Member): void {
   const { disk, raft } = member;
   const { startIndex, startTerm } = raft.log;
   if (startIndex <= disk.snapshot.index) return;

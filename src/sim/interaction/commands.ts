@@ -53,8 +53,8 @@ import {
   tick,
   transferLeader,
 } from '../../node/raft/raft.ts';
-import { configurationOf, entryFrom, entryOf, idsOf, nameOf, type Words } from './args.ts';
-import type { Cluster, Member, Parcel } from './cluster.ts';
+import { type CommandArgs, configurationOf, entryFrom, entryOf, idsOf, nameOf } from './args.ts';
+import type { Cluster, Envelope, Member } from './cluster.ts';
 import {
   addMember,
   crash,
@@ -87,19 +87,19 @@ export type Session = {
   /** Partitioned links, as `from->to`. */
   readonly cut: Set<string>;
   /** Called in settle each time before messages are delivered. */
-  onTurn: () => void;
+  onRound: () => void;
 };
 
-type Command = (session: Session, words: Words) => string[];
+type Command = (session: Session, args: CommandArgs) => string[];
 
 /** Maximum delivery rounds in `settle`. No script needs this many. */
-const SETTLE_TURNS_MAX = 500;
+const SETTLE_ROUNDS_MAX = 500;
 
 /** Creates a session. A script begins with `nodes`. */
 export function createSession(): Session {
   const configuration = { voters: [1], outgoing: [], learners: [] };
   const cluster = createCluster(configuration, DEFAULT_SETTINGS);
-  return { cluster, held: new Set(), cut: new Set(), onTurn: () => {} };
+  return { cluster, held: new Set(), cut: new Set(), onRound: () => {} };
 }
 
 /** All commands by name. */
@@ -108,39 +108,39 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map(
     nodes,
     disk,
     tick: tickMembers,
-    elect: (session, words) => {
-      timeout(session, words);
-      settle(session, { plain: ['quiet'], named: new Map() });
-      if (!isLeader(first(session, words).raft)) throw new Error('the election was not won');
+    elect: (session, args) => {
+      timeout(session, args);
+      settle(session, { positional: ['quiet'], named: new Map() });
+      if (!isLeader(firstMember(session, args).raft)) throw new Error('the election was not won');
       return [];
     },
     timeout,
-    ready: (session, words) => {
-      const member = first(session, words);
+    ready: (session, args) => {
+      const member = firstMember(session, args);
       const output = takeReady(session.cluster, member);
       return output === undefined ? [] : formatReady(member.id, output);
     },
-    sync: (session, words) => {
-      const member = first(session, words);
+    sync: (session, args) => {
+      const member = firstMember(session, args);
       syncMember(session.cluster, member, member.unsynced.length);
       return [];
     },
     deliver: deliverSome,
-    drop: (session, words) => {
-      const dropped = take(session, words);
+    drop: (session, args) => {
+      const dropped = take(session, args);
       return dropped.map(({ message }) => formatMessage(message));
     },
-    wire: (session, words) => {
-      const shown = session.cluster.wire.filter((parcel) => isMeant(parcel, words));
+    wire: (session, args) => {
+      const shown = session.cluster.wire.filter((envelope) => isSelected(envelope, args));
       return shown.map(({ message }) => formatMessage(message));
     },
     settle,
-    hold: (session, words) => {
-      session.held.add(first(session, words).id);
+    hold: (session, args) => {
+      session.held.add(firstMember(session, args).id);
       return [];
     },
-    release: (session, words) => {
-      session.held.delete(first(session, words).id);
+    release: (session, args) => {
+      session.held.delete(firstMember(session, args).id);
       return [];
     },
     cut,
@@ -148,79 +148,79 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map(
       session.cut.clear();
       return [];
     },
-    crash: (session, words) => {
-      crash(first(session, words), 0);
+    crash: (session, args) => {
+      crash(firstMember(session, args), 0);
       return [];
     },
-    start: (session, words) => {
-      const member = first(session, words);
+    start: (session, args) => {
+      const member = firstMember(session, args);
       restart(session.cluster, member, member.applied.length);
       return [];
     },
     propose: proposeAll,
-    read: (session, words) => {
-      const member = first(session, words);
-      for (const id of words.plain.slice(1)) readIndex(member.raft, Number(id));
+    read: (session, args) => {
+      const member = firstMember(session, args);
+      for (const id of args.positional.slice(1)) readIndex(member.raft, Number(id));
       return [];
     },
-    transfer: (session, words) => {
-      const result = transferLeader(first(session, words).raft, second(words));
+    transfer: (session, args) => {
+      const result = transferLeader(firstMember(session, args).raft, secondNumber(args));
       return result === TransferResult.Accepted ? [] : [nameOf(TransferResult, result)];
     },
-    compact: (session, words) => {
-      compact(first(session, words).raft, second(words));
+    compact: (session, args) => {
+      compact(firstMember(session, args).raft, secondNumber(args));
       return [];
     },
-    trim: ({ cluster }, { plain, named }) => {
-      const { raft, applied } = memberOf(cluster, Number(plain[0]));
+    trim: ({ cluster }, { positional, named }) => {
+      const { raft, applied } = memberOf(cluster, Number(positional[0]));
       const entriesMax = Number(named.get('entries') ?? 0);
       const catchUpBytesMax = Number(named.get('catch-up') ?? 0);
       const limits = { entriesMax, bytesMax: Number.POSITIVE_INFINITY, catchUpBytesMax };
       compactTo(raft, limits, applied.length);
       return [];
     },
-    lost: (session, words) => {
-      peerLost(first(session, words).raft, second(words));
+    lost: (session, args) => {
+      peerLost(firstMember(session, args).raft, secondNumber(args));
       return [];
     },
-    soon: (session, words) => {
-      electSoon(first(session, words).raft);
+    soon: (session, args) => {
+      electSoon(firstMember(session, args).raft);
       return [];
     },
-    change: (session, words) => {
-      const [id = '', voters = ''] = words.plain;
-      const target = configurationOf({ plain: [voters], named: words.named });
+    change: (session, args) => {
+      const [id = '', voters = ''] = args.positional;
+      const target = configurationOf({ positional: [voters], named: args.named });
       const result = changeConfiguration(memberOf(session.cluster, Number(id)).raft, target);
       return result === ChangeResult.Accepted ? [] : [nameOf(ChangeResult, result)];
     },
-    join: (session, words) => {
-      addMember(session.cluster, Number(words.plain[0]), emptyDisk(NO_MEMBERS));
+    join: (session, args) => {
+      addMember(session.cluster, Number(args.positional[0]), emptyDisk(NO_MEMBERS));
       return [];
     },
-    unreachable: (session, words) => {
-      reportMessagesDropped(first(session, words).raft, second(words));
+    unreachable: (session, args) => {
+      reportMessagesDropped(firstMember(session, args).raft, secondNumber(args));
       return [];
     },
-    'send-snapshot': (session, words) => {
-      sendSnapshot(session.cluster, first(session, words), second(words));
+    'send-snapshot': (session, args) => {
+      sendSnapshot(session.cluster, firstMember(session, args), secondNumber(args));
       return [];
     },
-    'snapshot-lost': (session, words) => {
-      snapshotSent(first(session, words).raft, second(words), false, 0);
+    'snapshot-lost': (session, args) => {
+      snapshotSent(firstMember(session, args).raft, secondNumber(args), false, 0);
       return [];
     },
     step: stepMessage,
     status: (session) => [...session.cluster.members.values()].map(formatStatus),
-    progress: (session, words) => formatProgress(first(session, words).raft),
+    progress: (session, args) => formatProgress(firstMember(session, args).raft),
     logs: (session) => {
       return [...session.cluster.members.values()].map(({ raft }) => formatLog(raft));
     },
   }),
 );
 
-function nodes(session: Session, words: Words): string[] {
-  const { named } = words;
-  const number = (name: string, otherwise: number): number => Number(named.get(name) ?? otherwise);
+function nodes(session: Session, args: CommandArgs): string[] {
+  const { named } = args;
+  const number = (name: string, fallback: number): number => Number(named.get(name) ?? fallback);
   const settings = {
     heartbeatTicks: number('heartbeat', DEFAULT_SETTINGS.heartbeatTicks),
     electionTicks: number('election', DEFAULT_SETTINGS.electionTicks),
@@ -233,20 +233,20 @@ function nodes(session: Session, words: Words): string[] {
     readLease: { promiseMs: number('promise', 0), nowMs: 0, boundMs: 0 },
     randomOf: DEFAULT_SETTINGS.randomOf,
   };
-  session.cluster = createCluster(configurationOf(words), settings);
+  session.cluster = createCluster(configurationOf(args), settings);
   return [];
 }
 
-function disk(session: Session, words: Words): string[] {
+function disk(session: Session, args: CommandArgs): string[] {
   const { cluster } = session;
-  const terms = idsOf(words.named.get('log'));
+  const terms = idsOf(args.named.get('log'));
   const entries = terms.map((term, i) => entryOf(i + 1, term, `x${i + 1}.${term}`));
-  const term = Number(words.named.get('term') ?? terms[terms.length - 1] ?? 0);
-  const vote = Number(words.named.get('vote') ?? NO_NODE);
-  const commit = Number(words.named.get('commit') ?? 0);
+  const term = Number(args.named.get('term') ?? terms[terms.length - 1] ?? 0);
+  const vote = Number(args.named.get('vote') ?? NO_NODE);
+  const commit = Number(args.named.get('commit') ?? 0);
   const { configuration } = cluster;
   const snapshot = { index: 0, term: 0, configuration };
-  addMember(cluster, Number(words.plain[0]), {
+  addMember(cluster, Number(args.positional[0]), {
     hardState: { term, vote, commit },
     snapshot,
     entries,
@@ -254,10 +254,10 @@ function disk(session: Session, words: Words): string[] {
   return [];
 }
 
-function tickMembers(session: Session, words: Words): string[] {
-  const count = Number(words.named.get('count') ?? 1);
+function tickMembers(session: Session, args: CommandArgs): string[] {
+  const count = Number(args.named.get('count') ?? 1);
   for (let i = 0; i < count; i += 1) {
-    for (const id of words.plain.flatMap(idsOf)) tickOne(memberOf(session.cluster, id));
+    for (const id of args.positional.flatMap(idsOf)) tickOne(memberOf(session.cluster, id));
   }
   return [];
 }
@@ -268,27 +268,27 @@ function tickOne({ raft }: Member): void {
   tick(raft);
 }
 
-function timeout(session: Session, words: Words): string[] {
-  const member = first(session, words);
+function timeout(session: Session, args: CommandArgs): string[] {
+  const member = firstMember(session, args);
   do tickOne(member);
   while (member.raft.electionElapsedTicks !== 0);
   return [];
 }
 
-function deliverSome(session: Session, words: Words): string[] {
+function deliverSome(session: Session, args: CommandArgs): string[] {
   const lines: string[] = [];
-  for (const parcel of take(session, words)) {
-    if (isCut(session, parcel)) continue;
-    lines.push(formatMessage(parcel.message));
-    deliver(session.cluster, parcel);
+  for (const envelope of take(session, args)) {
+    if (isCut(session, envelope)) continue;
+    lines.push(formatMessage(envelope.message));
+    deliver(session.cluster, envelope);
   }
   return lines;
 }
 
-function settle(session: Session, words: Words): string[] {
+function settle(session: Session, args: CommandArgs): string[] {
   const { cluster, held } = session;
   const lines: string[] = [];
-  for (let turn = 0; turn < SETTLE_TURNS_MAX; turn += 1) {
+  for (let round = 0; round < SETTLE_ROUNDS_MAX; round += 1) {
     for (const member of cluster.members.values()) {
       let output = takeReady(cluster, member);
       while (output !== undefined) {
@@ -299,15 +299,15 @@ function settle(session: Session, words: Words): string[] {
       if (!held.has(member.id)) syncMember(cluster, member, member.unsynced.length);
     }
     if (cluster.wire.length === 0) return lines;
-    session.onTurn();
-    const delivered = deliverSome(session, { plain: [], named: new Map() });
-    if (!words.plain.includes('quiet')) lines.push(...delivered);
+    session.onRound();
+    const delivered = deliverSome(session, { positional: [], named: new Map() });
+    if (!args.positional.includes('quiet')) lines.push(...delivered);
   }
   throw new Error('the cluster does not come to rest');
 }
 
-function cut(session: Session, words: Words): string[] {
-  for (const word of words.plain) {
+function cut(session: Session, args: CommandArgs): string[] {
+  for (const word of args.positional) {
     const pair = word.split('-');
     if (pair.length === 2) {
       session.cut.add(`${pair[0]}->${pair[1]}`).add(`${pair[1]}->${pair[0]}`);
@@ -322,23 +322,23 @@ function cut(session: Session, words: Words): string[] {
   return [];
 }
 
-function proposeAll(session: Session, words: Words): string[] {
-  const { raft } = first(session, words);
-  const refused: string[] = [];
-  for (const text of words.plain.slice(1)) {
+function proposeAll(session: Session, args: CommandArgs): string[] {
+  const { raft } = firstMember(session, args);
+  const rejections: string[] = [];
+  for (const text of args.positional.slice(1)) {
     // `x*500` is x repeated 500 times.
     const [body = '', times = '1'] = text.split('*');
     const result = propose(raft, EntryType.Command, Buffer.from(body.repeat(Number(times))));
-    if (result !== ProposeResult.Accepted) refused.push(nameOf(ProposeResult, result));
+    if (result !== ProposeResult.Accepted) rejections.push(nameOf(ProposeResult, result));
   }
-  return refused;
+  return rejections;
 }
 
-function stepMessage(session: Session, words: Words): string[] {
-  const member = first(session, words);
-  const { named } = words;
+function stepMessage(session: Session, args: CommandArgs): string[] {
+  const member = firstMember(session, args);
+  const { named } = args;
   const number = (name: string): number => Number(named.get(name) ?? 0);
-  const name = words.plain[1] as keyof typeof MessageType;
+  const name = args.positional[1] as keyof typeof MessageType;
   const message: Message = {
     type: MessageType[name],
     from: number('from'),
@@ -348,7 +348,7 @@ function stepMessage(session: Session, words: Words): string[] {
     logTerm: number('log-term'),
     commit: number('commit'),
     context: number('context'),
-    reject: words.plain.includes('refused'),
+    reject: args.positional.includes('refused'),
     hint: number('hint'),
     entries: (named.get('entries') ?? '').split(',').filter(Boolean).map(entryFrom),
   };
@@ -357,28 +357,28 @@ function stepMessage(session: Session, words: Words): string[] {
 }
 
 /** Removes and returns the in-flight messages that the arguments select. */
-function take(session: Session, words: Words): Parcel[] {
+function take(session: Session, args: CommandArgs): Envelope[] {
   const { cluster } = session;
-  const taken = cluster.wire.filter((parcel) => isMeant(parcel, words));
-  cluster.wire = cluster.wire.filter((parcel) => !isMeant(parcel, words));
+  const taken = cluster.wire.filter((envelope) => isSelected(envelope, args));
+  cluster.wire = cluster.wire.filter((envelope) => !isSelected(envelope, args));
   return taken;
 }
 
-function isMeant({ message }: Parcel, words: Words): boolean {
-  const type = words.named.get('type');
+function isSelected({ message }: Envelope, args: CommandArgs): boolean {
+  const type = args.named.get('type');
   if (type !== undefined && type !== typeName(message.type)) return false;
-  if (words.plain.length === 0) return true;
-  return words.plain.includes(`${message.from}->${message.to}`);
+  if (args.positional.length === 0) return true;
+  return args.positional.includes(`${message.from}->${message.to}`);
 }
 
-function isCut(session: Session, { message }: Parcel): boolean {
+function isCut(session: Session, { message }: Envelope): boolean {
   return session.cut.has(`${message.from}->${message.to}`);
 }
 
-function first(session: Session, words: Words): Member {
-  return memberOf(session.cluster, Number(words.plain[0]));
+function firstMember(session: Session, args: CommandArgs): Member {
+  return memberOf(session.cluster, Number(args.positional[0]));
 }
 
-function second(words: Words): number {
-  return Number(words.plain[1]);
+function secondNumber(args: CommandArgs): number {
+  return Number(args.positional[1]);
 }

@@ -64,8 +64,8 @@ export function formatMessage(message: CoreMessage): string {
     }
     case MessageType.Heartbeat: {
       const quiet = reject ? ' quiet' : '';
-      const asked = promiseMs === 0 ? '' : ` clock=${leaderClockMs} asks=${promiseMs}ms`;
-      return `${head} commit=${commit}${context === 0 ? '' : ` read=${context}`}${asked}${quiet}`;
+      const promiseRequest = promiseMs === 0 ? '' : ` clock=${leaderClockMs} asks=${promiseMs}ms`;
+      return `${head} commit=${commit}${context === 0 ? '' : ` read=${context}`}${promiseRequest}${quiet}`;
     }
     case MessageType.HeartbeatReply:
     case MessageType.ReadIndex: {
@@ -167,8 +167,8 @@ export function formatProgress(raft: Raft): string[] {
     const learner = peer.isLearner ? ' learner' : '';
     const active = peer.isActive ? '' : ' silent';
     const flight = peer.inflightCount === 0 ? '' : ` inflight=${peer.inflightCount}`;
-    const place = `match=${peer.match} next=${peer.next}`;
-    return `${raft.id} sees ${peer.id} ${names[peer.state]} ${place}${flight}${learner}${active}`;
+    const indexes = `match=${peer.match} next=${peer.next}`;
+    return `${raft.id} sees ${peer.id} ${names[peer.state]} ${indexes}${flight}${learner}${active}`;
   });
 }
 

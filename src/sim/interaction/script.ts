@@ -6,12 +6,12 @@
  */
 
 import { checkRaft } from '../../node/raft/raft.ts';
-import type { Words } from './args.ts';
+import type { CommandArgs } from './args.ts';
 import type { Session } from './commands.ts';
 import { COMMANDS, createSession } from './commands.ts';
 
 /** A command that has finished or is in progress. */
-export type Ran = {
+export type CommandResult = {
   /** The script comment that precedes the command, without the `#`. */
   readonly comment: string;
   readonly command: string;
@@ -26,7 +26,7 @@ export type Ran = {
  */
 export function runScript(
   script: string,
-  onRan: (session: Session, ran: Ran) => void = () => {},
+  onResult: (session: Session, result: CommandResult) => void = () => {},
 ): string {
   const session = createSession();
   const shown: string[] = [];
@@ -39,12 +39,12 @@ export function runScript(
     at += 1;
     if (line.startsWith('#')) comment += `${line.slice(1)}`;
     if (line === '' || line.startsWith('#')) continue;
-    const ran = { comment: comment.trim(), command: line };
-    session.onTurn = () => onRan(session, { ...ran, shown: [] });
-    const told = runCommand(session, line);
-    onRan(session, { ...ran, shown: told });
+    const result = { comment: comment.trim(), command: line };
+    session.onRound = () => onResult(session, { ...result, shown: [] });
+    const output = runCommand(session, line);
+    onResult(session, { ...result, shown: output });
     comment = '';
-    shown.push('----', ...told);
+    shown.push('----', ...output);
     if (lines[at] === '----') at += 1;
     while (at < lines.length && lines[at] !== '') at += 1;
   }
@@ -55,17 +55,17 @@ function runCommand(session: Session, line: string): string[] {
   const [name = '', ...rest] = line.split(' ');
   const command = COMMANDS.get(name);
   if (command === undefined) throw new Error(`no command ${name}`);
-  const shown = command(session, wordsOf(rest));
+  const shown = command(session, parseArgs(rest));
   for (const member of session.cluster.members.values()) checkRaft(member.raft);
   return shown;
 }
 
-function wordsOf(rest: readonly string[]): Words {
-  const words: Words = { plain: [], named: new Map() };
+function parseArgs(rest: readonly string[]): CommandArgs {
+  const args: CommandArgs = { positional: [], named: new Map() };
   for (const word of rest) {
-    const cut = word.indexOf('=');
-    if (cut < 0) words.plain.push(word);
-    else words.named.set(word.slice(0, cut), word.slice(cut + 1));
+    const separator = word.indexOf('=');
+    if (separator < 0) args.positional.push(word);
+    else args.named.set(word.slice(0, separator), word.slice(separator + 1));
   }
-  return words;
+  return args;
 }

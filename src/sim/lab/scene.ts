@@ -7,10 +7,10 @@
 import { crc32 } from 'node:zlib';
 import type { LabMessage, LabSnapshot, SceneTitle } from '../../../include/laboratory.ts';
 import { UNREACHABLE_VIEW } from '../../gateway/ui/raft-views.ts';
-import { effectOf, type Parcel } from '../interaction/cluster.ts';
+import { type Envelope, effectOf } from '../interaction/cluster.ts';
 import type { Session } from '../interaction/commands.ts';
 import { formatMessage } from '../interaction/format.ts';
-import { type Ran, runScript } from '../interaction/script.ts';
+import { type CommandResult, runScript } from '../interaction/script.ts';
 import { viewMember, viewMessage } from './views.ts';
 
 /** Simulated milliseconds per step: one real second at quarter speed. */
@@ -28,7 +28,7 @@ export function titlesOf(scripts: Readonly<Record<string, string>>): readonly Sc
 /** Plays a scene to its end and returns its moments. */
 export function playScene(script: string): readonly LabSnapshot[] {
   const scene = new Scene();
-  runScript(script, (session, ran) => scene.add(session, ran));
+  runScript(script, (session, result) => scene.add(session, result));
   return scene.finish();
 }
 
@@ -37,15 +37,15 @@ type Seen = { readonly sentMs: number; goneMs: number; readonly view: LabMessage
 class Scene {
   readonly #moments: LabSnapshot[] = [];
   /** Every message that was still in flight after some command. */
-  readonly #seen: Map<Parcel, Seen> = new Map();
+  readonly #seen: Map<Envelope, Seen> = new Map();
   #hash = 0;
 
-  add(session: Session, { comment, command, shown }: Ran): void {
+  add(session: Session, { comment, command, shown }: CommandResult): void {
     const { cluster, cut } = session;
     const step = this.#moments.length + 1;
     const atMs = step * STEP_MS;
     this.#hash = crc32([command, ...shown].join('\n'), this.#hash);
-    for (const parcel of cluster.wire) this.#trackMessage(parcel, atMs, session);
+    for (const envelope of cluster.wire) this.#trackMessage(envelope, atMs, session);
     const members = [...cluster.members.values()].sort((one, other) => one.id - other.id);
     const links = [...cut].map((link) => link.split('->').map(Number) as [number, number]);
     this.#moments.push({
@@ -74,13 +74,13 @@ class Scene {
     }));
   }
 
-  #trackMessage(parcel: Parcel, atMs: number, { cut }: Session): void {
-    const seen = this.#seen.get(parcel);
+  #trackMessage(envelope: Envelope, atMs: number, { cut }: Session): void {
+    const seen = this.#seen.get(envelope);
     if (seen !== undefined) {
       seen.goneMs = atMs;
       return;
     }
-    const { message } = parcel;
+    const { message } = envelope;
     const view = {
       ...viewMessage(message),
       id: this.#seen.size + 1,
@@ -89,6 +89,6 @@ class Scene {
       isLost: cut.has(`${message.from}->${message.to}`),
       text: formatMessage(message),
     };
-    this.#seen.set(parcel, { sentMs: atMs, goneMs: atMs, view });
+    this.#seen.set(envelope, { sentMs: atMs, goneMs: atMs, view });
   }
 }

@@ -13,7 +13,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { ERRORS, type ErrorCode } from '../../../include/rpc.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
@@ -70,7 +70,7 @@ export function addUser(store: Store, user: string, ...rules: readonly string[])
 }
 
 /** A store with auth enabled, and root. */
-export async function guardedStore(home: StoreLocation = createMemoryHome()): Promise<Store> {
+export async function guardedStore(home: StoreLocation = createMemoryLocation()): Promise<Store> {
   const store = await openStore(home);
   change(store, { action: AuthAction.UserAdd, user: ROOT, passwordHash: 'hash of root' });
   change(store, { action: AuthAction.UserGrantRole, user: ROOT, role: ROOT });

@@ -13,7 +13,7 @@ import {
 import { AUTH_LIMITS, changeAuth } from '../../../src/kvstore/auth/change-auth.ts';
 import { loadState } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { addUser, change, guardedStore, nameOf, permissionOf, SECRET } from './auth-requests.ts';
 
 const {
@@ -91,7 +91,7 @@ const STEPS: readonly (readonly [request: AuthRequest, answer: string, revision:
 ];
 
 t.test('errors and the auth revision match etcd', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   for (const [slot, [request, answer, revision]] of STEPS.entries()) {
     const result = change(store, request);
     const found = [nameOf(result), store.auth.status().revision];
@@ -120,7 +120,7 @@ t.test('user names are listed in byte order', async (t) => {
 });
 
 t.test('the name length limit counts bytes, not characters', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const longest = 'é'.repeat(AUTH_NAME_BYTES_MAX / 2);
   t.equal(nameOf(change(store, add(longest))), 'ok');
   t.equal(nameOf(change(store, add(`${longest}.`))), 'AuthNameTooLong');
@@ -128,7 +128,7 @@ t.test('the name length limit counts bytes, not characters', async (t) => {
 });
 
 t.test('users, roles, roles per user and permissions per role are limited', async (t) => {
-  const map = await createMemoryHome().open();
+  const map = await createMemoryLocation().open();
   const limits = { ...AUTH_LIMITS, usersMax: 2, rolesMax: 3, userRolesMax: 2 };
   const { auth } = loadState(map, 'test');
   const ground = { map, auth, index: 1, limits: { ...limits, rolePermissionsMax: 2 } };

@@ -16,7 +16,7 @@ import { fillFromSnapshot, restoreStore } from '../../../src/kvstore/snapshots/r
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { loadState, STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { putOf } from '../store-requests.ts';
 import {
   addUser,
@@ -42,7 +42,7 @@ function login(store: Store, user: string, digest = DIGEST, authRevision?: numbe
 }
 
 /** A store with something of everything. */
-async function fullStore(home = createMemoryHome()): Promise<Store> {
+async function fullStore(home = createMemoryLocation()): Promise<Store> {
   const store = await guardedStore(home);
   addUser(store, 'ann', 'read a c', 'readwrite b *', 'deny write x');
   change(store, { action: AuthAction.RoleFilterRanges, role: 'ann', filtersRanges: true });
@@ -75,7 +75,7 @@ async function streamOf(store: Store): Promise<Buffer> {
 }
 
 t.test('users, roles and tokens survive a restart', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await fullStore(home);
   const [before, hash] = [describe(store), store.hash()];
   await store.close();
@@ -87,7 +87,7 @@ t.test('users, roles and tokens survive a restart', async (t) => {
 
 t.test('a snapshot carries users, roles and tokens', async (t) => {
   const source = await fullStore();
-  const target = await openStore(createMemoryHome());
+  const target = await openStore(createMemoryLocation());
   const writer = await target.importSnapshot();
   await writer.write(await streamOf(source));
   await writer.finish();
@@ -100,7 +100,7 @@ t.test('a snapshot carries users, roles and tokens', async (t) => {
 t.test('a cluster restored from a backup has neither tokens nor the old secret', async (t) => {
   const source = await fullStore();
   const stream = await streamOf(source);
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const { configuration } = source.applied();
   const changes = { configuration, bumpRevision: 0, marksCompacted: false };
   const summary = new SnapshotSummary();
@@ -133,7 +133,7 @@ t.test('a change to a role, token or password changes the hash', async (t) => {
 });
 
 t.test('an auth record that is truncated or has a dangling reference is rejected', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   await (await fullStore(home)).close();
   const map = await home.open();
   const pairs: [Buffer, Buffer][] = [];
@@ -255,7 +255,7 @@ t.test('users may query their own record and roles, and root may query all', asy
 
 t.test('the lease permission check ignores keys of a deletion in progress', async (t) => {
   const limits = { deleteAtOnceKeysMax: 1, deleteStepKeysMax: 1 };
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   await (await guardedStore(home)).close();
   const store = await openStore(home, { ...STORE_LIMITS, ...limits });
   addUser(store, 'ann', 'readwrite a b');

@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { StoreError, Table } from '../../../include/kvstore.ts';
 import { RUNTIME_BYTES } from '../../../src/kvstore/lmdb/address-space.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 
 const MIB = 1024 * 1024;
 const [directory, openMib, writeMib] = process.argv.slice(2);
@@ -20,7 +20,7 @@ function leaveMib(spareMib: number): void {
 }
 
 try {
-  const home = createLmdbHome(directory!);
+  const home = createLmdbLocation(directory!);
   // Starts the thread pool, whose stacks and arenas take address space.
   await Promise.all(Array.from({ length: 16 }, home.discardIncoming));
   leaveMib(Number(openMib));

@@ -5,7 +5,7 @@ import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
 import { createBulkLoader } from '../../../src/kvstore/lmdb/bulk-load.ts';
 import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
@@ -36,7 +36,7 @@ function pairOf({ keyBytes, valueBytes }: Shape, slot: number): [key: Buffer, va
 
 for (const [name, shape] of SHAPES) {
   t.test(`LMDB reads and writes a file bulk-loaded with ${name}`, async (t) => {
-    const home = createLmdbHome(await temporaryDirectory(t));
+    const home = createLmdbLocation(await temporaryDirectory(t));
     const fill = await home.createIncoming();
     for (let slot = 0; slot < shape.count; slot += 1) {
       const [key, value] = pairOf(shape, slot);

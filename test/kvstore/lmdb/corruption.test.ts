@@ -9,9 +9,9 @@ import t from 'tap';
 import { type Store, StoreCorruption, type StoreLocation } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf } from '../store-requests.ts';
 import { Listener, watchOf } from '../watch/watch-requests.ts';
@@ -41,10 +41,10 @@ async function fill(home: StoreLocation): Promise<void> {
 /** Opens a store in whose file a bit of some bytes has flipped. */
 async function openRotten(test: Test, bytes: Buffer, at = 0): Promise<Store> {
   const directory = await temporaryDirectory(test);
-  await fill(createLmdbHome(directory));
+  await fill(createLmdbLocation(directory));
   const count = flipAll(join(directory, 'store', 'store.lmdb'), bytes, at);
   if (count === 0) throw new Error('the bytes are not in the file');
-  const store = await openStore(createLmdbHome(directory));
+  const store = await openStore(createLmdbLocation(directory));
   test.teardown(() => store.close());
   return store;
 }
@@ -100,10 +100,10 @@ t.test('a write that encounters corruption halts the store', async (t) => {
   ];
   for (const [name, write] of writes) {
     const directory = await temporaryDirectory(t);
-    await fill(createLmdbHome(directory));
+    await fill(createLmdbLocation(directory));
     const path = join(directory, 'store', 'store.lmdb');
     t.ok(flipAll(path, Buffer.from(PRECIOUS)) > 0);
-    const store = await openStore(createLmdbHome(directory));
+    const store = await openStore(createLmdbLocation(directory));
     const durable = store.durableApplied();
     apply(store, () => store.put(putOf('other', 'sound')));
     t.throws(() => write(store), { code: ErrorCode.DataLoss }, name);
@@ -122,7 +122,7 @@ function compactAll(store: Store): void {
 }
 
 t.test('installing a snapshot repairs a halted store', async (t) => {
-  const source = await openStore(createMemoryHome());
+  const source = await openStore(createMemoryLocation());
   apply(source, () => source.put(putOf('precious', 'sound')));
   const store = await openRotten(t, Buffer.from(PRECIOUS));
   t.throws(() => store.put(putOf('precious', 'new', { prevKv: true })));
@@ -145,7 +145,7 @@ t.test('no bit flip in a record goes undetected', async (t) => {
   const random = createRandom(2);
   let told = 0;
   for (let round = 0; round < 300; round += 1) {
-    const home = createMemoryHome();
+    const home = createMemoryLocation();
     await fill(home);
     const sound = await openStore(home);
     const hash = sound.hash();
@@ -171,7 +171,7 @@ function hashOf(store: Store): number | undefined {
 t.test('a file from an older release gets checksums when it is opened', async (t) => {
   const directory = await temporaryDirectory(t);
   const path = join(directory, 'store', 'store.lmdb');
-  const filled = await openStore(createLmdbHome(directory));
+  const filled = await openStore(createLmdbLocation(directory));
   const large = 'v'.repeat(100_000);
   for (let count = 0; count < 400; count += 1) {
     apply(filled, () => filled.put(putOf(`key-${count % 300}`, `${count} ${large}`)));
@@ -180,12 +180,12 @@ t.test('a file from an older release gets checksums when it is opened', async (t
   await filled.close();
   await unseal(path);
 
-  const store = await openStore(createLmdbHome(directory));
+  const store = await openStore(createLmdbLocation(directory));
   t.equal(store.hash(), hash);
   t.equal(store.corruption(), undefined);
   await store.close();
   t.ok(flipAll(path, Buffer.from('399 vvv')) > 0);
-  const rotten = await openStore(createLmdbHome(directory));
+  const rotten = await openStore(createLmdbLocation(directory));
   t.equal(rotten.range(rangeOf('key-99')), ErrorCode.DataLoss);
   await rotten.close();
   t.ok(readFileSync(path).length > 0);

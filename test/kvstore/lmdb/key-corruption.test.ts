@@ -13,7 +13,7 @@ import {
   StoreCorruption,
 } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 import { putOf, rangeOf } from '../store-requests.ts';
@@ -39,7 +39,7 @@ const keyOf = (count: number): string => `key-${String(count).padStart(4, '0')}`
 /** A directory whose store has some leaves of keys, closed, and its file. */
 async function fill(test: Test): Promise<{ directory: string; path: string }> {
   const directory = await temporaryDirectory(test);
-  const store = await openStore(createLmdbHome(directory));
+  const store = await openStore(createLmdbLocation(directory));
   for (let count = 0; count < KEY_COUNT; count += 1) store.put(putOf(keyOf(count), 'value'));
   store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
   await store.close();
@@ -89,7 +89,7 @@ t.test('a scrub detects every bit flip in a key that makes a read miss', async (
     const offset = at + random.below(sizeBytes);
     rotten[offset]! ^= 1 << random.below(8);
     writeFileSync(path, rotten);
-    const store = await openStore(createLmdbHome(directory)).catch(() => undefined);
+    const store = await openStore(createLmdbLocation(directory)).catch(() => undefined);
     if (store === undefined) continue;
     const missing = Array.from({ length: KEY_COUNT }, (_, count) => keyOf(count)).filter((key) =>
       isMissing(store, key),
@@ -105,11 +105,11 @@ t.test('a scrub detects every bit flip in a key that makes a read miss', async (
 t.test('a bit flip in a tree name or a Meta key fails the open', async (t) => {
   for (const name of ['format\0', 'sessions\0', 'keys\0', 'state', 'version']) {
     const { directory, path } = await fill(t);
-    const store = await openStore(createLmdbHome(directory));
+    const store = await openStore(createLmdbLocation(directory));
     store.raiseClusterVersion(2);
     store.setApplied({ index: 2, term: 1, configuration: CONFIGURATION });
     await store.close();
     t.ok(flipAll(path, Buffer.from(name), 1) > 0, name);
-    await t.rejects(openStore(createLmdbHome(directory)), { message: /is corrupt/ }, name);
+    await t.rejects(openStore(createLmdbLocation(directory)), { message: /is corrupt/ }, name);
   }
 });

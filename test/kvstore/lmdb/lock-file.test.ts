@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
 import { lockFileOf } from '../../../src/kvstore/lmdb/lock-file.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
@@ -36,7 +36,7 @@ function write(map: ByteMap, value: string): Promise<void> {
 }
 
 t.test('a reader in another process disturbs neither views nor flushes', async (t) => {
-  const home = createLmdbHome(await temporaryDirectory(t));
+  const home = createLmdbLocation(await temporaryDirectory(t));
   const map = await home.open();
   t.teardown(() => map.close());
   // The first flush starts the writer thread, which opens the file a second time.
@@ -53,7 +53,7 @@ t.test('a reader in another process disturbs neither views nor flushes', async (
 });
 
 t.test('a reader of a replaced store does not keep the new store from reusing pages', async (t) => {
-  const home = createLmdbHome(await temporaryDirectory(t));
+  const home = createLmdbLocation(await temporaryDirectory(t));
   const old = await home.open();
   await write(old, 'old');
   const stop = await startReader(join(home.path, 'store.lmdb'));
@@ -73,7 +73,7 @@ t.test('a reader of a replaced store does not keep the new store from reusing pa
 });
 
 t.test('a flush does not overwrite the last commit if the counter was set back', async (t) => {
-  const home = createLmdbHome(await temporaryDirectory(t));
+  const home = createLmdbLocation(await temporaryDirectory(t));
   const map = await home.open();
   await write(map, 'first');
   await write(map, 'second');

@@ -11,7 +11,7 @@ import { SCRUB_BEGIN, type Store } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { readMeta } from '../../../src/kvstore/lmdb/pages.ts';
 import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 import { putOf } from '../store-requests.ts';
@@ -31,7 +31,7 @@ type Test = Parameters<typeof temporaryDirectory>[0];
 /** A directory whose store has some thousand records, small and large, closed. */
 async function fill(test: Test): Promise<{ directory: string; path: string }> {
   const directory = await temporaryDirectory(test);
-  const store = await openStore(createLmdbHome(directory));
+  const store = await openStore(createLmdbLocation(directory));
   for (let count = 0; count < 600; count += 1) {
     const value = count % 100 === 0 ? LARGE : 'v'.repeat(count % 300);
     store.put(putOf(`key-${count % 500}`, value));
@@ -81,13 +81,13 @@ t.test('an intact file passes the page check however its process ended', async (
       t.ok(existsSync(`${path}-unproven`), 'it did not close the store');
       t.equal(readAll(directory).status, 0);
     }
-    const store = await openStore(createLmdbHome(directory));
+    const store = await openStore(createLmdbLocation(directory));
     await store.close();
     t.notOk(existsSync(`${path}-unproven`), 'closed in order');
   });
 
   await t.test('confirming a store removes the crash-loop marker', async (t) => {
-    const store = await openStore(createLmdbHome(directory));
+    const store = await openStore(createLmdbLocation(directory));
     t.ok(existsSync(`${path}-unproven`));
     await store.confirm();
     t.notOk(existsSync(`${path}-unproven`));
@@ -151,12 +151,12 @@ t.test('a scrub detects corrupt records that no request reads', async (t) => {
   ];
   for (const [name, damage] of damages) {
     const { directory, path } = await fill(t);
-    const sound = await openStore(createLmdbHome(directory));
+    const sound = await openStore(createLmdbLocation(directory));
     scrubAll(sound);
     t.equal(sound.corruption(), undefined);
     await sound.close();
     t.ok(damage(path) > 0, name);
-    const store = await openStore(createLmdbHome(directory));
+    const store = await openStore(createLmdbLocation(directory));
     t.throws(() => scrubAll(store), { message: /is corrupt/ }, name);
     t.match(store.corruption(), { message: /is corrupt/ }, name);
     await store.close();
@@ -175,7 +175,7 @@ t.test('a flush that encounters corrupt pages halts the store without throwing',
     // The page that its last child is said to be lies far behind the file's end.
     rotten[start + sound.readUInt16LE(lastNode) + 3]! ^= 0x70;
     writeFileSync(path, rotten);
-    const store = await openStore(createLmdbHome(directory));
+    const store = await openStore(createLmdbLocation(directory));
     const { index } = store.applied();
     try {
       store.put(putOf('zzz', 'new'));

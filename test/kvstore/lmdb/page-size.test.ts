@@ -6,7 +6,7 @@ import { open } from 'lmdb';
 import t from 'tap';
 import { SCRUB_BEGIN, type ScrubPosition, Table } from '../../../include/kvstore.ts';
 import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 
 const PAGE_BYTES_OFFSET = 48;
@@ -26,7 +26,7 @@ for (const pageBytes of [16_384, 65_536]) {
   t.test(`a store with ${pageBytes}-byte pages is readable and passes its checks`, async (t) => {
     const directory = await temporaryDirectory(t);
     const path = await createFile(directory, pageBytes);
-    const home = createLmdbHome(directory);
+    const home = createLmdbLocation(directory);
     const map = await home.open();
     map.put(Table.Keys, keyOf(0), Buffer.from('x'));
     await map.flush();
@@ -72,6 +72,6 @@ t.test('a corrupt page size fails the open with an error', async (t) => {
     const bytes = Buffer.from(sound);
     bytes.writeUInt32LE(pageBytes, page * 4_096 + PAGE_BYTES_OFFSET);
     writeFileSync(path, bytes);
-    await t.rejects(createLmdbHome(directory).open(), { name: 'StoreError', message });
+    await t.rejects(createLmdbLocation(directory).open(), { name: 'StoreError', message });
   }
 });

@@ -7,7 +7,7 @@ import { Table } from '../../../include/kvstore.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
 import { NO_RETRY } from '../../../src/kvstore/lmdb/preallocate.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
@@ -60,7 +60,7 @@ t.test('no transaction grows the file beyond its preallocated size', async (t) =
 t.test('a flush waits for disk space while the store keeps serving', async (t) => {
   const directory = await temporaryDirectory(t);
   let again = (): void => {};
-  const home = createLmdbHome(directory, async (attempt) => {
+  const home = createLmdbLocation(directory, async (attempt) => {
     // The disk is full once.
     await new Promise<void>((resolve) => {
       again = resolve;
@@ -81,13 +81,13 @@ t.test('a flush waits for disk space while the store keeps serving', async (t) =
   const closed = store.close();
   again();
   await closed;
-  const next = await openStore(createLmdbHome(directory));
+  const next = await openStore(createLmdbLocation(directory));
   t.match(next.range(rangeOf('a', 'c')), { count: 2 });
   await next.close();
 });
 
 t.test('on a full disk, a flush that may not wait fails before LMDB writes', async (t) => {
-  const home = createLmdbHome(await temporaryDirectory(t), async () => {
+  const home = createLmdbLocation(await temporaryDirectory(t), async () => {
     throw noRoom();
   });
   const store = await openStore(home);
@@ -104,7 +104,7 @@ t.test('on a real full disk, a flush waits until space has been freed', needsMou
   t.teardown(() => leavings.putAway());
   const disk = new SmallDisk(place, 32, leavings);
   let attempts = 0;
-  const home = createLmdbHome(place, async (attempt) => {
+  const home = createLmdbLocation(place, async (attempt) => {
     for (;;) {
       attempts += 1;
       if (attempts === 3) disk.clear();
@@ -122,7 +122,7 @@ t.test('on a real full disk, a flush waits until space has been freed', needsMou
   await store.flush();
   t.equal(attempts, 3);
   await store.close();
-  const next = await openStore(createLmdbHome(place));
+  const next = await openStore(createLmdbLocation(place));
   t.match(next.range(rangeOf('a')), { count: 1 });
   await next.close();
 });
@@ -135,7 +135,7 @@ t.test(
     const leavings = new Cleanup();
     t.teardown(() => leavings.putAway());
     const disk = new SmallDisk(place, 32, leavings);
-    const home = createLmdbHome(place);
+    const home = createLmdbLocation(place);
     const store = await openStore(home);
     await store.close();
     // The directories are there, and not a byte for what comes into them.

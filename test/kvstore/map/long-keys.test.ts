@@ -5,7 +5,7 @@ import t from 'tap';
 import { type ByteMap, SCRUB_BEGIN, type ScrubPosition, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { PIECE_BYTES, WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { flipAll } from '../lmdb/bit-rot.ts';
@@ -67,7 +67,7 @@ t.test('a scan and a scrub detect a bit flip in a long key or its value', async 
   key.write('precious', 2_500);
   for (const bytes of ['precious', 'a value']) {
     const directory = await temporaryDirectory(t);
-    const home = createLmdbHome(directory);
+    const home = createLmdbLocation(directory);
     let map = await home.open();
     map.put(Table.Keys, key, Buffer.from('a value'));
     await map.flush();

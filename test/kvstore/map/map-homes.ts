@@ -4,8 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { StoreLocation } from '../../../include/kvstore.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 
 /** Something that can be asked to clean up after a test. */
 type Test = { readonly teardown: (run: () => Promise<void>) => void };
@@ -22,6 +22,6 @@ export const HOMES: readonly {
   readonly name: string;
   readonly create: (test: Test) => Promise<StoreLocation>;
 }[] = [
-  { name: 'lmdb', create: async (test) => createLmdbHome(await temporaryDirectory(test)) },
-  { name: 'memory', create: async () => createMemoryHome() },
+  { name: 'lmdb', create: async (test) => createLmdbLocation(await temporaryDirectory(test)) },
+  { name: 'memory', create: async () => createMemoryLocation() },
 ];

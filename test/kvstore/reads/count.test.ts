@@ -6,7 +6,7 @@ import { createRandom } from '../../../src/base/random.ts';
 import { CountCache } from '../../../src/kvstore/state/count-cache.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf, rangeOf } from '../store-requests.ts';
 
 const KEYS = 1_000;
@@ -14,7 +14,7 @@ const KEYS = 1_000;
 const keyOf = (number: number): string => `k${String(number).padStart(4, '0')}`;
 
 async function createFilled(): Promise<Store> {
-  const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, readVisitsMax: 10 });
+  const store = await openStore(createMemoryLocation(), { ...STORE_LIMITS, readVisitsMax: 10 });
   for (let number = 0; number < KEYS; number += 1) store.put(putOf(keyOf(number), 'v'));
   return store;
 }

@@ -13,7 +13,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, rangeOp, showRange, showTxn, txnOf } from '../store-requests.ts';
 import { account } from '../watch/watched-store.ts';
@@ -118,7 +118,7 @@ for (const home of HOMES) {
 }
 
 t.test('a read-only transaction sees one revision in all its ranges', async (t) => {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   for (let count = 0; count < 50; count += 1) {
     store.put(putOf(keyOf(count), 'old'));
     account(store);
@@ -140,7 +140,7 @@ t.test('a read-only transaction sees one revision in all its ranges', async (t) 
 });
 
 t.test('a short read completes in its first step', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   store.put(putOf('a', '1'));
   account(store);
   t.match(store.beginRange(rangeOf('a')), { count: 1 });
@@ -151,7 +151,7 @@ t.test('a short read completes in its first step', async (t) => {
 });
 
 t.test('a stepwise read fails with ReplyTooLarge once it exceeds its size limit', async (t) => {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   for (let count = 0; count < 50; count += 1) {
     store.put(putOf(keyOf(count), 'v'.repeat(100)));
     account(store);

@@ -10,7 +10,7 @@ import {
   type StoreLocation,
 } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, showError } from '../store-requests.ts';
 
@@ -71,7 +71,7 @@ for (const home of HOMES) {
 /** A home whose map counts the pairs that it hands out. */
 function countingHome(): { home: StoreLocation; take: () => number } {
   let visits = 0;
-  const memory = createMemoryHome();
+  const memory = createMemoryLocation();
   const counting = (map: ByteMap): ByteMap => ({
     ...map,
     get: (table, key) => {
@@ -128,7 +128,7 @@ t.test('an uncounted page visits few more keys than it returns, at any revision'
 });
 
 t.test('consecutive pages add up to the whole range', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   for (let count = 0; count < 500; count += 1) put(store, `k${count}`, 'v'.repeat(count % 50));
   const revision = store.revision();
   for (let count = 0; count < 500; count += 3) {
@@ -151,7 +151,7 @@ t.test('consecutive pages add up to the whole range', async (t) => {
 });
 
 t.test('changes to other keys add no steps to a page at an old revision', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   for (let count = 0; count < 5_000; count += 1) put(store, `leases/${count}`, '');
   for (const key of ['pods/a', 'pods/b', 'pods/c']) put(store, key, '');
   const revision = store.revision();

@@ -18,7 +18,7 @@ import { createRandom, type Random } from '../../../src/base/random.ts';
 import { filteredParts } from '../../../src/kvstore/auth/check-access.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { addUser, change, entry, SECRET, userNow } from '../auth/auth-requests.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
@@ -35,7 +35,7 @@ const drawKey = (random: Random): string => keyOf(random.below(KEYS));
 
 /** A store with a past, and somebody who may read some of its keys. */
 async function drawStore(random: Random): Promise<{ store: Store; ann: Identity }> {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   for (let count = 0; count < 2 * KEYS; count += 1) {
     const key = drawKey(random);
     const value = `v${random.below(99)}`.repeat(random.below(20));

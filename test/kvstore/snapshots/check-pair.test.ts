@@ -7,7 +7,7 @@ import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 import { isValidPair } from '../../../src/kvstore/snapshots/check-pair.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { applyRandomCommands } from '../../fuzz/random-store.ts';
 
 type Pair = readonly [key: Buffer, value: Buffer];
@@ -17,7 +17,7 @@ const ALL = new Map<Table, Pair[]>(Object.values(Table).map((table) => [table, [
 for (let seed = 1; seed <= 20; seed += 1) await addPairs(seed);
 
 async function addPairs(seed: number): Promise<void> {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await openStore(home);
   applyRandomCommands(store, createRandom(seed), 400);
   await store.close();

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 import { account } from '../watch/watched-store.ts';
@@ -82,7 +82,7 @@ for (const { name, create } of HOMES) {
 }
 
 t.test('concurrent writes do not change the hash at a revision', async (t) => {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   fill(store, 7);
   const before = hash(store) as HashResult;
   let number = 0;
@@ -96,7 +96,7 @@ t.test('concurrent writes do not change the hash at a revision', async (t) => {
 });
 
 t.test('a compaction during hashing restarts the hash', async (t) => {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   fill(store, 9);
   const revision = store.revision();
   let turns = 0;
@@ -109,7 +109,7 @@ t.test('a compaction during hashing restarts the hash', async (t) => {
 });
 
 t.test('hashing a compacted or future revision is rejected', async (t) => {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   for (let number = 0; number < 9; number += 1) put(store, 'a', String(number));
   compact(store, 5);
   t.equal(hash(store, 5), ErrorCode.Compacted);
@@ -124,7 +124,7 @@ t.test('hashing a compacted or future revision is rejected', async (t) => {
 });
 
 t.test('hashing fails if its revision is compacted meanwhile', async (t) => {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   fill(store, 11);
   const revision = store.revision();
   const result = hash(store, revision, () => {
@@ -135,7 +135,7 @@ t.test('hashing fails if its revision is compacted meanwhile', async (t) => {
 });
 
 t.test('a hash waits for the sweep, as a physical compaction does', async (t) => {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   for (let count = 0; count < 30; count += 1) put(store, 'k', `v${count}`);
   compact(store, 10);
   t.notOk(store.isCompactionAwaited());

@@ -3,10 +3,10 @@
 import t from 'tap';
 import type { StoreLocation } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 
 t.test('the next import is created only after the previous one is discarded', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const steps: string[] = [];
   const slow: StoreLocation = {
     ...home,

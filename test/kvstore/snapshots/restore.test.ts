@@ -10,14 +10,14 @@ import {
 } from '../../../src/kvstore/snapshots/restore.ts';
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 const OLD = { voters: [0, 1, 2], outgoing: [], learners: [] };
 const NEW = { voters: [7], outgoing: [], learners: [] };
 
 async function createSource(): Promise<Store> {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const account = (): void =>
     store.setApplied({ index: store.applied().index + 1, term: 4, configuration: OLD });
   for (let count = 0; count < 40; count += 1) {
@@ -90,13 +90,13 @@ function isRefused(stream: Buffer): boolean {
 t.test('a restored store has the same data and the new membership', async (t) => {
   const source = await createSource();
   const stream = await streamOf(source);
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const changes = { configuration: NEW, bumpRevision: 0, marksCompacted: false };
   const { hash } = summarize(stream);
   await restoreStore(home, fillFromSnapshot(cut(stream, 50), hash), changes);
   const other = fillFromSnapshot(cut(stream, 50), hash + 1);
   await t.rejects(
-    restoreStore(createMemoryHome(), other, changes),
+    restoreStore(createMemoryLocation(), other, changes),
     /the snapshot has hash \d+; check/,
   );
 
@@ -118,7 +118,7 @@ t.test('a restore drops the alarms of the old cluster', async (t) => {
     source.setApplied({ index: source.applied().index + 1, term: 4, configuration: OLD });
   }
   t.equal(source.alarms().length, 2);
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const changes = { configuration: OLD, bumpRevision: 0, marksCompacted: false };
   await restoreStore(home, fillOf(await streamOf(source)), changes);
   t.strictSame((await openStore(home)).alarms(), []);
@@ -126,7 +126,7 @@ t.test('a restore drops the alarms of the old cluster', async (t) => {
 
 t.test('after a revision bump, writes continue above the bumped revision', async (t) => {
   const stream = await streamOf(await createSource());
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const changes = { configuration: NEW, bumpRevision: 1_000, marksCompacted: true };
   t.match(await restoreStore(home, fillOf(stream), changes), { revision: 1_043 });
 

@@ -7,13 +7,13 @@ import t from 'tap';
 import { type ByteMap, SNAPSHOT_CHUNK_BYTES, type Store, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { loadState, saveState } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES, temporaryDirectory } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
@@ -145,14 +145,14 @@ for (const home of HOMES) {
 }
 
 t.test('a snapshot may be split into chunks at any byte', async (t) => {
-  const source = await openStore(createMemoryHome());
+  const source = await openStore(createMemoryLocation());
   for (let count = 0; count < 5; count += 1) {
     source.put(putOf(`k${count}`, 'v'.repeat(count * 3)));
     account(source);
   }
   const bytes = Buffer.concat(await readAll(source));
   for (let chunkBytes = 1; chunkBytes <= 70; chunkBytes += 1) {
-    const target = await openStore(createMemoryHome());
+    const target = await openStore(createMemoryLocation());
     const writer = await target.importSnapshot();
     for (let offset = 0; offset < bytes.length; offset += chunkBytes) {
       await writer.write(Buffer.from(bytes.subarray(offset, offset + chunkBytes)));
@@ -165,14 +165,14 @@ t.test('a snapshot may be split into chunks at any byte', async (t) => {
 });
 
 t.test('a corrupt or truncated snapshot is always rejected', async (t) => {
-  const source = await openStore(createMemoryHome());
+  const source = await openStore(createMemoryLocation());
   for (let count = 0; count < 5; count += 1) {
     source.put(putOf(`k${count}`, 'value'));
     account(source);
   }
   const bytes = Buffer.concat(await readAll(source));
   const take = async (damaged: Buffer) => {
-    const target = await openStore(createMemoryHome());
+    const target = await openStore(createMemoryLocation());
     const writer = await target.importSnapshot();
     await writer.write(damaged);
     await writer.finish();
@@ -190,7 +190,7 @@ t.test('a corrupt or truncated snapshot is always rejected', async (t) => {
 });
 
 t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
-  const target = await openStore(createMemoryHome());
+  const target = await openStore(createMemoryLocation());
   const writer = await target.importSnapshot();
   const pairs = ['b', 'a'].map((key) =>
     Buffer.concat([Buffer.of(Table.Sessions, 0, 1, 0, 0, 0, 0), Buffer.from(key)]),
@@ -204,7 +204,7 @@ t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
 
 /** A store at revision 8, whose state says 5. */
 async function behindItself(spoil: (map: ByteMap) => void = () => {}): Promise<Store> {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await openStore(home);
   for (const key of ['x', 'x', 'x', 'x', 'k', 'x', 'k']) {
     store.put(putOf(key, 'v'));
@@ -240,7 +240,7 @@ for (const [where, spoil] of Object.entries(LATER)) {
   t.test(`a snapshot whose ${where} are newer than its state is rejected`, async (t) => {
     const source = await behindItself(spoil);
     const bytes = Buffer.concat(await readAll(source));
-    const target = await openStore(createMemoryHome());
+    const target = await openStore(createMemoryLocation());
     const writer = await target.importSnapshot();
     await writer.write(Buffer.from(bytes));
     await t.rejects(
@@ -263,8 +263,8 @@ t.test('writing a revision older than the newest of its key fails an assertion',
 });
 
 t.test('the snapshot of an empty store can be installed', async (t) => {
-  const source = await openStore(createMemoryHome());
-  const target = await openStore(createMemoryHome());
+  const source = await openStore(createMemoryLocation());
+  const target = await openStore(createMemoryLocation());
   const writer = await target.importSnapshot();
   for (const chunk of await readAll(source)) await writer.write(chunk);
   t.equal((await writer.finish()).index, 0);
@@ -273,9 +273,9 @@ t.test('the snapshot of an empty store can be installed', async (t) => {
 });
 
 t.test('installing a snapshot closes the open snapshot readers', async (t) => {
-  const source = await openStore(createMemoryHome());
+  const source = await openStore(createMemoryLocation());
   fill(source);
-  const target = await openStore(createLmdbHome(await temporaryDirectory(t)));
+  const target = await openStore(createLmdbLocation(await temporaryDirectory(t)));
   const reader = await target.exportSnapshot();
   const writer = await target.importSnapshot();
   for (const chunk of await readAll(source)) await writer.write(chunk);
@@ -287,10 +287,10 @@ t.test('installing a snapshot closes the open snapshot readers', async (t) => {
 });
 
 t.test('a store that is closed during a snapshot install keeps the snapshot', async (t) => {
-  const source = await openStore(createMemoryHome());
+  const source = await openStore(createMemoryLocation());
   fill(source);
   const directory = await temporaryDirectory(t);
-  const target = await openStore(createLmdbHome(directory));
+  const target = await openStore(createLmdbLocation(directory));
   const writer = await target.importSnapshot();
   for (const chunk of await readAll(source)) await writer.write(chunk);
   await writer.finish();
@@ -299,16 +299,16 @@ t.test('a store that is closed during a snapshot install keeps the snapshot', as
   await nextTurn(); // Its old map is closed.
   await target.close();
   await installed;
-  const again = await openStore(createLmdbHome(directory));
+  const again = await openStore(createLmdbLocation(directory));
   t.equal(again.hash(), source.hash());
   await again.close();
 });
 
 t.test('installing a snapshot removes the incoming directory', async (t) => {
   const directory = await temporaryDirectory(t);
-  const target = await openStore(createLmdbHome(directory));
+  const target = await openStore(createLmdbLocation(directory));
   const writer = await target.importSnapshot();
-  const source = await openStore(createMemoryHome());
+  const source = await openStore(createMemoryLocation());
   fill(source);
   for (const chunk of await readAll(source)) await writer.write(chunk);
   await writer.finish();

@@ -5,7 +5,7 @@ import { StoreError, Table } from '../../../include/kvstore.ts';
 import { decodeDeletions, encodeDeletions } from '../../../src/kvstore/records/deletion.ts';
 import { loadState, STORE_LIMITS, saveState } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 
 const STATE_KEY = Buffer.from('state');
@@ -41,7 +41,7 @@ t.test('a deletion count that exceeds the data is rejected', async (t) => {
 });
 
 t.test('a state record that is truncated at any byte is rejected', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await openStore(home);
   store.put(putOf('a', '1'));
   const configuration = { voters: [0], outgoing: [], learners: [] };
@@ -61,7 +61,7 @@ t.test('a state record that is truncated at any byte is rejected', async (t) => 
 });
 
 t.test('a deletion in progress that is newer than the state is rejected', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await openStore(home, { ...STORE_LIMITS, deleteAtOnceKeysMax: 1 });
   const configuration = { voters: [0], outgoing: [], learners: [] };
   for (const key of ['a', 'b', 'c']) store.put(putOf(key, '1'));
@@ -78,7 +78,7 @@ t.test('a deletion in progress that is newer than the state is rejected', async 
 });
 
 t.test('a session record that is truncated at any byte is rejected', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await openStore(home);
   const configuration = { voters: [0], outgoing: [], learners: [] };
   store.sessionOpen({ ttlSeconds: 60 });
@@ -109,14 +109,14 @@ t.test('a session record that is truncated at any byte is rejected', async (t) =
 });
 
 t.test('a truncated alarms record is rejected', async (t) => {
-  const map = await createMemoryHome().open();
+  const map = await createMemoryLocation().open();
   map.put(Table.Meta, Buffer.from('alarms'), Buffer.alloc(4));
   t.throws(() => loadState(map, 'of the test'), StoreError);
   await map.close();
 });
 
 t.test('a state with an out-of-range counter is rejected', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await openStore(home);
   store.put(putOf('a', '1'));
   store.sessionOpen({ ttlSeconds: 60 });

@@ -13,14 +13,14 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { timeAt, treeGet, treePut } from './tree-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const MIB = 'm'.repeat(1024 * 1024);
 
 async function open(limits: Partial<StoreLimits> = {}) {
-  const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, ...limits });
+  const store = await openStore(createMemoryLocation(), { ...STORE_LIMITS, ...limits });
   const write = (request: V2WriteRequest) => {
     const result = store.v2.write(request);
     account(store);

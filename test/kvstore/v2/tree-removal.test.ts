@@ -5,7 +5,7 @@ import { type Store, V2_STEPPED_REMOVAL_VERSION } from '../../../include/kvstore
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { eventText } from '../../../src/sim/checks/tree-model.ts';
-import { createMemoryHome, type MemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation, type MemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { account } from '../watch/watched-store.ts';
 import { timeAt, treeDelete, treePut } from './tree-requests.ts';
 
@@ -19,7 +19,7 @@ const REMOVALS: Record<string, (store: Store) => unknown> = {
 
 /** Opens a store with three levels below /d, whose nodes expire before it, after it or never. */
 async function openFilled(
-  home: MemoryHome,
+  home: MemoryLocation,
   limits = STEPPED,
   version = V2_STEPPED_REMOVAL_VERSION,
 ): Promise<Store> {
@@ -62,8 +62,8 @@ function waitAtPaths({ v2 }: Store): string[] {
 
 for (const [name, remove] of Object.entries(REMOVALS)) {
   t.test(`a stepped ${name} has the same response, events and records`, async (t) => {
-    const whole = await openFilled(createMemoryHome(), STORE_LIMITS);
-    const stepped = await openFilled(createMemoryHome());
+    const whole = await openFilled(createMemoryLocation(), STORE_LIMITS);
+    const stepped = await openFilled(createMemoryLocation());
     const [expected, answers] = [waitAtPaths(whole), waitAtPaths(stepped)];
     t.strictSame(remove(stepped), remove(whole));
     for (const store of [whole, stepped]) account(store);
@@ -76,8 +76,8 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
   });
 
   t.test(`the ${name} continues after a restart at every step`, async (t) => {
-    const whole = await openFilled(createMemoryHome(), STORE_LIMITS);
-    const home = createMemoryHome();
+    const whole = await openFilled(createMemoryLocation(), STORE_LIMITS);
+    const home = createMemoryLocation();
     let store = await openFilled(home);
     for (const each of [whole, store]) {
       remove(each);
@@ -94,7 +94,7 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
   t.test(`a hash never covers half of the ${name}`, async (t) => {
     const hashes: number[] = [];
     for (const limits of [STEPPED, STORE_LIMITS]) {
-      const store = await openFilled(createMemoryHome(), limits);
+      const store = await openFilled(createMemoryLocation(), limits);
       remove(store);
       account(store);
       hashes.push(store.hash());
@@ -103,7 +103,7 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
   });
 
   t.test(`with members of 0.2, the ${name} stores no progress`, async (t) => {
-    const store = await openFilled(createMemoryHome(), STEPPED, V2_STEPPED_REMOVAL_VERSION - 1);
+    const store = await openFilled(createMemoryLocation(), STEPPED, V2_STEPPED_REMOVAL_VERSION - 1);
     remove(store);
     t.notOk(store.v2.isRemoving());
   });
@@ -111,7 +111,7 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
 
 t.test('an expiry of large values takes more steps than one of small values', async (t) => {
   for (const valueBytes of [1, 20_000]) {
-    const store = await openStore(createMemoryHome(), STEPPED);
+    const store = await openStore(createMemoryLocation(), STEPPED);
     store.raiseClusterVersion(V2_STEPPED_REMOVAL_VERSION);
     const value = 'v'.repeat(valueBytes);
     for (const path of ['/a', '/b']) store.v2.write(treePut(path, value, { ttlSeconds: 1 }));

@@ -8,7 +8,7 @@ import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { eventText, nodeText } from '../../../src/sim/checks/tree-model.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { putOf } from '../store-requests.ts';
 import { timeAt, treeDelete, treeGet, treePut } from './tree-requests.ts';
 
@@ -26,7 +26,7 @@ function entry<T>(store: Store, apply: () => T): T {
 }
 
 async function createSource(): Promise<Store> {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   entry(store, () => store.v2.write(treePut('/app/a', '1')));
   entry(store, () => store.v2.write(treePut('/app/b', '2', { ttlSeconds: 5, time: timeAt(100) })));
   entry(store, () => store.v2.write(treePut('/gone', '3', { time: timeAt(200) })));
@@ -55,7 +55,7 @@ function show({ v2 }: Store): string[] {
 
 t.test('a snapshot carries the v2 tree, its events and its time', async (t) => {
   const source = await createSource();
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const told: unknown[] = [];
   const request = { path: '/app', isRecursive: true, eventsMax: 1 };
   store.v2.wait({ ...request, fromIndex: 2 }, { onResponse: (answer) => told.push(answer) });
@@ -74,11 +74,11 @@ t.test('a snapshot carries the v2 tree, its events and its time', async (t) => {
 });
 
 t.test('a wait for an event that a snapshot lacks ends with WatcherCleared', async (t) => {
-  const source = await openStore(createMemoryHome(), undefined);
+  const source = await openStore(createMemoryLocation(), undefined);
   for (let count = 0; count < 10_002; count += 1) {
     entry(source, () => source.v2.write(treePut('/a', `${count}`)));
   }
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const told: unknown[] = [];
   const request = { path: '/a', isRecursive: false, eventsMax: 1, fromIndex: 1 };
   store.v2.wait(request, { onResponse: (answer) => told.push(answer) });
@@ -92,7 +92,7 @@ t.test('a wait for an event that a snapshot lacks ends with WatcherCleared', asy
 t.test('a restored store keeps the v2 tree and its latest time', async (t) => {
   const source = await createSource();
   const chunks = await streamOf(source);
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const changes = { configuration: CONFIGURATION, bumpRevision: 0, marksCompacted: true };
   const summary = new SnapshotSummary();
   for (const chunk of chunks) summary.write(chunk);
@@ -136,8 +136,8 @@ t.test('a v3 compaction does not change the v2 tree or its events', async (t) =>
 t.test('members have the same events, whenever they flush and restart', async (t) => {
   const limits = { ...STORE_LIMITS, v2HistoryEventsMax: 60, v2HistoryBytesMax: 150_000 };
   const random = createRandom(5);
-  const home = createMemoryHome();
-  const calm = await openStore(createMemoryHome(), limits);
+  const home = createMemoryLocation();
+  const calm = await openStore(createMemoryLocation(), limits);
   let restless = await openStore(home, limits);
   const made: string[] = [];
   for (let index = 1; index <= 600; index += 1) {

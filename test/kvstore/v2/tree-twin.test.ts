@@ -13,7 +13,7 @@ import { scanLevel } from '../../../src/kvstore/state/v2-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { toResponseNode } from '../../../src/kvstore/v2/tree.ts';
 import { eventText, nodeText, TreeModel } from '../../../src/sim/checks/tree-model.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { randomTreeWrite, timeAt } from './tree-requests.ts';
 
 const SEQUENCES = Number(process.env.SEQUENCES ?? 150);
@@ -26,7 +26,7 @@ t.test('the v2 tree matches a model of etcd after random writes', async (t) => {
 
   async function runSequence(seed: number): Promise<void> {
     const random = createRandom(seed);
-    const home = createMemoryHome();
+    const home = createMemoryLocation();
     const limits = { ...STORE_LIMITS, v2HistoryEventsMax: 10 };
     let store = await openStore(home, limits);
     const model = new TreeModel();

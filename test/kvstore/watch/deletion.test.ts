@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import type { Store, WatchStream } from '../../../include/kvstore.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, delOp, putOf, putOp, txnOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
 import { account, catchUp } from './watched-store.ts';
@@ -23,7 +23,7 @@ type Stage = {
 
 /** A store with a1, b1 to b4 and c1 at revisions 2 to 7; b1, b2 and b4 hang on a lease. */
 async function createStage(t: Test): Promise<Stage> {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   t.teardown(() => store.close());
   const listener = new Listener();
   const stream = store.watches.open(listener.sink);

@@ -16,7 +16,7 @@ import { createRandom, type Random } from '../../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { isBlockedByDeletion } from '../../../src/node/state-machine/blocked-by-deletion.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 import { HistoryModel, WatchModel } from './watch-model.ts';
@@ -272,7 +272,7 @@ for (const home of HOMES) {
       const random = createRandom(seed);
       const shape = drawShape(random);
       const store = await openStore(await home.create(t), shape.limits);
-      const ahead = await openStore(createMemoryHome(), shape.limits);
+      const ahead = await openStore(createMemoryLocation(), shape.limits);
       const run = new Run(random, shape, store, ahead);
       const steps = shape.valueBytes > 0 ? 150 : 600;
       for (let step = 0; step < steps && run.fault === undefined; step += 1) await run.step();

@@ -5,7 +5,7 @@ import { OpKind, STREAM_WATCHES_MAX, WATCH_BYTES } from '../../../include/kvstor
 import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
 import { apply, applyTogether, catchUp, openWatched, write } from './watched-store.ts';
@@ -172,7 +172,7 @@ t.test('a stream can have at most STREAM_WATCHES_MAX watches', async (t) => {
 
 t.test('the watches of all streams share one memory limit', async (t) => {
   const watchesBytesMax = 3 * (WATCH_BYTES + 100);
-  const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, watchesBytesMax });
+  const store = await openStore(createMemoryLocation(), { ...STORE_LIMITS, watchesBytesMax });
   const [first, second] = [0, 1].map(() => store.watches.open(new Listener().sink));
   const request = watchOf('k'.repeat(60), 'l'.repeat(40));
   t.equal(first!.create(1, request), 0);

@@ -2,7 +2,7 @@
 
 import type { Store, TxnOp, WatchStream } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 import { Listener } from './watch-requests.ts';
 
@@ -58,7 +58,7 @@ export async function openWatched(...lines: readonly string[]): Promise<{
   readonly listener: Listener;
   readonly stream: WatchStream;
 }> {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const listener = new Listener();
   const stream = store.watches.open(listener.sink);
   write(store, ...lines);

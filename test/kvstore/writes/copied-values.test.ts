@@ -5,13 +5,13 @@ import { COPIED_BYTES_VERSION, type Store } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { putOf, putOp, rangeOp, txnOf, txnOp } from '../store-requests.ts';
 
 const LIMITS = { ...STORE_LIMITS, txnCopiedBytesMax: 200, deleteAtOnceKeysMax: 1 };
 
 async function openFilled(version: number): Promise<Store> {
-  const store = await openStore(createMemoryHome(), LIMITS);
+  const store = await openStore(createMemoryLocation(), LIMITS);
   store.raiseClusterVersion(version);
   for (const key of ['a', 'b']) store.put(putOf(key, 'v'.repeat(100)));
   store.put(putOf('c', 'v'));

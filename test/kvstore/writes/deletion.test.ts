@@ -14,7 +14,7 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import {
   compareOf,
   deleteOf,
@@ -53,8 +53,8 @@ class Pair {
 
   static async open(t: Test): Promise<Pair> {
     const pair = new Pair(
-      await openStore(createMemoryHome(), SMALL),
-      await openStore(createMemoryHome(), STORE_LIMITS),
+      await openStore(createMemoryLocation(), SMALL),
+      await openStore(createMemoryLocation(), STORE_LIMITS),
     );
     t.teardown(async () => {
       await pair.steps.close();
@@ -147,7 +147,7 @@ t.test('a compaction sweep waits for a deletion in progress', async (t) => {
 });
 
 t.test('a write to the keys of a deletion in progress must wait for it', async (t) => {
-  const store = await openStore(createMemoryHome(), SMALL);
+  const store = await openStore(createMemoryLocation(), SMALL);
   t.teardown(() => store.close());
   for (const entry of [grant(1n), grant(2n), grant(3n), ...KEYS, put('x1', 3n)]) {
     entry(store);
@@ -195,7 +195,7 @@ t.test('a write to the keys of a deletion in progress must wait for it', async (
 });
 
 t.test('the response is available once the deletion has ended', async (t) => {
-  const store = await openStore(createMemoryHome(), SMALL);
+  const store = await openStore(createMemoryLocation(), SMALL);
   t.teardown(() => store.close());
   for (const key of ['a', 'b', 'c']) {
     put(key)(store);
@@ -214,7 +214,7 @@ t.test('the response is available once the deletion has ended', async (t) => {
 });
 
 t.test('previous pairs that exceed the response limit are dropped', async (t) => {
-  const store = await openStore(createMemoryHome(), SMALL);
+  const store = await openStore(createMemoryLocation(), SMALL);
   t.teardown(() => store.close());
   const value = 'v'.repeat(1_500_000);
   const count = Math.ceil(DELETE_RESULT_BYTES_MAX / value.length);
@@ -231,7 +231,7 @@ t.test('previous pairs that exceed the response limit are dropped', async (t) =>
 });
 
 t.test('a session caches a deletion as in progress, and then caches its result', async (t) => {
-  const store = await openStore(createMemoryHome(), SMALL);
+  const store = await openStore(createMemoryLocation(), SMALL);
   t.teardown(() => store.close());
   store.sessionOpen({ ttlSeconds: 60 });
   account(store);
@@ -286,7 +286,7 @@ t.test('a deletion is stepwise only above DELETE_AT_ONCE_KEYS_MAX keys', async (
     [DELETE_AT_ONCE_KEYS_MAX, 0],
     [DELETE_AT_ONCE_KEYS_MAX + 1, 1],
   ] as const) {
-    const store = await openStore(createMemoryHome());
+    const store = await openStore(createMemoryLocation());
     for (let number = 0; number < count; number += 1) {
       put(`k${number}`)(store);
       account(store);

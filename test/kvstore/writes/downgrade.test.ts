@@ -13,7 +13,7 @@ import { protocolVersionOf } from '../../../include/release.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { SnapshotPairs } from '../../../src/kvstore/snapshots/pairs.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, putOf, showAnswer } from '../store-requests.ts';
 import { treeDelete, treePut } from '../v2/tree-requests.ts';
 
@@ -46,7 +46,7 @@ async function pairsOf(store: Store): Promise<[Table, string, number][]> {
 }
 
 async function openNewest(): Promise<Store> {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
   return store;
 }
@@ -103,7 +103,7 @@ async function installSnapshotOf(source: Store, target: Store): Promise<void> {
 
 t.test('a member that catches up from snapshots follows the state of a downgrade', async (t) => {
   const leader = await openNewest();
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   let follower = await openStore(home);
   await installSnapshotOf(leader, follower);
   t.notOk(follower.isDowngrading(), 'before the downgrade');
@@ -125,7 +125,7 @@ t.test('a member that catches up from snapshots follows the state of a downgrade
 });
 
 t.test('oversized keys and pairs block a downgrade until they are compacted away', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   let store = await openStore(home);
   apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
   const put = (key: string, value = '') => apply(store, () => store.put(putOf(key, value)));
@@ -175,7 +175,7 @@ t.test('oversized keys and pairs block a downgrade until they are compacted away
 });
 
 t.test('a write that is retried after a downgrade gets its original response', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const store = await openStore(home);
   apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
   apply(store, () => store.sessionOpen({ ttlSeconds: 60 }));

@@ -13,7 +13,7 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import {
   compareOf,
   deleteOf,
@@ -43,7 +43,7 @@ async function filled(
   limits: StoreLimits,
   keyCount: number,
   value = 'v',
-  home = createMemoryHome(),
+  home = createMemoryLocation(),
 ): Promise<Store> {
   const store = await openStore(home, limits);
   t.teardown(() => store.close());
@@ -117,7 +117,7 @@ t.test('a range compare takes many steps, during which the store is unchanged', 
 
 t.test('the deletions of a transaction continue after a restart', async (t) => {
   const request = CASES['puts and ranges around a deletion']!;
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const [first, atOnce] = [await filled(t, STEPPED, 200, 'v', home), await filled(t, AT_ONCE, 200)];
   apply(first, request);
   apply(atOnce, request);

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { KEY_BYTES_MAX, type Lease, type Store } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, LEASES, putOf, rangeOf, showAnswer, showRange } from '../store-requests.ts';
 
@@ -138,7 +138,7 @@ for (const home of HOMES) {
 }
 
 t.test('applying a grant without an ID or a TTL fails an assertion', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   t.throws(() => store.leaseGrant({ id: 0n, ttlSeconds: 5 }), /lease ID is chosen/);
   t.throws(() => store.leaseGrant({ id: 1n, ttlSeconds: 0 }), /TTL is positive/);
   await store.close();

@@ -10,7 +10,7 @@ import {
 import { createRandom } from '../../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { putOf, showAnswer } from '../store-requests.ts';
 
@@ -62,7 +62,7 @@ async function begin(home: StoreLocation, count: number, limits = LIMITS) {
 
 /** The state of a store, in another one. */
 async function copy(store: Store): Promise<Store> {
-  const other = await openStore(createMemoryHome(), LIMITS);
+  const other = await openStore(createMemoryLocation(), LIMITS);
   const reader = await store.exportSnapshot();
   const writer = await other.importSnapshot();
   for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
@@ -107,7 +107,7 @@ for (const home of HOMES) {
 }
 
 t.test('acknowledging responses frees cache space', async (t) => {
-  const { store, sessions } = await begin(createMemoryHome(), 1);
+  const { store, sessions } = await begin(createMemoryLocation(), 1);
   const [a = 0] = sessions;
   raise(store);
   const answers = [1, 2, 3, 4, 5].map((sequence) => write(store, a, sequence, sequence - 2));
@@ -118,7 +118,7 @@ t.test('acknowledging responses frees cache space', async (t) => {
 });
 
 t.test('no response is evicted until the cluster version supports the limit', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const { store: first, sessions } = await begin(home, 2);
   const [a = 0, b = 0] = sessions;
   const answers = [b, a, b, a, b].map((session, slot) => write(first, session, slot + 1));
@@ -152,7 +152,7 @@ t.test('no response is evicted until the cluster version supports the limit', as
 });
 
 t.test('above the response count limit, the session with the oldest response ends', async (t) => {
-  const { store, sessions } = await begin(createMemoryHome(), 3);
+  const { store, sessions } = await begin(createMemoryLocation(), 3);
   const [a = 0, b = 0, c = 0] = sessions;
   raise(store);
   for (let sequence = 1; sequence <= 6; sequence += 1) write(store, b, sequence);
@@ -171,7 +171,7 @@ t.test('above the response count limit, the session with the oldest response end
 });
 
 t.test('ending a session drops its cached responses', async (t) => {
-  const { store, sessions } = await begin(createMemoryHome(), 2);
+  const { store, sessions } = await begin(createMemoryLocation(), 2);
   const [a = 0, b = 0] = sessions;
   write(store, a, 1);
   write(store, b, 1);
@@ -188,9 +188,9 @@ t.test('ending a session drops its cached responses', async (t) => {
 t.test('members evict the same responses, however often each restarts', async (t) => {
   for (let seed = 1; seed <= 60; seed += 1) {
     const random = createRandom(seed);
-    const home = createMemoryHome();
+    const home = createMemoryLocation();
     let { store } = await begin(home, 3);
-    const steady = (await begin(createMemoryHome(), 3)).store;
+    const steady = (await begin(createMemoryLocation(), 3)).store;
     const boundAt = random.below(40);
     for (let step = 0; step < 120; step += 1) {
       const session = 2 + random.below(3);

@@ -14,7 +14,7 @@ import { createRandom } from '../../../src/base/random.ts';
 import { decodeResponse, encodeResponse } from '../../../src/kvstore/records/response.ts';
 import { CHANGED_SESSIONS_MAX } from '../../../src/kvstore/state/session-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { randomTxn } from '../random-commands.ts';
 import { deleteOf, delOp, putOf, putOp, showAnswer, txnOf } from '../store-requests.ts';
@@ -128,7 +128,7 @@ for (const home of HOMES) {
 }
 
 t.test('an error response is cached like any other', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const session = open(store);
   t.equal(put(store, session, 1, 0, '', { ignoreValue: true }), 'KeyNotFound');
   t.equal(put(store, session, 2), '{prevKv:undefined revision:2}');
@@ -137,7 +137,7 @@ t.test('an error response is cached like any other', async (t) => {
 });
 
 t.test('a retry gets the original response, for every kind of write', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const session = open(store);
   const lease = { id: -5n, ttlSeconds: 7 };
   const txn = txnOf([], [putOp('t', '1', { prevKv: true }), delOp('a', 'c', true)]);
@@ -171,7 +171,7 @@ t.test('a retry gets the original response, for every kind of write', async (t) 
 t.test('transaction responses round-trip through their encoding', async (t) => {
   for (let seed = 1; seed <= 500; seed += 1) {
     const random = createRandom(seed);
-    const store = await openStore(createMemoryHome());
+    const store = await openStore(createMemoryLocation());
     for (let count = 0; count < 5; count += 1) {
       const request = randomTxn(random, store.revision());
       const result = store.txn(request);
@@ -187,7 +187,7 @@ t.test('transaction responses round-trip through their encoding', async (t) => {
 });
 
 t.test('a response that is too large is cached only as a placeholder', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const session = open(store);
   // An answer to a put with the pair before it takes 50 bytes besides key and value.
   const largest = 'v'.repeat(SESSION_RESPONSE_BYTES_MAX - 51);
@@ -203,7 +203,7 @@ t.test('a response that is too large is cached only as a placeholder', async (t)
 });
 
 t.test('responses beyond the size limit of a session are cached as placeholders', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const session = open(store);
   const value = 'v'.repeat(SESSION_RESPONSE_BYTES_MAX - 51);
   const fit = SESSION_CACHE_BYTES_MAX / SESSION_RESPONSE_BYTES_MAX;
@@ -219,7 +219,7 @@ t.test('responses beyond the size limit of a session are cached as placeholders'
 });
 
 t.test('a write too far ahead of the acknowledged sequence number is rejected', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const session = open(store);
   t.equal(put(store, session, SESSION_RESPONSES_MAX + 1), 'SessionFull');
   t.match(put(store, session, SESSION_RESPONSES_MAX), /revision:2/);
@@ -228,7 +228,7 @@ t.test('a write too far ahead of the acknowledged sequence number is rejected', 
 });
 
 t.test('an out-of-range session TTL is clamped', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   for (const [asked, given] of [
     [0, 1],
     [-9, 1],
@@ -244,7 +244,7 @@ t.test('an out-of-range session TTL is clamped', async (t) => {
 });
 
 t.test('at most SESSIONS_MAX sessions can be open', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const configuration = { voters: [0], outgoing: [], learners: [] };
   for (let index = 1; index <= SESSIONS_MAX; index += 1) {
     store.sessionOpen({ ttlSeconds: 60 });
@@ -258,7 +258,7 @@ t.test('at most SESSIONS_MAX sessions can be open', async (t) => {
 });
 
 t.test('a busy session adds no map writes until the flush', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const session = open(store);
   const unflushed = store.unflushedBytes();
   for (let sequence = 1; sequence <= 10; sequence += 1) {
@@ -271,7 +271,7 @@ t.test('a busy session adds no map writes until the flush', async (t) => {
 });
 
 t.test('changed sessions beyond CHANGED_SESSIONS_MAX are saved before the flush', async (t) => {
-  const place = createMemoryHome();
+  const place = createMemoryLocation();
   let store = await openStore(place);
   const ended: { session: number; lastIndex: number }[] = [];
   for (let count = 1; count <= 10 * CHANGED_SESSIONS_MAX; count += 1) {

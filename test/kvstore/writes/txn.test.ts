@@ -10,7 +10,7 @@ import {
   type TxnRequest,
 } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import {
   compareOf,
   delOp,
@@ -46,7 +46,7 @@ function put(store: Store, key: string, value: string, lease = 0n): void {
 }
 
 /** A store with a=1 put twice, b=2 on lease 7, revision 4. */
-async function openFilled(home = createMemoryHome()): Promise<Store> {
+async function openFilled(home = createMemoryLocation()): Promise<Store> {
   const store = await openStore(home);
   store.leaseGrant({ id: 7n, ttlSeconds: 60 });
   account(store);
@@ -228,7 +228,7 @@ t.test('a read-only transaction is subject to the response size limit', async (t
 });
 
 t.test('a transaction whose response is too large still takes effect', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const value = 'v'.repeat(1024 * 1024);
   put(store, 'large', value);
   const reads = Array.from({ length: TXN_RESULT_BYTES_MAX / value.length }, () => rangeOp('large'));
@@ -239,7 +239,7 @@ t.test('a transaction whose response is too large still takes effect', async (t)
 });
 
 t.test('a transaction that reads a compacted revision fails alike on every member', async (t) => {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const eager = await openFilled();
   const lazy = await openFilled();
   const restarted = await openFilled(home);

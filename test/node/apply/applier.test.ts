@@ -28,7 +28,7 @@ import { Proposals } from '../../../src/node/propose/proposals.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { isBlockedByDeletion } from '../../../src/node/state-machine/blocked-by-deletion.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { delOp, putOf, putOp, rangeOp, txnOf, txnOp } from '../../kvstore/store-requests.ts';
 import { account, replace } from '../../kvstore/watch/watched-store.ts';
 
@@ -37,7 +37,7 @@ const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
 /** An applier on a store in memory, where looking at the clock takes `lookMs`. */
 async function createStage(t: Test, lookMs = 0) {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   t.teardown(() => store.close());
   const told: string[] = [];
   const replies: Reply[] = [];
@@ -225,7 +225,7 @@ t.test('a deletion retried while in progress gets the result of the first', asyn
 
 t.test('a write that a snapshot covers fails with LeaderChanged', async (t) => {
   const { applier, commit, told, store } = await createStage(t);
-  const ahead = await openStore(createMemoryHome());
+  const ahead = await openStore(createMemoryLocation());
   t.teardown(() => ahead.close());
   for (const id of [1, 2, 3]) commit(put(`k${id}`), id);
   for (let entries = 0; entries < 2; entries += 1) account(ahead);
@@ -238,7 +238,7 @@ t.test('a write that a snapshot covers fails with LeaderChanged', async (t) => {
 
 t.test('a deletion that a snapshot completes fails with LeaderChanged', async (t) => {
   const { applier, commit, told, store } = await createLargeStage(t);
-  const ahead = await openStore(createMemoryHome());
+  const ahead = await openStore(createMemoryLocation());
   t.teardown(() => ahead.close());
   await replace(ahead, store);
   commit(deletion('big/', 'big0'), 1);
@@ -318,7 +318,10 @@ t.test('a deletion in progress blocks only the commands that depend on its keys'
 });
 
 t.test('further large deletions wait when there are many', async (t) => {
-  const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, deleteAtOnceKeysMax: 1 });
+  const store = await openStore(createMemoryLocation(), {
+    ...STORE_LIMITS,
+    deleteAtOnceKeysMax: 1,
+  });
   t.teardown(() => store.close());
   for (let number = 0; number <= DELETIONS_MAX; number += 1) {
     for (const name of ['a', 'b']) {

@@ -5,12 +5,12 @@ import { type Command, FrameType } from '../../../include/rpc.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { AppliedWrites } from '../../../src/node/metrics/applied-writes.ts';
 import { applyCommand } from '../../../src/node/state-machine/apply-command.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { entry } from '../../kvstore/auth/auth-requests.ts';
 import { delOp, putOf, putOp, rangeOp, txnOf, txnOp } from '../../kvstore/store-requests.ts';
 
 t.test('operations of the branch taken count, even nested; rejections do not', async (t) => {
-  const store = await openStore(createMemoryHome());
+  const store = await openStore(createMemoryLocation());
   const writes = new AppliedWrites();
   const apply = (command: Command): void => {
     writes.add(

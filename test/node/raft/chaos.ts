@@ -36,12 +36,12 @@ import {
   ticksToDue,
   transferLeader,
 } from '../../../src/node/raft/raft.ts';
-import type { Cluster, Member, Parcel } from '../../../src/sim/interaction/cluster.ts';
+import type { Cluster, Envelope, Member } from '../../../src/sim/interaction/cluster.ts';
 import {
   addMember,
+  compactDisk,
   crash,
   createCluster,
-  cutDisk,
   deliver,
   emptyDisk,
   memberOf,
@@ -233,7 +233,7 @@ function tickChecked(raft: Raft): void {
 /** Logs are cut behind what is applied, on the disk only when nothing is on its way there. */
 function shrink({ random }: World, member: Member): void {
   compact(member.raft, member.applied.length - random.below(4));
-  if (member.unsynced.length === 0 && !hasReady(member.raft)) cutDisk(member);
+  if (member.unsynced.length === 0 && !hasReady(member.raft)) compactDisk(member);
 }
 
 /** A random message: reordered for certain, and sometimes lost or doubled. */
@@ -250,7 +250,7 @@ function deliverOne(world: World): void {
   handOver(world, parcel);
 }
 
-function handOver(world: World, parcel: Parcel): void {
+function handOver(world: World, parcel: Envelope): void {
   const receiver = world.cluster.members.get(parcel.message.to);
   if (receiver === undefined) return; // An answer to a stranger.
   // One snapshot a Ready: the loop takes the Ready before it tells of an arrival.

@@ -2,7 +2,7 @@
 
 import t from 'tap';
 import { LIMITS } from '../../../include/limits.ts';
-import { MEMORY_SHARE_BYTES_MIN, READS_GATHERED_BYTES_MAX } from '../../../include/memory.ts';
+import { MEMORY_SHARE_BYTES_MIN, READS_BUFFERED_BYTES_MAX } from '../../../include/memory.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { memoryBudget } from '../../../src/base/memory.ts';
@@ -43,7 +43,7 @@ t.test('with less memory, concurrent reads buffer less', async (t) => {
     for (let step = 0; step < 1_000; step += 1) longReads.step();
     return count;
   };
-  t.equal(8 * youngSteps(READS_GATHERED_BYTES_MAX / 8), youngSteps(READS_GATHERED_BYTES_MAX));
+  t.equal(8 * youngSteps(READS_BUFFERED_BYTES_MAX / 8), youngSteps(READS_BUFFERED_BYTES_MAX));
 });
 
 t.test('a member rejects responses that its memory cannot hold, and says why', async (t) => {

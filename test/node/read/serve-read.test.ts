@@ -10,7 +10,7 @@ import { Lessor } from '../../../src/node/leases/lessor.ts';
 import { LongReads } from '../../../src/node/read/long-reads.ts';
 import { type ReadContext, serveRead } from '../../../src/node/read/serve-read.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import {
   addUser,
   change,
@@ -23,7 +23,7 @@ import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
 
 /** A store whose reads take many turns, with keys `a00` to `c99`; ann may read all of them. */
 async function createStore(): Promise<Store> {
-  const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, readVisitsMax: 9 });
+  const store = await openStore(createMemoryLocation(), { ...STORE_LIMITS, readVisitsMax: 9 });
   for (let number = 0; number < 300; number += 1) {
     const key = `${'abc'[Math.floor(number / 100)]}${String(number % 100).padStart(2, '0')}`;
     entry(store, () => store.put(putOf(key, 'v')));

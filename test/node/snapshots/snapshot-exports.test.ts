@@ -16,7 +16,7 @@ import {
   PEER_SNAPSHOT_LIMITS,
   SnapshotViews,
 } from '../../../src/node/snapshots/snapshot-views.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { delOp, putOf, putOp, txnOf } from '../../kvstore/store-requests.ts';
 import { treeDelete, treePut } from '../../kvstore/v2/tree-requests.ts';
@@ -293,7 +293,10 @@ t.test('a member aborts a stalled snapshot, and its file stops growing', async (
 t.test('with members of 0.2, a snapshot waits for the deletions of a transaction', async (t) => {
   for (const version of [5, 6]) {
     const clock = new ManualClock();
-    const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, deleteAtOnceKeysMax: 0 });
+    const store = await openStore(createMemoryLocation(), {
+      ...STORE_LIMITS,
+      deleteAtOnceKeysMax: 0,
+    });
     store.raiseClusterVersion(version);
     store.put(putOf('k', 'v'));
     store.txn(txnOf([], [putOp('a'), delOp('k', 'l')]));
@@ -314,7 +317,10 @@ t.test('with members of 0.2, a snapshot waits for the deletions of a transaction
 
 t.test('a snapshot waits for the removal of a v2 directory', async (t) => {
   const clock = new ManualClock();
-  const store = await openStore(createMemoryHome(), { ...STORE_LIMITS, deleteAtOnceKeysMax: 0 });
+  const store = await openStore(createMemoryLocation(), {
+    ...STORE_LIMITS,
+    deleteAtOnceKeysMax: 0,
+  });
   t.teardown(() => store.close());
   store.raiseClusterVersion(6);
   store.v2.write(treePut('/d/a'));

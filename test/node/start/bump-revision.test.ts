@@ -8,7 +8,7 @@ import { type Log, NO_LOG } from '../../../include/log.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { readServerSettings } from '../../../src/commands/server/flags.ts';
 import { readForceNewCluster } from '../../../src/commands/server/serve-config.ts';
-import { createLmdbHome } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore, type Store } from '../../../src/kvstore/store.ts';
 import { type NodeOptions, startNode } from '../../../src/node/node.ts';
 import { nextTick } from '../../cluster/processes.ts';
@@ -88,7 +88,7 @@ t.test('a crash before the flush repeats the bump; one after it needs no flags',
   };
   const startCrashing = async (replace: (store: Store) => Partial<Store>): Promise<void> => {
     const openCrashing = async (path: string): Promise<Store> => {
-      const store = await openStore(createLmdbHome(path));
+      const store = await openStore(createLmdbLocation(path));
       return { ...store, ...replace(store) };
     };
     await t.rejects(startNode(options, { openStore: openCrashing }), { message: 'crash' });

@@ -9,7 +9,7 @@ import { encodeAlarm } from '../../../src/etcd/database/encode.ts';
 import { createLog, type LoggedEntry } from '../../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { alarmsAt, replay } from '../../../src/server/etcd-import/replay.ts';
-import { createMemoryHome } from '../../../src/sim/disk/memory-base.ts';
+import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { databaseOf, sourceOf } from '../../etcd/memory-source.ts';
 import { rangeOf } from '../../kvstore/store-requests.ts';
 
@@ -72,7 +72,7 @@ async function replayed(
   requests: readonly Message[],
   alarms: readonly EtcdAlarm[] = [],
 ): Promise<Store> {
-  const home = createMemoryHome();
+  const home = createMemoryLocation();
   const map = await home.open();
   await replay(map, 'memory', entriesOf(requests), alarms);
   return openStore({ ...home, open: async () => map });
