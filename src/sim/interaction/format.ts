@@ -64,8 +64,8 @@ export function formatMessage(message: CoreMessage): string {
     }
     case MessageType.Heartbeat: {
       const quiet = reject ? ' quiet' : '';
-      const promiseRequest = promiseMs === 0 ? '' : ` clock=${leaderClockMs} asks=${promiseMs}ms`;
-      return `${head} commit=${commit}${context === 0 ? '' : ` read=${context}`}${promiseRequest}${quiet}`;
+      const lease = promiseMs === 0 ? '' : ` clock=${leaderClockMs} asks=${promiseMs}ms`;
+      return `${head} commit=${commit}${context === 0 ? '' : ` read=${context}`}${lease}${quiet}`;
     }
     case MessageType.HeartbeatReply:
     case MessageType.ReadIndex: {
