@@ -59,7 +59,7 @@ export const ETCD_HELP: CommandHelp = {
 export async function etcdCommand(args: readonly string[], context: CommandContext): Promise<void> {
   const { write, environment } = context.terminal;
   if (args[0] === 'grpc-proxy') {
-    const remedy = 'clients may ask any member; kvorum etcd gateway passes connections on';
+    const remedy = 'connect clients to any member, or use kvorum etcd gateway as a TCP proxy';
     throw new CommandError(ExitCode.Error, `kvorum has no grpc-proxy: ${remedy}`);
   }
   if (args[0] === 'gateway') {

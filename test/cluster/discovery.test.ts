@@ -82,7 +82,7 @@ t.test('start-up fails if SRV records are missing or omit this node', async (t) 
   );
   t.match(
     await refused(0, '--discovery-srv', 'example.test', ...by),
-    /does not name 127.0.0.1:\d+: this node must be reached at one of/,
+    /does not list 127.0.0.1:\d+: this node must be reachable at one of/,
   );
 });
 

@@ -51,7 +51,7 @@ const refusals: readonly (readonly [line: string, exitCode: number, ...lines: st
   [
     'put a b --max-request-bytes=-1',
     1,
-    'invalid argument "-1" for "--max-request-bytes" flag: a size is not negative',
+    'invalid argument "-1" for "--max-request-bytes" flag: a size must not be negative',
     helpOf('put'),
   ],
   ['serve my.conf --id 0', 128, 'serve accepts flags only, not "my.conf"'],

@@ -154,11 +154,11 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
     const node = new NodeProcess(0, `127.0.0.1:${peer}`, flagsFor(path), directory);
     t.teardown(() => stop(node));
     await node.waitFor((line) => line.event === 'gateway started');
-    t.match(node.errorOutput, /^Took over .*\/member, which stays as it is: revision 13$/m);
+    t.match(node.errorOutput, /^Imported .*\/member, which is left unchanged: revision 13$/m);
     return node;
   };
   const running = await runCommand(flagsFor(data));
-  t.match(running, { code: 1, errorOutput: /etcd runs there \(process \d+\) and holds .*: stop/ });
+  t.match(running, { code: 1, errorOutput: /etcd is running \(process \d+\) and holds .*: stop/ });
   await etcd.kill('SIGKILL');
   const copy = `${data}.copy`;
   await cp(data, copy, { recursive: true });
@@ -180,7 +180,7 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
   await run(back.endpoint, 'put a 5');
   await back.kill('SIGTERM');
   const refused = await runCommand(flagsFor(copy));
-  t.match(refused, { code: 1, errorOutput: /etcd has run in .* since kvorum took it over/ });
+  t.match(refused, { code: 1, errorOutput: /etcd has run in .* since kvorum imported it/ });
 }
 
 async function stop(node: NodeProcess): Promise<void> {

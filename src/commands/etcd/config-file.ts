@@ -113,7 +113,7 @@ async function parseFile(path: string): Promise<YamlMap> {
   }
   if (isMap(document)) return document;
   throw fileError(
-    `error verifying flags, ${path} is no map of flags: expected lines "name: value"`,
+    `error verifying flags, ${path} is not a map of flags: expected lines "name: value"`,
   );
 }
 

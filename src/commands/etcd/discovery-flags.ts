@@ -31,7 +31,7 @@ export function readDiscovery(option: Option, initial: InitialFlags): Discovery 
   }
   const token = option('discovery-token');
   if ((token === '') !== (option('discovery-endpoints') === ''))
-    throw invalidFlagsError('--discovery-token and --discovery-endpoints go together');
+    throw invalidFlagsError('--discovery-token and --discovery-endpoints must be set together');
   const peerUrls = initial.peers.map(formatUrl);
   if (token !== '') return { kind: 'registry', registry: readV3Registry(option, token), peerUrls };
   const url = option('discovery');

@@ -172,14 +172,14 @@ const TLS: [string, EtcdFlag][] = [
     ['client-crl-file', '', 'Certificate revocation list (CRL) for client certificates'],
     ['client-cert-file', '', "Certificate presented to other members' client ports"],
     ['client-key-file', '', 'Private key of --client-cert-file'],
-    ['client-cert-allowed-cn', '', 'Common names of which a client certificate must have one'],
-    ['client-cert-allowed-hostname', '', 'Host names of which a client certificate must have one'],
+    ['client-cert-allowed-cn', '', 'Allowed common names (CN) of client certificates'],
+    ['client-cert-allowed-hostname', '', 'Allowed host names of client certificates'],
     ['peer-cert-file', '', 'Certificate (PEM) presented to peers on https URLs'],
     ['peer-crl-file', '', 'Certificate revocation list (CRL) for peer certificates'],
     ['peer-client-cert-file', '', 'Certificate presented when dialling a peer'],
     ['peer-client-key-file', '', 'Private key of --peer-client-cert-file'],
-    ['peer-cert-allowed-cn', '', 'Common names of which a peer certificate must have one'],
-    ['peer-cert-allowed-hostname', '', 'Host names of which a peer certificate must have one'],
+    ['peer-cert-allowed-cn', '', 'Allowed common names (CN) of peer certificates'],
+    ['peer-cert-allowed-hostname', '', 'Allowed host names of peer certificates'],
     ['cipher-suites', '', "TLS 1.2 cipher suites, by Go's names (default: a safe selection)"],
     ['tls-min-version', 'TLS1.2', settingOf('tls-min-version').description],
     ['tls-max-version', '', 'Newest TLS version to accept: TLS1.2 or TLS1.3'],
@@ -247,30 +247,30 @@ const EXPERIMENTAL: [string, EtcdFlag][] = [
 ]);
 
 const REJECTED: [string, EtcdFlag][] = [
-  ...flagGroup('string', 'refused', 'the registry is asked without a proxy', {
+  ...flagGroup('string', 'refused', 'kvorum does not use a proxy for discovery', {
     'discovery-proxy': '',
   }),
-  ...flagGroup('string', 'refused', 'kvorum is no proxy: who finds the cluster full exits', {
+  ...flagGroup('string', 'refused', 'kvorum has no proxy mode; it exits if the cluster is full', {
     'discovery-fallback': 'exit',
   }),
-  ...flagGroup('string', 'refused', 'kvorum is no proxy', { proxy: 'off' }),
+  ...flagGroup('string', 'refused', 'kvorum has no proxy mode', { proxy: 'off' }),
 ];
 
 /** Flags without effect in kvorum, grouped by the reason that is logged. */
 const IGNORED: [string, EtcdFlag][] = [
-  ...flagGroup('string', 'ignored', 'kvorum keeps its log in the data directory', {
+  ...flagGroup('string', 'ignored', 'kvorum always stores the WAL in the data directory', {
     'wal-dir': '',
   }),
-  ...flagGroup('integer', 'ignored', 'kvorum keeps the files that it needs', {
+  ...flagGroup('integer', 'ignored', 'kvorum deletes obsolete files automatically', {
     'max-snapshots': '5',
     'max-wals': '5',
   }),
-  ...flagGroup('string', 'ignored', 'kvorum writes to its store in its own way', {
+  ...flagGroup('string', 'ignored', 'this tunes etcd internals that kvorum does not use', {
     'backend-batch-interval': '',
     'experimental-backend-bbolt-freelist-type': 'array',
     'backend-bbolt-freelist-type': 'array',
   }),
-  ...flagGroup('integer', 'ignored', 'kvorum writes to its store in its own way', {
+  ...flagGroup('integer', 'ignored', 'this tunes etcd internals that kvorum does not use', {
     'backend-batch-limit': '0',
     'experimental-compaction-batch-limit': '1000',
     'compaction-batch-limit': '1000',
@@ -279,15 +279,15 @@ const IGNORED: [string, EtcdFlag][] = [
     'experimental-bootstrap-defrag-threshold-megabytes': '0',
     'bootstrap-defrag-threshold-megabytes': '0',
   }),
-  ...flagGroup('duration', 'ignored', 'kvorum writes to its store in its own way', {
+  ...flagGroup('duration', 'ignored', 'this tunes etcd internals that kvorum does not use', {
     'experimental-compaction-sleep-interval': '10ms',
     'compaction-sleep-interval': '10ms',
   }),
-  ...flagGroup('duration', 'ignored', 'connections are kept alive by TCP', {
+  ...flagGroup('duration', 'ignored', 'discovery connections use TCP keepalive', {
     'discovery-keepalive-time': '2s',
     'discovery-keepalive-timeout': '6s',
   }),
-  ...flagGroup('boolean', 'ignored', 'kvorum always does, or never needs to', {
+  ...flagGroup('boolean', 'ignored', 'in kvorum this is either always on or not needed', {
     'initial-election-tick-advance': 'true',
     'strict-reconfig-check': 'true',
     'pre-vote': 'true',
@@ -299,31 +299,31 @@ const IGNORED: [string, EtcdFlag][] = [
     'socket-reuse-port': 'false',
     'socket-reuse-address': 'false',
   }),
-  ...flagGroup('boolean', 'ignored', 'kvorum does not have it', {
+  ...flagGroup('boolean', 'ignored', 'kvorum does not implement this feature', {
     'enable-pprof': 'false',
     'experimental-stop-grpc-service-on-defrag': 'false',
   }),
-  ...flagGroup('string', 'ignored', 'kvorum does not have it', {
+  ...flagGroup('string', 'ignored', 'kvorum does not implement this feature', {
     'experimental-enable-v2v3': '',
     'v2-deprecation': '',
     'downgrade-check-time': '5s',
   }),
-  ...flagGroup('duration', 'ignored', 'kvorum does not have it', {
+  ...flagGroup('duration', 'ignored', 'kvorum does not implement this feature', {
     'experimental-downgrade-check-time': '5s',
   }),
-  ...flagGroup('integer', 'ignored', 'kvorum is no proxy', {
+  ...flagGroup('integer', 'ignored', 'kvorum has no proxy mode', {
     'proxy-failure-wait': '5000',
     'proxy-refresh-interval': '30000',
     'proxy-dial-timeout': '1000',
     'proxy-write-timeout': '5000',
     'proxy-read-timeout': '0',
   }),
-  ...flagGroup('string', 'ignored', 'kvorum shows all metrics that it has', { metrics: 'basic' }),
-  ...flagGroup('string', 'ignored', 'kvorum writes its log in its own form', {
+  ...flagGroup('string', 'ignored', 'kvorum always exports all metrics', { metrics: 'basic' }),
+  ...flagGroup('string', 'ignored', 'kvorum uses its own logger', {
     logger: 'zap',
     'log-package-levels': '',
   }),
-  ...flagGroup('boolean', 'ignored', 'give --log-level=debug', { debug: 'false' }),
+  ...flagGroup('boolean', 'ignored', 'use --log-level=debug instead', { debug: 'false' }),
 ];
 
 /** All etcd server flags, by name. */

@@ -42,7 +42,8 @@ function readLevel(text: string): LogLevel {
 
 function readOutput(text: string): string {
   const [first = 'default', second] = text.split(',');
-  if (second !== undefined) throw invalidFlagsError(`--log-outputs "${text}": give one output`);
+  if (second !== undefined)
+    throw invalidFlagsError(`--log-outputs "${text}": only one output is supported`);
   return first === 'default' || first === '' ? 'stderr' : first;
 }
 
@@ -78,5 +79,7 @@ function parseRotation(text: string): Readonly<Record<string, unknown>> {
     // Reported below.
   }
   const example = '{"maxsize": 100, "maxage": 0, "maxbackups": 0}';
-  throw invalidFlagsError(`--log-rotation-config-json ${text} is no JSON: expected ${example}`);
+  throw invalidFlagsError(
+    `--log-rotation-config-json ${text} is not valid JSON: expected ${example}`,
+  );
 }

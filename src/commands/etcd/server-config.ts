@@ -202,7 +202,7 @@ function urlWarnings(
   if (peer.host !== client.host) {
     const advertised = formatUrl({ ...client, host: peer.host });
     warnings.push(
-      `--advertise-client-urls: members are told ${advertised}, with the host of the peers`,
+      `--advertise-client-urls: advertising ${advertised}, which uses the peer URL's host`,
     );
   }
   return warnings;

@@ -21,9 +21,9 @@ import { startupError } from './options.ts';
 
 /** The gateway's flags, with etcd's defaults. */
 const FLAGS: ReadonlyMap<string, EtcdFlag> = new Map([
-  ['endpoints', flag('string', '127.0.0.1:2379', 'members to pass connections on to')],
-  ['listen-addr', flag('string', '127.0.0.1:23790', 'where clients connect to')],
-  ['retry-delay', flag('duration', '1m0s', 'how long one that fails is left out')],
+  ['endpoints', flag('string', '127.0.0.1:2379', 'members to forward connections to')],
+  ['listen-addr', flag('string', '127.0.0.1:23790', 'address to listen on for clients')],
+  ['retry-delay', flag('duration', '1m0s', 'how long an unreachable member is skipped')],
 ]);
 
 /** Timeout for connecting to a member, in milliseconds. etcd relies on the OS timeout. */
@@ -48,7 +48,8 @@ export function readTcpGateway([word, ...args]: readonly string[]): TcpGatewayPl
   if (word !== 'start')
     throw startupError('usage: kvorum etcd gateway start --endpoints=HOST:PORT,...');
   const { given, rest } = parseGoFlags(args, FLAGS);
-  if (rest !== undefined) throw startupError(`"${rest}" is no flag of kvorum etcd gateway start`);
+  if (rest !== undefined)
+    throw startupError(`"${rest}" is not a flag of kvorum etcd gateway start`);
   const option = (name: string): string => given.get(name) ?? FLAGS.get(name)!.initial;
   return {
     remotes: option('endpoints').split(',').map(parseEndpoint),
@@ -66,7 +67,7 @@ export async function runTcpGateway(
   await withInterruptCleanup(context, async (signal) => {
     const { stop } = await startTcpGateway(plan, createSystemClock());
     const names = plan.remotes.map(({ name }) => name).join(', ');
-    context.terminal.writeError(`${plan.listen.name} passes connections on to ${names}\n`);
+    context.terminal.writeError(`${plan.listen.name} forwards connections to ${names}\n`);
     await whenAborted(signal);
     await stop();
   });

@@ -4,7 +4,7 @@ import { rejectArguments } from './errors.ts';
 
 /** Requires both flags or neither, so old watches cannot resume as if no revision was lost. */
 export function checkBump(bumpRevision: number, marksCompacted: boolean): void {
-  if (bumpRevision < 0) rejectArguments('--bump-revision is how many revisions to add, 0 or more');
+  if (bumpRevision < 0) rejectArguments('--bump-revision must not be negative');
   if (bumpRevision > 0 && !marksCompacted) {
     rejectArguments('--mark-compacted is required with --bump-revision');
   }

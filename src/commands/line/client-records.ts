@@ -35,6 +35,6 @@ export async function findClientEndpoints(
       failures.push(cause instanceof Error ? cause.message : String(cause));
     }
   }
-  const reason = failures.length === 0 ? 'there are none' : failures.join(' and ');
+  const reason = failures.length === 0 ? 'no SRV records found' : failures.join(' and ');
   throw new CommandError(ExitCode.Error, `dns lookup errors: ${reason}`);
 }

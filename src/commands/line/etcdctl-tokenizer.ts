@@ -39,7 +39,7 @@ export function tokenizeEtcdctlLine(line: string): EtcdctlTokens {
       continue;
     }
     if (at < line.length && !/\s/.test(line[at] ?? '')) {
-      return { expected: `a blank behind the closing quote, not ${line.slice(at, at + 8)}` };
+      return { expected: `a space after the closing quote, not ${line.slice(at, at + 8)}` };
     }
   }
 }

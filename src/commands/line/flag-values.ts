@@ -21,7 +21,7 @@ export function sizeFlag(name: string): (text: string) => number {
   return (text) =>
     readFlag(name, text, () => {
       const size = parseInteger(text);
-      if (size < 0) throw new Error('a size is not negative');
+      if (size < 0) throw new Error('a size must not be negative');
       return size;
     });
 }

@@ -52,5 +52,5 @@ async function printNextStep(
 
 /** Returns a line with the URL of the node's live Raft page, or '' if it has none. */
 function raftPageLine({ gateway, advertiseClientUrls: [url] }: DevConfig): string {
-  return gateway.hasUi && url !== undefined ? `Raft at work: ${formatUrl(url)}/ui/raft\n` : '';
+  return gateway.hasUi && url !== undefined ? `Live Raft view: ${formatUrl(url)}/ui/raft\n` : '';
 }

@@ -19,10 +19,10 @@ export function runServer(
     handlesHangup: !isTtyStream(terminal.output),
     onNotice: terminal.writeError,
     onImportProgress: (doneBytes, sizeBytes) => {
-      if (line.isTty) line.show(`taking over ${progressBar(doneBytes, sizeBytes)}`);
+      if (line.isTty) line.show(`importing ${progressBar(doneBytes, sizeBytes)}`);
     },
     onImported: (path, revision) => {
-      line.show(`Took over ${path}, which stays as it is: revision ${revision}`);
+      line.show(`Imported ${path}, which is left unchanged: revision ${revision}`);
       line.end();
     },
     ...observer,

@@ -132,7 +132,7 @@ function readListen({ get, label }: ServerSettings, user: string): ServerUrl {
   const listen = get('listen');
   if (listen !== undefined) return listen;
   const what = `${user} needs ${label('listen')}`;
-  throw new ServerError(`${what}: host:port where the others reach this node`);
+  throw new ServerError(`${what}: the host:port at which peers reach this node`);
 }
 
 function ownAddress({ get }: ServerSettings, listen: ServerUrl): OwnAddress {

@@ -44,5 +44,5 @@ export async function runDevCluster(
   const closeFaultChannel = serveFaultChannel(new FaultInjector(members));
   const codes = await Promise.all(members.map(({ ended }) => ended));
   closeFaultChannel();
-  if (codes.every((code) => code !== 0)) throw new ServerError('no node runs');
+  if (codes.every((code) => code !== 0)) throw new ServerError('all nodes have failed');
 }

@@ -156,7 +156,7 @@ class NodeThread {
     const ended = new Promise<number>((resolve) => {
       worker.on('error', (cause) => this.#writeError(`Error: node ${id}: ${cause.message}\n`));
       worker.on('exit', (code) => {
-        const text = `node ${id} has ended (exit code ${code}); the others go on\n`;
+        const text = `node ${id} exited with code ${code}; the others keep running\n`;
         if (code !== 0) this.#writeError(text);
         this.#hasEnded = true;
         this.#connections.hangUp();

@@ -106,6 +106,6 @@ class PartitionableDialer {
 /** Returns a stream that fails immediately. */
 function openFailingStream(): Duplex {
   const stream = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => done() });
-  setImmediate(() => stream.destroy(new Error('the link is cut')));
+  setImmediate(() => stream.destroy(new Error('the link is partitioned')));
   return stream;
 }

@@ -61,7 +61,8 @@ export async function registerAndWait(
   const own = { id, value };
   const size = readSize(await withRetries(registry.size));
   const before = await withRetries(registry.members);
-  if (isRegistered(before, own, size)) report(`${value} has registered already, and waits on`);
+  if (isRegistered(before, own, size))
+    report(`${value} has registered already; waiting for the other members`);
   else await withRetries(() => registry.register(own));
   for (let known = -1; ; ) {
     const members = await withRetries(registry.members);
@@ -88,7 +89,7 @@ async function retryWithBackoff<T>(
     } catch (cause) {
       if (!(cause instanceof UnavailableError)) throw cause;
       seconds = Math.min(seconds * 2, RETRY_SECONDS_MAX);
-      report(`${cause.message}; it is asked again in ${seconds} s`);
+      report(`${cause.message}; retrying in ${seconds} s`);
       await pause(seconds * 1_000);
     }
   }
@@ -96,7 +97,7 @@ async function retryWithBackoff<T>(
 
 function readSize(text: string | undefined): number {
   if (text === undefined) {
-    const what = 'the token is wrong, or _config/size has to be put there first';
+    const what = 'the token is wrong, or _config/size has not been set in the registry';
     throw discoveryError(`size key not found: ${what}`);
   }
   const size = Number(text);
@@ -113,7 +114,7 @@ function isRegistered(before: readonly Registration[], own: Registration, size: 
   const existing = before.find(({ id }) => id === own.id);
   if (existing !== undefined && existing.value !== own.value) {
     const what = `${existing.value} has registered already`;
-    const remedy = 'start it under that name, or collect a new cluster with a new token';
+    const remedy = 'restart it with that name, or bootstrap a new cluster with a new token';
     throw discoveryError(`found duplicate id: ${what}: ${remedy}`);
   }
   if (existing !== undefined) return true;
@@ -147,7 +148,7 @@ function readMember(value: string): NewMember {
 }
 
 function clusterFullError(members: readonly Registration[]): ServerError {
-  const remedy = 'a further member is added to it and joins';
+  const remedy = 'to grow it, run member add and then join the cluster';
   return discoveryError(`cluster is full: it has ${valuesOf(members)}; ${remedy}`);
 }
 

@@ -82,7 +82,7 @@ export async function openResponse(
     : (await import('node:http')).request(url, options);
   sent.end(body);
   const [response]: IncomingMessage[] = await once(sent, 'response');
-  assert(response !== undefined, 'a response comes with its event');
+  assert(response !== undefined, 'the response event carries a response');
   return response;
 }
 
@@ -93,7 +93,7 @@ export async function readResponse(response: IncomingMessage): Promise<HttpRespo
     bytes += chunk.length;
     if (bytes <= RESPONSE_BYTES_MAX) return;
     response.destroy(
-      new ResponseTooLongError(`an answer of more than ${RESPONSE_BYTES_MAX} bytes`),
+      new ResponseTooLongError(`the response is larger than ${RESPONSE_BYTES_MAX} bytes`),
     );
   });
   const { statusCode: status = 0, headers: responseHeaders } = response;

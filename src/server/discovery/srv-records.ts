@@ -36,15 +36,15 @@ export async function resolveSrvMembers(
   });
   const endpoints = records.map((record) => formatEndpoint(record.name, record.port)).sort();
   if (new Set(endpoints).size < endpoints.length)
-    throw discoveryError(`${name} names a member twice: ${endpoints}`);
+    throw discoveryError(`${name} lists a member twice: ${endpoints}`);
   const members = endpoints.map((place) => {
     const { host: address, port } = parseEndpoint(place);
     return { name: place, address, port };
   });
   const self = await findSelf(members, own);
   if (self !== undefined) return { members, self };
-  const what = `${name} does not name ${formatEndpoint(own.address, own.port)}`;
-  throw discoveryError(`${what}: this node must be reached at one of ${endpoints.join(', ')}`);
+  const what = `${name} does not list ${formatEndpoint(own.address, own.port)}`;
+  throw discoveryError(`${what}: this node must be reachable at one of ${endpoints.join(', ')}`);
 }
 
 async function findSelf(

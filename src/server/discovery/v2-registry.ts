@@ -73,8 +73,8 @@ function parseResponse({ status, text }: HttpResponse, url: string): V2Response 
   try {
     return JSON.parse(text) as V2Response;
   } catch {
-    const what = `discovery: bad discovery endpoint: it answers ${status}`;
-    throw discoveryError(url, `${what}, not with v2 keys (etcd serves them with --enable-v2)`);
+    const what = `discovery: bad discovery endpoint: it returned status ${status}`;
+    throw discoveryError(url, `${what} without a v2 response (etcd needs --enable-v2)`);
   }
 }
 
@@ -82,7 +82,7 @@ function nodeOrThrow({ node, errorCode, message }: V2Response, url: string): Nod
   if (node !== undefined) return node;
   throw discoveryError(
     url,
-    `discovery: ${errorCode ?? 'no answer'}: ${message ?? 'it names no key'}`,
+    `discovery: ${errorCode ?? 'invalid response'}: ${message ?? 'the response contains no key'}`,
   );
 }
 

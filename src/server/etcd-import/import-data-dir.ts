@@ -67,7 +67,7 @@ export async function importDataDir(
     if (memberCount > 1 && config.forceNewCluster === undefined) {
       throw importError(
         dataDir,
-        `it is one of ${memberCount} members, and may lack what others have`,
+        `it is one of ${memberCount} members, and may lack writes that the others have`,
       );
     }
     const log = await readLog(join(dataDir, 'member', 'wal'), meta.consistentIndex);
@@ -113,10 +113,10 @@ export async function checkOrigin(dataDir: string, targetDir: string): Promise<v
   const origin = join(targetDir, ORIGIN_NAME);
   const { transaction } = await inspectDatabase(path);
   if (!existsSync(origin) || readFileSync(origin, 'utf8') === originOf(transaction)) return;
-  const what = `etcd has run in ${dataDir} since kvorum took it over`;
+  const what = `etcd has run in ${dataDir} since kvorum imported it`;
   const etcdDir = join(dataDir, 'member');
-  const choice = `move ${targetDir} away to take it over again, or ${etcdDir} to go on`;
-  throw new ServerError(`${what}: ${choice} without what was written to etcd`);
+  const choice = `move ${targetDir} away to import again, or ${etcdDir} to continue`;
+  throw new ServerError(`${what}: ${choice} without the newer writes to etcd`);
 }
 
 function databaseOf(dataDir: string): string {
@@ -166,7 +166,7 @@ function entriesAfter(log: EtcdLog, index: number, to = log.lastIndex): LoggedEn
 /** Throws if etcd is running, which shows as a lock on its database in /proc/locks. */
 function checkEtcdStopped(path: string): void {
   if (!existsSync(path))
-    throw new ServerError(`there is no ${path}: is it another directory of etcd's?`);
+    throw new ServerError(`${path} does not exist: check that this is etcd's data directory`);
   const { ino, dev } = statSync(path);
   const hex = (number: number): string => number.toString(16).padStart(2, '0');
   const file = `${hex((dev >> 8) & 0xfff)}:${hex((dev & 0xff) | ((dev >> 12) & 0xfff00))}:${ino}`;
@@ -174,11 +174,11 @@ function checkEtcdStopped(path: string): void {
   const lock = locks.split('\n').find((text) => text.includes(` ${file} `));
   if (lock === undefined) return;
   const pid = /WRITE +(-?\d+)/.exec(lock)?.[1];
-  throw new ServerError(`etcd runs there (process ${pid}) and holds ${path}: stop it first`);
+  throw new ServerError(`etcd is running (process ${pid}) and holds ${path}: stop it first`);
 }
 
 function importError(dataDir: string, reason: string): Error {
-  const what = `the data of etcd in ${dataDir} cannot be taken over: ${reason}`;
+  const what = `cannot import the etcd data in ${dataDir}: ${reason}`;
   const save = 'save it while etcd runs with `etcdctl snapshot save FILE`';
   return new ServerError(
     `${what}; ${save}, and make each member's directory with \`kvorum snapshot restore FILE\``,

@@ -67,9 +67,7 @@ export async function changeOf(data: Buffer, hash: Hash): Promise<Change | undef
     return await readChange(data, hash);
   } catch (cause) {
     const isCorrupt = cause instanceof ProtobufError || cause instanceof RpcError;
-    throw isCorrupt
-      ? corruptFileError(`its log has a request that is none: ${cause.message}`)
-      : cause;
+    throw isCorrupt ? corruptFileError(`its log has a malformed request: ${cause.message}`) : cause;
   }
 }
 
@@ -213,6 +211,8 @@ function roleChange(field: number, read: Read): AuthRequest | undefined {
       return { action: AuthAction.RoleRevokePermission, role, key, rangeEnd };
     }
     default:
-      throw corruptFileError(`its log has a request that this kvorum does not know: ${field}`);
+      throw corruptFileError(
+        `its log has a request type that this release does not support: ${field}`,
+      );
   }
 }

@@ -136,7 +136,8 @@ function unusable(index: number, code: ErrorCode): Error {
 
 /** Wraps the caller's map as a StoreLocation, which neither closes nor replaces it. */
 function locationOf(map: ByteMap, path: string): StoreLocation {
-  const never = (): Promise<never> => Promise.reject(new Error('nobody sends it a snapshot'));
+  const never = (): Promise<never> =>
+    Promise.reject(new Error('an import cannot receive a snapshot'));
   return {
     path,
     open: () => Promise.resolve(map),

@@ -28,7 +28,7 @@ export class LogFile {
       this.#sizeBytes = fstatSync(this.#descriptor).size;
     } catch (cause) {
       const reason = `cannot open the log file ${path} (${reasonOf(cause)})`;
-      throw new ServerError(`${reason}: give a file in a directory to write to`);
+      throw new ServerError(`${reason}: choose a file in a writable directory`);
     }
   }
 

@@ -40,7 +40,7 @@ export function readAuthToken(label: string, text: string): JwtConfig | undefine
   const ttl = fields.get('ttl') ?? TTL_DEFAULT;
   const ttlMs = parseDuration(ttl) ?? 0;
   if (ttlMs < TTL_MS_MIN)
-    throw invalid(`ttl "${ttl}": expected a duration from 1s on, such as 10m`);
+    throw invalid(`ttl "${ttl}": expected a duration of at least 1s, such as 10m`);
   return {
     signMethod: fields.get('sign-method') ?? '',
     publicKeyFile: fields.get('pub-key'),

@@ -147,7 +147,7 @@ export const LISTEN_URL: SettingType<ServerUrl> = {
 /** A version of etcd whose API kvorum implements. */
 export const ETCD_RELEASE: SettingType<EtcdRelease> = {
   kind: 'string',
-  expected: `a release of etcd from 3.4.0 on, such as ${ETCD_VERSION}`,
+  expected: `an etcd version of 3.4.0 or later, such as ${ETCD_VERSION}`,
   parse: etcdRelease,
   format: ({ version }) => version,
 };

@@ -20,7 +20,7 @@ export function readServerTls(settings: ServerSettings): TlsNodeSettings | undef
     ...shared,
     certFile,
     keyFile: need('key-file', `${label('cert-file')} needs its key`),
-    trustedCaFile: need('trusted-ca-file', 'members verify each other by it'),
+    trustedCaFile: need('trusted-ca-file', 'it is needed to verify peer certificates'),
     clientCertificates: get('client-cert-auth')
       ? ClientCertificates.Demanded
       : ClientCertificates.Asked,
@@ -45,5 +45,5 @@ function rejectOrphans({ get, label }: ServerSettings): undefined {
   );
   if (orphan === undefined) return;
   const remedy = `give ${label('cert-file')} and ${label('key-file')} too`;
-  throw new ServerError(`${label(orphan)} is about TLS: ${remedy}`);
+  throw new ServerError(`${label(orphan)} requires TLS: ${remedy}`);
 }

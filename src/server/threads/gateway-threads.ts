@@ -75,7 +75,7 @@ async function countThreads(
   if (count === 1 || place === undefined) return 1;
   if (await canShare(place.host)) return count;
   if (asked !== undefined) {
-    const reason = 'threads cannot share a port here: it takes Linux, and Node 24 or later';
+    const reason = 'sharing a port between threads requires Linux and Node 24 or later';
     log.warn('the gateway has one thread', { asked, reason });
   }
   return 1;

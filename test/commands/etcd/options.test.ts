@@ -204,7 +204,7 @@ t.test('an ignored flag causes a warning unless it has its default value', async
   const { warnings } = await readOptions(args, {});
   t.match(warnings, [
     /^--backend-batch-limit=9 is ignored: /,
-    '--enable-pprof=true is ignored: kvorum does not have it',
+    '--enable-pprof=true is ignored: kvorum does not implement this feature',
   ]);
   t.equal(warnings.length, 2);
 });
@@ -254,9 +254,9 @@ const refused: readonly (readonly [
     /multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery"/,
   ],
   ['a bad discovery URL', ['--discovery=x'], /--discovery has "x": expected http:\/\/host:port/],
-  ['a lone discovery token', ['--discovery-token=x'], /--discovery-endpoints go together/],
-  ['a proxy', ['--discovery-fallback=proxy'], /kvorum is no proxy: who finds the cluster full ex/],
-  ['discovery by proxy', ['--discovery-proxy=http://x'], /the registry is asked without a proxy/],
+  ['a lone discovery token', ['--discovery-token=x'], /--discovery-endpoints must be set together/],
+  ['a proxy', ['--discovery-fallback=proxy'], /no proxy mode; it exits if the cluster is full/],
+  ['discovery by proxy', ['--discovery-proxy=http://x'], /does not use a proxy for discovery/],
   [
     'an initial cluster without this member',
     ['--initial-cluster=a=http://127.0.0.1:1'],
@@ -277,7 +277,7 @@ const refused: readonly (readonly [
   [
     'an etcd data directory without a database',
     [`--data-dir=${directory}`],
-    /there is no .*member\/snap\/db: is it another directory of etcd's\?/,
+    /member\/snap\/db does not exist: check that this is etcd's data directory/,
   ],
   ['a low timeout', ['--election-timeout=200'], /--election-timeout 200 is below 5 heartbeats/],
   [
@@ -294,7 +294,7 @@ const refused: readonly (readonly [
   [
     'an invalid log rotation config',
     ['--log-outputs=a', '--enable-log-rotation', '--log-rotation-config-json=3'],
-    /--log-rotation-config-json 3 is no JSON: expected \{"maxsize": 100/,
+    /--log-rotation-config-json 3 is not valid JSON: expected \{"maxsize": 100/,
   ],
   ['bad log level', ['--log-level=loud'], /--log-level "loud": expected one of debug, info, warn/],
   ['a missing config file', ['--config-file=/none'], /cannot read \/none: ENOENT/],
@@ -310,7 +310,7 @@ for (const [name, args, message, code = 1, environment = {}] of refused) {
 }
 
 t.test('a config file that is not a YAML map is rejected', async (t) => {
-  await t.rejects(readOptions(['--config-file', yaml('- a')], {}), /is no map of flags/);
+  await t.rejects(readOptions(['--config-file', yaml('- a')], {}), /is not a map of flags/);
   await t.rejects(readOptions(['--config-file', yaml('a: [')], {}), /cannot read/);
 });
 

@@ -63,7 +63,7 @@ t.test('invalid gateway arguments and grpc-proxy fail with a message', async (t)
     [['gateway'], /usage: kvorum etcd gateway start --endpoints/],
     [['gateway', 'start', '--endpoints=x'], /bad endpoint "x": expected host:port/],
     [['gateway', 'start', '--nonsense'], /flag provided but not defined: -nonsense/],
-    [['grpc-proxy', 'start'], /kvorum has no grpc-proxy: clients may ask any member/],
+    [['grpc-proxy', 'start'], /kvorum has no grpc-proxy: connect clients to any member/],
   ] as const) {
     const { exitCode, err } = await runCommand(['etcd', ...args]);
     t.not(exitCode, 0);

@@ -114,7 +114,7 @@ const badLines = [
   ['put "\\ud800"', 'a Go escape sequence such as \\n, \\", \\\\ or \\xff, not \\u'],
   ['put "\\U00110000"', 'a Go escape sequence such as \\n, \\", \\\\ or \\xff, not \\U'],
   ["put 'a", 'a closing single quote'],
-  ['put "a"b', 'a blank behind the closing quote, not b'],
+  ['put "a"b', 'a space after the closing quote, not b'],
 ] as const;
 for (const [line, expected] of badLines) {
   t.test(`the script line ${JSON.stringify(line)} fails with what was expected`, async (t) => {

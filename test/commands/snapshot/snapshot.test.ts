@@ -135,7 +135,7 @@ const refused = [
   ['snapshot save a --endpoints 127.0.0.1:1,127.0.0.1:2', /one selected node, not multiple/, 128],
   ['snapshot restore x --bump-revision 5', /--mark-compacted is required/, 128],
   ['snapshot restore x --mark-compacted', /with --bump-revision only/, 128],
-  ['snapshot restore x --bump-revision -5', /how many revisions to add/, 128],
+  ['snapshot restore x --bump-revision -5', /--bump-revision must not be negative/, 128],
   ['snapshot restore x --conf /none', /cannot read \/none/, 1],
   [
     'snapshot restore x --id 0 --initial-cluster a=http://b:1',

@@ -139,7 +139,7 @@ const refusals: readonly (readonly [script: string, exitCode: number, text: stri
   [
     '\nput "a"b',
     3,
-    'invalid txn request: put "a"b; line 2: expected a blank behind the closing quote, not b',
+    'invalid txn request: put "a"b; line 2: expected a space after the closing quote, not b',
   ],
   [
     '\nget a --bogus',

@@ -100,5 +100,5 @@ t.test('an unreachable registry is retried with exponential backoff', async (t) 
   troubles.push('gone', 'gone', 'gone', 'gone', 'gone', 'gone', 'gone');
   t.equal((await join('m', 'http://h:8')).length, 1);
   t.strictSame(paused, [2_000, 4_000, 8_000, 16_000, 32_000, 64_000, 64_000]);
-  t.equal(told[0], 'discovery: gone; it is asked again in 2 s\n');
+  t.equal(told[0], 'discovery: gone; retrying in 2 s\n');
 });

@@ -66,8 +66,8 @@ for (const [value, message] of [
   ['jwt,key=a', /"key=a": expected NAME=VALUE, of pub-key, priv-key/],
   ['jwt,ttl', /"ttl": expected NAME=VALUE/],
   ['jwt,ttl=1m,ttl=2m', /ttl is given twice/],
-  ['jwt,ttl=9', /ttl "9": expected a duration from 1s on/],
-  ['jwt,ttl=10ms', /ttl "10ms": expected a duration from 1s on/],
+  ['jwt,ttl=9', /ttl "9": expected a duration of at least 1s/],
+  ['jwt,ttl=10ms', /ttl "10ms": expected a duration of at least 1s/],
   ['jwt,priv-key=/none,sign-method=RS256', /priv-key \/none cannot be read \(ENOENT\); name a/],
   [
     'jwt,pub-key=/dev/null,sign-method=RS256',
