@@ -9,7 +9,7 @@ import { Role } from '../../include/node.ts';
 import { connect } from '../../src/client/connect.ts';
 import { NodeProcess, nextTick } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
-import { type Data, PREFIX, REQUEST_MS, readGateway, readNative } from './requests.ts';
+import { callGateway, type Data, PREFIX, REQUEST_MS, readGateway, readNative } from './requests.ts';
 import { type Credentials, createSecurity, type Mode, type Security } from './security.ts';
 
 /** A machine. Its member is always started with the same arguments. */
@@ -132,7 +132,7 @@ export class Deployment {
   }
 
   /**
-   * Checks that the cluster takes writes, that each member has all data, and that each member
+   * Checks that each member's gateway takes writes and has all data, and that each member
    * started since the last check rejects the intruders.
    */
   async verify(t: Test): Promise<void> {
@@ -141,6 +141,7 @@ export class Deployment {
     const { operator, intruders } = this.security;
     for (const server of this.members) {
       const { name, peerPort, clientPort } = server;
+      await callGateway(clientPort, operator, 'kv/put', { key: btoa(`through ${name}`) });
       t.strictSame(await readGateway(clientPort, operator), this.acknowledged, `${name} has all`);
       if (!this.#unprobed.delete(server)) continue;
       for (const { name: intruder, credentials, nativeError, gatewayError } of intruders) {

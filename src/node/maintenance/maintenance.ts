@@ -23,6 +23,7 @@ import type * as core from '../raft/raft.ts';
 import type { LongReads } from '../read/long-reads.ts';
 import { Alarms } from './alarms.ts';
 import { AutoCompactor } from './auto-compaction.ts';
+import { type ClusterSecretOptions, ensureClusterSecret } from './cluster-secret.ts';
 import { Fitness } from './fitness.ts';
 import { HashCheck } from './hash-check.ts';
 import { Repair } from './repair.ts';
@@ -54,10 +55,12 @@ export class MemberMaintenance {
   readonly #repair: Repair;
   readonly #compactor: AutoCompactor | undefined;
   readonly #scrub: Scrub;
+  readonly #secretOptions: ClusterSecretOptions;
 
   constructor(options: MemberMaintenanceOptions) {
     const { quotaBytes, corruptCheckMs, autoCompaction: policy, scrubMs } = options.maintenance;
     const { raft, store, clock, proposer } = options;
+    this.#secretOptions = options;
     this.#alarms = new Alarms({ ...options, quotaBytes });
     this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
     this.#scrub = new Scrub({ ...options, scrubMs });
@@ -112,6 +115,7 @@ export class MemberMaintenance {
     this.#repair.tick();
     this.#compactor?.tick();
     this.#scrub.tick();
+    ensureClusterSecret(this.#secretOptions);
   }
 
   /** Starts hashing the store when a HashCheck entry is applied. */
