@@ -189,7 +189,9 @@ async function readGateway(
   }
   const { Agent } = isSecure ? await import('node:https') : await import('node:http');
   return {
-    ...{ origins, serverName: 'etcd', agent: new Agent({ keepAlive: true }) },
+    origins,
+    serverName: 'etcd',
+    agent: new Agent({ keepAlive: true }),
     ...(login === undefined ? {} : { login: { ...login, password: login.password ?? '' } }),
     files: {
       caFile: tls?.trustedCaFile,

@@ -63,7 +63,7 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits'> & {
   /** How the leader confirms linearizable reads. Default: `quorum`. */
   readonly reads?: ReadMode;
   readonly logKept?: LogRetention;
-  /** Overrides for the maintenance defaults in UPKEEP. */
+  /** Overrides for the maintenance defaults in MAINTENANCE_DEFAULTS. */
   readonly maintenance?: Partial<MaintenanceSettings>;
   /** Client connection limits. Default: CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX. */
   readonly connectionsMax?: ConnectionsMax;

@@ -43,7 +43,9 @@ export class MigrationRunner {
   async run(cutover: AbortSignal, signal: AbortSignal): Promise<Outcome> {
     const leases = new LeaseMirror(this.#source, this.#destination);
     const migration = new Migration({
-      ...{ source: this.#source, destination: this.#destination, leases },
+      source: this.#source,
+      destination: this.#destination,
+      leases,
       onWarning: this.#warn,
       onLag: (lag) => this.#reportLag(lag, migration.revision),
     });

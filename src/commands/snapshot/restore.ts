@@ -51,7 +51,12 @@ export async function restoreSnapshot(
   );
   const clusterId = restoredClusterId(bornId, sha256, flag('initial-cluster-token') ?? '');
   const { revision } = await restoreDirectory({
-    ...{ dataDir, nodeId, bornId, clusterId, bumpRevision, marksCompacted },
+    dataDir,
+    nodeId,
+    bornId,
+    clusterId,
+    bumpRevision,
+    marksCompacted,
     configuration: firstConfiguration(nodes),
     fill: fill((done, size) => show('restoring', done, size)),
   });
