@@ -188,7 +188,7 @@ t.test('a node that cannot join reports the reason', async (t) => {
   };
   const placeless = await serve();
   t.equal(placeless.code, 1);
-  t.match(placeless.errorOutput, 'Error: --join needs --listen: host:port');
+  t.match(placeless.errorOutput, 'Error: --join needs --listen: the host:port');
   const odd = await serve('--listen', 'nowhere');
   t.match(odd.errorOutput, 'Error: --listen: bad endpoint "nowhere"');
   const twin = await serve('--listen', endpoint);
