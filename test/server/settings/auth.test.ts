@@ -68,7 +68,7 @@ for (const [value, message] of [
   ['jwt,ttl=1m,ttl=2m', /ttl is given twice/],
   ['jwt,ttl=9', /ttl "9": expected a duration of at least 1s/],
   ['jwt,ttl=10ms', /ttl "10ms": expected a duration of at least 1s/],
-  ['jwt,priv-key=/none,sign-method=RS256', /priv-key \/none cannot be read \(ENOENT\); name a/],
+  ['jwt,priv-key=/none,sign-method=RS256', /priv-key \/none cannot be read \(ENOENT\); specify a/],
   [
     'jwt,pub-key=/dev/null,sign-method=RS256',
     /pub-key \/dev\/null does not contain a valid key; specify a/,
