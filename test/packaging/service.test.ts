@@ -156,5 +156,5 @@ t.test('a log file that cannot be opened gives its path and exit code 1', async 
   const args = ['serve', '--id', '0', '--log-file', 'none/log'];
   const { code, errorOutput } = await runCommand(args, { cwd: directory });
   t.equal(code, 1);
-  t.match(errorOutput, /^Error: cannot open the log file none\/log \(ENOENT\): give a file/);
+  t.match(errorOutput, /^Error: cannot open the log file none\/log \(ENOENT\): choose a file/);
 });
