@@ -87,7 +87,7 @@ export type ServerUrl = {
 };
 
 /**
- * Where a member listens, and where others are told to reach it. The node uses the first URL of
+ * The URLs that a member listens on, and those that it advertises. The node uses the first URL of
  * each peer list, and the member list holds the port of the first advertised client URL.
  */
 export type ServerAddresses = {
