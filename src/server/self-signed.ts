@@ -64,8 +64,8 @@ async function makePair(
     { nowMs: Date.now(), days: validYears * YEAR_DAYS },
   );
   mkdirSync(directory, { recursive: true, mode: 0o700 });
-  writeFileSync(files.keyFile, key, { mode: 0o600 });
-  writeFileSync(files.certFile, certificate);
+  writeFileSync(files.keyFile, key, { mode: 0o600, flush: true });
+  writeFileSync(files.certFile, certificate, { flush: true });
   return files;
 }
 

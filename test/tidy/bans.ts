@@ -48,6 +48,13 @@ export const BANS: readonly Ban[] = [
     example: ['src/node/raft/tick.ts', 'const wait = Math.random() * 10;'],
   },
   {
+    name: 'a write that is durable on Linux only',
+    applies: (path) => isOurs(path) && path !== 'src/node/disk/disk.ts',
+    pattern: /\bO_D?SYNC\b/g,
+    instead: 'fdatasync after the write (src/base/synced-writes.ts)',
+    example: ['src/node/start/restore.ts', 'openSync(path, O_RDWR | O_DSYNC);'],
+  },
+  {
     name: 'a timer in deterministic code',
     applies: isDeterministic,
     pattern: global('setTimeout|setInterval|setImmediate|clearTimeout|clearInterval'),

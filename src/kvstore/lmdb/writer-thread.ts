@@ -9,6 +9,7 @@ import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { copyInto, type SharedRecords, visitRecords } from '../map/slabs.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
+import { commitDurably } from './commit.ts';
 import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 
 /** The thread's start data: the path of a file that the parent thread has open. */
@@ -59,7 +60,7 @@ function lowerPriority(): void {
 /** Writes one transaction. Returns the milliseconds that its commit took. */
 function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
   let commitBeganMs = 0;
-  root.transactionSync(() => {
+  commitDurably(root, path, () => {
     checkFollowsLastCommit(root);
     const revisions = new Appender(trees[Table.Revisions]!);
     visitRecords(records, (table, key, value) => {

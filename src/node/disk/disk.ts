@@ -7,7 +7,8 @@
  * operation, except when the disk is full (disk/disk-full-retry.ts).
  *
  * On Linux, files are opened with O_DSYNC. A durable write then takes one trip to the thread pool,
- * whereas write plus fdatasync would take two (docs/internals/decisions.md).
+ * whereas write plus fdatasync would take two (docs/internals/decisions.md). Other platforms need
+ * the fdatasync (base/synced-writes.ts).
  */
 
 import * as fs from 'node:fs';
@@ -15,6 +16,7 @@ import { open, stat, statfs, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { callbackify, promisify } from 'node:util';
 import { freeGradually } from '../../base/free-gradually.ts';
+import { isDsyncDurable } from '../../base/synced-writes.ts';
 
 /** An opaque handle to an open file. */
 export type FileId = number;
@@ -70,8 +72,9 @@ const FILE_MODE = 0o600;
  *
  * @param syncs if false, writes survive a process crash but not a power failure
  */
-export function createSystemDisk(syncs = true): Disk {
-  const sync = syncs ? O_DSYNC : 0;
+export function createSystemDisk(syncs = true, platform = process.platform): Disk {
+  const sync = syncs && isDsyncDurable(platform) ? O_DSYNC : 0;
+  const syncsAfterWrite = syncs && !isDsyncDurable(platform);
   return {
     listNow: (directory) => fs.readdirSync(directory),
     openNow: (path) => fs.openSync(path, O_RDWR | sync),
@@ -79,7 +82,7 @@ export function createSystemDisk(syncs = true): Disk {
     readNow,
     closeNow: (file) => fs.closeSync(file),
     createNow: (path) => fs.openSync(path, O_RDWR | O_CREAT | O_TRUNC | sync, FILE_MODE),
-    writeNow,
+    writeNow: syncsAfterWrite ? writeAndSyncNow : writeNow,
     renameNow: (from, to) => {
       fs.renameSync(from, to);
       syncDirectoryNow(dirname(to));
@@ -92,7 +95,7 @@ export function createSystemDisk(syncs = true): Disk {
     create: (path, done) => {
       fs.open(path, O_RDWR | O_CREAT | O_TRUNC | sync, FILE_MODE, done);
     },
-    write,
+    write: syncsAfterWrite ? writeAndSync : write,
     rename: (from, to, done) => {
       fs.rename(from, to, (error) => {
         if (error !== null) done(error);
@@ -150,6 +153,23 @@ function write(file: FileId, chunks: readonly Buffer[], offset: number, done: Di
     const rest = error === null ? without(chunks, written) : [];
     if (error !== null || rest.length === 0) done(error);
     else write(file, rest, offset + written, done);
+  });
+}
+
+function writeAndSyncNow(file: FileId, chunks: readonly Buffer[], offset: number): void {
+  writeNow(file, chunks, offset);
+  fs.fdatasyncSync(file);
+}
+
+function writeAndSync(
+  file: FileId,
+  chunks: readonly Buffer[],
+  offset: number,
+  done: DiskDone,
+): void {
+  write(file, chunks, offset, (error) => {
+    if (error !== null) done(error);
+    else fs.fdatasync(file, done);
   });
 }
 
