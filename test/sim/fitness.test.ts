@@ -1,7 +1,7 @@
 /** Members with a hung, full or slow disk, or with corrupt data, on the simulated clock. */
 
 import t from 'tap';
-import { scenarioOf, TRIALS } from '../../src/sim/faults/fitness-trials.ts';
+import { scenarioOf, TRIALS } from '../../src/sim/faults/trials.ts';
 import { runSeed } from '../../src/sim/run.ts';
 
 t.setTimeout(240_000);

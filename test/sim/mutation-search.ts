@@ -1,7 +1,7 @@
 /** Searches for a seed that catches a mutation (a deliberate bug). */
 
-import { FITNESS_MUTATIONS } from '../../src/sim/faults/fitness-trials.ts';
 import { LEASE_MUTATIONS } from '../../src/sim/faults/read-leases.ts';
+import { TRIAL_MUTATIONS } from '../../src/sim/faults/trials.ts';
 import { runSeed, SimFailure } from '../../src/sim/run.ts';
 import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
 import { MEMBERSHIP_MUTATIONS, MEMBERSHIP_SCENARIO } from './membership-mutations.ts';
@@ -25,7 +25,7 @@ export async function findCatchingSeed(
   seeds: Iterable<number>,
 ): Promise<CaughtMutation | undefined> {
   const staged =
-    LEASE_MUTATIONS.get(name) ?? DIRECTORY_MUTATIONS.get(name) ?? FITNESS_MUTATIONS.get(name);
+    LEASE_MUTATIONS.get(name) ?? DIRECTORY_MUTATIONS.get(name) ?? TRIAL_MUTATIONS.get(name);
   const mutationHooks =
     MUTATIONS.get(name) ??
     V2_MUTATIONS.get(name) ??
@@ -52,7 +52,7 @@ export const MUTATION_NAMES: readonly string[] = [
   ...MEMBERSHIP_MUTATIONS.keys(),
   ...LEASE_MUTATIONS.keys(),
   ...DIRECTORY_MUTATIONS.keys(),
-  ...FITNESS_MUTATIONS.keys(),
+  ...TRIAL_MUTATIONS.keys(),
 ];
 
 /** Returns all seeds that may be tried, in ascending order. */

@@ -7,6 +7,10 @@
  *
  * - An unfit leader transfers leadership to a fitter voter, if the voters that can write form a
  *   majority. Otherwise it keeps leading, because it can still serve reads.
+ * - A corrupt member never campaigns while the other voters, reachable or not, include a healthy
+ *   majority. That majority can elect a leader without it, even if its log is the longest. Without
+ *   one, waiting cannot help, and disarming an alarm or readmitting a member needs a leader. The
+ *   next rule then applies.
  * - An unfit member does not campaign while a fitter voter exists. Its log may be the only one that
  *   can win, so it does campaign once a reachable majority has failed to elect a leader for
  *   LAST_RESORT_ELECTIONS timeouts. If it wins, it replicates its log and then hands over.
@@ -21,6 +25,7 @@
 import { AlarmKind, type ReportedAlarm, STALLED, type Store } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
+  type Configuration,
   DEADLINE_CHECK_MS,
   DISK_STALL_MS_MIN,
   type LogIndex,
@@ -61,6 +66,9 @@ const TICK_GAP_MS_MAX = TICKS_SLEPT_MAX * TICK_MS + DEADLINE_CHECK_MS;
 
 /** Election timeouts for which a leader without space tells clients to retry. */
 const HANDOVER_ELECTIONS_MAX = 5;
+
+const CORRUPT_WAIT_REMEDY =
+  'start the other members. If one has lost its data, start it with an empty data directory';
 
 const FIT: FitnessReport = {
   isCorrupt: false,
@@ -110,6 +118,7 @@ export class Fitness {
   /** Cached until the next tick, because every write checks it while any member lacks space. */
   #shortage: { readonly isLow: boolean; readonly isShort: boolean } | undefined;
   #isStallLogged = false;
+  #isCorruptWaitLogged = false;
 
   constructor(options: FitnessOptions) {
     this.#options = options;
@@ -196,6 +205,12 @@ export class Fitness {
     else this.#handOver(nowMs);
   }
 
+  /** Stops a member from campaigning as soon as it is corrupt, instead of at the next tick. */
+  checkCorruption(): void {
+    const { raft } = this.#options;
+    if (!raft.isAbstaining && this.#isBarred()) core.setCampaignDisabled(raft, true);
+  }
+
   #assess(nowMs: number): void {
     const { raft, transport, space, isCorrupt, isDiskFull } = this.#options;
     const { waitMs, latencyMs } = this.#meter;
@@ -218,7 +233,8 @@ export class Fitness {
 
   #abstain(isFit: boolean, elapsedMs: number): void {
     const { raft, log } = this.#options;
-    if (isFit || raft.leader !== NO_NODE) this.#leaderlessMs = 0;
+    const isBarred = this.#isBarred();
+    if (isFit || isBarred || raft.leader !== NO_NODE) this.#leaderlessMs = 0;
     const waitMsMax = LAST_RESORT_ELECTIONS * this.#electionMs;
     const hasFitter = !isFit && voterIds(raft).some((id) => this.#isFitter(id));
     if (hasFitter && raft.leader === NO_NODE && this.#leaderlessMs < waitMsMax) {
@@ -229,8 +245,31 @@ export class Fitness {
         log.warn('campaigning although unfit', { reason: causeOf(this.#own) });
       }
     }
-    const isAbstaining = hasFitter && this.#leaderlessMs < waitMsMax;
+    const isAbstaining = isBarred || (hasFitter && this.#leaderlessMs < waitMsMax);
     if (isAbstaining !== raft.isAbstaining) core.setCampaignDisabled(raft, isAbstaining);
+
+    const isWaiting =
+      isBarred && raft.leader === NO_NODE && raft.silentTicks * TICK_MS >= waitMsMax;
+    if (isWaiting && !this.#isCorruptWaitLogged) {
+      log.error('corrupt member cannot lead', { remedy: CORRUPT_WAIT_REMEDY });
+    }
+    this.#isCorruptWaitLogged = isWaiting;
+  }
+
+  /** Returns whether this member is corrupt, and the others could elect a leader without it. */
+  #isBarred(): boolean {
+    const { raft, isCorrupt } = this.#options;
+    if (!isCorrupt()) return false;
+    // The others may lack an uncommitted configuration, and then still vote under the previous one.
+    return [core.configurationAt(raft, raft.log.commitIndex), raft.configuration].every((each) =>
+      isMajorityIn(
+        each,
+        (id) =>
+          id !== raft.id &&
+          !this.#reportOf(id).isCorrupt &&
+          core.isAdmitted(each, id, raft.progress.get(id)?.claim),
+      ),
+    );
   }
 
   #handOver(nowMs: number): void {
@@ -398,10 +437,17 @@ function hasVote({ progress }: core.Raft, id: NodeId): boolean {
   return progress.get(id)?.isLearner === false;
 }
 
-/** Returns whether the members that count are a majority, in both halves if joint. */
+/** Returns whether the members that count and have a vote are a majority. */
 function isMajority(raft: core.Raft, counts: (id: NodeId) => boolean): boolean {
-  const votes = (id: NodeId): boolean => hasVote(raft, id) && counts(id);
-  return [raft.configuration.voters, raft.configuration.outgoing].every(
-    (ids) => ids.length === 0 || ids.filter(votes).length >= majorityOf(ids.length),
+  return isMajorityIn(raft.configuration, (id) => hasVote(raft, id) && counts(id));
+}
+
+/** Returns whether the members that count are a majority, in both halves if joint. */
+function isMajorityIn(
+  { voters, outgoing }: Configuration,
+  counts: (id: NodeId) => boolean,
+): boolean {
+  return [voters, outgoing].every(
+    (ids) => ids.length === 0 || ids.filter(counts).length >= majorityOf(ids.length),
   );
 }

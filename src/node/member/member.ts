@@ -464,6 +464,7 @@ export class Member {
     const hasUndelivered = this.watchNotifier.notify();
     this.onApplied();
     unlessCorrupt(() => this.#flushStore(), undefined);
+    this.fitness.checkCorruption();
     if (hasUndelivered || this.applier.canRun || hasReads || isReauthorizing) this.schedulePump();
     this.#removal.run();
   }

@@ -18,7 +18,9 @@ import { openStore, type Store } from '../../kvstore/store.ts';
 import type { Disk } from '../../node/disk/disk.ts';
 import type { DiskFullRetry } from '../../node/disk/disk-full-retry.ts';
 import type { LogRetention } from '../../node/member/log-trim.ts';
+import type { Member } from '../../node/member/member.ts';
 import { type Node, type NodeMachine, startNode } from '../../node/node.ts';
+import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { GroundTruth } from '../checks/ground-truth.ts';
 import { recordRevisions } from '../checks/ground-truth-watch.ts';
 import type { SafetyChecker, TrackedProcess } from '../checks/safety.ts';
@@ -40,6 +42,7 @@ import { LIMITS } from './store-limits.ts';
 
 /** The hooks through which a mutation replaces or modifies parts of a node. */
 export type MutationHooks = {
+  readonly directory?: (directory: DataDirectory) => DataDirectory;
   readonly disk?: (disk: Disk, random: Random) => Disk;
   readonly home?: (home: StoreLocation) => StoreLocation;
   readonly store?: (store: Store, random: Random) => Store;
@@ -113,6 +116,8 @@ export class SimNode {
   onEvent: (node: SimNode, event: string) => void = () => {};
   /** While true, the store reports wrong hashes. Installing a snapshot clears it. */
   isDiverged = false;
+  /** True while it holds committed entries that the cluster lacks. Its log is then not checked. */
+  hasLostEntries = false;
   /** Makes the next flush of the store fail. */
   failsFlush = false;
   /** True if it will never run again, because it was removed or its machine is lost. */
@@ -121,6 +126,8 @@ export class SimNode {
   readonly #home: MemoryLocation;
   readonly directory: SimDirectory;
   #tracked: TrackedProcess | undefined;
+  /** The member that moved its data aside, until the node has replaced it with a new one. */
+  #discarded: Member | undefined;
   #space: DiskFullRetry | undefined;
   #lastConfiguration: Configuration | undefined;
   #isWalCorrupted = false;
@@ -141,8 +148,12 @@ export class SimNode {
     });
     this.directory = new SimDirectory(options.id, this.disk, this.#home);
     this.directory.onSetAside = () => {
-      must(this.#isWalCorrupted, 'a sound log is not moved aside', () => `member ${this.id}`);
+      const isUnsound = this.#isWalCorrupted || this.hasLostEntries;
+      must(isUnsound, 'a sound log is not moved aside', () => `member ${this.id}`);
       this.#isWalCorrupted = false;
+      this.hasLostEntries = false;
+      this.#tracked = undefined;
+      this.#discarded = this.node?.member;
     };
   }
 
@@ -195,6 +206,7 @@ export class SimNode {
     this.node = undefined;
     this.process = undefined;
     this.#tracked = undefined;
+    this.#discarded = undefined;
   }
 
   /** Crashes the process and never restarts it. */
@@ -249,17 +261,28 @@ export class SimNode {
   /** Runs the checks after each event of the process. */
   #settled(): void {
     const { node } = this;
-    if (node === undefined || this.#tracked === undefined) return;
+    if (node === undefined || node.member === this.#discarded) return;
+    const tracked = this.#tracked ?? this.#attach(node);
     const { mutationHooks, safety, random } = this.options;
     const isRight = this.isStoreCorrupted || node.member.store.corruption() === undefined;
     must(isRight, 'a sound store is not called damaged', () => `member ${this.id}`);
     if (!node.member.isCorrupt) this.#resumeWatch();
     mutationHooks.settled?.(node, random);
-    safety.check(this.#tracked);
+    if (!this.hasLostEntries) safety.check(tracked);
+  }
+
+  /** Connects the checks, the trace and the mutation to a member that has just started. */
+  #attach(node: Node): TrackedProcess {
+    const { safety, mutationHooks } = this.options;
+    this.#tracked = safety.track(node.member.raft);
+    this.#discarded = undefined;
+    this.#traceMessages(node);
+    mutationHooks.started?.(node);
+    return this.#tracked;
   }
 
   async #boot(process: Process): Promise<void> {
-    const { world, host, time, port, cluster, id, safety } = this.options;
+    const { world, host, time, port, cluster, id } = this.options;
     const { heartbeatMs, electionMs, reads, logKept, watchProgressMs } = this.options;
     try {
       const node = await startNode(
@@ -286,9 +309,7 @@ export class SimNode {
       if (process.isDead) return;
       must(!this.#isWalCorrupted, 'a damaged log is refused', () => `member ${id} started`);
       this.node = node;
-      this.#tracked = safety.track(node.member.raft);
-      this.#traceMessages(node);
-      this.options.mutationHooks.started?.(node);
+      this.#attach(node);
     } catch (cause) {
       this.#onFatal(process, cause);
     }
@@ -334,7 +355,10 @@ export class SimNode {
       segmentBytes,
       openStream: network.dialerFor(process),
       measureRuntime: () => ({ families: () => [], stop: () => {} }),
-      openDirectory: async () => this.directory.open(),
+      openDirectory: async () => {
+        const directory = this.directory.open();
+        return mutationHooks.directory?.(directory) ?? directory;
+      },
       openStore: async (_path, space) => {
         this.#space = space;
         const store = this.#observe(await openStore(mutationHooks.home?.(home) ?? home, LIMITS));
@@ -382,6 +406,7 @@ export class SimNode {
       ...truth.tree.wrapStore(id, store),
       setApplied: (position) => {
         store.setApplied(position);
+        if (this.hasLostEntries) return;
         this.#tolerateInjectedCorruption(() => safety.applied(id, store));
       },
       beginHash: (revision) => falsifyHash(store.beginHash(revision), () => this.isDiverged),

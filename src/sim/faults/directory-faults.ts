@@ -98,7 +98,8 @@ function isTolerable(cluster: SimCluster): boolean {
   return withStoredIncarnations.has(cluster);
 }
 
-function hasFlushedIncarnations({ node }: SimNode): boolean {
+/** Returns whether a member's store knows the incarnations, so that it can rejoin without a WAL. */
+export function hasFlushedIncarnations({ node }: SimNode): boolean {
   if (node === undefined || node.member.isInstalling) return false;
   const { raft, store } = node.member;
   const { index, configuration } = raft.configurations.at(-1)!;

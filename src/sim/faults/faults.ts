@@ -8,8 +8,8 @@ import { EventKind } from '../world/host.ts';
 import { DIRECTORY_FAULTS } from './directory-faults.ts';
 import { clearDiskFaults, FAULTS, type Fault } from './fault-kinds.ts';
 import type { FaultTargets } from './fault-targets.ts';
-import { TRIAL_FAULTS } from './fitness-trials.ts';
 import { LEADER_PARTITIONED } from './read-leases.ts';
+import { TRIAL_FAULTS } from './trials.ts';
 
 /** The faults from which a run selects its subset. */
 export const ALL_FAULTS: readonly Fault[] = [...FAULTS, ...DIRECTORY_FAULTS];

@@ -1,40 +1,27 @@
-/**
- * One trial per rule of src/node/maintenance/fitness.ts. Each injects one fault into a healthy
- * cluster, so its time limits are exact, and each comes with a mutation that breaks the rule.
- */
+/** One trial per rule of src/node/maintenance/fitness.ts that concerns a member's disk. */
 
-import { AlarmAction, AlarmKind, type ReportedAlarm, STALLED } from '../../../include/kvstore.ts';
+import { AlarmKind, type ReportedAlarm, STALLED } from '../../../include/kvstore.ts';
 import { Role } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import type { Member } from '../../node/member/member.ts';
-import { setCampaignDisabled, transferLeader } from '../../node/raft/raft.ts';
+import { transferLeader } from '../../node/raft/raft.ts';
 import type { MutationHooks, SimNode } from '../cluster/sim-node.ts';
-import type { Scenario } from '../plan.ts';
-import { EventKind } from '../world/host.ts';
 import { must } from '../world/violation.ts';
 import { type DiskFaultFlag, injectDiskFault } from './disk-faults.ts';
-import { type Fault, later, leaderOf } from './fault-kinds.ts';
+import { later, leaderOf } from './fault-kinds.ts';
 import type { FaultTargets } from './fault-targets.ts';
-
-/** A rule, the fault that tests it, and a mutation that breaks it. */
-type Trial = {
-  readonly rule: string;
-  readonly nodeCount?: number;
-  /** @param followers ascending by id, which is the order in which they campaign */
-  readonly inject: (targets: FaultTargets, leader: SimNode, followers: readonly SimNode[]) => void;
-  readonly mutation: string;
-  readonly mutationHooks: MutationHooks;
-};
-
-/** A trial begins once the cluster has settled, and its fault lasts this long. */
-const SETTLED_MS = 2_000;
-const FAULT_DURATION_MS = 12_000;
+import {
+  abstainWhile,
+  cutBetween,
+  FAULT_DURATION_MS,
+  memberOf,
+  propose,
+  type Trial,
+} from './trial.ts';
 
 const REPLACED = 'an unfit leader is replaced within 3 seconds';
 const STEADY = 'slow disks do not move leadership';
 const BURST = 'a disk that is low on space only during a burst does not move leadership';
-const NOT_ELECTED = 'a corrupt member is not elected while a healthy one can be';
-const ELECTED = 'a leader is elected even if only an unfit member has the latest log';
+const ELECTED = 'a leader is elected even if only a member with an unfit disk has the latest log';
 
 const NEVER_ASSESSED: MutationHooks = {
   started: ({ member }) => {
@@ -42,8 +29,8 @@ const NEVER_ASSESSED: MutationHooks = {
   },
 };
 
-/** All trials. */
-export const TRIALS: readonly Trial[] = [
+/** The trials of hung, full and slow disks. */
+export const FITNESS_TRIALS: readonly Trial[] = [
   {
     rule: 'a leader whose disk hangs is replaced, and reports STALLED until the disk recovers',
     inject: (targets, leader) => expectReplaced(targets, leader, 'isHung', STALLED),
@@ -128,96 +115,20 @@ export const TRIALS: readonly Trial[] = [
     },
   },
   {
-    rule: NOT_ELECTED,
-    nodeCount: 5,
-    inject: (targets, leader, [first]) => {
-      raiseCorrupt(targets, leader, first!);
-      first!.onEvent = (node, event) => {
-        // Kill the leader before it can repair the corrupt member.
-        if (event.startsWith('alarm raised')) later(targets, 1, () => leader.crash('kill'));
-        const isWrong = event.startsWith('became leader') && memberOf(node).isCorrupt;
-        if (isWrong) later(targets, 0, () => must(false, NOT_ELECTED, () => `member ${node.id}`));
-      };
-    },
-    mutation: 'a corrupt member campaigns',
-    mutationHooks: { settled: ({ member }) => setCampaignDisabled(member.raft, false) },
-  },
-  {
     rule: ELECTED,
-    inject: (targets, leader, [corrupt, lagging]) => {
+    inject: (targets, leader, [unfit, lagging]) => {
       cutBetween(targets, leader, lagging!);
-      raiseCorrupt(targets, leader, corrupt!);
-      later(targets, 500, () => leader.crash('kill'));
-      later(targets, FAULT_DURATION_MS, () => {
-        must(leaderOf(targets) === lagging, ELECTED, () => `member ${lagging!.id} does not lead`);
+      propose(targets, leader, { type: FrameType.HashCheck });
+      injectDiskFault(targets, unfit!, 'isLow', FAULT_DURATION_MS);
+      later(targets, 1_000, () => leader.crash('kill'));
+      later(targets, FAULT_DURATION_MS - 100, () => {
+        must(leaderOf(targets) !== undefined, ELECTED, () => 'no member leads');
       });
     },
-    mutation: 'a corrupt member abstains even if no other member can win',
-    mutationHooks: {
-      started: ({ member }) => {
-        const { raft, fitness } = member;
-        const tick = fitness.tick.bind(fitness);
-        fitness.tick = () => {
-          tick();
-          if (member.isCorrupt) setCampaignDisabled(raft, true);
-        };
-      },
-    },
+    mutation: 'a member that is low on space abstains even if no other member can win',
+    mutationHooks: abstainWhile(({ options }) => options.space.isLow),
   },
 ];
-
-/** The faults of the trials, named after their rules. Only their own scenarios enable them. */
-export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, inject }) => ({
-  name: rule,
-  weight: 1,
-  inject: (targets) => {
-    const { world, cluster } = targets;
-    const leader = leaderOf(targets);
-    const isDue = world.nowMs >= SETTLED_MS && world.counters.counts[rule] === undefined;
-    if (!isDue || leader === undefined) return undefined;
-    const followers = cluster.nodes.filter((node) => node !== leader);
-    inject(targets, leader, followers);
-    return leader.options.host.name;
-  },
-}));
-
-/** Returns a trial's scenario: a healthy cluster with default timeouts and one steady client. */
-export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
-  return {
-    plan: {
-      nodeCount,
-      spareCount: 0,
-      changePauseMs: undefined,
-      clientCount: 1,
-      heartbeatMs: 100,
-      electionMs: 1_000,
-      diskMs: 1,
-      faultPauseMs: 300,
-      logEntriesKept: 10_000,
-      networkProfile: {
-        latencyMs: 0.5,
-        jitterMs: 0.1,
-        sendBufferBytes: 64_000,
-        isFrameWise: false,
-        lostPermille: 0,
-        duplicatedPermille: 0,
-      },
-    },
-    load: { workers: 1, pauseMs: 200, watchers: 1, leaseHolders: 0, adminRequestOneIn: 2 ** 30 },
-    faults: [rule],
-  };
-}
-
-/** The mutations by name, each with the scenario that reveals it. */
-export const FITNESS_MUTATIONS: ReadonlyMap<
-  string,
-  { readonly mutationHooks: MutationHooks; readonly scenario: Scenario }
-> = new Map(
-  TRIALS.map((trial) => [
-    trial.mutation,
-    { mutationHooks: trial.mutationHooks, scenario: scenarioOf(trial) },
-  ]),
-);
 
 function expectReplaced(
   targets: FaultTargets,
@@ -245,21 +156,4 @@ function expectReplaced(
   later(targets, FAULT_DURATION_MS + 1_500, () => {
     must(!hasAlarm(old), 'a disk alarm ends with its cause', () => `member ${old.id}`);
   });
-}
-
-function raiseCorrupt({ world }: FaultTargets, leader: SimNode, { id: nodeId }: SimNode): void {
-  const body = { nodeId, kind: AlarmKind.Corrupt, action: AlarmAction.Raise };
-  world.after(leader.process, 0, EventKind.Work, () => {
-    memberOf(leader).proposer.propose({ type: FrameType.AlarmSet, body });
-  });
-}
-
-function cutBetween({ network }: FaultTargets, one: SimNode, other: SimNode): void {
-  network.cut(one.options.host, other.options.host);
-  network.cut(other.options.host, one.options.host);
-}
-
-function memberOf({ id, node }: SimNode): Member {
-  if (node === undefined) throw new Error(`member ${id} does not run`);
-  return node.member;
 }

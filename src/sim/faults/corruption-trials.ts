@@ -1,0 +1,287 @@
+/** Trials of members that are corrupt, or whose committed entries a leader contradicts. */
+
+import { AlarmAction, AlarmKind, CLUSTER } from '../../../include/kvstore.ts';
+import { EntryType, MessageType, Role } from '../../../include/node.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { emptyMessage } from '../../base/raft-message.ts';
+import { rangeRequest } from '../../client/requests/key-requests.ts';
+import { handleRead } from '../../node/admit/handlers.ts';
+import { lastTermOf } from '../../node/raft/log.ts';
+import { lastIndex, setCampaignDisabled, transferLeader } from '../../node/raft/raft.ts';
+import { NO_FLOW_CONTROL } from '../../node/respond/responder.ts';
+import type { SimNode } from '../cluster/sim-node.ts';
+import { EMPTY_IMAGE } from '../disk/sim-directory.ts';
+import { EventKind } from '../world/host.ts';
+import { must } from '../world/violation.ts';
+import { hasFlushedIncarnations } from './directory-faults.ts';
+import { isolate, later, leaderOf } from './fault-kinds.ts';
+import type { FaultTargets } from './fault-targets.ts';
+import {
+  abstainWhile,
+  cutBetween,
+  FAULT_DURATION_MS,
+  memberOf,
+  propose,
+  type Trial,
+} from './trial.ts';
+
+const NOT_ELECTED = 'a corrupt member is not elected';
+const TAKES_OVER =
+  'without a healthy majority, a healthy member still gets the latest log and leads';
+const STOPS_SERVING = 'a member whose committed entries are contradicted stops serving';
+const REPAIRS_ITSELF = 'a member whose committed entries are contradicted repairs itself';
+
+/** More entries than the rest of the cluster appends while a contradicted member is isolated. */
+const LOST_ENTRIES = 200;
+
+/** The trials of corrupt and contradicted members. */
+export const CORRUPTION_TRIALS: readonly Trial[] = [
+  {
+    rule: 'a corrupt member is not elected while a healthy one can be',
+    nodeCount: 5,
+    inject: (targets, leader, [corrupt]) => {
+      setCorrupt(targets, leader, corrupt!, AlarmAction.Raise);
+      forbidElection(targets, corrupt!, (event) => {
+        // Kill the leader before it can repair the corrupt member.
+        if (event.startsWith('alarm raised')) later(targets, 1, () => leader.crash('kill'));
+      });
+    },
+    mutation: 'a corrupt member campaigns',
+    mutationHooks: {
+      started: ({ member: { fitness } }) => {
+        fitness.checkCorruption = () => {};
+      },
+      settled: ({ member }) => setCampaignDisabled(member.raft, false),
+    },
+  },
+  {
+    rule: 'a corrupt member is not elected right after it has applied its alarm',
+    inject: (targets, leader, [corrupt]) => {
+      setCorrupt(targets, leader, corrupt!, AlarmAction.Raise);
+      forbidElection(targets, corrupt!);
+      const isCorrupt = (): boolean => memberOf(corrupt!).isCorrupt;
+      once(targets, isCorrupt, () => transfer(targets, leader, corrupt!));
+    },
+    mutation: 'a corrupt member campaigns until its next tick',
+    mutationHooks: {
+      started: ({ member: { fitness } }) => {
+        fitness.checkCorruption = () => {};
+      },
+    },
+  },
+  {
+    rule: 'a corrupt member with the latest log waits for a healthy member that is down',
+    inject: (targets, leader, [corrupt, lagging]) => {
+      leaveLatestLogTo(targets, leader, corrupt!, lagging!);
+      const events: string[] = [];
+      forbidElection(targets, corrupt!, (event) => events.push(event));
+      later(targets, FAULT_DURATION_MS, () => {
+        const { length } = events.filter((event) => event.startsWith('corrupt member cannot lead'));
+        must(length === 1, 'a corrupt member logs once why it waits', () => `${length} times`);
+      });
+    },
+    mutation: 'a corrupt member counts a member that is down as corrupt',
+    mutationHooks: {
+      settled: ({ member: { fitness, options } }) => {
+        const disk = { isStalled: false, isFull: false, isLow: false, latencyMs: 0 };
+        for (const { id, isOnline } of options.transport.peers()) {
+          if (!isOnline) fitness.handleReport(id, { ...disk, isCorrupt: true, hasQuorum: false });
+        }
+      },
+    },
+  },
+  {
+    rule: 'a cluster with one corrupt and one wiped member recovers by itself',
+    inject: (targets, leader, [corrupt, lagging]) => {
+      leaveLatestLogTo(targets, leader, corrupt!, lagging!);
+      later(targets, 1_000, () => {
+        leader.directory.load(EMPTY_IMAGE);
+        leader.start();
+      });
+      later(targets, FAULT_DURATION_MS, () => expectLeader(targets, lagging!));
+    },
+    mutation: 'a corrupt member waits for a member that has no vote',
+    mutationHooks: abstainWhile(({ isCorrupt }) => isCorrupt),
+  },
+  {
+    rule: 'a cluster with a corrupt majority gets a leader that can disarm the alarms',
+    inject: (targets, leader, [corrupt, lagging]) => {
+      cutBetween(targets, leader, lagging!);
+      for (const node of [leader, corrupt!]) setCorrupt(targets, leader, node, AlarmAction.Raise);
+      later(targets, 500, () => cutBetween(targets, leader, corrupt!));
+      later(targets, 3_000, () => healWithoutDelivery(targets, lagging!));
+      later(targets, FAULT_DURATION_MS, () => {
+        expectLeader(targets, lagging!);
+        setCorrupt(targets, lagging!, leader, AlarmAction.Disarm);
+      });
+    },
+    mutation: 'a corrupt member abstains even if a majority is corrupt',
+    mutationHooks: abstainWhile(({ isCorrupt }) => isCorrupt),
+  },
+  {
+    rule: 'a member that lost its WAL does not help elect a leader that lacks its entries',
+    inject: (targets, leader, [damaged, lagging]) => {
+      cutBetween(targets, leader, lagging!);
+      const damage = (): void => {
+        leader.crash('kill');
+        damaged!.crash('kill');
+        damaged!.corruptWal();
+        damaged!.start();
+        healWithoutDelivery(targets, lagging!);
+      };
+      later(targets, 1_000, () => once(targets, () => hasFlushedIncarnations(damaged!), damage));
+    },
+    mutation: 'a member that moves a corrupt WAL aside keeps its incarnation',
+    mutationHooks: {
+      directory: (directory) => {
+        const old = directory.incarnation();
+        return {
+          ...directory,
+          saveIncarnation: (own) => directory.saveIncarnation(old ?? own),
+          setAside: (own, wallMs) => directory.setAside(old ?? own, wallMs),
+        };
+      },
+    },
+  },
+  {
+    rule: STOPS_SERVING,
+    inject: (targets, leader, [member, successor]) => {
+      contradict(targets, leader, member!, successor!);
+      forbidElection(targets, member!, (event) => {
+        if (event.startsWith('committed entries contradicted')) expectRejected(targets, member!);
+      });
+    },
+    mutation: 'a member whose committed entries are contradicted keeps serving',
+    mutationHooks: {
+      settled: ({ member: { raft } }) => {
+        raft.isContradicted = false;
+      },
+    },
+  },
+  {
+    rule: REPAIRS_ITSELF,
+    inject: (targets, leader, [member, successor]) => {
+      contradict(targets, leader, member!, successor!);
+      later(targets, FAULT_DURATION_MS, () => {
+        const isRepaired = !member!.hasLostEntries && targets.cluster.isAdmitted(member!);
+        must(isRepaired && !memberOf(member!).isCorrupt, REPAIRS_ITSELF, () => `${member!.id}`);
+      });
+    },
+    mutation: 'a member whose committed entries are contradicted keeps its data',
+    mutationHooks: {
+      started: ({ member: { raft, incarnationGuard } }) => {
+        const tick = incarnationGuard.tick.bind(incarnationGuard);
+        incarnationGuard.tick = (nowMs) => (raft.isDiverged ? undefined : tick(nowMs));
+      },
+    },
+  },
+];
+
+/** Commits an alarm without the lagging member, and then kills the leader. */
+function leaveLatestLogTo(
+  targets: FaultTargets,
+  leader: SimNode,
+  corrupt: SimNode,
+  lagging: SimNode,
+): void {
+  cutBetween(targets, leader, lagging);
+  setCorrupt(targets, leader, corrupt, AlarmAction.Raise);
+  later(targets, 500, () => {
+    leader.crash('kill');
+    healWithoutDelivery(targets, lagging);
+  });
+}
+
+/** Heals the network, and restarts a member so that it receives none of the blocked entries. */
+function healWithoutDelivery({ network }: FaultTargets, lagging: SimNode): void {
+  lagging.crash('kill');
+  lagging.start();
+  network.heal();
+}
+
+/** Calls `run` as soon as a condition holds. */
+function once(targets: FaultTargets, holds: () => boolean, run: () => void): void {
+  if (holds()) run();
+  else later(targets, 1, () => once(targets, holds, run));
+}
+
+/**
+ * Makes an isolated member commit entries that the next leader lacks, as if the majority that
+ * stored them had been rolled back. The entries are empty, so no client loses a write.
+ */
+function contradict(
+  targets: FaultTargets,
+  leader: SimNode,
+  node: SimNode,
+  successor: SimNode,
+): void {
+  isolate(targets, node.options.host, 'both ways');
+  node.hasLostEntries = true;
+  targets.world.after(node.process, 100, EventKind.Work, () => {
+    const { raft } = memberOf(node);
+    const append = emptyMessage(MessageType.Append, leader.id, node.id, raft.term);
+    append.logIndex = lastIndex(raft);
+    append.logTerm = lastTermOf(raft.log);
+    append.commit = append.logIndex + LOST_ENTRIES;
+    append.entries = Array.from({ length: LOST_ENTRIES }, (_, at) => ({
+      index: append.logIndex + at + 1,
+      term: raft.term,
+      type: EntryType.Empty,
+      data: Buffer.alloc(0),
+    }));
+    memberOf(node).receive(append);
+  });
+  transfer(targets, leader, successor);
+  later(targets, 500, () => targets.network.heal());
+}
+
+/** Fails the run if a member wins an election while it is corrupt. */
+function forbidElection(
+  targets: FaultTargets,
+  node: SimNode,
+  onEvent: (event: string) => void = () => {},
+): void {
+  node.onEvent = (_node, event) => {
+    onEvent(event);
+    const isWrong = event.startsWith('became leader') && memberOf(node).isCorrupt;
+    if (isWrong) later(targets, 0, () => must(false, NOT_ELECTED, () => `member ${node.id}`));
+  };
+}
+
+function expectLeader(targets: FaultTargets, node: SimNode): void {
+  const isLeader = memberOf(node).raft.role === Role.Leader;
+  must(isLeader, TAKES_OVER, () => `the leader is ${leaderOf(targets)?.id}, not ${node.id}`);
+}
+
+/** Checks that a member soon rejects even a serializable read. */
+function expectRejected({ world }: FaultTargets, node: SimNode): void {
+  world.after(node.process, 1, EventKind.Work, () => {
+    let code: ErrorCode | undefined;
+    const ignore = (): void => {};
+    const reject = (_id: number, rejection: ErrorCode): void => {
+      code = rejection;
+    };
+    const callbacks = { respond: ignore, redirect: ignore, reject };
+    const responder = { ...NO_FLOW_CONTROL, ...callbacks, principal: CLUSTER } as const;
+    const body = rangeRequest('key', { serializable: true });
+    handleRead(memberOf(node), responder, 0, { type: FrameType.Range, body });
+    must(code === ErrorCode.CorruptCluster, STOPS_SERVING, () => `member ${node.id}`);
+  });
+}
+
+function transfer({ world }: FaultTargets, leader: SimNode, target: SimNode): void {
+  world.after(leader.process, 0, EventKind.Work, () => {
+    transferLeader(memberOf(leader).raft, target.id);
+    memberOf(leader).schedulePump();
+  });
+}
+
+function setCorrupt(
+  targets: FaultTargets,
+  leader: SimNode,
+  node: SimNode,
+  action: AlarmAction,
+): void {
+  const body = { nodeId: node.id, kind: AlarmKind.Corrupt, action };
+  propose(targets, leader, { type: FrameType.AlarmSet, body });
+}

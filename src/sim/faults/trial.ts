@@ -1,0 +1,55 @@
+/**
+ * A trial tests one rule. It injects one fault into a healthy cluster, so its time limits are
+ * exact, and it comes with a mutation that breaks the rule.
+ */
+
+import type { LoggedCommand } from '../../../include/rpc.ts';
+import type { Member } from '../../node/member/member.ts';
+import { setCampaignDisabled } from '../../node/raft/raft.ts';
+import type { MutationHooks, SimNode } from '../cluster/sim-node.ts';
+import { EventKind } from '../world/host.ts';
+import type { FaultTargets } from './fault-targets.ts';
+
+/** A rule, the fault that tests it, and a mutation that breaks it. */
+export type Trial = {
+  readonly rule: string;
+  readonly nodeCount?: number;
+  /** @param followers ascending by id, which is the order in which they campaign */
+  readonly inject: (targets: FaultTargets, leader: SimNode, followers: readonly SimNode[]) => void;
+  readonly mutation: string;
+  readonly mutationHooks: MutationHooks;
+};
+
+/** The duration of a trial's fault, in milliseconds. */
+export const FAULT_DURATION_MS = 12_000;
+
+/** Returns a mutation that keeps a member from campaigning for as long as a condition holds. */
+export function abstainWhile(holds: (member: Member) => boolean): MutationHooks {
+  return {
+    started: ({ member }) => {
+      const { raft, fitness } = member;
+      const tick = fitness.tick.bind(fitness);
+      fitness.tick = () => {
+        tick();
+        if (holds(member)) setCampaignDisabled(raft, true);
+      };
+    },
+  };
+}
+
+/** Blocks the traffic between two members in both directions. */
+export function cutBetween({ network }: FaultTargets, one: SimNode, other: SimNode): void {
+  network.cut(one.options.host, other.options.host);
+  network.cut(other.options.host, one.options.host);
+}
+
+/** Has the leader propose a command. */
+export function propose({ world }: FaultTargets, leader: SimNode, command: LoggedCommand): void {
+  world.after(leader.process, 0, EventKind.Work, () => memberOf(leader).proposer.propose(command));
+}
+
+/** Returns the running member of a node. */
+export function memberOf({ id, node }: SimNode): Member {
+  if (node === undefined) throw new Error(`member ${id} does not run`);
+  return node.member;
+}

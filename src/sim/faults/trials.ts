@@ -1,0 +1,67 @@
+/** All trials (trial.ts), with their faults, scenarios and mutations. */
+
+import type { MutationHooks } from '../cluster/sim-node.ts';
+import type { Scenario } from '../plan.ts';
+import { CORRUPTION_TRIALS } from './corruption-trials.ts';
+import { type Fault, leaderOf } from './fault-kinds.ts';
+import { FITNESS_TRIALS } from './fitness-trials.ts';
+import type { Trial } from './trial.ts';
+
+/** A trial begins once the cluster has had this long to settle. */
+const SETTLED_MS = 2_000;
+
+/** All trials. */
+export const TRIALS: readonly Trial[] = [...FITNESS_TRIALS, ...CORRUPTION_TRIALS];
+
+/** The faults of the trials, named after their rules. Only their own scenarios enable them. */
+export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, inject }) => ({
+  name: rule,
+  weight: 1,
+  inject: (targets) => {
+    const { world, cluster } = targets;
+    const leader = leaderOf(targets);
+    const isDue = world.nowMs >= SETTLED_MS && world.counters.counts[rule] === undefined;
+    if (!isDue || leader === undefined) return undefined;
+    const followers = cluster.nodes.filter((node) => node !== leader);
+    inject(targets, leader, followers);
+    return leader.options.host.name;
+  },
+}));
+
+/** Returns a trial's scenario: a healthy cluster with default timeouts and one steady client. */
+export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
+  return {
+    plan: {
+      nodeCount,
+      spareCount: 0,
+      changePauseMs: undefined,
+      clientCount: 1,
+      heartbeatMs: 100,
+      electionMs: 1_000,
+      diskMs: 1,
+      faultPauseMs: 300,
+      logEntriesKept: 10_000,
+      networkProfile: {
+        latencyMs: 0.5,
+        jitterMs: 0.1,
+        sendBufferBytes: 64_000,
+        isFrameWise: false,
+        lostPermille: 0,
+        duplicatedPermille: 0,
+      },
+    },
+    load: { workers: 1, pauseMs: 200, watchers: 1, leaseHolders: 0, adminRequestOneIn: 2 ** 30 },
+    faults: [rule],
+  };
+}
+
+/** The mutations by name, each with the scenario that reveals it. */
+export const TRIAL_MUTATIONS: ReadonlyMap<
+  string,
+  { readonly mutationHooks: MutationHooks; readonly scenario: Scenario }
+> = new Map(
+  TRIALS.map((trial) => [
+    trial.mutation,
+    { mutationHooks: trial.mutationHooks, scenario: scenarioOf(trial) },
+  ]),
+);
