@@ -4,12 +4,13 @@
  * code cache of each script when the thread exits. The cache of an earlier run is extended.
  */
 
-import { globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import sea from 'node:sea';
 import v8 from 'node:v8';
 import vm, { type ScriptOptions } from 'node:vm';
 import { isMainThread, threadId } from 'node:worker_threads';
+import { ARCHIVE, writeArchive } from './package-archive.ts';
 
 // V8's flags are shared by all threads, and a cache is valid only under the flags that it was
 // written with. So this is the only change of a flag. Without it, V8 discards code that ran once.
@@ -31,14 +32,13 @@ class RecordedScript extends vm.Script {
 }
 
 function getRawAsset(key: string): ArrayBuffer {
-  return new Uint8Array(readFileSync(key)).buffer;
+  return new Uint8Array(key === ARCHIVE ? writeArchive('.') : readFileSync(key)).buffer;
 }
 
 // A server changes V8 flags once it is under load, which would invalidate the caches.
 Object.assign(v8, { setFlagsFromString: () => {} });
 Object.assign(vm, { Script: RecordedScript });
 Object.assign(sea, {
-  getAssetKeys: () => globSync(['*', '*/*']),
   getAsset: (key: string) => readFileSync(key, 'utf8'),
   getRawAsset,
 });

@@ -38,6 +38,7 @@ import { dirname, join, resolve } from 'node:path';
 import pkg from '@yao-pkg/pkg/lib-es5/sea.js';
 import { buildSync } from 'esbuild';
 import { NODE_FLAGS } from '../src/server/threads/heap.ts';
+import { ARCHIVE, writeArchive } from './package-archive.ts';
 import { writeChunks } from './package-chunks.ts';
 import { record } from './package-record.ts';
 import { strip } from './package-strip.ts';
@@ -110,7 +111,8 @@ function scriptOf(name: string, format: 'cjs' | 'iife'): string {
 async function makeExecutable(node: string, loader: string): Promise<void> {
   const entry = join(root, 'build', 'executable.js');
   writeFileSync(entry, `${loader}\nstart('main');\n`);
-  const names = globSync(['*', '*/*.js'], { cwd: staging }).filter((name) => name.includes('.'));
+  writeFileSync(join(staging, ARCHIVE), writeArchive(staging));
+  const names = [ARCHIVE, 'loader.js', ...globSync('*.node', { cwd: staging })];
   const assets = Object.fromEntries(names.map((name) => [name, join(staging, name)]));
   const target = { nodeRange: 'node24', platform: 'linux', arch: 'x64', output } as const;
   // pkg passes on options that its types do not declare.

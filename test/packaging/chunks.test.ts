@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
 import t from 'tap';
+import { readArchive, writeArchive } from '../../scripts/package-archive.ts';
 import { writeChunks } from '../../scripts/package-chunks.ts';
 
 t.test('a dynamic import works in a module that declares its own load function', async (t) => {
@@ -47,4 +48,16 @@ t.test('the socket addon is loaded from its asset', async (t) => {
   };
   const { default: unix } = await load('main.js').open();
   t.doesNotThrow(() => new unix.DgramSocket().close());
+});
+
+t.test('the archive holds each chunk and code cache, and nothing else', async (t) => {
+  const cache = Buffer.from([0, 255, 128]);
+  const files = { 'a.js': 'chunk', 'empty.js': '', main: { 'a.js': cache }, 'lmdb.node': 'addon' };
+  const find = readArchive(writeArchive(t.testdir(files)));
+  t.strictSame(['a.js', 'empty.js', 'main/a.js'].map(find), [
+    Buffer.from('chunk'),
+    Buffer.of(),
+    cache,
+  ]);
+  t.strictSame(['lmdb.node', 'node:fs', 'constructor'].filter(find), []);
 });
