@@ -9,6 +9,7 @@ import { type CommandContext, closeClients } from './line/context.ts';
 import { ExitCode, exitCodeOf, HelpRequest, ReportedFailure, UsageError } from './line/errors.ts';
 import {
   bindBooleanFlags,
+  disableHelpCache,
   isFollowedByBoolean,
   PARSER_CONFIGURATION,
 } from './line/parser-configuration.ts';
@@ -169,6 +170,7 @@ async function createParser(line: readonly string[], context: CommandContext): P
     .fail((text, failure) => {
       throw failure instanceof Error && failure.name !== 'YError' ? failure : usageError(text);
     });
+  disableHelpCache(parser);
   await addCommands(parser, line, context);
   return parser.command({
     command: '$0',
