@@ -9,14 +9,11 @@
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { bundleProgram, bundleTap } from './bundle.ts';
 import { type FileResult, runFile, signalRunningFiles } from './run-file.ts';
-import { QUICK, ROOT, SUITES, selectFiles, suiteOf } from './suites.ts';
-
-/** One more than there are cores, because many tests wait for timers or the disk. */
-const JOBS = Number(process.env.JOBS) || availableParallelism() + 1;
+import { runJobs } from './scheduler.ts';
+import { inStartOrder, QUICK, ROOT, selectFiles } from './suites.ts';
 
 /** With fewer files, filling the compile cache beforehand costs more than it saves. */
 const WARM_FILES_MIN = 50;
@@ -45,26 +42,27 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
   mkdirSync(join(ROOT, 'build'), { recursive: true });
   const directory = mkdtempSync(join(ROOT, 'build', 'test-program-'));
   const results: FileResult[] = [];
-  const queue = SUITES.flatMap((suite) => files.filter((path) => suiteOf(path) === suite)).values();
   try {
     const environment = {
       ...process.env,
       TEST_PROGRAM: await bundleProgram(directory),
       TEST_TAP: await bundleTap(directory),
     };
-    const work = async (): Promise<void> => {
-      for (const path of queue) {
-        const result = await runFile(path, ROOT, environment);
-        results.push(result);
-        const verdict = result.failed > 0 ? 'FAIL' : 'ok  ';
-        console.log(`${verdict} ${result.seconds.toFixed(1).padStart(6)} s  ${path}`);
-      }
-    };
-    await Promise.all(Array.from({ length: JOBS }, work));
+    const jobs = inStartOrder(files).map((path) => async (): Promise<void> => {
+      const result = await runFile(path, ROOT, environment);
+      results.push(result);
+      console.log(formatResult(result));
+    });
+    await runJobs(jobs, Number(process.env.JOBS) || undefined);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
   return results;
+}
+
+function formatResult({ path, failed, seconds, cpuSeconds }: FileResult): string {
+  const [wall, cpu] = [seconds, cpuSeconds].map((time) => (time?.toFixed(1) ?? '?').padStart(6));
+  return `${failed > 0 ? 'FAIL' : 'ok  '} ${wall} s ${cpu} s CPU  ${path}`;
 }
 
 /** Prints skips, failures and the totals. Returns true if nothing failed. */

@@ -3,6 +3,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { CPU_TIME_FD } from './cpu-time.ts';
 import { nodeFlagsOf } from './suites.ts';
 
 const START_FILE = join(import.meta.dirname, 'start-file.ts');
@@ -27,6 +29,8 @@ export type FileResult = {
   /** The failed assertions with their diagnostics; empty if nothing failed. */
   readonly report: string;
   readonly seconds: number;
+  /** Includes the processes that it started and waited for. Undefined if it was killed. */
+  readonly cpuSeconds: number | undefined;
 };
 
 const running = new Set<ChildProcess>();
@@ -60,26 +64,21 @@ export async function runFile(
     cwd,
     env,
     detached: true,
-    stdio: ['ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
   });
   running.add(child);
-  let tap = '';
-  let stderr = '';
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    tap += text;
-  });
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    stderr += text;
-  });
+  const pipes = [1, 2, CPU_TIME_FD].map((fd) => child.stdio[fd] as Readable);
+  const outputs = pipes.map(collect);
   const timer = setTimeout(() => {
     signalGroup(child, 'SIGKILL');
     // A process that the test left behind may hold the pipes open.
-    child.stdout.destroy();
-    child.stderr.destroy();
+    for (const pipe of pipes) pipe.destroy();
   }, FILE_MS_MAX);
   const [code, signal] = await once(child, 'close');
   clearTimeout(timer);
   running.delete(child);
+  const seconds = (performance.now() - startedMs) / 1000;
+  const [tap = '', stderr = '', cpuTime = ''] = outputs.map((pieces) => pieces.join(''));
 
   const summary = tap.match(/^# \{ total: .*$/gm)?.at(-1) ?? '';
   const count = (name: string): number => Number(summary.match(`${name}: (\\d+)`)?.[1] ?? 0);
@@ -89,7 +88,15 @@ export async function runFile(
   const failed = Math.max(count('fail'), isComplete ? 0 : 1);
   const ending = `ended with ${signal ?? `exit code ${code}`} after ${passed} passed assertions`;
   const report = failed === 0 ? '' : [failuresIn(tap), tail(stderr), ending].join('\n');
-  return { path, passed, failed, skips, report, seconds: (performance.now() - startedMs) / 1000 };
+  const cpuSeconds = cpuTime === '' ? undefined : Number(cpuTime);
+  return { path, passed, failed, skips, report, seconds, cpuSeconds };
+}
+
+/** Returns an array that receives the stream's text as it arrives. */
+function collect(stream: Readable): string[] {
+  const pieces: string[] = [];
+  stream.setEncoding('utf8').on('data', (text: string) => pieces.push(text));
+  return pieces;
 }
 
 /** Returns each `not ok` line, the diagnostics of assertions, and comments, which name seeds. */

@@ -10,6 +10,7 @@
 import { registerHooks } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { reportCpuTime } from './cpu-time.ts';
 
 const TAP = pathToFileURL(process.env.TEST_TAP!).href;
 const THREAD_SOURCE = new URL('../../src/base/thread.ts', import.meta.url).href;
@@ -26,6 +27,8 @@ registerHooks({
     return { url, format: 'module-typescript', shortCircuit: true };
   },
 });
+
+process.once('exit', reportCpuTime);
 
 // tap names a file's fixture directories after the main script.
 const path = resolve(process.argv[2]!);

@@ -8,7 +8,7 @@ export const QUICK = 'quick';
 
 /**
  * The slow suites, as patterns below test/ without `.test.ts`. The first match decides. Suites with
- * long files come first, because files are started in this order.
+ * long files come first, because files are started in this order, after the LONGEST.
  */
 const SLOW: Readonly<Record<string, readonly string[]>> = {
   mutations: ['sim/mutations'],
@@ -68,6 +68,9 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
+/** Files that can take minutes. If one started late, the run would end with idle cores. */
+const LONGEST = 'test/{differential/**/*,packaging/install*,sim/mutations,lifecycle/*}.test.ts';
+
 /** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
 const ALWAYS_QUICK = ['test/cluster/leader-kill.test.ts'];
 
@@ -96,6 +99,14 @@ export function suiteOf(path: string): string {
   if (ALWAYS_QUICK.includes(path)) return QUICK;
   const matches = (pattern: string): boolean => matchesGlob(path, `test/${pattern}.test.ts`);
   return Object.keys(SLOW).find((name) => SLOW[name]!.some(matches)) ?? QUICK;
+}
+
+/** Returns the files in the order in which to start them. */
+export function inStartOrder(files: readonly string[]): string[] {
+  const ranks = new Map(
+    files.map((path) => [path, matchesGlob(path, LONGEST) ? -1 : SUITES.indexOf(suiteOf(path))]),
+  );
+  return files.toSorted((a, b) => ranks.get(a)! - ranks.get(b)!);
 }
 
 /** Returns the flags of Node for a test file. */
