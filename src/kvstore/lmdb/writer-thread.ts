@@ -7,9 +7,10 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
-import { copyInto, type SharedRecords, visitRecords } from '../map/slabs.ts';
+import { copyInto, RecordReader, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
 import { commitDurably } from './commit.ts';
+import { transactionBytesMax } from './preallocate.ts';
 import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 
 /** The thread's start data: the path of a file that the parent thread has open. */
@@ -21,8 +22,24 @@ export type LmdbWriteRequest = SharedRecords | undefined;
 /** The thread's reply: the commit's milliseconds, or the error with its LMDB or system code. */
 export type LmdbWriteReply = { readonly message: string; readonly code: unknown } | number;
 
+/** The fields used from LMDB's statistics, which are untyped. */
+type Stats = Readonly<Record<'pageSize' | 'lastPageNumber' | 'lastTxnId', number>>;
+
 /** Initial size of the buffer for encoding a record. It grows as needed. */
 const SCRATCH_BYTES = 16 * 1024;
+
+/**
+ * Records per nested transaction. LMDB inserts each dirty page into a sorted array, which takes
+ * quadratic time in a large transaction. A nested transaction has its own array, and merges it into
+ * its parent's in one pass. Only the outer transaction reaches the disk, so a flush stays atomic.
+ */
+const NESTED_RECORDS = 2_048;
+
+/**
+ * Dirty pages up to which nested transactions are used. LMDB holds 131,071 and then writes some out
+ * early, which a nested transaction cannot do with its parent's.
+ */
+const NESTED_PAGES_MAX = 100_000;
 
 /** Added to this thread's nice value. Nothing waits for the thread as long as it keeps up. */
 const NICENESS = 5;
@@ -63,7 +80,7 @@ function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
   commitDurably(root, path, () => {
     checkFollowsLastCommit(root);
     const revisions = new Appender(trees[Table.Revisions]!);
-    visitRecords(records, (table, key, value) => {
+    const write: VisitRecord = (table, key, value) => {
       if (value === undefined) {
         trees[table]!.removeSync(key);
         return;
@@ -71,10 +88,24 @@ function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
       const record = withChecksum(table, key, value);
       if (table === Table.Revisions) revisions.put(key, record);
       else put(trees[table]!, key, record, false);
-    });
+    };
+    writeNested(root, records, write);
     commitBeganMs = clock.nowMs();
   });
   return clock.nowMs() - commitBeganMs;
+}
+
+/** Writes the records of the open transaction, as many as possible in nested transactions. */
+function writeNested(root: LmdbTrees['root'], records: SharedRecords, write: VisitRecord): void {
+  const { pageSize, lastPageNumber } = root.getStats() as Stats;
+  const pagesMax = (count: number): number =>
+    transactionBytesMax(pageSize, lastPageNumber * pageSize, count, records.sizeBytes) / pageSize;
+  const reader = new RecordReader(records);
+  reader.visit(NESTED_RECORDS, write);
+  for (let count = 2 * NESTED_RECORDS; !reader.isDone; count += NESTED_RECORDS) {
+    if (pagesMax(count) > NESTED_PAGES_MAX) reader.visit(Number.POSITIVE_INFINITY, write);
+    else root.transactionSync(() => reader.visit(NESTED_RECORDS, write));
+  }
 }
 
 /**
@@ -83,7 +114,7 @@ function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
  * would silently overwrite that commit. A restart reads the number from the store file again.
  */
 function checkFollowsLastCommit(root: LmdbTrees['root']): void {
-  const { lastTxnId } = root.getStats() as { readonly lastTxnId: number };
+  const { lastTxnId } = root.getStats() as Stats;
   const current = root.getWriteTxnId();
   if (current === lastTxnId + 1) return;
   const what = `transaction ${current} does not follow the last commit, ${lastTxnId}`;

@@ -262,36 +262,60 @@ function keyStart(address: number): number {
 }
 
 /** Visits the newest record of each key, in the order they were written. */
-export function visitRecords({ slabs, usedWords }: SharedRecords, visit: VisitRecord): void {
-  const slabAt = (slot: number): Uint8Array => new Uint8Array(slabs[slot]!);
+export function visitRecords(records: SharedRecords, visit: VisitRecord): void {
+  new RecordReader(records).visit(Number.POSITIVE_INFINITY, visit);
+}
+
+/** Reads shared records in the order they were written, some at a time. */
+export class RecordReader {
+  readonly #records: SharedRecords;
+  /** The next record's slab and offset. A slab may begin with the rest of a split record. */
+  #slot = 0;
+  #word = 0;
   /** Buffer for reassembling a value that spans slabs. */
-  let whole = Buffer.alloc(0);
-  /** The next record's offset. A slab may begin with the rest of a split record. */
-  let word = 0;
-  for (const [slot, slab] of slabs.entries()) {
-    const words = new Int32Array(slab);
-    const end = usedWords[slot]!;
-    while (word < end) {
-      const head = words[word]!;
-      const keyBytes = words[word + KEY_BYTES_WORD]!;
-      const valueBytes = words[word + VALUE_BYTES_WORD]!;
-      if ((head & STALE) === 0) {
-        const start = word * WORD_BYTES + KEY_OFFSET;
-        const key = new Uint8Array(slab, start, keyBytes);
-        let value: Uint8Array | undefined;
-        if (start + keyBytes + valueBytes > SLAB_BYTES) {
-          if (whole.length < valueBytes) whole = Buffer.alloc(valueBytes);
-          const joined = whole.subarray(0, valueBytes);
-          join(slabAt, slot, start + keyBytes, joined);
-          value = joined;
-        } else if (valueBytes !== DELETED) {
-          value = new Uint8Array(slab, start + keyBytes, valueBytes);
+  #whole = Buffer.alloc(0);
+
+  constructor(records: SharedRecords) {
+    this.#records = records;
+  }
+
+  /** Whether all records have been read. */
+  get isDone(): boolean {
+    return this.#slot >= this.#records.slabs.length;
+  }
+
+  /** Visits up to `countMax` further records. Skips those that a later record supersedes. */
+  visit(countMax: number, visit: VisitRecord): void {
+    const { slabs, usedWords } = this.#records;
+    for (let count = 0; !this.isDone; this.#slot += 1) {
+      const slab = slabs[this.#slot]!;
+      const words = new Int32Array(slab);
+      while (this.#word < usedWords[this.#slot]!) {
+        if (count >= countMax) return;
+        const head = words[this.#word]!;
+        const keyBytes = words[this.#word + KEY_BYTES_WORD]!;
+        const valueBytes = words[this.#word + VALUE_BYTES_WORD]!;
+        if ((head & STALE) === 0) {
+          const start = this.#word * WORD_BYTES + KEY_OFFSET;
+          const key = new Uint8Array(slab, start, keyBytes);
+          visit((head & TABLE_MASK) as Table, key, this.#value(start + keyBytes, valueBytes));
+          count += 1;
         }
-        visit((head & TABLE_MASK) as Table, key, value);
+        this.#word += wordsOf(keyBytes, Math.max(0, valueBytes));
       }
-      word += wordsOf(keyBytes, Math.max(0, valueBytes));
+      this.#word = Math.max(0, this.#word - SLAB_WORDS);
     }
-    word = Math.max(0, word - SLAB_WORDS);
+  }
+
+  #value(start: number, sizeBytes: number): Uint8Array | undefined {
+    if (sizeBytes === DELETED) return undefined;
+    const { slabs } = this.#records;
+    if (start + sizeBytes <= SLAB_BYTES)
+      return new Uint8Array(slabs[this.#slot]!, start, sizeBytes);
+    if (this.#whole.length < sizeBytes) this.#whole = Buffer.alloc(sizeBytes);
+    const joined = this.#whole.subarray(0, sizeBytes);
+    join((slot) => new Uint8Array(slabs[slot]!), this.#slot, start, joined);
+    return joined;
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
@@ -11,6 +12,7 @@ import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { LmdbWriter } from '../../../src/kvstore/lmdb/writer.ts';
 import { WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
+import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 
@@ -81,4 +83,52 @@ t.test('if the file cannot be opened, every write fails with the reason', async 
   await t.rejects(writer.write(records), { message: /cannot open the store/ });
   await t.rejects(writer.write(records), { message: /cannot open the store/ });
   await writer.close();
+});
+
+t.test('large flushes, which use nested transactions, match a model and reuse pages', async (t) => {
+  const path = join(await temporaryDirectory(t), 'file');
+  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
+  t.teardown(() => base.close());
+  const random = createRandom(Number(process.env.SEED ?? 11));
+  const twin = new Map<string, string>();
+  let usedBytesMax = 0;
+  for (let flush = 0; flush < Number(process.env.FLUSHES ?? 8); flush += 1) {
+    const written: [Table, Buffer, Buffer | undefined][] = [];
+    // Flushes of mostly deletions merge pages, and long values need overflow pages.
+    const deletedPercent = flush % 4 === 2 ? 95 : 20;
+    for (let count = 0; count < 15_000; count += 1) {
+      const key = `${random.below(12_000)}`.padStart(30, '0');
+      const value = `${flush} ${count}`.padEnd(random.below(100) === 0 ? 9_000 : random.below(200));
+      const isDeletion = random.below(100) < deletedPercent;
+      written.push([Table.Keys, Buffer.from(key), isDeletion ? undefined : Buffer.from(value)]);
+      if (isDeletion) twin.delete(key);
+      else twin.set(key, value);
+    }
+    await base.write(recordsOf(written));
+    base.refresh();
+    const found: [string, string][] = [];
+    const cursor = base.cursor(Table.Keys, ALL_PAIRS);
+    for (; cursor.key; cursor.advance()) found.push([`${cursor.key}`, `${cursor.value}`]);
+    cursor.close();
+    t.ok(isDeepStrictEqual(new Map(found), twin), `flush ${flush}`);
+    usedBytesMax = Math.max(usedBytesMax, base.size().dbSizeInUseBytes);
+  }
+  t.ok(base.size().dbSizeBytes < 4 * usedBytesMax, 'the file holds at most three versions');
+});
+
+t.test('a failure in a nested transaction discards the whole flush', async (t) => {
+  const path = join(await temporaryDirectory(t), 'file');
+  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
+  t.teardown(() => base.close());
+  const value = Buffer.from('value');
+  const keys = Array.from({ length: 7_000 }, (_, n) => Buffer.from(`${n}`));
+  const good: Written = keys.map((key) => [Table.Keys, key, value]);
+  const bad = [Table.Keys, Buffer.alloc(WHOLE_KEY_BYTES_MAX + 100, 'k'), value] as const;
+  const countAfter = async (writing: Promise<unknown>): Promise<number> => {
+    await writing;
+    base.refresh();
+    return base.countSome(Table.Keys, ALL_PAIRS, Number.POSITIVE_INFINITY).count;
+  };
+  t.equal(await countAfter(t.rejects(base.write(recordsOf([...good, bad])))), 0);
+  t.equal(await countAfter(base.write(recordsOf(good))), 7_000);
 });
