@@ -70,6 +70,7 @@ export type LoadResult = {
   readonly elapsedMs: number;
   readonly p50Micros: number;
   readonly p99Micros: number;
+  readonly maxMicros: number;
   readonly serverCpuMicros: number;
   readonly generatorCpuMicros: number;
   /** The longest stall of this process. */
@@ -182,6 +183,7 @@ async function measure(
     elapsedMs,
     p50Micros: percentileMicros(load.histogram, 0.5),
     p99Micros: percentileMicros(load.histogram, 0.99),
+    maxMicros: percentileMicros(load.histogram, 1),
     serverCpuMicros,
     generatorCpuMicros: own.user + own.system,
     stillMs: watchdog.stillMs,

@@ -2,8 +2,8 @@
  * Benchmarks kvorum against etcd with the same requests, machine and file system, and with every
  * write synced. `--help` lists the options. The measurements are described in throughput.ts,
  * secured.ts, watchers.ts, gateways.ts, kubernetes.ts, failover.ts, restart.ts, rolling.ts,
- * join.ts, backup.ts, removal.ts, shapes.ts, many-watches.ts, many-leases.ts, large.ts and
- * defragment.ts.
+ * join.ts, backup.ts, removal.ts, shapes.ts, many-watches.ts, many-leases.ts, large.ts,
+ * scattered.ts and defragment.ts.
  *
  * The nodes and the load generator share the machine, so rely on ratios, not absolute figures.
  */
@@ -35,6 +35,7 @@ import { measureRemoval, type Removal } from './removal.ts';
 import { measureRestart, type Restart } from './restart.ts';
 import { measureRolling, type Rolling } from './rolling.ts';
 import { crowdTable, largeTable } from './scale-table.ts';
+import { measureScattered, type Scattered, scatteredTable } from './scattered.ts';
 import { measureSecured } from './secured.ts';
 import { measureShapes } from './shapes.ts';
 import {
@@ -64,6 +65,7 @@ const EXTRAS: Partial<Record<Part, Extra>> = {
   'many-watches': 'alone',
   'many-leases': 'gateways',
   large: 'alone',
+  scattered: 'alone',
   defragment: 'alone',
 };
 
@@ -189,6 +191,7 @@ async function measureEvents(bench: Bench): Promise<void> {
   const watches = new Map<SystemName, ManyWatches>();
   const leases = new Map<SystemName, Effect>();
   const larges = new Map<SystemName, Large>();
+  const scattered = new Map<SystemName, Scattered>();
   const defragmentations = new Map<SystemName, Defragmentation>();
   for (const system of options.systems) {
     await measureEvent(bench, 'failover', system, measureFailover, failovers);
@@ -200,6 +203,7 @@ async function measureEvents(bench: Bench): Promise<void> {
     await measureEvent(bench, 'many-watches', system, measureManyWatches, watches);
     await measureEvent(bench, 'many-leases', system, measureManyLeases, leases);
     await measureEvent(bench, 'large', system, measureLarge, larges);
+    await measureEvent(bench, 'scattered', system, measureScattered, scattered);
     await measureEvent(bench, 'defragment', system, measureDefragment, defragmentations);
   }
   if (failovers.size + restarts.size > 0) {
@@ -211,6 +215,7 @@ async function measureEvents(bench: Bench): Promise<void> {
   if (removals.size > 0) console.log(removalTable(removals, options.restartKeyCount));
   if (watches.size + leases.size > 0) console.log(crowdTable(watches, leases, options));
   if (larges.size > 0) console.log(largeTable(larges, options.largeKeyCount));
+  if (scattered.size > 0) console.log(scatteredTable(scattered, options.scatteredKeyCount));
   if (defragmentations.size > 0) console.log(defragmentTable(defragmentations));
 }
 

@@ -28,6 +28,7 @@ export const PARTS = [
   'many-watches',
   'many-leases',
   'large',
+  'scattered',
   'defragment',
   'continuous-backup',
 ] as const;
@@ -43,6 +44,7 @@ const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'many-watches',
   'many-leases',
   'large',
+  'scattered',
   'continuous-backup',
   'defragment',
 ]);
@@ -53,13 +55,14 @@ const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
 export const USAGE = `usage: node test/bench/main.ts [options]
 
   --quick               Use short windows, fewer rounds and less data, for development
-  --only=PART,...       Parts to run (default: all but the last six):
+  --only=PART,...       Parts to run (default: all but the last seven):
                         ${PARTS.join(', ')}
   --system=NAME         System to measure: kvorum, etcd or both (default: both)
   --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)
   --check               Report regressions from the ratios in expected.json; exit with 1 if any
   --record              Write the ratios of the measured rows to expected.json
-  --keys=COUNT          Keys for large and continuous-backup, 2.5 kB each (default: 10000000)
+  --keys=COUNT          Keys for large and continuous-backup, 2.5 kB each (default: 10000000),
+                        and for scattered (default: 3000000)
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
   --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
   --dir=PATH            Where to create the data directories (default: ${tmpdir()})
@@ -96,6 +99,7 @@ export type Options = {
   readonly manyLeasesCount: number;
   /** Number of keys for the part `large`. */
   readonly largeKeyCount: number;
+  readonly scatteredKeyCount: number;
   /** Bytes in use in kvorum's store for the part `defragment`. */
   readonly defragmentBytes: number;
 };
@@ -155,6 +159,7 @@ export function readOptions(args: string[]): Options | undefined {
     manyWatchesCount: quick ? 100_000 : 1_000_000,
     manyLeasesCount: quick ? 90_000 : 900_000,
     defragmentBytes: quick ? 100e6 : 2e9,
+    scatteredKeyCount: readCount('keys', values.keys ?? (quick ? '300000' : '3000000')),
     largeKeyCount: readCount('keys', values.keys ?? (quick ? '1000000' : '10000000')),
   };
   checkComparison(options);
