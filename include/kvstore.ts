@@ -91,11 +91,23 @@ export class StoreError extends Error {
 }
 
 /**
- * Unflushed bytes that trigger a flush: about 40,000 writes of 256 bytes. Larger flushes write
- * fewer bytes per key (see docs/internals/storage.md#layers), but leave more for the first scan to
- * process.
+ * Unflushed bytes that trigger a flush at the latest: about 40,000 writes of 256 bytes. Larger
+ * flushes write fewer bytes per key (see docs/internals/storage.md#layers), but leave more for the
+ * first scan to process.
  */
 export const FLUSH_BYTES = 16 * 1024 * 1024;
+
+/**
+ * Milliseconds that a flush should take under sustained load. A member sizes its flushes for this.
+ * Longer flushes delay WAL syncs for longer, and shorter ones write more pages per key.
+ */
+export const FLUSH_TARGET_MS = 1_500;
+
+/**
+ * The smallest size that a member limits its flushes to. On a disk with slow syncs, smaller flushes
+ * would be no faster.
+ */
+export const FLUSH_BUDGET_BYTES_MIN = 2 * 1024 * 1024;
 
 /**
  * Unflushed bytes at which the caller pauses applying until the flush in progress completes. This
@@ -368,12 +380,13 @@ export type Store = {
   /** Makes `isCompactionAwaited` true until the revisions compacted so far are removed. */
   readonly hurryCompaction: () => void;
   /**
-   * Starts a flush if FLUSH_BYTES or FLUSH_MS is reached and none is in progress. Call it after
+   * Starts a flush if `dueBytes` or FLUSH_MS is reached and none is in progress. Call it after
    * each batch and each tick. Returns the new flush's promise, or undefined if none was started. A
    * rejection is fatal.
    * @param nowMs monotonic milliseconds
+   * @param dueBytes unflushed bytes that start a flush; FLUSH_BYTES by default
    */
-  readonly flushIfDue: (nowMs: number) => Promise<void> | undefined;
+  readonly flushIfDue: (nowMs: number, dueBytes?: number) => Promise<void> | undefined;
   /** Makes everything applied so far durable. A rejection is fatal. */
   readonly flush: () => Promise<void>;
   /**

@@ -134,7 +134,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     compactedPhysically: () => sweptRevision(store.state),
     isCompactionAwaited: () => isSweepAwaited(store.state),
     hurryCompaction: () => awaitSweep(store.state),
-    flushIfDue: (nowMs) => store.flushIfDue(nowMs),
+    flushIfDue: (nowMs, dueBytes = FLUSH_BYTES) => store.flushIfDue(nowMs, dueBytes),
     flush: () => store.flush(),
     unflushedBytes: () => store.state.map.unflushedBytes(),
     exportSnapshot: (waitFor) => store.exportSnapshot(waitFor),
@@ -268,13 +268,13 @@ class OpenStore {
     return hashState(this.state);
   }
 
-  flushIfDue(nowMs: number): Promise<void> | undefined {
+  flushIfDue(nowMs: number, dueBytes: number): Promise<void> | undefined {
     if (this.halt.isHalted) return undefined;
     const { sessions, map, arena } = this.state;
     this.halt.change(() => saveSessions(sessions, map, arena, CHANGED_SESSIONS_MAX));
     if (this.#flushing !== undefined || !this.#isDirty()) return undefined;
     this.#dirtySinceMs ??= nowMs;
-    const isDue = map.unflushedBytes() >= FLUSH_BYTES || nowMs - this.#dirtySinceMs >= FLUSH_MS;
+    const isDue = map.unflushedBytes() >= dueBytes || nowMs - this.#dirtySinceMs >= FLUSH_MS;
     return isDue ? this.flush() : undefined;
   }
 

@@ -188,6 +188,7 @@ function memberSettings(options: NodeOptions) {
     mark: new StateVersion(options.mark),
     limits: options.limits ?? LIMITS,
     logKept: options.logKept ?? LOG_RETENTION,
+    flushBudgetBytesMin: options.flushBudgetBytesMin,
     slowRequestMs: options.slowRequestMs ?? SLOW_REQUEST_MS,
   };
 }

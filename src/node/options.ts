@@ -64,6 +64,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   /** How the leader confirms linearizable reads. Default: `quorum`. */
   readonly reads?: ReadMode;
   readonly logKept?: LogRetention;
+  /** The smallest size that flushes are limited to. Default: FLUSH_BUDGET_BYTES_MIN. */
+  readonly flushBudgetBytesMin?: number;
   /** Overrides for the maintenance defaults in MAINTENANCE_DEFAULTS. */
   readonly maintenance?: Partial<MaintenanceSettings>;
   /** Client connection limits. Default: CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX. */

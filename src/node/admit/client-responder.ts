@@ -117,6 +117,7 @@ export class ClientResponder implements Responder {
       principal,
       claimed: this.isGateway ? claimed : undefined,
       from,
+      connection: this.connection,
       isGone: (id) => this.isGone(id),
       isFull: () => this.isFull(),
       respond: (id, reply) => this.respond(id, reply),

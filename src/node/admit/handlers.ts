@@ -33,7 +33,6 @@ import { memberFamilies } from '../metrics-export/member-families.ts';
 import * as core from '../raft/raft.ts';
 import type { ReadRequest } from '../read/read-index-queue.ts';
 import type { Responder } from '../respond/responder.ts';
-import { completeWrite } from './complete-write.ts';
 
 /**
  * Proposes a write.
@@ -71,10 +70,7 @@ export function handleWrite(
   const shortage = member.fitness.admit(command, data.length);
   if (shortage !== 0) return responder.reject(id, shortage, undefined);
   if (isOverloaded(member)) return responder.reject(id, ErrorCode.TooManyRequests, undefined);
-  const write = completeWrite(member, { data, command });
-  // A new leader does not know the v2 time until it has applied the first entry of its term.
-  if (write === undefined) return responder.reject(id, ErrorCode.NoLeader, undefined);
-  member.proposer.proposeFor(responder, id, write.data, write.command);
+  member.writeQueue.add(responder, id, data, command);
 }
 
 /**

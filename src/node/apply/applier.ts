@@ -15,7 +15,6 @@ import {
   type CompactRequest,
   PermissionType,
   StoreCorruption,
-  UNFLUSHED_BYTES_MAX,
   type V2Result,
   type WriteResult,
 } from '../../../include/kvstore.ts';
@@ -58,6 +57,8 @@ export type ApplierOptions = {
   readonly metrics: NodeMetrics;
   /** Threshold in milliseconds for counting an apply as slow. */
   readonly slowApplyMs: number;
+  /** Returns false while the store has too much unflushed data. */
+  readonly mayApply: () => boolean;
   /** Returns a reply header for a revision. */
   readonly header: (revision: number) => ReplyHeader;
   /** Returns the configuration in effect at a log index. */
@@ -135,12 +136,12 @@ export class Applier {
    */
   run(): void {
     if (this.#waiting.count === 0) return;
-    const { store, clock, metrics, slowApplyMs, onResponded } = this.#options;
+    const { store, clock, metrics, slowApplyMs, mayApply, onResponded } = this.#options;
     let beganMs = clock.nowMs();
     const untilMs = beganMs + APPLY_SLICE_MS;
     for (let count = 0; count < APPLY_SLICE_ENTRIES && !store.isHalted(); count += 1) {
       const entry = this.#waiting.peek();
-      if (entry === undefined || store.unflushedBytes() >= UNFLUSHED_BYTES_MAX) return;
+      if (entry === undefined || !mayApply()) return;
       const command = this.#commandOf(entry);
       this.#isBlocked = false;
       if (command !== undefined && !this.#prepare(entry, command)) {
@@ -188,9 +189,8 @@ export class Applier {
 
   /** Whether `run` could make progress now. */
   get canRun(): boolean {
-    const { store } = this.#options;
-    if (this.#waiting.count === 0 || this.#isBlocked || store.isHalted()) return false;
-    return store.unflushedBytes() < UNFLUSHED_BYTES_MAX;
+    const { store, mayApply } = this.#options;
+    return this.#waiting.count > 0 && !this.#isBlocked && !store.isHalted() && mayApply();
   }
 
   /** Discards the queued entries, because a snapshot replaces them. */

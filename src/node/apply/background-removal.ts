@@ -8,7 +8,6 @@
  *                             else read ahead in another thread, then the next step
  */
 
-import { FLUSH_BYTES } from '../../../include/kvstore.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Throttle } from '../maintenance/throttle.ts';
@@ -29,6 +28,8 @@ export type BackgroundRemovalOptions = {
   readonly metrics: NodeMetrics;
   /** Returns whether the store may be used now. */
   readonly isOpen: () => boolean;
+  /** Returns false while the store has too much unflushed data. */
+  readonly mayRemove: () => boolean;
   /** Does one deletion step and returns whether more remains. */
   readonly deleteStep: () => boolean;
   /** Does one compaction step and returns whether more remains. */
@@ -57,9 +58,9 @@ export class BackgroundRemoval {
    * not to outrun the flush that apply waits for, and resumes after that flush.
    */
   run(): void {
-    const { store, clock, throttle, isOpen, deleteStep, onStep } = this.#options;
+    const { store, clock, throttle, isOpen, mayRemove, deleteStep, onStep } = this.#options;
     if (this.#isStepDue || store.isHalted() || !isOpen() || !this.#hasWork()) return;
-    if (store.unflushedBytes() >= FLUSH_BYTES) return;
+    if (!mayRemove()) return;
     this.#isStepDue = true;
     const factor = store.deletions.count() > 0 ? PAUSE_FACTORS.deletion : PAUSE_FACTORS.compaction;
     throttle.after(factor * this.#tookMs, () => {

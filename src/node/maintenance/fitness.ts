@@ -87,6 +87,8 @@ export type FitnessOptions = {
   readonly log: Log;
   readonly transport: Pick<Transport, 'report' | 'peers'>;
   readonly space: Pick<DiskSpace, 'isLow' | 'reserve' | 'tick'>;
+  /** Whether a flush is far too late and delays writes. */
+  readonly flushPacer: { readonly isOverdue: boolean };
   /** Whether a write has failed for lack of space and is being retried. */
   readonly isDiskFull: () => boolean;
   readonly isCorrupt: () => boolean;

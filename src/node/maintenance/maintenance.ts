@@ -41,6 +41,8 @@ export type MemberMaintenanceOptions = {
   readonly longReads: LongReads;
   readonly maintenance: MaintenanceSettings;
   readonly space: DiskSpace;
+  /** Whether a flush is far too late and delays writes. */
+  readonly flushPacer: { readonly isOverdue: boolean };
   /** Whether a write has failed for lack of space and is being retried. */
   readonly isDiskFull: () => boolean;
   /** Schedules a pass of the member loop. */

@@ -3,8 +3,8 @@
  * tick, so the write path pays nothing.
  *
  * The member waits while a WAL write is unconfirmed, while a write waits for free space, and while
- * applying is paused because the store's flush lags. A flush that delays nothing is not a stall,
- * however long it takes.
+ * writes wait for a flush that is overdue. A flush that delays nothing is not a stall, however long
+ * it takes.
  */
 
 import { type Store, UNFLUSHED_BYTES_MAX } from '../../../include/kvstore.ts';
@@ -17,6 +17,8 @@ export const LATENCY_WINDOW_MS = 10_000;
 export type StallMeterOptions = {
   readonly raft: Pick<Raft, 'writes'>;
   readonly store: Pick<Store, 'unflushedBytes' | 'durableApplied'>;
+  /** Whether a flush is far too late and delays writes. */
+  readonly flushPacer: { readonly isOverdue: boolean };
   /** Whether a write has failed for lack of space and is being retried. */
   readonly isDiskFull: () => boolean;
 };
@@ -60,11 +62,11 @@ export class StallMeter {
 
   /** Takes a sample. @param elapsedMs time that the process has run since the previous sample */
   sample(elapsedMs: number): void {
-    const { raft, store, isDiskFull } = this.#options;
+    const { raft, store, flushPacer, isDiskFull } = this.#options;
     const { newestNumber, confirmedNumber } = raft.writes;
     this.#wal.sample(newestNumber > confirmedNumber, confirmedNumber, elapsedMs);
-    const isApplyPaused = store.unflushedBytes() >= UNFLUSHED_BYTES_MAX;
-    this.#flush.sample(isApplyPaused, store.durableApplied(), elapsedMs);
+    const isFlushAwaited = flushPacer.isOverdue || store.unflushedBytes() >= UNFLUSHED_BYTES_MAX;
+    this.#flush.sample(isFlushAwaited, store.durableApplied(), elapsedMs);
     this.#space.sample(isDiskFull(), 0, elapsedMs);
 
     this.#halfWindowMs += elapsedMs;

@@ -20,6 +20,7 @@ import {
   type LogIndex,
   NO_NODE,
   type NodeId,
+  Role,
   type SnapshotMeta,
   WRITE_WAIT_MAX_MS,
 } from '../../../include/node.ts';
@@ -32,6 +33,7 @@ import type { Store } from '../../kvstore/store.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { Applier } from '../apply/applier.ts';
 import { BackgroundRemoval } from '../apply/background-removal.ts';
+import { FlushPacer } from '../apply/flush-pacer.ts';
 import { Admission } from '../incarnation/admission.ts';
 import { IncarnationGuard } from '../incarnation/incarnation-guard.ts';
 import { Expiry } from '../leases/expiry.ts';
@@ -45,8 +47,10 @@ import { Membership } from '../membership/membership.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { FirstElection } from '../peers/first-election.ts';
 import { Versions } from '../peers/versions.ts';
+import { completeWrite } from '../propose/complete-write.ts';
 import { Proposals } from '../propose/proposals.ts';
 import { Proposer } from '../propose/proposer.ts';
+import { WriteQueue } from '../propose/write-queue.ts';
 import * as core from '../raft/raft.ts';
 import { LongReads } from '../read/long-reads.ts';
 import { type Read, ReadIndexQueue } from '../read/read-index-queue.ts';
@@ -75,10 +79,12 @@ export class Member {
 
   // The path of a write.
   readonly versions: Versions;
+  readonly writeQueue: WriteQueue;
   readonly proposer: Proposer;
   readonly proposals = new Proposals();
   readonly #writes: DurableWrites;
   readonly applier: Applier;
+  readonly #flushPacer: FlushPacer;
   readonly watchNotifier: WatchNotifier;
   readonly #cacheInvalidator: CacheInvalidator;
 
@@ -138,7 +144,9 @@ export class Member {
 
     const memory = memoryBudget(limits);
     const longReads = new LongReads(memory.gatheredBytesMax);
-    const maintenance = new MemberMaintenance({ ...options, proposer, longReads, schedulePump });
+    this.#flushPacer = new FlushPacer({ ...options, schedulePump });
+    const parts = { proposer, longReads, flushPacer: this.#flushPacer, schedulePump };
+    const maintenance = new MemberMaintenance({ ...options, ...parts });
     this.maintenance = maintenance;
     this.fitness = maintenance.fitness;
     this.v2Clock = new V2Clock(options);
@@ -149,6 +157,7 @@ export class Member {
       reads: this.reads,
       health: maintenance,
     });
+    this.writeQueue = this.#createWriteQueue();
     this.applier = this.#createApplier();
     this.readServer = this.#createReadServer(longReads, memory);
     this.watchNotifier = new WatchNotifier(store, maintenance);
@@ -159,14 +168,7 @@ export class Member {
     this.snapshots = new SnapshotExports({ ...options, throttle, quotaBytes, isOpen });
     this.#removal = this.#createRemoval(throttle);
     this.defragmenter = new Defragmenter({ ...options, throttle, isOpen, schedulePump });
-    this.ticker = new Ticker({
-      raft,
-      clock,
-      // A rejected ReadIndex round is retried on the next tick.
-      ticksToDue: () => (this.reads.isRoundDue ? 1 : this.expiry.ticksToDue()),
-      onWoken: (lateMs) => metrics.recordWakeUp(lateMs, raft),
-      onDue: () => this.#onTick(),
-    });
+    this.ticker = this.#createTicker();
     this.#installer = new SnapshotInstaller({
       ...options,
       applier: this.applier,
@@ -186,14 +188,40 @@ export class Member {
     });
   }
 
+  #createTicker(): Ticker {
+    const { raft, clock, metrics } = this.options;
+    return new Ticker({
+      raft,
+      clock,
+      // A rejected ReadIndex round is retried on the next tick.
+      ticksToDue: () => (this.reads.isRoundDue ? 1 : this.expiry.ticksToDue()),
+      onWoken: (lateMs) => metrics.recordWakeUp(lateMs, raft),
+      onDue: () => this.#onTick(),
+    });
+  }
+
   #createProposer(): Proposer {
     return new Proposer({
       ...this.options,
       proposals: this.proposals,
-      redirect: (responder, id) => this.redirect(responder, id),
+      redirect: this.#redirect,
       schedulePump: () => this.schedulePump(),
       admits: (command) => this.versions.admits(command),
       isAuthEnabled: () => this.store.auth.status().isEnabled,
+    });
+  }
+
+  #createWriteQueue(): WriteQueue {
+    const leader = { ...this.options, v2Clock: this.v2Clock };
+    return new WriteQueue({
+      clock: this.options.clock,
+      admit: (sizeBytes) => this.#flushPacer.admit(sizeBytes),
+      propose: (responder, id, data, command) => {
+        const write = completeWrite(leader, { data, command });
+        // A new leader does not know the v2 time until it has applied the first entry of its term.
+        if (write === undefined) responder.reject(id, ErrorCode.NoLeader, undefined);
+        else this.proposer.proposeFor(responder, id, write.data, write.command);
+      },
     });
   }
 
@@ -201,7 +229,7 @@ export class Member {
     return new LeaderTransfers({
       raft: this.raft,
       clock: this.options.clock,
-      redirect: (responder, id) => this.redirect(responder, id),
+      redirect: this.#redirect,
       header: () => this.header(this.store.revision()),
     });
   }
@@ -213,7 +241,7 @@ export class Member {
       transfers: this.transfers,
       applied: () => this.store.applied().configuration,
       header: () => this.header(this.store.revision()),
-      redirect: (responder, id) => this.redirect(responder, id),
+      redirect: this.#redirect,
     });
   }
 
@@ -224,6 +252,7 @@ export class Member {
       clock,
       metrics,
       slowApplyMs: limits.slowApplyMs,
+      mayApply: () => this.#flushPacer.mayApply(),
       proposals: this.proposals,
       lessor: this.expiry.lessor,
       header: (revision) => this.header(revision),
@@ -249,7 +278,7 @@ export class Member {
         lessor: this.expiry.lessor,
         v2Clock: this.v2Clock,
         header: (revision) => this.header(revision),
-        redirect: (responder, id) => this.redirect(responder, id),
+        redirect: this.#redirect,
         isCorrupt: () => this.isCorrupt,
         alarms: () => this.maintenance.clusterAlarms,
         listMembers: (responder, id) => this.membership.listMembers(responder, id),
@@ -270,6 +299,7 @@ export class Member {
       ...this.options,
       throttle,
       isOpen: () => this.#isStoreOpen,
+      mayRemove: () => this.#flushPacer.mayRemove(),
       deleteStep: () => unlessCorrupt(() => this.applier.deleteStep(), false),
       compactStep: () => unlessCorrupt(() => this.applier.compactStep(), false),
       onStep: () => this.schedulePump(),
@@ -304,6 +334,7 @@ export class Member {
     this.#isStopped = true;
     this.ticker.stop();
     this.#progressTimer?.cancel();
+    this.writeQueue.drain((responder, id) => responder.reject(id, ErrorCode.Stopped, undefined));
     this.proposals.drain(({ responder, id }) => responder.reject(id, ErrorCode.Stopped, undefined));
     this.reads.expire(Number.POSITIVE_INFINITY, ({ responder, id }) =>
       responder.reject(id, ErrorCode.Stopped, undefined),
@@ -436,6 +467,8 @@ export class Member {
     try {
       this.ticker.poll();
       if (this.#isStopped) return;
+      if (this.raft.role === Role.Leader) this.writeQueue.run();
+      else this.writeQueue.drain(this.#redirect);
       this.#isPumpScheduled = false;
       this.#processAllReady();
       // Send to peers first, so that they work while this member applies.
@@ -463,7 +496,7 @@ export class Member {
     const hasReads = this.readServer.run();
     const hasUndelivered = this.watchNotifier.notify();
     this.onApplied();
-    unlessCorrupt(() => this.#flushStore(), undefined);
+    unlessCorrupt(() => this.#flushPacer.run(), undefined);
     this.fitness.checkCorruption();
     if (hasUndelivered || this.applier.canRun || hasReads || isReauthorizing) this.schedulePump();
     this.#removal.run();
@@ -471,16 +504,6 @@ export class Member {
 
   #invalidateCaches(): void {
     this.#cacheInvalidator.update(this.store.applied().index, this.raft.term, this.isCorrupt);
-  }
-
-  #flushStore(): void {
-    const { clock, onFatal } = this.options;
-    const beganMs = clock.nowMs();
-    this.store.flushIfDue(beganMs)?.then(() => {
-      this.metrics.flushes.observe((clock.nowMs() - beganMs) / 1_000);
-      this.metrics.commits.observe(this.store.lastCommitMs() / 1_000);
-      this.schedulePump();
-    }, onFatal);
   }
 
   /** Updates watches and waiting requests after the snapshot at `index` is installed. */
@@ -593,6 +616,7 @@ export class Member {
         ErrorCode.TimedOut,
         describeWithUnreachable(ErrorCode.TimedOut, this.options.transport),
       );
+    this.writeQueue.expire(nowMs);
     this.proposals.expire(nowMs, (proposal) => {
       this.metrics.proposalsFailed += 1;
       this.latency.recordWriteTimeout(proposal, nowMs);
@@ -609,6 +633,8 @@ export class Member {
     this.incarnationGuard.tick(nowMs);
     this.#admission.schedule();
   }
+
+  readonly #redirect = (responder: Responder, id: number): void => this.redirect(responder, id);
 
   /** Redirects a client to the leader, or rejects the request if there is none. */
   redirect(responder: Responder, id: number): void {

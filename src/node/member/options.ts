@@ -51,6 +51,8 @@ export type MemberOptions = {
   readonly limits: Limits;
   /** How much of the log is kept for lagging followers. */
   readonly logKept: LogRetention;
+  /** The smallest size that flushes are limited to. Default: FLUSH_BUDGET_BYTES_MIN. */
+  readonly flushBudgetBytesMin?: number | undefined;
   /** The member was removed from the cluster and must be stopped. May be called repeatedly. */
   readonly onRemoved: () => void;
   /** Its log and store must be moved aside, and the node restarted. May be called repeatedly. */

@@ -17,6 +17,8 @@ export type Responder = FlowControl & {
   readonly claimed?: ForwardedPrincipal | undefined;
   /** The client's address as reported by a gateway, if it differs from the connection's. */
   readonly from?: string | undefined;
+  /** Identifies the connection. Responders without one count as a single client. */
+  readonly connection?: object | undefined;
   /** Sends the response to a successful request. */
   readonly respond: (id: number, reply: Reply) => void;
   /** Sends an error. `code` shows whether the request failed or its outcome is unknown. */
@@ -35,3 +37,18 @@ export type FlowControl = {
 
 /** A FlowControl that never cancels and never applies backpressure. */
 export const NO_FLOW_CONTROL: FlowControl = { isGone: () => false, isFull: () => false };
+
+/** Returns a responder whose principal stays as it is now, even if its connection logs in again. */
+export function withFixedPrincipal(responder: Responder): Responder {
+  return {
+    principal: responder.principal,
+    claimed: responder.claimed,
+    from: responder.from,
+    connection: responder.connection,
+    isGone: (id) => responder.isGone(id),
+    isFull: () => responder.isFull(),
+    respond: (id, reply) => responder.respond(id, reply),
+    reject: (id, code, detail) => responder.reject(id, code, detail),
+    redirect: (id, to) => responder.redirect(id, to),
+  };
+}

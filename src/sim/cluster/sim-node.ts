@@ -299,6 +299,8 @@ export class SimNode {
           electionMs,
           reads,
           logKept,
+          // A run writes little, so only a small budget makes writes wait for flushes.
+          flushBudgetBytesMin: this.options.segmentBytes / 128,
           watchProgressMs,
           maintenance: { corruptCheckMs: 4_000 },
           listens: false,

@@ -59,6 +59,7 @@ async function createStage(t: Test, lookMs = 0) {
     lessor,
     metrics,
     slowApplyMs: 100,
+    mayApply: () => true,
     onResponded: ({ id }) => answered.push(id),
     header: (revision) => ({ clusterId: 1n, nodeId: 0, revision, term: TERM }),
     configurationAt: () => CONFIGURATION,

@@ -2,7 +2,6 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
-import { FLUSH_BYTES } from '../../../include/kvstore.ts';
 import type { Store } from '../../../src/kvstore/store.ts';
 import { BackgroundRemoval } from '../../../src/node/apply/background-removal.ts';
 import { Throttle } from '../../../src/node/maintenance/throttle.ts';
@@ -14,7 +13,7 @@ function createRemoval() {
   const state = {
     deletions: 0,
     compactions: 0,
-    unflushedBytes: 0,
+    mayRemove: true,
     revision: 1,
     isAwaited: false,
     steps: [] as string[],
@@ -30,7 +29,6 @@ function createRemoval() {
     revision: () => state.revision,
     isCompactionAwaited: () => state.isAwaited,
     isHalted: () => false,
-    unflushedBytes: () => state.unflushedBytes,
     readAhead: () => {
       if (state.isRead) return undefined;
       return new Promise<void>((resolve) => {
@@ -47,6 +45,7 @@ function createRemoval() {
     throttle: new Throttle(clock, () => 0),
     metrics: new NodeMetrics(),
     isOpen: () => true,
+    mayRemove: () => state.mayRemove,
     deleteStep: () => {
       if (state.deletions === 0) return false;
       state.steps.push('delete');
@@ -112,11 +111,11 @@ t.test('a deletion does not wait for the read-ahead of a compaction', async (t) 
 t.test('removal pauses while too much data is unflushed', async (t) => {
   const { state, removal } = createRemoval();
   state.deletions = 1;
-  state.unflushedBytes = FLUSH_BYTES;
+  state.mayRemove = false;
   removal.run();
   await settle();
   t.strictSame(state.steps, []);
-  state.unflushedBytes = 0;
+  state.mayRemove = true;
   removal.run();
   await settle();
   t.strictSame(state.steps, ['delete']);

@@ -44,6 +44,7 @@ function campaigns(corrupt: NodeId[], committed: Configuration, latest = committ
       peers: () => raft.others.map(({ id }) => ({ id, isOnline: true })) as never,
     },
     space: { isLow: false, reserve: () => {}, tick: () => {} },
+    flushPacer: { isOverdue: false },
     isDiskFull: () => false,
     isCorrupt: () => true,
     schedulePump: () => {},

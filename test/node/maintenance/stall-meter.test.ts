@@ -7,9 +7,11 @@ import { LATENCY_WINDOW_MS, StallMeter } from '../../../src/node/maintenance/sta
 function start() {
   const writes = { newestNumber: 0, confirmedNumber: 0 };
   const store = { unflushedBytes: 0, durable: 0 };
+  const flushPacer = { isOverdue: false };
   const meter = new StallMeter({
     raft: { writes } as never,
     store: { unflushedBytes: () => store.unflushedBytes, durableApplied: () => store.durable },
+    flushPacer,
     isDiskFull: () => false,
   });
   const pass = (durationMs: number, each = (): void => {}): void => {
@@ -18,7 +20,7 @@ function start() {
       meter.sample(100);
     }
   };
-  return { writes, store, meter, pass };
+  return { writes, store, flushPacer, meter, pass };
 }
 
 t.test('a busy WAL that makes progress is not a stall', async (t) => {
@@ -48,6 +50,13 @@ t.test('a flush is a stall only while it pauses applying', async (t) => {
   pass(5_000);
   t.equal(meter.waitMs, 0);
   store.unflushedBytes = UNFLUSHED_BYTES_MAX;
+  pass(2_100);
+  t.equal(meter.waitMs, 2_000);
+});
+
+t.test('an overdue flush that delays writes is a stall', async (t) => {
+  const { flushPacer, meter, pass } = start();
+  flushPacer.isOverdue = true;
   pass(2_100);
   t.equal(meter.waitMs, 2_000);
 });

@@ -5,9 +5,19 @@
  */
 
 import { type Command, FrameType, type OnceCommand } from '../../../include/rpc.ts';
+import type { V2Time } from '../../../include/v2.ts';
+import type { Random } from '../../base/random.ts';
+import type { Store } from '../../kvstore/store.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { stampV2Write } from '../../rpc/codecs/v2.ts';
-import type { Member } from '../member/member.ts';
+
+/** The parts of the leader that decide the fields. */
+export type Leader = {
+  readonly v2Clock: { readonly isLeading: boolean; readonly now: () => V2Time };
+  readonly store: Pick<Store, 'lease'>;
+  readonly random: Random;
+  readonly leaseTtlSecondsMin: number;
+};
 
 /** A write and its encoding as entry data. */
 export type Write = { readonly data: Buffer; readonly command: Command | OnceCommand };
@@ -16,12 +26,12 @@ export type Write = { readonly data: Buffer; readonly command: Command | OnceCom
  * Fills in the leader-assigned fields of a write. Modifies or replaces its bytes.
  * @returns undefined for a v2 write if the new leader does not know the v2 time yet
  */
-export function completeWrite(member: Member, write: Write): Write | undefined {
+export function completeWrite(leader: Leader, write: Write): Write | undefined {
   const { data, command } = write;
   const requested = command.type === FrameType.Once ? command.command : command;
-  const { v2Clock } = member;
+  const { v2Clock } = leader;
   if (requested.type === FrameType.V2Write && !v2Clock.isLeading) return undefined;
-  const inner = complete(member, data, requested);
+  const inner = complete(leader, data, requested);
   if (inner === requested) return write;
   const completed: Command | OnceCommand =
     command.type === FrameType.Once ? { ...command, command: inner } : inner;
@@ -29,18 +39,18 @@ export function completeWrite(member: Member, write: Write): Write | undefined {
   return { data: isStamped ? data : encodeCommand(completed), command: completed };
 }
 
-function complete(member: Member, data: Buffer, command: Command): Command {
+function complete(leader: Leader, data: Buffer, command: Command): Command {
   if (command.type === FrameType.V2Write) {
-    const time = member.v2Clock.now();
+    const time = leader.v2Clock.now();
     stampV2Write(data, time);
     return { type: command.type, body: { ...command.body, time } };
   }
   if (command.type !== FrameType.LeaseGrant) return command;
-  const { leaseTtlSecondsMin } = member.options;
+  const { leaseTtlSecondsMin } = leader;
   const { id, ttlSeconds } = command.body;
   if (id !== 0n && ttlSeconds >= leaseTtlSecondsMin) return command;
   const body = {
-    id: id === 0n ? generateLeaseId(member) : id,
+    id: id === 0n ? generateLeaseId(leader) : id,
     ttlSeconds: Math.max(ttlSeconds, leaseTtlSecondsMin),
   };
   return { type: FrameType.LeaseGrant, body };
@@ -51,7 +61,7 @@ function complete(member: Member, data: Buffer, command: Command): Command {
  * the id as a number (CoreDNS uses the low 32 bits as a TTL). A collision with an in-flight grant
  * is very unlikely, and is rejected at apply time like a duplicate client-chosen id.
  */
-function generateLeaseId({ options: { random }, store }: Member): bigint {
+function generateLeaseId({ random, store }: Leader): bigint {
   for (;;) {
     const id = (BigInt(random.below(2 ** 31)) << 32n) | BigInt(random.below(2 ** 32));
     if (id !== 0n && store.lease(id) === undefined) return id;

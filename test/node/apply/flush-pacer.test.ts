@@ -1,0 +1,114 @@
+/** Flushes are sized by the last one, and writers slow down gradually while one is late. */
+
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import {
+  FLUSH_BUDGET_BYTES_MIN,
+  FLUSH_BYTES,
+  FLUSH_TARGET_MS,
+  UNFLUSHED_BYTES_MAX,
+} from '../../../include/kvstore.ts';
+import { FlushPacer } from '../../../src/node/apply/flush-pacer.ts';
+import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
+import { ManualClock } from '../../rpc/manual-clock.ts';
+
+const WRITE_BYTES = 400;
+
+/** A store whose flushes take `fixedMs` plus one millisecond per `bytesPerMs`. */
+function start(bytesPerMs: number, fixedMs = 0) {
+  const clock = new ManualClock();
+  const state = { unflushedBytes: 0, isFlushing: false, pumps: 0, flushMs: [] as number[] };
+  const flushIfDue = (_nowMs: number, dueBytes = 0): Promise<void> | undefined => {
+    if (state.isFlushing || state.unflushedBytes < dueBytes) return undefined;
+    const tookMs = fixedMs + state.unflushedBytes / bytesPerMs;
+    Object.assign(state, { unflushedBytes: 0, isFlushing: true });
+    state.flushMs.push(tookMs);
+    return new Promise((resolve) => {
+      clock.after(tookMs, () => {
+        state.isFlushing = false;
+        resolve();
+      });
+    });
+  };
+  const pacer = new FlushPacer({
+    store: { flushIfDue, unflushedBytes: () => state.unflushedBytes, lastCommitMs: () => 0 },
+    clock,
+    metrics: new NodeMetrics(),
+    schedulePump: () => {
+      state.pumps += 1;
+    },
+    onFatal: (cause) => t.error(cause),
+  });
+  /** Offers writes every 50 ms, and returns how many were admitted each time. */
+  const offer = async (perMs: number, durationMs: number): Promise<number[]> => {
+    const counts: number[] = [];
+    for (let ms = 0; ms < durationMs; ms += 50) {
+      let count = 0;
+      for (; count < 50 * perMs && pacer.admit(WRITE_BYTES); count += 1) {
+        state.unflushedBytes += WRITE_BYTES;
+      }
+      counts.push(count);
+      pacer.run();
+      clock.advance(50);
+      await nextTurn();
+    }
+    return counts;
+  };
+  return { clock, state, pacer, offer };
+}
+
+t.test('writes that the store can keep up with are never delayed', async (t) => {
+  const { offer } = start(20_000, 10);
+  t.strictSame(new Set(await offer(10, 20_000)), new Set([500]));
+});
+
+t.test('under overload, writes flow at the rate of the store and never stop', async (t) => {
+  const { state, offer } = start(4_000);
+  await offer(20, 20_000);
+  const counts = await offer(20, 30_000);
+  const perMs = counts.reduce((sum, count) => sum + count) / 30_000;
+  t.ok(perMs > 9 && perMs < 11, `${perMs} writes per ms, where the store takes 10`);
+  t.ok(Math.min(...counts) > 200, 'every 50 ms admit nearly half of the average or more');
+  for (const tookMs of state.flushMs.slice(-5)) t.ok(Math.abs(tookMs - FLUSH_TARGET_MS) < 200);
+});
+
+t.test('slow syncs do not shrink flushes below the minimum', async (t) => {
+  const { offer } = start(Number.POSITIVE_INFINITY, 2 * FLUSH_TARGET_MS);
+  await offer(100, 30_000);
+  const counts = await offer(100, 10 * FLUSH_TARGET_MS);
+  t.ok(counts.reduce((sum, count) => sum + count) * WRITE_BYTES > 5 * FLUSH_BUDGET_BYTES_MIN);
+});
+
+t.test('a flush that hangs slows writers down, and is reported once it delays one', async (t) => {
+  const { clock, state, pacer, offer } = start(1, 1e9);
+  state.unflushedBytes = FLUSH_BUDGET_BYTES_MIN;
+  pacer.run();
+  await offer(0.02, 20_000);
+  t.equal(pacer.isOverdue, false);
+  const counts = await offer(100, 10_000);
+  t.ok(counts.at(-1)! > 0 && counts.at(-1)! < counts[20]!, `${counts[20]}, then ${counts.at(-1)}`);
+  t.equal(pacer.isOverdue, true);
+  t.ok(state.pumps >= 190, 'the member is woken to try again');
+  clock.advance(1e7);
+  state.unflushedBytes = UNFLUSHED_BYTES_MAX;
+  t.equal(pacer.mayApply(), false);
+});
+
+t.test('client writes pause first, then removal, then applying', async (t) => {
+  const { clock, state, pacer } = start(1, 1e9);
+  state.unflushedBytes = FLUSH_BUDGET_BYTES_MIN;
+  pacer.run();
+  clock.advance(FLUSH_TARGET_MS / 4);
+  while (pacer.admit(WRITE_BYTES)) state.unflushedBytes += WRITE_BYTES;
+  t.strictSame([pacer.mayRemove(), pacer.mayApply()], [true, true]);
+  state.unflushedBytes *= 1.5;
+  t.strictSame([pacer.mayRemove(), pacer.mayApply()], [false, true]);
+  state.unflushedBytes *= 1.5;
+  t.equal(pacer.mayApply(), false);
+});
+
+t.test('between flushes, removal pauses once a flush is due', async (t) => {
+  const { state, pacer } = start(1);
+  state.unflushedBytes = FLUSH_BYTES;
+  t.strictSame([pacer.mayRemove(), pacer.mayApply()], [false, true]);
+});

@@ -1,0 +1,110 @@
+/** Writes that the leader holds back: their order, their limits, and their effect on reads. */
+
+import t from 'tap';
+import type { Identity } from '../../../include/kvstore.ts';
+import { UNCOMMITTED_BYTES_MAX, WRITE_WAIT_MAX_MS } from '../../../include/node.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { WriteQueue } from '../../../src/node/propose/write-queue.ts';
+import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
+import { nextTick } from '../../cluster/processes.ts';
+import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
+import { LoneMember } from '../lone-member.ts';
+
+const PUT = { type: FrameType.Put, body: putOf('a', 'v') } as const;
+
+function start() {
+  const state = { nowMs: 0, admitted: 0, events: [] as string[] };
+  const queue = new WriteQueue({
+    clock: { nowMs: () => state.nowMs },
+    admit: () => {
+      if (state.admitted === 0) return false;
+      state.admitted -= 1;
+      return true;
+    },
+    propose: ({ principal }, id) => state.events.push(`${(principal as Identity).user}${id}`),
+  });
+  const clientOf = (user: string) => {
+    const responder = {
+      ...NO_FLOW_CONTROL,
+      principal: { user, authRevision: 1, isVouchedFor: false },
+      connection: {},
+      respond: () => t.fail('no response is expected'),
+      redirect: () => t.fail('no redirect is expected'),
+      reject: (id: number, code: ErrorCode) => state.events.push(`${user}${id} failed: ${code}`),
+    };
+    const write = (id: number, data = Buffer.alloc(10)) => queue.add(responder, id, data, PUT);
+    return { responder, write };
+  };
+  const admit = (count: number): string[] => {
+    state.admitted = count;
+    queue.run();
+    return state.events.splice(0);
+  };
+  return { state, queue, clientOf, admit };
+}
+
+t.test('clients take turns, and each keeps its order', async (t) => {
+  const { state, clientOf, admit } = start();
+  const [a, b] = [clientOf('a'), clientOf('b')];
+  for (const id of [1, 2, 3, 4]) a.write(id);
+  b.write(1);
+  t.strictSame(admit(1), ['a1']);
+  t.strictSame(admit(2), ['b1', 'a2']);
+  state.admitted = 1;
+  a.write(5);
+  t.strictSame(admit(9), ['a3', 'a4', 'a5']);
+  b.write(2);
+  t.strictSame(state.events, ['b2'], 'with an empty queue, a write does not wait');
+});
+
+t.test('a held write keeps the user that sent it', async (t) => {
+  const { clientOf, admit } = start();
+  const { responder, write } = clientOf('guest');
+  write(1);
+  responder.principal = { user: 'root', authRevision: 1, isVouchedFor: false };
+  t.strictSame(admit(1), ['guest1']);
+});
+
+t.test('a write fails if it waits too long or the queue is full', async (t) => {
+  const { state, queue, clientOf, admit } = start();
+  const { write } = clientOf('a');
+  const half = Buffer.allocUnsafe(UNCOMMITTED_BYTES_MAX / 2);
+  write(1, half);
+  state.nowMs = 1;
+  write(2, half);
+  write(3);
+  queue.expire(WRITE_WAIT_MAX_MS);
+  write(4);
+  const failed = `failed: ${ErrorCode.TooManyRequests}`;
+  t.strictSame(admit(9), [`a3 ${failed}`, `a1 ${failed}`, 'a2', 'a4']);
+});
+
+t.test('reads and keep-alives are served while a slow flush holds writes back', async (t) => {
+  const system = createSystemClock();
+  let frozenMs: number | undefined;
+  const clock = { ...system, nowMs: () => frozenMs ?? system.nowMs() };
+  const lone = await LoneMember.start(t, { clock, flushBudgetBytesMin: 1 });
+  await lone.write({ type: FrameType.LeaseGrant, body: { id: 1n, ttlSeconds: 600 } });
+  const { store } = lone.member;
+  await store.flush();
+  const { flushIfDue, unflushedBytes } = store;
+  const flush = Promise.withResolvers<void>();
+  const next = [flush.promise];
+  frozenMs = system.nowMs();
+  Object.assign(store, { flushIfDue: () => next.pop(), unflushedBytes: () => 0 });
+  lone.member.schedulePump();
+  while (next.length > 0) await nextTick();
+
+  const { revision } = await lone.write(PUT);
+  const held = [lone.write(PUT), lone.write(PUT)];
+  const renewal = await lone.read({ type: FrameType.LeaseKeepAlive, body: { id: 1n } });
+  t.equal(renewal.ttlSeconds, 600);
+  t.equal((await lone.read({ type: FrameType.Range, body: rangeOf('a') })).revision, revision);
+
+  Object.assign(store, { flushIfDue, unflushedBytes });
+  flush.resolve();
+  const revisions = (await Promise.all(held)).map((result) => result.revision);
+  frozenMs = undefined;
+  t.strictSame(revisions, [revision + 1, revision + 2]);
+});
