@@ -18,6 +18,12 @@ export const TLS_HANDSHAKE_TIMEOUT_MS = 10_000;
  */
 export const TLS_HANDSHAKES_MAX = 1_000;
 
+/**
+ * Maximum TLS handshakes that a port starts or finishes per event-loop iteration. Each takes about
+ * a millisecond of CPU time, during which established connections wait.
+ */
+export const TLS_HANDSHAKE_STEPS_MAX = 4;
+
 /** Milliseconds between checks for changed TLS files. */
 export const TLS_RELOAD_MS = 1_000;
 

@@ -25,6 +25,7 @@ import {
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
 import { describeTlsError, tlsCode } from './error-messages.ts';
+import { HandshakePacer } from './handshake-pacer.ts';
 import { Handshakes } from './handshakes.ts';
 import { isValidFor, namesOf } from './names.ts';
 import { nodeTls } from './node-tls.ts';
@@ -70,6 +71,7 @@ export type TlsAcceptorOptions = {
 /** The TLS acceptor of one port. */
 export class TlsAcceptor {
   readonly handshakes: Handshakes;
+  readonly #pacer: HandshakePacer;
   readonly #options: TlsAcceptorOptions;
   readonly #sides: readonly ServerSide[];
   /** Connections to check against each new CRL. */
@@ -83,6 +85,7 @@ export class TlsAcceptor {
   constructor(options: TlsAcceptorOptions) {
     this.#options = options;
     this.handshakes = new Handshakes(options.clock, options.handshakesMax);
+    this.#pacer = new HandshakePacer(options.clock, (socket) => this.#startTls(socket));
     const { client, peer, applicationProtocols } = options;
     this.#sides = [client, peer].filter((side) => side !== undefined);
     const { credentials } = this.#defaultSide;
@@ -97,7 +100,9 @@ export class TlsAcceptor {
     this.#tls.on('secureConnection', (stream) => this.#onSecureConnection(stream));
     this.#tls.on('tlsClientError', (cause, stream) => {
       // A client that disconnects is not an error.
-      if (tlsCode(cause) !== 'ECONNRESET') options.onFailed(describeTlsError(cause), stream);
+      if (tlsCode(cause) === 'ECONNRESET') return;
+      this.#pacer.countFinished();
+      options.onFailed(describeTlsError(cause), stream);
     });
     for (const side of this.#sides) {
       const renew = (): void => this.#renew(side);
@@ -124,7 +129,7 @@ export class TlsAcceptor {
     socket.once('data', (head: Buffer) => {
       socket.pause();
       socket.unshift(head);
-      if (head[0] === HANDSHAKE_RECORD) return this.#startTls(socket);
+      if (head[0] === HANDSHAKE_RECORD) return this.#pacer.add(socket);
       this.handshakes.end(socket);
       this.#options.onAccepted({ ...PLAIN, stream: socket });
       socket.resume();
@@ -140,12 +145,17 @@ export class TlsAcceptor {
   #startTls(socket: Socket): void {
     const ends = addressPairOf(socket);
     if (ends === undefined) {
-      this.handshakes.end(socket); // Unix socket: rely on Node's handshake timeout
+      this.#endHandshake(socket); // Unix socket: rely on Node's handshake timeout
     } else {
       this.#sockets.set(ends, socket);
       socket.once('close', () => this.#sockets.delete(ends));
     }
     this.#tls.emit('connection', socket);
+  }
+
+  #endHandshake(socket: Socket): void {
+    this.handshakes.end(socket);
+    this.#pacer.remove(socket);
   }
 
   #contextFor(name: string): SecureContext | undefined {
@@ -160,7 +170,8 @@ export class TlsAcceptor {
 
   #onSecureConnection(stream: TLSSocket): void {
     const socket = this.#sockets.get(addressPairOf(stream) ?? '');
-    if (socket !== undefined) this.handshakes.end(socket);
+    if (socket !== undefined) this.#endHandshake(socket);
+    this.#pacer.countFinished();
     stream.on('error', () => undefined); // 'close' follows
     const side = this.#sideFor(stream.servername);
     const presented = wantsCertificate(side) ? stream.getPeerX509Certificate() : undefined;

@@ -64,8 +64,9 @@ export function checkAllowedNames(
   certificate: X509Certificate,
   { commonNames, hostnames }: AllowedNames,
 ): string | undefined {
-  const commonName = commonNameOf(certificate);
-  if (commonNames.length > 0 && !commonNames.includes(commonName)) {
+  // Reading the common name converts the whole certificate, so do it only if it is needed.
+  const commonName = commonNames.length > 0 ? commonNameOf(certificate) : undefined;
+  if (commonName !== undefined && !commonNames.includes(commonName)) {
     return `its common name ${JSON.stringify(commonName)} is not an allowed common name`;
   }
   if (hostnames.length > 0 && !hostnames.some((host) => isValidFor(certificate, host))) {

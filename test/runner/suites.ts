@@ -44,7 +44,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'gateway/certificate-user',
     'kvstore/lmdb/{address-limit,defragment-full-disk,preallocate}',
     'rpc/connections/check-tls-role',
-    'tls/{credentials,acceptor,names,trust-anchors}',
+    'tls/{credentials,acceptor,handshake-pacer,names,trust-anchors}',
   ],
   cluster: ['cluster/*', 'client/recipes/failover', 'server/bootstrap/join'],
   // Files that take more than about 4 s of CPU time, most of them to start many nodes or stores.

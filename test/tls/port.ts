@@ -36,6 +36,8 @@ export type PortOptions = {
 export class EchoPort {
   readonly guests: AcceptedConnection[] = [];
   readonly failures: string[] = [];
+  /** The TCP side of every connection. */
+  readonly sockets: Socket[] = [];
   readonly log: KeptLog = new KeptLog();
   readonly door: TlsAcceptor;
   readonly #server: Server;
@@ -49,7 +51,10 @@ export class EchoPort {
       onAccepted: (guest) => this.#onGuest(guest),
       onFailed: (reason) => this.failures.push(reason),
     });
-    this.#server = createServer((socket) => this.door.accept(socket));
+    this.#server = createServer((socket) => {
+      this.sockets.push(socket);
+      this.door.accept(socket);
+    });
   }
 
   get port(): number {
