@@ -22,8 +22,14 @@ export const LEASE_CHECKPOINT_SECONDS = 300;
  */
 export const LEASE_STALL_GRACE_MS = 250;
 
-/** Maximum leases and sessions per ExpireRequest, which then takes 1 to 2 ms to apply. */
+/** Maximum leases and sessions per ExpireRequest, which then takes a few ms to apply. */
 export const EXPIRE_BATCH_MAX = 200;
+
+/**
+ * Maximum expiries that are proposed but not applied. Client writes queue behind them, but with
+ * only one batch in flight, the commit latency would limit the rate.
+ */
+export const EXPIRING_MAX: number = 2 * EXPIRE_BATCH_MAX;
 
 /** Maximum leases per LeaseCheckpointRequest (etcd: 1,000). */
 export const CHECKPOINT_BATCH_MAX = 1_000;

@@ -28,13 +28,13 @@ import type { ErrorCode } from '../../include/rpc.ts';
 import { assert } from '../base/assert.ts';
 import { createAuth } from './auth/store-auth.ts';
 import { Halt } from './halt-on-corruption.ts';
-import { ALL_PAIRS } from './map/pair-cursor.ts';
+import { countLeasesWithin } from './reads/lease-batch.ts';
 import { leaseKeys } from './reads/live-keys.ts';
 import { saveClusterVersion } from './records/cluster-version.ts';
 import { hashState } from './snapshots/hash.ts';
 import { SnapshotImport } from './snapshots/import.ts';
 import { SnapshotStream } from './snapshots/stream.ts';
-import { countLeaseKeys, findLease, visitLeases } from './state/lease-table.ts';
+import { findLease, visitLeases } from './state/lease-table.ts';
 import { CHANGED_SESSIONS_MAX, saveSessions } from './state/session-table.ts';
 import {
   loadState,
@@ -104,8 +104,8 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     ...createReads(() => store.state),
     alarms: () => store.state.alarms,
     lease: (id) => findLease(store.state, id),
-    visitLeases: (visit, from) => visitLeases(store.state, visit, from),
-    countLeaseKeys: (id, countMax) => countLeaseKeys(store.state, id, ALL_PAIRS, countMax),
+    visitLeases: (visit, from, visitEnded) => visitLeases(store.state, visit, from, visitEnded),
+    countLeasesWithin: (ids, keysMax) => countLeasesWithin(store.state, ids, keysMax),
     leaseKeys: (id, bytesMax) => leaseKeys(store.state, id, bytesMax),
     session: (id) => findSession(store.state, id),
     visitSessions: (visit) => visitSessions(store.state, visit),

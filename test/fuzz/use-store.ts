@@ -65,7 +65,7 @@ function isLongRead(begun: object | number): begun is LongRead<HashResult> {
 function readLeases(store: Store): void {
   let asked = 0;
   store.visitLeases(({ id }) => {
-    store.countLeaseKeys(id, ASKED_MAX);
+    store.countLeasesWithin([id], ASKED_MAX);
     store.leaseKeys(id);
     asked += 1;
     return asked < ASKED_MAX;

@@ -74,17 +74,38 @@ export function deleteLease(state: StoreState, id: bigint): void {
   state.map.delete(Table.Leases, leaseKey(state, id));
 }
 
-/** Visits leases in unsigned ID order, starting at `from`, until `visit` returns false. */
+/** Implements Store.visitLeases. */
 export function visitLeases(
   state: StoreState,
   visit: (lease: Lease) => unknown,
   from: bigint = 0n,
+  visitEnded?: (id: bigint) => boolean,
 ): void {
   const bounds = { from: Buffer.from(leaseKey(state, from)), to: undefined, reverse: false };
   state.map.scan(
     Table.Leases,
     bounds,
     (key, record) => visit(decodeLease(readLease(key, 0), record)) !== false,
+    visitEnded && ((key) => visitEnded(readLease(key, 0))),
+  );
+}
+
+/**
+ * Visits LeaseKeys from a lease on, until `visit` returns false.
+ *
+ * @param visit gets the unsigned lease ID and a view of the key. The key is undefined if it was
+ *   detached recently: skipping such a pair also takes time.
+ */
+export function scanAttachments(
+  state: StoreState,
+  from: bigint,
+  visit: (id: bigint, key: Buffer | undefined) => boolean,
+): void {
+  state.map.scan(
+    Table.LeaseKeys,
+    { from: Buffer.from(leaseKey(state, from)), to: undefined, reverse: false },
+    (pair) => visit(pair.readBigUInt64BE(0), pair.subarray(LEASE_BYTES)),
+    (pair) => visit(pair.readBigUInt64BE(0), undefined),
   );
 }
 

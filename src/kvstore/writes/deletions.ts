@@ -85,6 +85,13 @@ export function deleteLeaseKeys(state: StoreState, lease: bigint, keysMax: numbe
   return found.length;
 }
 
+/** Deletes all keys of a lease that was just removed, if the caller has read them already. */
+export function deleteKnownLeaseKeys(state: StoreState, keys: readonly Buffer[]): void {
+  const write = beginWrite(state);
+  for (const key of keys) removeKey(write, key, attachedRecord(state, key));
+  finishWrite(write);
+}
+
 /**
  * Starts the deletion of a range as part of a transaction, and reserves its sub revisions.
  *
@@ -235,12 +242,16 @@ function findLeaseKeys(
   const found: FoundKey[] = [];
   let visits = 0;
   scanLeaseKeys(state, lease, bounds, (key) => {
-    const record = state.map.get(Table.Keys, key);
-    if (record === undefined)
-      throw state.map.recordCorruption('a key attached to a lease is missing');
-    found.push([key, record]);
+    found.push([key, attachedRecord(state, key)]);
     visits += visitsOf(key);
     return visits < visitsMax;
   });
   return found;
+}
+
+/** Returns the record of a key that is attached to a lease. @throws StoreCorruption */
+function attachedRecord(state: StoreState, key: Buffer): Buffer {
+  const record = state.map.get(Table.Keys, key);
+  if (record !== undefined) return record;
+  throw state.map.recordCorruption('a key attached to a lease is missing');
 }

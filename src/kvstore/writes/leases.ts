@@ -16,9 +16,10 @@ import type {
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
+import { readLeaseBatch } from '../reads/lease-batch.ts';
 import { deleteLease, findLease, hasLease, putLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { deleteLeaseKeys } from './deletions.ts';
+import { deleteKnownLeaseKeys, deleteLeaseKeys } from './deletions.ts';
 import { endSession } from './sessions.ts';
 
 /** Applies a grant. */
@@ -42,7 +43,8 @@ export function revokeLease(
 ): LeaseRevokeResult | ErrorCode {
   state.hasOpenEffects = true;
   if (!hasLease(state, request.id)) return ErrorCode.LeaseNotFound;
-  endLease(state, request.id, state.limits.deleteAtOnceKeysMax);
+  deleteLease(state, request.id);
+  deleteLeaseKeys(state, request.id, state.limits.deleteAtOnceKeysMax);
   return { revision: state.revision };
 }
 
@@ -58,20 +60,23 @@ export function checkpointLeases(state: StoreState, request: LeaseCheckpointRequ
 /** Applies an expiry. */
 export function expire(state: StoreState, request: ExpireRequest): void {
   state.hasOpenEffects = true;
-  // The leader counted the keys when it proposed the entry, but more may have been attached since.
-  let keysLeft = state.limits.deleteAtOnceKeysMax;
+  const ended: bigint[] = [];
   for (const { id, grantIndex } of request.leases) {
-    if (findLease(state, id)?.grantIndex === grantIndex) keysLeft -= endLease(state, id, keysLeft);
+    if (findLease(state, id)?.grantIndex !== grantIndex) continue;
+    deleteLease(state, id);
+    ended.push(id);
   }
+  let keysLeft = state.limits.deleteAtOnceKeysMax;
+  const batch = readLeaseBatch(state, ended, keysLeft);
+  for (const keys of batch) {
+    deleteKnownLeaseKeys(state, keys);
+    keysLeft -= keys.length;
+  }
+  // The remaining leases are scattered, or have gained keys since the leader counted them.
+  for (const id of ended.slice(batch.length)) keysLeft -= deleteLeaseKeys(state, id, keysLeft);
   for (const { session, lastIndex } of request.sessions) {
     if (state.sessions.open.get(session)?.lastIndex === lastIndex) {
       endSession(state.sessions, session);
     }
   }
-}
-
-/** Deletes a lease and its keys. Returns how many were deleted immediately; at most `keysMax`. */
-function endLease(state: StoreState, id: bigint, keysMax: number): number {
-  deleteLease(state, id);
-  return deleteLeaseKeys(state, id, keysMax);
 }

@@ -19,14 +19,20 @@
  * costs one lookup. Session use is not tracked here at all: when the timer fires, the store shows
  * whether the session was used, and if so its full TTL restarts.
  *
+ * Leases expire in the order of their deadlines while the leader keeps up. Once it is behind, it
+ * also sweeps the store for overdue leases in ID order. Neighbours share their scans and their
+ * pages, which makes them several times cheaper to revoke. Every batch still begins with the
+ * earliest deadline, so no lease is passed over forever.
+ *
  * Limits: one Expire per tick, with at most DELETE_AT_ONCE_KEYS_MAX keys in total. At most
- * EXPIRE_BATCH_MAX expiries are proposed and unapplied, because client writes queue behind them.
+ * EXPIRING_MAX expiries are proposed and unapplied.
  */
 
 import {
   CHECKPOINT_BATCH_MAX,
   DELETE_AT_ONCE_KEYS_MAX,
   EXPIRE_BATCH_MAX,
+  EXPIRING_MAX,
   type ExpireRequest,
   type Lease,
   type LeaseCheckpoint,
@@ -46,13 +52,19 @@ import {
   startLease,
   startSession,
 } from './lease-timer.ts';
-import { TimerHeap } from './timer-heap.ts';
+import { NO_SLOT, TimerHeap } from './timer-heap.ts';
 
 /** The lessor's term while its member is not the leader. */
 export const NO_TERM: Term = 0;
 
 /** Leases and sessions that a new leader loads per tick, which takes a millisecond or two. */
 const LOAD_SLICE = 1_000;
+
+/** A lease that is overdue by this many milliseconds shows that the leader is behind. */
+const BEHIND_MS = 500;
+
+/** Leases that a sweep examines per tick, whether or not they are overdue. */
+const SWEEP_SLICE = 1_000;
 
 /** Milliseconds before a rejected proposal is retried. */
 const PROPOSE_RETRY_MS = 100;
@@ -61,7 +73,7 @@ const PROPOSE_RETRY_MS = 100;
 export type LessorOptions = {
   readonly store: Pick<
     Store,
-    'lease' | 'session' | 'countLeaseKeys' | 'visitLeases' | 'visitSessions'
+    'lease' | 'session' | 'countLeasesWithin' | 'visitLeases' | 'visitSessions'
   >;
   /** Stands still while the leader is stalled (lease-clock.ts). */
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -79,7 +91,8 @@ type Unloaded = {
 
 /** The expiries and checkpoints that one tick must propose. */
 type Due = {
-  readonly expired: ExpiryTimer[];
+  readonly leases: LeaseTimer[];
+  readonly sessions: SessionTimer[];
   readonly checkpointed: LeaseTimer[];
 };
 
@@ -92,6 +105,8 @@ export class Lessor {
   #unloaded: Unloaded | undefined;
   #term: Term = NO_TERM;
   #expiringCount = 0;
+  /** The ID at which the sweep continues. */
+  #sweepFrom = 0n;
 
   constructor(options: LessorOptions) {
     this.#options = options;
@@ -139,7 +154,8 @@ export class Lessor {
     const earliest = this.#timers.peek();
     if (earliest === undefined || earliest.fireMs > nowMs) return;
     const due = this.#takeDue(nowMs);
-    if (due.expired.length > 0) this.#proposeExpiry(due.expired, nowMs);
+    this.#limitKeys(due.leases);
+    if (due.leases.length + due.sessions.length > 0) this.#proposeExpiry(due, nowMs);
     if (due.checkpointed.length > 0) this.#proposeCheckpoint(due.checkpointed, nowMs);
   }
 
@@ -299,21 +315,27 @@ export class Lessor {
 
   /** Removes the due timers from the heap, and resets those that fired early. */
   #takeDue(nowMs: number): Due {
-    const due: Due = { expired: [], checkpointed: [] };
-    const capacity = EXPIRE_BATCH_MAX - this.#expiringCount;
-    let keysLeft = DELETE_AT_ONCE_KEYS_MAX;
+    const due: Due = { leases: [], sessions: [], checkpointed: [] };
+    let capacity = Math.min(EXPIRE_BATCH_MAX, EXPIRING_MAX - this.#expiringCount);
+    let hasSwept = false;
     for (let visited = 0; visited < CHECKPOINT_BATCH_MAX; visited += 1) {
       const timer = this.#timers.peek();
       if (timer === undefined || timer.fireMs > nowMs) break;
       if (timer.kind === 'session' && this.#isSettled(timer, nowMs)) continue;
       if (timer.deadlineMs <= nowMs) {
-        if (due.expired.length >= capacity) break;
-        if (timer.kind === 'lease')
-          keysLeft -= this.#options.store.countLeaseKeys(timer.id, keysLeft + 1);
-        // A lease with many keys expires in an entry of its own, and is deleted in steps.
-        if (keysLeft < 0 && due.expired.length > 0) break;
-        due.expired.push(timer);
+        if (capacity <= 0) break;
+        capacity -= 1;
         this.#timers.remove(timer);
+        if (timer.kind === 'session') {
+          due.sessions.push(timer);
+          continue;
+        }
+        due.leases.push(timer);
+        if (hasSwept || capacity === 0 || nowMs - timer.deadlineMs < BEHIND_MS) continue;
+        hasSwept = true;
+        const swept = this.#sweep(capacity, nowMs);
+        due.leases.push(...swept);
+        capacity -= swept.length;
       } else if (timer.kind === 'lease' && timer.checkpointMs <= nowMs) {
         due.checkpointed.push(timer);
         this.#timers.remove(timer);
@@ -322,6 +344,41 @@ export class Lessor {
       }
     }
     return due;
+  }
+
+  /** Removes up to `countMax` overdue leases from the heap, in ID order. */
+  #sweep(countMax: number, nowMs: number): LeaseTimer[] {
+    const swept: LeaseTimer[] = [];
+    const from = this.#sweepFrom;
+    let left = SWEEP_SLICE;
+    const visit = (id: bigint): boolean => {
+      if (left === 0 || swept.length === countMax) {
+        this.#sweepFrom = id;
+        return false;
+      }
+      left -= 1;
+      const timer = this.#leases.get(id);
+      if (timer === undefined || timer.slot === NO_SLOT) return true;
+      if (timer.deadlineMs > nowMs || timer.fireMs > nowMs) return true;
+      this.#timers.remove(timer);
+      swept.push(timer);
+      return true;
+    };
+    // After the last lease, the sweep starts again.
+    this.#sweepFrom = 0n;
+    this.#options.store.visitLeases(({ id }) => visit(id), from, visit);
+    return swept;
+  }
+
+  /**
+   * Returns the leases that exceed the key limit of one entry to the heap. A lease with many keys
+   * expires without other leases, and is deleted in steps.
+   */
+  #limitKeys(leases: LeaseTimer[]): void {
+    if (leases.length <= 1) return;
+    const ids = leases.map(({ id }) => id);
+    const count = this.#options.store.countLeasesWithin(ids, DELETE_AT_ONCE_KEYS_MAX);
+    for (const timer of leases.splice(Math.max(1, count))) this.#timers.add(timer);
   }
 
   /** Handles a session that was used or has ended. Returns true if it needs no expiry. */
@@ -336,13 +393,10 @@ export class Lessor {
     return true;
   }
 
-  #proposeExpiry(expired: readonly ExpiryTimer[], nowMs: number): void {
-    const leases = [];
-    const sessions = [];
-    for (const timer of expired) {
-      if (timer.kind === 'lease') leases.push({ id: timer.id, grantIndex: timer.grantIndex });
-      else sessions.push({ session: timer.id, lastIndex: timer.lastIndex });
-    }
+  #proposeExpiry(due: Due, nowMs: number): void {
+    const leases = due.leases.map(({ id, grantIndex }) => ({ id, grantIndex }));
+    const sessions = due.sessions.map(({ id, lastIndex }) => ({ session: id, lastIndex }));
+    const expired = [...due.leases, ...due.sessions];
     if (this.#options.propose({ type: FrameType.Expire, body: { leases, sessions } })) {
       for (const timer of expired) timer.isExpiring = true;
       this.#expiringCount += expired.length;

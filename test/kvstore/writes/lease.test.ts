@@ -2,6 +2,8 @@
 
 import t from 'tap';
 import { KEY_BYTES_MAX, type Lease, type Store } from '../../../include/kvstore.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
@@ -136,6 +138,89 @@ for (const home of HOMES) {
     await store.close();
   });
 }
+
+/** Opens a store in memory that counts its scans. */
+async function openCounted(deleteAtOnceKeysMax = STORE_LIMITS.deleteAtOnceKeysMax) {
+  const location = createMemoryLocation();
+  const scans = { count: 0 };
+  const open: typeof location.open = async () => {
+    const map = await location.open();
+    const scan: typeof map.scan = (...args) => {
+      scans.count += 1;
+      map.scan(...args);
+    };
+    return { ...map, scan };
+  };
+  const store = await openStore({ ...location, open }, { ...STORE_LIMITS, deleteAtOnceKeysMax });
+  return { store, scans };
+}
+
+function expire(store: Store, ids: readonly bigint[]): void {
+  const leases = ids.map((id) => ({ id, grantIndex: store.lease(id)?.grantIndex ?? 0 }));
+  apply(store, () => store.expire({ leases, sessions: [] }));
+}
+
+/** Describes the leases and keys of a store, and its key count at each revision from `from` on. */
+function historyOf(store: Store, from: number): string {
+  const lines = [idsOf(store).join(), showRange(store.range(rangeOf('k', 'l')))];
+  for (let revision = from; revision <= store.revision(); revision += 1) {
+    lines.push(showRange(store.range(rangeOf('k', 'l', { revision, countOnly: true }))));
+  }
+  return lines.join('\n');
+}
+
+t.test('leases that expire in ID order share one scan', async (t) => {
+  const { store, scans } = await openCounted();
+  const all = Array.from({ length: 600 }, (_, slot) => BigInt(slot + 1));
+  for (const id of all) {
+    grant(store, id);
+    put(store, `of-${id}`, id);
+  }
+  await store.flush();
+  const ids = all.filter((id) => id % 3n === 0n);
+  scans.count = 0;
+  t.equal(store.countLeasesWithin(ids, 1_000), 200);
+  expire(store, ids);
+  t.equal(scans.count, 2);
+  t.equal(store.keyCount(), 400);
+  await store.close();
+});
+
+t.test('an expiry writes the same as one revocation per lease, in any order', async (t) => {
+  for (let seed = 1; seed <= 30; seed += 1) {
+    const random = createRandom(seed);
+    const keysMax = 1 + random.below(80);
+    const stores = [(await openCounted(keysMax)).store, (await openCounted()).store] as const;
+    const all = Array.from({ length: 60 }, (_, slot) => BigInt(slot < 30 ? slot + 1 : slot - 60));
+    for (const id of all) {
+      const keys = Array.from({ length: random.below(4) }, () => `k${random.below(200)}`);
+      const isFlushed = random.below(10) === 0;
+      for (const store of stores) {
+        grant(store, id);
+        for (const key of keys) put(store, key, id);
+        if (isFlushed) await store.flush();
+      }
+    }
+    // Ascending with gaps of any size, and a few leases out of order or repeated.
+    const gap = 1 + random.below(10);
+    const ids = all
+      .filter(() => random.below(gap) === 0)
+      .flatMap((id) => (random.below(8) === 0 ? [all[random.below(all.length)]!, id] : [id]));
+    const [store, twin] = stores;
+    let keysLeft = keysMax;
+    const within = ids.filter((id) => {
+      keysLeft -= twin.leaseKeys(id).length;
+      return keysLeft >= 0;
+    });
+    t.equal(store.countLeasesWithin(ids, keysMax), within.length, `seed ${seed}`);
+    const before = store.revision();
+    expire(store, ids);
+    while (store.deletions.step());
+    for (const id of ids) revoke(twin, id);
+    t.equal(historyOf(store, before), historyOf(twin, before), `seed ${seed}`);
+    for (const each of stores) await each.close();
+  }
+});
 
 t.test('applying a grant without an ID or a TTL fails an assertion', async (t) => {
   const store = await openStore(createMemoryLocation());

@@ -14,7 +14,7 @@ t.test('no expiry is proposed for a session that has ended', async (t) => {
     store: {
       lease: () => undefined,
       session: (id) => sessions.get(id),
-      countLeaseKeys: () => 0,
+      countLeasesWithin: (ids) => ids.length,
       visitLeases: () => {},
       visitSessions: (visit) => sessions.forEach(visit),
     },

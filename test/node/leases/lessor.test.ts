@@ -2,6 +2,7 @@ import t from 'tap';
 import {
   DELETE_AT_ONCE_KEYS_MAX,
   EXPIRE_BATCH_MAX,
+  EXPIRING_MAX,
   type ExpireRequest,
   LEASE_CHECKPOINT_SECONDS,
   type Lease,
@@ -18,6 +19,17 @@ function byUnsigned(a: bigint, b: bigint): number {
   return Number(BigInt.asUintN(64, a) - BigInt.asUintN(64, b));
 }
 
+/** Returns the slot of the first ID that is not before `from`. */
+function slotOf(ordered: readonly bigint[], from: bigint): number {
+  let [low, high] = [0, ordered.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (byUnsigned(ordered[middle]!, from) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** A lessor on a store of two maps, with what it proposed and a time that stands still. */
 class Stage {
   nowMs = 5_000;
@@ -28,7 +40,11 @@ class Stage {
   /** How many keys hang on a lease, if any do. */
   readonly keyCounts: Map<bigint, number> = new Map();
   proposed: InternalCommand[] = [];
+  /** The leases that scans have visited, including ended ones. */
+  visitedCount = 0;
   readonly lessor: Lessor;
+  /** The IDs in store order. Ended leases stay until the next grant, as if they were unflushed. */
+  #ordered: bigint[] | undefined;
 
   constructor() {
     this.lessor = new Lessor({
@@ -36,12 +52,20 @@ class Stage {
       store: {
         lease: (id) => this.leases.get(id),
         session: (id) => this.sessions.get(id),
-        countLeaseKeys: (id, countMax) => Math.min(countMax, this.keyCounts.get(id) ?? 0),
-        visitLeases: (visit, from = 0n) => {
-          const ids = [...this.leases.keys()].filter((id) => byUnsigned(id, from) >= 0);
-          for (const id of ids.sort(byUnsigned)) {
+        countLeasesWithin: (ids, keysMax) => {
+          let keysLeft = keysMax;
+          return ids.filter((id) => {
+            keysLeft -= this.keyCounts.get(id) ?? 0;
+            return keysLeft >= 0;
+          }).length;
+        },
+        visitLeases: (visit, from = 0n, visitEnded) => {
+          this.#ordered ??= [...this.leases.keys()].sort(byUnsigned);
+          for (let slot = slotOf(this.#ordered, from); slot < this.#ordered.length; slot += 1) {
+            const id = this.#ordered[slot]!;
             const lease = this.leases.get(id);
-            if (lease !== undefined && visit(lease) === false) return;
+            this.visitedCount += 1;
+            if ((lease === undefined ? visitEnded?.(id) : visit(lease)) === false) return;
           }
         },
         visitSessions: (visit) => this.sessions.forEach(visit),
@@ -56,6 +80,7 @@ class Stage {
   grant(id: bigint, ttlSeconds: number, remainingSeconds = 0): void {
     this.index += 1;
     this.leases.set(id, { id, ttlSeconds, remainingSeconds, grantIndex: this.index });
+    this.#ordered = undefined;
     this.lessor.leaseChanged(id);
   }
 
@@ -304,13 +329,67 @@ t.test('100,000 leases that are due at once expire in bounded batches', async (t
   stage.jump(10);
   t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'one batch a tick');
   stage.pass(1);
-  t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'no more while these are not applied');
+  t.equal(stage.expiring().length, EXPIRING_MAX, 'no more while these are not applied');
   for (let ticks = 0; ticks < 100_000 / EXPIRE_BATCH_MAX; ticks += 1) {
     stage.apply();
     stage.pass(TICK_MS / 1_000);
   }
   t.equal(stage.leases.size, 0);
   t.equal(stage.lessor.count, 0);
+});
+
+/** Grants leases 1 to `count` for ten seconds, with deadlines in scattered order. */
+function grantScattered(stage: Stage, count: number): void {
+  for (let n = 0; n < count; n += 1) {
+    stage.grant(BigInt(1 + ((n * 7_919) % count)), 10);
+    stage.nowMs += 1 / 1_024;
+  }
+}
+
+t.test('a leader that keeps up expires leases in the order of their deadlines', async (t) => {
+  const stage = leading();
+  grantScattered(stage, 100);
+  stage.pass(10.1);
+  t.strictSame(stage.expiring(), [...stage.leases.keys()]);
+  t.equal(stage.visitedCount, 0);
+});
+
+t.test('a leader that is behind expires the earliest lease, then in ID order', async (t) => {
+  const stage = leading();
+  grantScattered(stage, 3_000);
+  const byDeadline = [...stage.leases.keys()];
+  stage.jump(9);
+  const renewed = byDeadline.filter((id) => id % 3n === 0n);
+  for (const id of renewed) stage.lessor.renew(id);
+  stage.jump(2);
+  for (let batch = 0; batch < 5; batch += 1) {
+    const overdue = byDeadline.filter((id) => stage.leases.has(id) && id % 3n !== 0n);
+    const [earliest, ...others] = overdue;
+    const lowest = others.sort(byUnsigned).slice(0, EXPIRE_BATCH_MAX - 1);
+    t.equal(stage.expiring().join(), [earliest, ...lowest].join());
+    stage.apply();
+    stage.pass(TICK_MS / 1_000);
+  }
+  while (stage.proposed.length > 0) {
+    stage.apply();
+    stage.pass(TICK_MS / 1_000);
+  }
+  t.equal([...stage.leases.keys()].join(), renewed.join(), 'exactly the renewed leases remain');
+});
+
+t.test('a sweep examines a bounded number of leases per tick, live or ended', async (t) => {
+  for (const isEnded of [false, true]) {
+    const stage = leading();
+    for (let id = 1n; id <= 5_000n; id += 1n) stage.grant(id, 100);
+    for (let id = 5_001n; id <= 5_300n; id += 1n) stage.grant(id, 10);
+    stage.lessor.setTerm(2);
+    stage.pass(1);
+    if (isEnded) for (let id = 1n; id <= 5_000n; id += 1n) stage.revoke(id);
+    stage.visitedCount = 0;
+    stage.jump(11);
+    t.ok(stage.visitedCount > 0 && stage.visitedCount < 2_000);
+    t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'the deadlines fill the batch');
+  }
 });
 
 t.test('an expiry batch has a key limit, and a larger lease expires alone', async (t) => {
