@@ -7,7 +7,8 @@ import { findProgram, needsAll, type SkipOptions } from './requirements.ts';
 /** Milliseconds that a page may take for a step: a machine that is busy is no fault of it. */
 const PATIENCE_MS = 150_000;
 
-const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
+/** The headless shell comes first: a full browser also renders its toolbar for every page. */
+const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 const executablePath = NAMES.map(findProgram).find((path) => path !== undefined) ?? '';
 
 /** Runs a test only if Chromium is installed. */
