@@ -63,9 +63,14 @@ laboratory := $(sources) $(shell find src/ui src/sim scripts -type f 2>/dev/null
 all: target/kvorum
 
 # Install scripts are off, because npm would run `make prepare` from within this recipe. The pinned
-# node is the only package that needs its script. `tap build` applies .taprc's choice of plugins; npm
-# sets _PACOTE_NO_PREPARE_ in its temporary clone of a git URL, where no test will run.
-NPM_CI = npm ci --ignore-scripts --include=dev --global=false --prefix='$(CURDIR)'
+# node is the only package that needs its script. `tap build` applies .taprc's choice of plugins.
+#
+# npm sets _PACOTE_NO_PREPARE_ in its temporary clone of a git URL, which is only compiled. There,
+# `npm uninstall --no-save` installs the locked versions of all packages except those named.
+unused_by_build := @arethetypeswrong/cli @biomejs/biome @oldest/node \
+	@seriousme/openapi-schema-validator @yao-pkg/pkg etcd3 playwright-core protobufjs publint tap zod
+NPM_CI = npm $(if $(_PACOTE_NO_PREPARE_),uninstall --no-save $(unused_by_build),ci) \
+	--ignore-scripts --include=dev --global=false --prefix='$(CURDIR)'
 $(deps): package-lock.json .taprc
 	PATH='$(host_path)' $(NPM_CI)
 	test -e node_modules/.bin/node || (cd node_modules/node \
@@ -85,7 +90,7 @@ unlink-global:
 
 build: build/.libraries $(pages)
 build/.compiled: $(deps) tsconfig.json tsconfig.build.json package.json $(sources)
-	tsc -p tsconfig.build.json
+	tsc -p tsconfig.build.json $(if $(_PACOTE_NO_PREPARE_),--noCheck)
 	touch $@
 
 # The CommonJS entry points, and the package kvorum-client.

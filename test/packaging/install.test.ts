@@ -150,8 +150,8 @@ t.test('a global install from a git URL works', needsNamespace('git'), async (t)
 
 t.test('the standalone binary', needsNamespace('git'), async (t) => {
   const binary = join(makeDirectory(), 'kvorum');
-  await run(['make', 'target/kvorum'], ROOT);
-  cpSync(join(ROOT, 'target/kvorum'), binary);
+  if (process.env.TEST_BINARY === undefined) await run(['make', 'target/kvorum'], ROOT);
+  cpSync(process.env.TEST_BINARY ?? join(ROOT, 'target/kvorum'), binary);
   await t.test('runs a development cluster', (t) => putAndGet(t, [binary]));
 
   await t.test('runs a single node', async (t) => {
