@@ -13,15 +13,23 @@ import { FIXED, NEVER_COMPACTED } from './fixed.ts';
 import { generate } from './generate.ts';
 import { Lane, PROTOCOLS, type Protocol } from './lane.ts';
 import { type Difference, runSequence } from './run.ts';
+import { Servers } from './servers.ts';
 import { shrink, smallerTransactionsOf } from './shrink.ts';
 import { type Sequence, show, showSequence } from './steps.ts';
 
 /**
  * The size of kvorum's cluster in each pair of servers. The pairs run concurrently, because each
- * often waits for etcd's watches. Only the library's sequences restart the node, so half of its
- * pairs have a sole member, which must recover from its own disk.
+ * often waits for etcd's watches. The protocols share them, because a node's first requests cost
+ * several times the CPU time of later ones.
  */
-const LANES = { client: [1, 1, 3, 3], json: [3, 3, 3], grpc: [3, 3, 3] } as const;
+const SIZES = [1, 1, 3, 3] as const;
+
+/**
+ * The pairs that each protocol uses. The first runs the fixed sequences, and differs per protocol
+ * because one of those needs new stores. Only the library's sequences restart the node, so half of
+ * its pairs have a sole member, which must recover from its own disk.
+ */
+const PAIRS = { client: [0, 1, 2, 3], json: [2, 3], grpc: [3, 2] } as const;
 
 /** Random sequences. */
 const SEQUENCES = Number(process.env.SEQUENCES ?? 600);
@@ -32,34 +40,29 @@ const PARTS: Readonly<Record<Protocol, number>> = { client: 0.7, json: 0.15, grp
 /** Milliseconds that all of them may take. */
 const TIMEOUT_MS = 480_000 + SEQUENCES * 600;
 
-function compareRandom(protocol: Protocol): void {
-  t.test(`kvorum responds as etcd does: ${protocol}`, needs('etcd'), async (t) => {
-    const lanes = await Promise.all(LANES[protocol].map((size) => Lane.open(t, protocol, size)));
-    const lane = lanes[0]!;
-    tell(t, 'stores that were never compacted', await runSequence(lane.sides, NEVER_COMPACTED));
-    for (const [name, sequence] of Object.entries(FIXED)) {
-      tell(t, name, await lane.difference(sequence));
-    }
-    const { SEED } = process.env;
-    const first = SEED === undefined ? generateSeed() : Number(SEED);
-    const end = first + (SEED === undefined ? Math.ceil(SEQUENCES * PARTS[protocol]) : 1);
-    t.comment(`seeds ${first} to ${end - 1}`);
-    let next = first;
-    let isFailing = false;
-    await Promise.all(
-      lanes.map(async (lane) => {
-        while (next < end && !isFailing) {
-          const seed = next;
-          next += 1;
-          const found = await lane.difference(generate(createRandom(seed)));
-          if (found === undefined) continue;
-          isFailing = true;
-          await report(t, lane, seed, found);
-        }
-      }),
-    );
-    if (!isFailing) t.pass(`${end - first} sequences`);
-  });
+async function compare(t: Test, lanes: readonly Lane[], part: number): Promise<void> {
+  for (const [name, sequence] of Object.entries(FIXED)) {
+    tell(t, name, await lanes[0]!.difference(sequence));
+  }
+  const { SEED } = process.env;
+  const first = SEED === undefined ? generateSeed() : Number(SEED);
+  const end = first + (SEED === undefined ? Math.ceil(SEQUENCES * part) : 1);
+  t.comment(`seeds ${first} to ${end - 1}`);
+  let next = first;
+  let isFailing = false;
+  await Promise.all(
+    lanes.map(async (lane) => {
+      while (next < end && !isFailing) {
+        const seed = next;
+        next += 1;
+        const found = await lane.difference(generate(createRandom(seed)));
+        if (found === undefined) continue;
+        isFailing = true;
+        await report(t, lane, seed, found);
+      }
+    }),
+  );
+  if (!isFailing) t.pass(`${end - first} sequences`);
 }
 
 async function report(t: Test, lane: Lane, seed: number, first: Difference): Promise<void> {
@@ -90,6 +93,19 @@ function tell(t: Test, name: string, difference: Difference | undefined): void {
 }
 
 t.setTimeout(TIMEOUT_MS);
-for (const protocol of PROTOCOLS) {
-  if ((process.env.PROTOCOL ?? protocol) === protocol) compareRandom(protocol);
-}
+t.test('kvorum responds as etcd does', needs('etcd'), async (t) => {
+  const protocols = PROTOCOLS.filter((each) => (process.env.PROTOCOL ?? each) === each);
+  const pairs = await Promise.all(SIZES.map((size) => Servers.start(t, size)));
+  for (const protocol of protocols) {
+    await t.test(`on stores that were never compacted: ${protocol}`, async (t) => {
+      const { sides } = new Lane(t, protocol, pairs[PAIRS[protocol][0]]!);
+      tell(t, 'no difference', await runSequence(sides, NEVER_COMPACTED));
+    });
+  }
+  for (const protocol of protocols) {
+    await t.test(`in fixed and random sequences: ${protocol}`, (t) => {
+      const lanes = PAIRS[protocol].map((at) => new Lane(t, protocol, pairs[at]!));
+      return compare(t, lanes, PARTS[protocol]);
+    });
+  }
+});

@@ -6,47 +6,35 @@
 import type { Test } from 'tap';
 import { connect } from '../../src/client/connect.ts';
 import { openTcp } from '../../src/rpc/connections/dial.ts';
-import type { ProcessCluster } from '../cluster/processes.ts';
-import { temporaryDirectory } from '../kvstore/map/map-homes.ts';
-import { RealEtcd } from './etcd.ts';
 import { GrpcSubject } from './grpc-subject.ts';
 import { JsonSubject } from './json-subject.ts';
 import { KvorumNode } from './kvorum.ts';
 import { type Difference, findDifference } from './run.ts';
+import type { Servers } from './servers.ts';
 import { Side } from './side.ts';
 import type { Sequence } from './steps.ts';
-import { type SubjectNode, startSubjectNode } from './subject-node.ts';
+import type { SubjectNode } from './subject-node.ts';
 
 /** How kvorum is asked: its own client, or what etcd speaks as well. */
 export const PROTOCOLS = ['client', 'json', 'grpc'] as const;
 /** One of PROTOCOLS. */
 export type Protocol = (typeof PROTOCOLS)[number];
 
-/** A pair of servers on which one sequence runs at a time. */
+/** Connections to a pair of servers in one protocol, on which one sequence runs at a time. */
 export class Lane {
   readonly #test: Test;
   readonly #protocol: Protocol;
+  readonly #servers: Servers;
   readonly #etcd: Side;
-  #cluster: ProcessCluster;
   #kvorum: Side;
 
-  private constructor(test: Test, protocol: Protocol, gateway: SubjectNode, etcd: RealEtcd) {
+  /** @param test closes the connections when it ends */
+  constructor(test: Test, protocol: Protocol, servers: Servers) {
     this.#test = test;
     this.#protocol = protocol;
-    this.#etcd = etcdSide(test, protocol, etcd.port);
-    this.#cluster = gateway.cluster;
-    this.#kvorum = kvorumSide(test, protocol, gateway);
-  }
-
-  /** Starts both; they end with the test. @param size of kvorum's cluster */
-  static async open(test: Test, protocol: Protocol, size: 1 | 3): Promise<Lane> {
-    const directory = await temporaryDirectory(test);
-    const [gateway, etcd] = await Promise.all([
-      startSubjectNode(test, size),
-      RealEtcd.start(directory),
-    ]);
-    test.teardown(() => etcd.stop());
-    return new Lane(test, protocol, gateway, etcd);
+    this.#servers = servers;
+    this.#etcd = etcdSide(test, protocol, servers.etcd.port);
+    this.#kvorum = kvorumSide(test, protocol, servers.kvorum);
   }
 
   /** kvorum first. */
@@ -56,10 +44,8 @@ export class Lane {
 
   /** The first difference in a sequence, on stores that look empty. */
   async difference(sequence: Sequence): Promise<Difference | undefined> {
-    if (this.#cluster.node(0).hasEnded) {
-      const gateway = await startSubjectNode(this.#test, this.#cluster.nodes.length === 1 ? 1 : 3);
-      this.#cluster = gateway.cluster;
-      this.#kvorum = kvorumSide(this.#test, this.#protocol, gateway);
+    if (await this.#servers.replaceCrashed()) {
+      this.#kvorum = kvorumSide(this.#test, this.#protocol, this.#servers.kvorum);
     }
     return findDifference(this.sides, sequence);
   }

@@ -76,8 +76,8 @@ export class Side {
     this.#watchings = [];
     const { ids } = await this.#subject.ask({ leases: true });
     for (const id of Array.isArray(ids) ? ids : []) await this.#subject.ask({ revoke: id });
-    const { revision } = await this.#subject.ask({ delete: '\0', rangeEnd: '\0' });
-    if (typeof revision !== 'number') throw new Error('the keys cannot be deleted');
+    const { revision, error } = await this.#subject.ask({ delete: '\0', rangeEnd: '\0' });
+    if (typeof revision !== 'number') throw new Error(`the keys cannot be deleted: ${error}`);
     await this.#subject.ask({ compact: revision });
     this.#first = revision;
   }

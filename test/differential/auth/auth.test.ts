@@ -8,12 +8,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
 import { createRandom, generateSeed } from '../../../src/base/random.ts';
-import { temporaryDirectory } from '../../kvstore/map/map-homes.ts';
+import { keepTemporaryFilesInMemory } from '../../memory-directory.ts';
 import { needs } from '../../requirements.ts';
-import { RealEtcd } from '../etcd.ts';
 import type { Json } from '../etcd-json.ts';
+import { Servers } from '../servers.ts';
 import { show } from '../steps.ts';
-import { startSubjectNode } from '../subject-node.ts';
 import { grpcCaller, jsonCaller } from './caller.ts';
 import { FIXED } from './fixed.ts';
 import { generateAuth } from './generate.ts';
@@ -75,15 +74,8 @@ async function report(
   t.fail(name);
 }
 
-async function compare(t: Test, open: typeof jsonCaller): Promise<void> {
-  const directory = await temporaryDirectory(t);
-  const [{ port: ownPort }, etcd] = await Promise.all([
-    startSubjectNode(t, 3, FLAGS),
-    RealEtcd.start(directory, FLAGS),
-  ]);
-  t.teardown(() => etcd.stop());
-  const ports = [ownPort, etcd.port];
-  const sides = ports.map((port) => new AuthSide(open(port)));
+async function compare(t: Test, open: typeof jsonCaller, { kvorum, etcd }: Servers): Promise<void> {
+  const sides = [kvorum, etcd].map(({ port }) => new AuthSide(open(port)));
   t.teardown(() => {
     for (const side of sides) side.close();
   });
@@ -104,7 +96,11 @@ async function compare(t: Test, open: typeof jsonCaller): Promise<void> {
   t.pass(`${end - first} sequences`);
 }
 
+keepTemporaryFilesInMemory();
 t.setTimeout(360_000 + SEQUENCES * 2_000);
-for (const [name, open] of Object.entries({ JSON: jsonCaller, gRPC: grpcCaller })) {
-  t.test(`auth responses match those of etcd: ${name}`, needs('etcd'), (t) => compare(t, open));
-}
+t.test('auth responses match those of etcd', needs('etcd'), async (t) => {
+  const servers = await Servers.start(t, 3, FLAGS);
+  for (const [name, open] of Object.entries({ JSON: jsonCaller, gRPC: grpcCaller })) {
+    await t.test(name, (t) => compare(t, open, servers));
+  }
+});

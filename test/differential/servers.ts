@@ -1,0 +1,45 @@
+/** The two servers that a differential test compares. */
+
+import type { Test } from 'tap';
+import { temporaryDirectory } from '../kvstore/map/map-homes.ts';
+import { RealEtcd } from './etcd.ts';
+import { type SubjectNode, startSubjectNode } from './subject-node.ts';
+
+/** A kvorum cluster and an etcd. Both end with the test that started them. */
+export class Servers {
+  readonly etcd: RealEtcd;
+  readonly #startKvorum: () => Promise<SubjectNode>;
+  #kvorum: SubjectNode;
+
+  private constructor(etcd: RealEtcd, kvorum: SubjectNode, start: () => Promise<SubjectNode>) {
+    this.etcd = etcd;
+    this.#kvorum = kvorum;
+    this.#startKvorum = start;
+  }
+
+  /**
+   * Starts both.
+   *
+   * @param size of kvorum's cluster
+   * @param flags of both
+   */
+  static async start(test: Test, size: 1 | 3, flags: readonly string[] = []): Promise<Servers> {
+    const directory = await temporaryDirectory(test);
+    const start = (): Promise<SubjectNode> => startSubjectNode(test, size, flags);
+    const [kvorum, etcd] = await Promise.all([start(), RealEtcd.start(directory, flags)]);
+    test.teardown(() => etcd.stop());
+    return new Servers(etcd, kvorum, start);
+  }
+
+  /** The node that receives the requests. */
+  get kvorum(): SubjectNode {
+    return this.#kvorum;
+  }
+
+  /** Starts a new cluster if a sequence has crashed the node. Returns true if it did. */
+  async replaceCrashed(): Promise<boolean> {
+    if (!this.#kvorum.cluster.node(0).hasEnded) return false;
+    this.#kvorum = await this.#startKvorum();
+    return true;
+  }
+}
