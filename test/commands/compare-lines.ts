@@ -36,7 +36,7 @@ export async function compareLines(
   linesFor: (version: string) => readonly Line[],
 ): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-etcd-'));
-  const etcd = await RealEtcd.start(directory);
+  const etcd = await RealEtcd.start(directory, ['--bcrypt-cost=4']);
   t.teardown(async () => {
     await etcd.stop();
     await rm(directory, { recursive: true, force: true });

@@ -4,6 +4,7 @@
  */
 
 import t from 'tap';
+import { PATIENT } from '../conformance/etcdctl.ts';
 import { needs } from '../requirements.ts';
 import { compareLines, inEachFormat, type Line, line } from './compare-lines.ts';
 
@@ -137,6 +138,7 @@ const GUARDED: readonly Line[] = [
 t.test('user, role and auth commands match etcdctl', needs('etcd', 'etcdctl'), (t) =>
   compareLines(t, (version) => {
     const status = version === '3.4' ? [] : [...inEachFormat('auth status'), line('auth status x')];
-    return [...status, ...USERS, ...ROLES, ...GUARDED, ...status];
+    const lines = [...status, ...USERS, ...ROLES, ...GUARDED, ...status];
+    return lines.map((each) => ({ ...each, words: [...each.words, ...PATIENT] }));
   }),
 );

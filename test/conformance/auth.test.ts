@@ -3,7 +3,7 @@
 import { Etcd3 } from 'etcd3';
 import t from 'tap';
 import { needs } from '../requirements.ts';
-import { etcdctl, type Outcome } from './etcdctl.ts';
+import { etcdctl, type Outcome, PATIENT } from './etcdctl.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
 /** Commands in order, with what goes into their standard input. */
@@ -101,14 +101,17 @@ function comparable({ code, output, errorOutput }: Outcome): object {
   return { code, output: alike(output), errors: errors.map(alike) };
 }
 
-/** etcdctl logs in within its dial timeout, and hashing a password is slow on a busy machine. */
-const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s'];
+/** Each command logs in. The test of npm etcd3 uses the default cost. */
+const CHEAP_HASHES = ['--bcrypt-cost=4'];
 
 t.test(
   'etcdctl prints the same for auth commands as against etcd',
   needs('etcdctl', 'etcd'),
   async (t) => {
-    const [etcd, { clientEndpoints }] = await Promise.all([startEtcd(t), startGateways(t)]);
+    const [etcd, { clientEndpoints }] = await Promise.all([
+      startEtcd(t, CHEAP_HASHES),
+      startGateways(t, 1, CHEAP_HASHES),
+    ]);
     for (const [command, input] of SESSION) {
       const [ours, theirs] = await Promise.all(
         [clientEndpoints[0]!, etcd].map((each) =>

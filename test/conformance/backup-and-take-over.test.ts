@@ -10,13 +10,10 @@ import t, { type Test } from 'tap';
 import { createCluster, NodeProcess, runCommand } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { needs } from '../requirements.ts';
-import { etcdctl, startEtcdctl } from './etcdctl.ts';
+import { etcdctl, PATIENT, startEtcdctl } from './etcdctl.ts';
 import { startEtcd, startEtcdProcess } from './servers.ts';
 
 t.setTimeout(240_000);
-
-/** etcdctl logs in within its dial timeout, and hashing a password is slow on a busy machine. */
-const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s'];
 
 /** Words of etcdctl, one command a line; a lease is named by its id. */
 const HISTORY = `

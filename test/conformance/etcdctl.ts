@@ -2,6 +2,9 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 
+/** etcdctl logs in within its dial timeout, and hashing a password is slow on a busy machine. */
+export const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s'] as const;
+
 /** What a command came to. */
 export type Outcome = {
   readonly code: number | null;

@@ -11,7 +11,7 @@ import { FIRST_KEY, type Side, type Write } from '../../src/commands/migrate/sid
 import { createCluster, type ProcessCluster, runCommand } from '../cluster/processes.ts';
 import { startCommand } from '../commands/fake-terminal.ts';
 import { needs } from '../requirements.ts';
-import { etcdctl } from './etcdctl.ts';
+import { etcdctl, PATIENT } from './etcdctl.ts';
 import { startEtcd } from './servers.ts';
 
 t.setTimeout(240_000);
@@ -54,7 +54,7 @@ async function writeMany(side: Side): Promise<void> {
 }
 
 async function hashOf(endpoint: string): Promise<string | undefined> {
-  const { output } = await etcdctl(endpoint, ['endpoint', 'hashkv']);
+  const { output } = await etcdctl(endpoint, [...PATIENT, 'endpoint', 'hashkv']);
   return /, (\d+)/.exec(output)?.[1];
 }
 
@@ -62,7 +62,7 @@ async function hashOf(endpoint: string): Promise<string | undefined> {
 async function restoreTwice(t: Test, endpoint: string) {
   const cluster = await createCluster(t, { size: 1 });
   const [file, data] = [join(cluster.directory, 'etcd.db'), join(cluster.directory, 'back')];
-  await etcdctl(endpoint, ['snapshot', 'save', file]);
+  await etcdctl(endpoint, [...PATIENT, 'snapshot', 'save', file]);
   const words = ['snapshot', 'restore', file, '--id', '0', '--data-dir', 'node-0'];
   const restored = await runCommand(words, { cwd: cluster.directory });
   t.equal(restored.code, 0, restored.errorOutput);
@@ -85,7 +85,7 @@ function migrate(t: Test, cluster: ProcessCluster, ...flags: readonly string[]) 
 }
 
 async function moveTwice(t: Test): Promise<void> {
-  const endpoint = await startEtcd(t);
+  const endpoint = await startEtcd(t, ['--bcrypt-cost=4']);
   const etcd = createEtcdSide({ origins: [`http://${endpoint}`] });
   await etcd.grantLease(77n, 600);
   await etcd.write([put('leased', '1', 77n), put('a', '1')]);
@@ -120,7 +120,7 @@ async function moveTwice(t: Test): Promise<void> {
 /** What keeps two clusters from being equal; users count at the source by now. */
 async function beFoundOut(t: Test, { cluster, client, endpoint, revision }: Moved): Promise<void> {
   for (const words of ['user add root:secret', 'user grant-role root root', 'auth enable']) {
-    await etcdctl(endpoint, words.split(' '));
+    await etcdctl(endpoint, [...PATIENT, ...words.split(' ')]);
   }
   const origins = [`http://${endpoint}`];
   const etcd = createEtcdSide({ origins, login: { user: 'root', password: 'secret' } });
@@ -144,7 +144,7 @@ async function beFoundOut(t: Test, { cluster, client, endpoint, revision }: Move
   await t.test('a source that compacted the next revision fails the migration', async (t) => {
     for (const value of ['1', '2', '3']) await etcd.write([put('a', value)]);
     const root = ['--user=root:secret'];
-    await etcdctl(endpoint, [...root, 'compaction', String(revision + 4)]);
+    await etcdctl(endpoint, [...PATIENT, ...root, 'compaction', String(revision + 4)]);
     const { err, exitCode } = await from('--until-equal');
     t.match(err, `Error: the source has compacted its history before revision ${revision + 4}: `);
     t.equal(exitCode, 1);

@@ -3,12 +3,16 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { AuthAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { BCRYPT_COST_MIN } from '../../src/base/passwords/passwords.ts';
 import { runCommand } from '../cluster/processes.ts';
+import { keepTemporaryFilesInMemory } from '../memory-directory.ts';
 import { needsHistory, unpackRelease } from '../upgrade/releases.ts';
 import { Deployment, endpointOf, pause, type Server } from './deployment.ts';
 import { clientFlags, GUEST_USER, MODES, ROOT_USER } from './security.ts';
 
+keepTemporaryFilesInMemory();
 t.setTimeout(900_000);
 
 function serveArgs({ security }: Deployment, { name }: Server, place: string[]): string[] {
@@ -41,7 +45,9 @@ async function found(cluster: Deployment, program: string): Promise<void> {
       }
       if (!hasAuth) return;
       for (const { user, password } of [ROOT_USER, GUEST_USER]) {
-        await client.addUser(user, { password });
+        // Every start of a member verifies both hashes, and `addUser` would use the default cost.
+        const passwordHash = await client.hashPassword(password, BCRYPT_COST_MIN);
+        await client.changeAuth({ action: AuthAction.UserAdd, user, passwordHash });
       }
       await client.grantRole(ROOT_USER.user, 'root');
       await client.enableAuth();
