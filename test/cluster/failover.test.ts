@@ -1,4 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
+import { FLUSH_MS } from '../../include/kvstore.ts';
+import { TRIM_INTERVAL_MS } from '../../include/node.ts';
 import { findLost, startLoad } from './load.ts';
 import { startCluster } from './processes.ts';
 
@@ -35,19 +38,17 @@ t.test('a follower that needs compacted entries receives a snapshot', async (t) 
   const { nodeId: leader } = await cluster.leader();
   const away = (leader + 1) % 3;
   const client = cluster.client([leader]);
-  await client.put('before', 'v');
-  await cluster.kill(away);
-  for (let i = 0; i < 300; i += 1) await client.put(`k${i % 30}`, `v${i}`);
-  await client.delete('before');
-  // The log is trimmed once a second, behind what the store has flushed.
-  for (;;) {
-    await client.put('tick', 'v');
-    const { lastIndex } = await client.status();
-    if (lastIndex > 2_000) break;
-    if (cluster.node(leader).lines.some((line) => line.event === 'log trimmed')) break;
-  }
-  const node = await cluster.start(away);
-  await node.waitFor((line) => line.event === 'snapshot installed');
+  // No event reports that the log was trimmed. If the follower returns before that, try again.
+  do {
+    await client.put('before', 'v');
+    await cluster.kill(away);
+    for (let i = 0; i < 300; i += 1) await client.put(`k${i % 30}`, `v${i}`);
+    await client.delete('before');
+    await sleep(FLUSH_MS + TRIM_INTERVAL_MS);
+    await cluster.start(away);
+    await cluster.client([away], 60_000).get('k0');
+  } while (!cluster.node(away).lines.some(({ event }) => event === 'receiving a snapshot'));
+  await cluster.node(away).waitFor((line) => line.event === 'snapshot installed');
   const local = cluster.client([away]);
   const read = await local.range('k', { prefix: true });
   t.equal(read.count, 30);

@@ -4,7 +4,7 @@ import t from 'tap';
 import type { Client, MembersReply } from '../../include/client.ts';
 import { freePorts } from '../free-ports.ts';
 import { findLost, startLoad } from './load.ts';
-import { nextTick, runCommand, startCluster } from './processes.ts';
+import { nextPoll, runCommand, startCluster } from './processes.ts';
 
 /** Asks for the members until they are as wanted. */
 async function until(
@@ -14,7 +14,7 @@ async function until(
   for (;;) {
     const reply = await client.members().catch(() => undefined);
     if (reply !== undefined && isWanted(reply)) return reply;
-    await nextTick();
+    await nextPoll();
   }
 }
 
@@ -107,7 +107,9 @@ t.test('a node killed while it joins resumes joining after a restart', async (t)
   const cluster = await startCluster(t, { size: 1, flags: ['--log-entries-kept', '20'] });
   const client = cluster.client();
   const value = 'v'.repeat(10_000);
-  for (let i = 0; i < 2_000; i += 1) await client.put(`k${i}`, value);
+  for (let from = 0; from < 2_000; from += 50) {
+    await Promise.all(Array.from({ length: 50 }, (_, i) => client.put(`k${from + i}`, value)));
+  }
   const node = await cluster.join();
   await node.waitFor((line) => line.event === 'receiving a snapshot');
   await cluster.kill(1);

@@ -221,7 +221,7 @@ export class ProcessCluster {
     for (const id of ids) {
       // A node rejects the request while it installs a snapshot.
       const ask = () => client.status({ endpoint: this.endpoints[id]! }).catch(() => undefined);
-      while ((await ask())?.clusterVersion !== version) await nextTick();
+      while ((await ask())?.clusterVersion !== version) await nextPoll();
     }
   }
 
@@ -253,7 +253,7 @@ export class ProcessCluster {
       const leader = replies.find((reply) => reply?.role === Role.Leader);
       const agree = replies.every((reply) => reply?.leader === leader?.nodeId);
       if (leader !== undefined && agree) return leader;
-      await nextTick();
+      await nextPoll();
     }
   }
 
@@ -318,4 +318,9 @@ export async function runCommand(
 /** Lets other events happen between two questions. */
 export function nextTick(): Promise<void> {
   return new Promise((done) => setTimeout(done, 5));
+}
+
+/** Waits between two polls of other processes, each of which costs CPU time on both sides. */
+export function nextPoll(): Promise<void> {
+  return new Promise((done) => setTimeout(done, 40));
 }

@@ -75,7 +75,9 @@ function checkTypes(file: string, how: readonly string[]): Promise<string> {
   const tsc = join(root, 'node_modules/.bin/tsc');
   const types = ['--typeRoots', join(root, 'node_modules/@types'), '--types', 'node'];
   const flags = ['--noEmit', '--strict', '--target', 'es2024', ...types, ...how];
-  return run(tsc, [...flags, file], project).catch((error) => error.stdout);
+  // TypeScript's own declarations need no check, and each thread would repeat most of the work.
+  const thrifty = ['--skipDefaultLibCheck', '--singleThreaded'];
+  return run(tsc, [...flags, ...thrifty, file], project).catch((error) => error.stdout);
 }
 
 t.test('the embedding page has standalone, cluster and Raft core examples', async (t) => {
