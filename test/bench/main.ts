@@ -1,9 +1,6 @@
 /**
  * Benchmarks kvorum against etcd with the same requests, machine and file system, and with every
- * write synced. `--help` lists the options. The measurements are described in throughput.ts,
- * secured.ts, watchers.ts, gateways.ts, kubernetes.ts, failover.ts, restart.ts, rolling.ts,
- * join.ts, backup.ts, removal.ts, shapes.ts, many-watches.ts, many-leases.ts, large.ts,
- * scattered.ts and defragment.ts.
+ * write synced. `--help` lists the options. Each part is described in its own file.
  *
  * The nodes and the load generator share the machine, so rely on ratios, not absolute figures.
  */
@@ -23,6 +20,7 @@ import { checkRatios, recordRatios } from './expected.ts';
 import { type Failover, measureFailover } from './failover.ts';
 import { measureGateways } from './gateways.ts';
 import { Generator } from './generate.ts';
+import { measureGoClient } from './go-client.ts';
 import { measureJoin } from './join.ts';
 import { measureKubernetes } from './kubernetes.ts';
 import { createKvorum } from './kvorum.ts';
@@ -166,6 +164,7 @@ async function measureLines(bench: Bench): Promise<Line[]> {
     console.log(watchersTable(cells));
     lines.push({ label: 'watchers told', cells });
   }
+  if (parts.has('go-client')) lines.push(...(await measureGoClient(bench)));
   if (GATEWAY_PARTS.some((part) => parts.has(part))) {
     const rows = await measureGateways(bench);
     console.log(gatewaysTable(rows));

@@ -13,6 +13,7 @@ export const PARTS = [
   'gets',
   'tls',
   'watches',
+  'go-client',
   'grpc',
   'lists',
   'json',
