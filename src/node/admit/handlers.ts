@@ -51,10 +51,8 @@ export function handleWrite(
   const rejection = checkRequest(command, limits);
   if (rejection !== 0) return responder.reject(id, rejection, undefined);
   if (isAnonymous(member, responder)) return responder.reject(id, ErrorCode.UserEmpty, undefined);
-  // Alarms can still be disarmed: if all members are corrupt, no other member could do it.
-  if (member.isCorrupt && command.type !== FrameType.AlarmSet) {
-    return responder.reject(id, ErrorCode.CorruptCluster, undefined);
-  }
+  const corruption = member.checkIntact(command);
+  if (corruption !== 0) return responder.reject(id, corruption, undefined);
   if (member.raft.role !== Role.Leader) return member.redirect(responder, id);
   if (limits !== LIMITS && !member.versions.admitsVersion(LARGER_REQUESTS_VERSION)) {
     const early = checkRequest(command);
@@ -67,9 +65,11 @@ export function handleWrite(
   // Permissions are checked at apply time. This check keeps invalid users from filling the log.
   const denial = member.store.auth.checkUser(responder.principal);
   if (denial !== 0) return responder.reject(id, denial, undefined);
-  const shortage = member.fitness.admit(command, data.length);
-  if (shortage !== 0) return responder.reject(id, shortage, undefined);
-  if (isOverloaded(member)) return responder.reject(id, ErrorCode.TooManyRequests, undefined);
+  if (isOverloaded(member)) {
+    // A full disk causes overload, and its error names the remedy.
+    const code = member.fitness.admit(command, 0) || ErrorCode.TooManyRequests;
+    return responder.reject(id, code, undefined);
+  }
   member.writeQueue.add(responder, id, data, command);
 }
 

@@ -25,13 +25,20 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 /** The budget is at most this many times the last flush, because the workload may change. */
 const GROWTH_MAX = 2;
 
+/** The part of the allowance that background removal may add, however much clients write. */
+const REMOVAL_SHARE = 0.25;
+
 /**
- * Multiples of the allowance at which background removal and applying pause. The leader admits
- * client writes up to one allowance, so they neither starve removal nor pause applying, which would
- * delay reads.
+ * The multiple of the allowance at which applying pauses, which delays reads. A leader stays below
+ * it by holding client writes back.
  */
-const REMOVAL_SHARE = 1.25;
 const APPLY_SHARE = 2;
+
+/** Between flushes, held writes of this part of the budget may always be on their way. */
+const PENDING_SHARE = 1 / 16;
+
+/** Milliseconds after which one write proceeds anyway. One large write can exceed an allowance. */
+const PAUSE_MS_MAX = 50;
 
 /** Milliseconds between pumps while something waits for the allowance to grow. */
 const RETRY_MS = 2;
@@ -57,8 +64,12 @@ export class FlushPacer {
   #budgetBytes: number;
   /** When the flush in progress began; undefined if there is none. */
   #beganMs: number | undefined;
-  /** Estimated bytes of the client writes admitted since the last flush began. */
-  #admittedBytes = 0;
+  /** The unflushed bytes that background removal has written. */
+  #removedBytes = 0;
+  /** When a client write last passed the allowance. */
+  #admittedMs = Number.NEGATIVE_INFINITY;
+  /** The unflushed bytes at which applying last paused, and when it did. */
+  #pause = { sizeBytes: -1, sinceMs: 0 };
   /** Whether a write has had to wait for the flush in progress. */
   #hasDelayedWrite = false;
   #isRetryDue = false;
@@ -77,7 +88,7 @@ export class FlushPacer {
     const flushing = store.flushIfDue(beganMs, this.#dueBytes);
     if (flushing === undefined) return;
     this.#beganMs = beganMs;
-    this.#admittedBytes = 0;
+    this.#removedBytes = 0;
     this.#hasDelayedWrite = false;
     this.#setBudget(Math.min(this.#budgetBytes, GROWTH_MAX * sizeBytes));
     flushing.then(() => {
@@ -90,26 +101,53 @@ export class FlushPacer {
     }, onFatal);
   }
 
-  /** Returns whether the allowance has room for a client write, and counts the write if so. */
-  admit(sizeBytes: number): boolean {
-    const isAllowed = this.#isBelow(this.#admittedBytes, 1);
-    if (isAllowed) this.#admittedBytes += sizeBytes;
-    else this.#hasDelayedWrite = true;
-    return isAllowed;
+  /**
+   * Returns whether a client write may enter the log now.
+   *
+   * @param pendingBytes estimated size of the writes that are in the log and not yet applied
+   * @param isHeld whether it has been waiting. The end of a flush must not release all such writes.
+   */
+  admit(pendingBytes: number, isHeld: boolean): boolean {
+    if (this.#beganMs === undefined && !isHeld) return true;
+    const nowMs = this.#options.clock.nowMs();
+    const sizeBytes = this.#options.store.unflushedBytes() - this.#removedBytes + pendingBytes;
+    const hasRoom =
+      this.#beganMs === undefined
+        ? sizeBytes < this.#dueBytes || pendingBytes < PENDING_SHARE * this.#dueBytes
+        : sizeBytes < this.#allowanceAt(nowMs);
+    if (!hasRoom && nowMs - this.#admittedMs < PAUSE_MS_MAX) return this.#delayWrite();
+    this.#admittedMs = nowMs;
+    return true;
   }
 
   /** Returns whether another entry may be applied now. */
   mayApply(): boolean {
     const sizeBytes = this.#options.store.unflushedBytes();
-    const isAllowed = sizeBytes < UNFLUSHED_BYTES_MAX && this.#isBelow(sizeBytes, APPLY_SHARE);
-    if (!isAllowed) this.#hasDelayedWrite = true;
-    return isAllowed;
+    if (sizeBytes >= UNFLUSHED_BYTES_MAX) return false;
+    if (this.#beganMs === undefined) return true;
+    const nowMs = this.#options.clock.nowMs();
+    if (sizeBytes < APPLY_SHARE * this.#allowanceAt(nowMs)) return true;
+    // Callers also ask without applying, so a pause ends only when the store has grown.
+    if (sizeBytes !== this.#pause.sizeBytes) this.#pause = { sizeBytes, sinceMs: nowMs };
+    return nowMs - this.#pause.sinceMs >= PAUSE_MS_MAX || this.#delayWrite();
   }
 
   /** Returns whether background removal may take another step now. */
   mayRemove(): boolean {
     const sizeBytes = this.#options.store.unflushedBytes();
-    return sizeBytes < this.#dueBytes && this.#isBelow(sizeBytes, REMOVAL_SHARE);
+    if (sizeBytes >= UNFLUSHED_BYTES_MAX) return false;
+    if (this.#beganMs === undefined) return sizeBytes < FLUSH_BYTES;
+    const allowance = this.#allowanceAt(this.#options.clock.nowMs());
+    return sizeBytes < allowance || this.#removedBytes < REMOVAL_SHARE * allowance || this.#retry();
+  }
+
+  /** Runs a step of background removal, and keeps its writes from counting against clients. */
+  remove<T>(step: () => T): T {
+    const { store } = this.#options;
+    const beforeBytes = store.unflushedBytes();
+    const result = step();
+    this.#removedBytes += store.unflushedBytes() - beforeBytes;
+    return result;
   }
 
   /** Whether the flush in progress is far too late and has delayed a write. */
@@ -127,21 +165,23 @@ export class FlushPacer {
     this.#budgetBytes = Math.max(this.#budgetBytesMin, Math.min(sizeBytes, UNFLUSHED_BYTES_MAX));
   }
 
-  #isBelow(sizeBytes: number, share: number): boolean {
-    if (this.#beganMs === undefined) return true;
-    const { clock } = this.#options;
-    // The start of a flush does not stop writes: it counts as one retry interval.
-    const elapsedMs = clock.nowMs() - this.#beganMs + RETRY_MS;
-    if (sizeBytes < share * this.#budgetBytes * Math.sqrt(elapsedMs / FLUSH_TARGET_MS)) return true;
-    if (!this.#isRetryDue) {
-      this.#isRetryDue = true;
-      clock.after(RETRY_MS, this.#retry);
-    }
-    return false;
+  /** The start of a flush does not stop writes: it counts as one retry interval. */
+  #allowanceAt(nowMs: number): number {
+    return this.#budgetBytes * Math.sqrt((nowMs - this.#beganMs! + RETRY_MS) / FLUSH_TARGET_MS);
   }
 
-  readonly #retry = (): void => {
-    this.#isRetryDue = false;
-    this.#options.schedulePump();
-  };
+  #delayWrite(): false {
+    this.#hasDelayedWrite = true;
+    return this.#retry();
+  }
+
+  #retry(): false {
+    if (this.#isRetryDue) return false;
+    this.#isRetryDue = true;
+    this.#options.clock.after(RETRY_MS, () => {
+      this.#isRetryDue = false;
+      this.#options.schedulePump();
+    });
+    return false;
+  }
 }

@@ -24,7 +24,14 @@ import {
   type SnapshotMeta,
   WRITE_WAIT_MAX_MS,
 } from '../../../include/node.ts';
-import { ErrorCode, type MemberReport, type ReplyHeader } from '../../../include/rpc.ts';
+import {
+  type Command,
+  ErrorCode,
+  FrameType,
+  type MemberReport,
+  type OnceCommand,
+  type ReplyHeader,
+} from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Timer } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
@@ -67,6 +74,9 @@ import type { MemberOptions } from './options.ts';
 import { RequestLatency } from './request-latency.ts';
 import { SnapshotInstaller } from './snapshot-installer.ts';
 import { Ticker } from './ticker.ts';
+
+/** Estimated bytes that a write adds to the store beyond its own size: two records' headers. */
+const WRITE_BYTES = 128;
 
 /** A running member. Client requests reach its components through admit/handlers.ts. */
 export class Member {
@@ -212,14 +222,19 @@ export class Member {
   }
 
   #createWriteQueue(): WriteQueue {
-    const leader = { ...this.options, v2Clock: this.v2Clock };
+    const { raft, proposals, v2Clock } = this;
+    const leader = { ...this.options, v2Clock };
     return new WriteQueue({
       clock: this.options.clock,
-      admit: (sizeBytes) => this.#flushPacer.admit(sizeBytes),
+      admit: (isHeld) =>
+        this.#flushPacer.admit(raft.uncommittedBytes + proposals.count * WRITE_BYTES, isHeld),
+      // These checks come after the wait, during which their outcome may change.
       propose: (responder, id, data, command) => {
-        const write = completeWrite(leader, { data, command });
-        // A new leader does not know the v2 time until it has applied the first entry of its term.
-        if (write === undefined) responder.reject(id, ErrorCode.NoLeader, undefined);
+        const write =
+          this.checkIntact(command) ||
+          this.fitness.admit(command, data.length) ||
+          completeWrite(leader, { data, command });
+        if (typeof write === 'number') responder.reject(id, write, undefined);
         else this.proposer.proposeFor(responder, id, write.data, write.command);
       },
     });
@@ -295,13 +310,15 @@ export class Member {
   }
 
   #createRemoval(throttle: Throttle): BackgroundRemoval {
+    const remove = (step: () => boolean): boolean =>
+      this.#flushPacer.remove(() => unlessCorrupt(step, false));
     return new BackgroundRemoval({
       ...this.options,
       throttle,
       isOpen: () => this.#isStoreOpen,
       mayRemove: () => this.#flushPacer.mayRemove(),
-      deleteStep: () => unlessCorrupt(() => this.applier.deleteStep(), false),
-      compactStep: () => unlessCorrupt(() => this.applier.compactStep(), false),
+      deleteStep: () => remove(() => this.applier.deleteStep()),
+      compactStep: () => remove(() => this.applier.compactStep()),
       onStep: () => this.schedulePump(),
     });
   }
@@ -362,6 +379,12 @@ export class Member {
   /** Whether this member's data is known to be corrupt and must not be served. */
   get isCorrupt(): boolean {
     return this.maintenance.isCorrupt;
+  }
+
+  /** Returns CorruptCluster if this member is corrupt and therefore rejects a write, else 0. */
+  checkIntact({ type }: Command | OnceCommand): ErrorCode | 0 {
+    // Alarms can still be disarmed: if all members are corrupt, no other member could do it.
+    return this.isCorrupt && type !== FrameType.AlarmSet ? ErrorCode.CorruptCluster : 0;
   }
 
   get #isStoreOpen(): boolean {

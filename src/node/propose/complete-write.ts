@@ -4,9 +4,10 @@
  * timeouts, as in etcd), and the timestamp of a v2 write.
  */
 
-import { type Command, FrameType, type OnceCommand } from '../../../include/rpc.ts';
+import { type Command, ErrorCode, FrameType, type OnceCommand } from '../../../include/rpc.ts';
 import type { V2Time } from '../../../include/v2.ts';
 import type { Random } from '../../base/random.ts';
+import { guardRead } from '../../kvstore/halt-on-corruption.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { stampV2Write } from '../../rpc/codecs/v2.ts';
@@ -24,14 +25,17 @@ export type Write = { readonly data: Buffer; readonly command: Command | OnceCom
 
 /**
  * Fills in the leader-assigned fields of a write. Modifies or replaces its bytes.
- * @returns undefined for a v2 write if the new leader does not know the v2 time yet
+ * @returns NoLeader for a v2 write until a new leader has applied the first entry of its term, and
+ *   so knows the v2 time; DataLoss if the store is corrupt
  */
-export function completeWrite(leader: Leader, write: Write): Write | undefined {
+export function completeWrite(leader: Leader, write: Write): Write | ErrorCode {
   const { data, command } = write;
   const requested = command.type === FrameType.Once ? command.command : command;
   const { v2Clock } = leader;
-  if (requested.type === FrameType.V2Write && !v2Clock.isLeading) return undefined;
-  const inner = complete(leader, data, requested);
+  if (requested.type === FrameType.V2Write && !v2Clock.isLeading) return ErrorCode.NoLeader;
+  if (requested.type !== FrameType.V2Write && requested.type !== FrameType.LeaseGrant) return write;
+  const inner = guardRead(() => complete(leader, data, requested));
+  if (typeof inner === 'number') return inner;
   if (inner === requested) return write;
   const completed: Command | OnceCommand =
     command.type === FrameType.Once ? { ...command, command: inner } : inner;

@@ -19,9 +19,6 @@ import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 
-/** Estimated bytes that a write adds to the store beyond its own size: two records' headers. */
-const OVERHEAD_BYTES = 128;
-
 /**
  * Proposes a write that has passed the leader's checks.
  *
@@ -37,8 +34,8 @@ export type ProposeWrite = (
 /** What a WriteQueue needs from its member. */
 export type WriteQueueOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
-  /** Returns whether a write of about that size may be proposed now, and counts it if so. */
-  readonly admit: (sizeBytes: number) => boolean;
+  /** Returns whether a write may be proposed now: a new one, or one that has been held. */
+  readonly admit: (isHeld: boolean) => boolean;
   readonly propose: ProposeWrite;
 };
 
@@ -65,9 +62,7 @@ export class WriteQueue {
   /** Proposes a write now or later. Rejects it if the queue is full. */
   readonly add: ProposeWrite = (responder, id, data, command) => {
     const { clock, admit, propose } = this.#options;
-    if (this.#count === 0 && admit(data.length + OVERHEAD_BYTES)) {
-      return propose(responder, id, data, command);
-    }
+    if (this.#count === 0 && admit(false)) return propose(responder, id, data, command);
     if (this.#count >= WRITES_WAITING_MAX || this.#sizeBytes >= UNCOMMITTED_BYTES_MAX) {
       return responder.reject(id, ErrorCode.TooManyRequests, undefined);
     }
@@ -85,8 +80,8 @@ export class WriteQueue {
     if (this.#count === 0) return;
     const { admit, propose } = this.#options;
     for (const [client, queue] of this.#queues) {
+      if (!admit(true)) return;
       const { responder, id, data, command } = queue.peek()!;
-      if (!admit(data.length + OVERHEAD_BYTES)) return;
       this.#shift(client, queue);
       // Move the client to the end, where this loop reaches it again.
       if (this.#queues.delete(client)) this.#queues.set(client, queue);

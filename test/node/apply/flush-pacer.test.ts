@@ -44,7 +44,7 @@ function start(bytesPerMs: number, fixedMs = 0) {
     const counts: number[] = [];
     for (let ms = 0; ms < durationMs; ms += 50) {
       let count = 0;
-      for (; count < 50 * perMs && pacer.admit(WRITE_BYTES); count += 1) {
+      for (; count < 50 * perMs && pacer.admit(0, false); count += 1) {
         state.unflushedBytes += WRITE_BYTES;
       }
       counts.push(count);
@@ -94,20 +94,63 @@ t.test('a flush that hangs slows writers down, and is reported once it delays on
   t.equal(pacer.mayApply(), false);
 });
 
-t.test('client writes pause first, then removal, then applying', async (t) => {
-  const { clock, state, pacer } = start(1, 1e9);
+/** A pacer that is a quarter of the target into a flush, so its allowance is half the budget. */
+function startFlushing(flushMs = 1e9) {
+  const started = start(Number.POSITIVE_INFINITY, flushMs);
+  const { clock, state, pacer } = started;
   state.unflushedBytes = FLUSH_BUDGET_BYTES_MIN;
   pacer.run();
   clock.advance(FLUSH_TARGET_MS / 4);
-  while (pacer.admit(WRITE_BYTES)) state.unflushedBytes += WRITE_BYTES;
-  t.strictSame([pacer.mayRemove(), pacer.mayApply()], [true, true]);
-  state.unflushedBytes *= 1.5;
-  t.strictSame([pacer.mayRemove(), pacer.mayApply()], [false, true]);
-  state.unflushedBytes *= 1.5;
-  t.equal(pacer.mayApply(), false);
+  const write = (): boolean => {
+    state.unflushedBytes += WRITE_BYTES;
+    return true;
+  };
+  /** Writes for as long as that is allowed. Returns the bytes as a percentage of the budget. */
+  const fill = (isAllowed: () => boolean, step = write): number => {
+    const beforeBytes = state.unflushedBytes;
+    while (isAllowed()) step();
+    return Math.round((100 * (state.unflushedBytes - beforeBytes)) / FLUSH_BUDGET_BYTES_MIN);
+  };
+  const fillByRemoval = () =>
+    fill(
+      () => pacer.mayRemove(),
+      () => pacer.remove(write),
+    );
+  return { ...started, fill, fillByRemoval };
+}
+
+t.test('client writes do not starve removal, and neither pauses applying', async (t) => {
+  const { pacer, fill, fillByRemoval } = startFlushing();
+  const shares = [fill(() => pacer.admit(0, false)), fillByRemoval(), fill(() => pacer.mayApply())];
+  t.strictSame(shares, [50, 13, 38]);
 });
 
-t.test('between flushes, removal pauses once a flush is due', async (t) => {
+t.test('removal does not starve client writes', async (t) => {
+  const { pacer, fill, fillByRemoval } = startFlushing();
+  t.strictSame([fillByRemoval(), fill(() => pacer.admit(0, false))], [50, 50]);
+});
+
+t.test('after a write that exceeds the allowance, the next waits only briefly', async (t) => {
+  const { clock, state, pacer } = startFlushing();
+  t.equal(pacer.admit(0, false), true);
+  state.unflushedBytes = FLUSH_BYTES;
+  t.strictSame([pacer.admit(0, true), pacer.mayApply()], [false, false]);
+  clock.advance(50);
+  t.strictSame([pacer.admit(0, true), pacer.mayApply(), pacer.mayApply()], [true, true, true]);
+  state.unflushedBytes += WRITE_BYTES;
+  t.strictSame([pacer.admit(0, true), pacer.mayApply()], [false, false]);
+});
+
+t.test('the end of a flush releases no more held writes than the next flush takes', async (t) => {
+  const { clock, pacer } = startFlushing(FLUSH_TARGET_MS);
+  clock.advance(0.75 * FLUSH_TARGET_MS);
+  await nextTurn();
+  t.equal(pacer.admit(FLUSH_BUDGET_BYTES_MIN - 1, true), true);
+  t.equal(pacer.admit(FLUSH_BUDGET_BYTES_MIN, true), false);
+  t.equal(pacer.admit(FLUSH_BUDGET_BYTES_MIN, false), true, 'a new write does not wait');
+});
+
+t.test('between flushes, removal pauses at the largest flush size', async (t) => {
   const { state, pacer } = start(1);
   state.unflushedBytes = FLUSH_BYTES;
   t.strictSame([pacer.mayRemove(), pacer.mayApply()], [false, true]);

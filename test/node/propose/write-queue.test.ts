@@ -97,6 +97,7 @@ t.test('reads and keep-alives are served while a slow flush holds writes back', 
   while (next.length > 0) await nextTick();
 
   const { revision } = await lone.write(PUT);
+  Object.assign(store, { unflushedBytes: () => 1 });
   const held = [lone.write(PUT), lone.write(PUT)];
   const renewal = await lone.read({ type: FrameType.LeaseKeepAlive, body: { id: 1n } });
   t.equal(renewal.ttlSeconds, 600);
