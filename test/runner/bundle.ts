@@ -1,5 +1,5 @@
 /**
- * Bundles the code that tests load again and again: the program, and tap.
+ * Bundles the code that tests load again and again: the program, tap and some dependencies.
  *
  * Started from src/, each thread of a server resolves and loads several hundred modules, which
  * takes twice the CPU time of a start from this bundle.
@@ -63,9 +63,7 @@ export async function bundleProgram(directory: string, root = ROOT): Promise<str
     outdir: directory,
     external: ['#ui', '#lab', 'node-unix-socket'],
     plugins: [
-      replace(/\/node-gyp-build-optional-packages\/index\.js$/, addonLoader()),
-      // As in the binary, msgpackr runs without its optional addon.
-      replace(/\/msgpackr-extract\/index\.js$/, 'module.exports = undefined;'),
+      ...addonPlugins(),
       replace(/\/src\/(base\/)?thread\.ts$/, THREAD_STARTER),
       replace(/\/src\/kvstore\/lmdb-writer-body\.ts$/, WRITER_BODY),
     ],
@@ -91,6 +89,29 @@ export async function bundleTap(directory: string): Promise<string> {
     plugins: [replace(/\/tcompare\/.*\/react-element-to-jsx-string\.js$/, LAZY_REACT)],
   });
   return outfile;
+}
+
+/**
+ * Bundles the dependencies that consist of many files and that many tests load.
+ *
+ * @param directory that of bundleProgram; start-file.ts expects `NAME.js` there for each package
+ */
+export async function bundleDependencies(directory: string): Promise<void> {
+  await build({
+    ...COMMON,
+    absWorkingDir: ROOT,
+    entryPoints: { lmdb: 'lmdb', yargs: 'yargs' },
+    outdir: directory,
+    plugins: addonPlugins(),
+  });
+}
+
+function addonPlugins(): Plugin[] {
+  return [
+    replace(/\/node-gyp-build-optional-packages\/index\.js$/, addonLoader()),
+    // As in the binary, msgpackr runs without its optional addon.
+    replace(/\/msgpackr-extract\/index\.js$/, 'module.exports = undefined;'),
+  ];
 }
 
 /** Returns a replacement for the package that searches for lmdb's addon in every thread. */

@@ -10,7 +10,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { bundleProgram, bundleTap } from './bundle.ts';
+import { bundleDependencies, bundleProgram, bundleTap } from './bundle.ts';
 import { type FileResult, runFile, signalRunningFiles } from './run-file.ts';
 import { runJobs } from './scheduler.ts';
 import { inStartOrder, QUICK, ROOT, selectFiles } from './suites.ts';
@@ -43,6 +43,7 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
   const directory = mkdtempSync(join(ROOT, 'build', 'test-program-'));
   const results: FileResult[] = [];
   try {
+    await bundleDependencies(directory);
     const environment = {
       ...process.env,
       TEST_PROGRAM: await bundleProgram(directory),

@@ -1,6 +1,6 @@
 /** The test runner hides no failure and no skip, and the quick suite needs no external tool. */
 
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { importsOf } from '../tidy/imports.ts';
@@ -41,6 +41,20 @@ for (const [name, code, CI, expected] of cases) {
     t.match(result, expected);
   });
 }
+
+t.test("a file's CPU time includes its child processes", async (t) => {
+  const code = `
+    import { execFileSync } from 'node:child_process';
+    import { reportCpuTime } from '${import.meta.resolve('./cpu-time.ts')}';
+    execFileSync(process.execPath, ['-e', 'while (process.cpuUsage().user < 300_000);']);
+    const { user, system } = process.cpuUsage();
+    console.log((user + system) / 1e6);
+    reportCpuTime();`;
+  const path = join(t.testdir({ 'sample.mjs': code }), 'sample.mjs');
+  const { report, cpuSeconds } = await runFile(path, ROOT, { ...process.env, TEST_TAP: undefined });
+  if (!existsSync('/proc/self/stat')) t.equal(cpuSeconds, undefined, 'unknown without /proc');
+  else t.ok(cpuSeconds! > Number.parseFloat(report) + 0.25, 'it exceeds the time of the process');
+});
 
 t.test('the suites hold every test file once, and none is empty', async (t) => {
   t.strictSame(SUITES.flatMap((suite) => selectFiles([suite])).sort(), listTestFiles());

@@ -2,7 +2,7 @@
  * Runs a test file as `node FILE` would, with faster module resolution:
  * `node start-file.ts FILE`, with the runner's TEST_TAP and TEST_PROGRAM.
  *
- * - tap is loaded from the runner's bundle instead of several hundred files.
+ * - tap, lmdb and yargs are loaded from the runner's bundles instead of several hundred files.
  * - Worker threads, such as the writer of each store, start from the bundle of the program.
  * - The project's own imports name their files exactly, so they skip Node's file system search.
  */
@@ -12,13 +12,19 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { reportCpuTime } from './cpu-time.ts';
 
-const TAP = pathToFileURL(process.env.TEST_TAP!).href;
+const PROGRAM = pathToFileURL(process.env.TEST_PROGRAM!);
+const PACKAGES = new Map([
+  ['tap', pathToFileURL(process.env.TEST_TAP!).href],
+  ['lmdb', new URL('lmdb.js', PROGRAM).href],
+  ['yargs', new URL('yargs.js', PROGRAM).href],
+]);
 const THREAD_SOURCE = new URL('../../src/base/thread.ts', import.meta.url).href;
-const THREAD_BUNDLE = new URL('start-thread.js', pathToFileURL(process.env.TEST_PROGRAM!)).href;
+const THREAD_BUNDLE = new URL('start-thread.js', PROGRAM).href;
 
 registerHooks({
   resolve(specifier, context, nextResolve) {
-    if (specifier === 'tap') return { url: TAP, format: 'module', shortCircuit: true };
+    const bundle = PACKAGES.get(specifier);
+    if (bundle !== undefined) return { url: bundle, format: 'module', shortCircuit: true };
     if (!specifier.startsWith('.') || !specifier.endsWith('.ts')) {
       return nextResolve(specifier, context);
     }
