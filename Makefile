@@ -26,6 +26,11 @@
 #   make install             install to $(DESTDIR)$(PREFIX) and $(DESTDIR)/etc/kvorum
 #   make client              pack the client library as target/kvorum-client-VERSION.tgz
 #   make deb                 build a Debian package in target/
+#   make dist                build binaries, debs, SBOMs and checksums for Linux x64 and arm64 in
+#                            DIST_DIR=target/dist, and smoke-test arm64 under QEMU
+#   make image               build the OCI image for both architectures in IMAGE_DIR=target/image;
+#                            with FAST=1, deb, dist and image omit compression, arm64's code
+#                            cache and the smoke test's cluster
 #   make uninstall           remove the installed files, except configuration, logs and data
 #   make clean               remove the build output
 #   make help                print this list
@@ -33,7 +38,11 @@
 PREFIX ?= /usr/local
 DESTDIR ?=
 BINARY ?= target/kvorum
+FAST ?=
+ARM64_BINARY ?= target/kvorum-arm64$(if $(FAST),-fast)
 DEB_DIR ?= target
+DIST_DIR ?= target/dist
+IMAGE_DIR ?= target/image
 LAB_DIR ?= target/lab
 CONF ?= nodes.conf
 DATA ?= data
@@ -57,7 +66,7 @@ pages := build/ui.js build/lab.js
 laboratory := $(sources) $(shell find src/ui src/sim scripts -type f 2>/dev/null)
 
 .PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab docs screenshots
-.PHONY: client unlink-global lint typecheck-tests fmt install uninstall deb clean help
+.PHONY: client unlink-global lint typecheck-tests fmt install uninstall deb dist image clean help
 .DELETE_ON_ERROR:
 
 all: target/kvorum
@@ -104,7 +113,8 @@ client: build/.libraries
 	PATH='$(host_path)' npm pack ./build/kvorum-client --pack-destination target
 
 # The pages at /ui/.
-build/ui.js: $(deps) scripts/ui.ts $(shell find src/ui -type f) include/dashboard.ts src/etcd/protobuf/wire.ts
+build/ui.js: $(deps) scripts/ui.ts scripts/bundled-packages.ts $(shell find src/ui -type f) \
+		include/dashboard.ts src/etcd/protobuf/wire.ts
 	node scripts/ui.ts
 
 # The laboratory at /ui/lab/: a page, and the simulator with the production code.
@@ -114,8 +124,12 @@ build/lab.js: $(deps) $(laboratory)
 lab: $(deps)
 	node scripts/lab.ts '$(LAB_DIR)'
 
-target/kvorum: build/.compiled $(pages) $(wildcard scripts/package*.ts)
-	node scripts/package.ts
+packaged := build/.compiled $(pages) $(wildcard scripts/package*.ts)
+target/kvorum: $(packaged)
+	node scripts/package.ts $@
+
+$(ARM64_BINARY): $(packaged)
+	node scripts/package.ts --arch=arm64 $(if $(FAST),--no-code-cache) '$@'
 
 run: $(deps) $(pages)
 	node src/main.ts dev --conf '$(CONF)' --data-dir '$(DATA)' $(if $(TLS),--tls)
@@ -179,12 +193,26 @@ install: $(BINARY)
 uninstall:
 	packaging/uninstall.sh '$(DESTDIR)' '$(PREFIX)'
 
-# --root-owner-group: whoever builds, root owns. Compression takes 10 s at this level.
+# Compression takes 10 s at this level.
+deb_flags = $(if $(FAST),-Znone,-Zxz -z1)
 deb: $(BINARY)
-	rm -rf build/deb && $(MAKE) install DESTDIR=build/deb PREFIX=/usr
-	packaging/deb/control.sh build/deb
-	mkdir -p '$(DEB_DIR)'
-	dpkg-deb --root-owner-group -Zxz -z1 --build build/deb '$(DEB_DIR)'
+	packaging/deb/build.sh '$<' "$$(dpkg --print-architecture)" '$<' '$(DEB_DIR)' $(deb_flags)
+
+version = $(shell node -p 'require("./package.json").version')
+dist: release = $(DIST_DIR)/kvorum-$(version)-linux
+dist: $(BINARY) $(ARM64_BINARY)
+	@test "$$(uname -m)" = x86_64 || { echo 'make dist needs a Linux x64 host' >&2; exit 1; }
+	node scripts/smoke.ts $(if $(FAST),--single-node) '$(ARM64_BINARY)'
+	install -D -m 755 '$(BINARY)' '$(release)-x64'
+	install -m 644 '$(BINARY).cdx.json' '$(release)-x64.cdx.json'
+	install -m 755 '$(ARM64_BINARY)' '$(release)-arm64'
+	install -m 644 '$(ARM64_BINARY).cdx.json' '$(release)-arm64.cdx.json'
+	packaging/deb/build.sh '$(BINARY)' amd64 '$(BINARY)' '$(DIST_DIR)' $(deb_flags)
+	packaging/deb/build.sh '$(ARM64_BINARY)' arm64 '$(BINARY)' '$(DIST_DIR)' $(deb_flags)
+	cd '$(DIST_DIR)' && sha256sum kvorum[-_]$(version)[-_]* >SHA256SUMS
+
+image: $(BINARY) $(ARM64_BINARY)
+	node scripts/image.ts $(if $(FAST),--fast) '$(IMAGE_DIR)' '$(BINARY)' '$(ARM64_BINARY)'
 
 clean:
 	rm -rf build target .tap

@@ -10,6 +10,7 @@ import { basename, join, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { scripts } from '../src/sim/lab/scripts.ts';
 import { browserNode, globals } from './browser-node.ts';
+import { writePagePackages } from './bundled-packages.ts';
 
 const root = resolve(import.meta.dirname, '..');
 const source = join(root, 'src', 'ui', 'lab');
@@ -29,6 +30,7 @@ const scenes: Plugin = {
 
 const settings = {
   write: false,
+  metafile: true,
   bundle: true,
   minify: true,
   format: 'esm',
@@ -67,6 +69,7 @@ for (const { path, text } of [...page.outputFiles, ...thread.outputFiles]) {
 }
 if (folder === undefined) {
   mkdirSync(join(root, 'build'), { recursive: true });
+  writePagePackages('lab', page.metafile, thread.metafile);
   writeFileSync(join(root, 'build', 'lab.js'), `export const files = ${JSON.stringify(files)};\n`);
 } else {
   mkdirSync(folder, { recursive: true });

@@ -6,12 +6,15 @@
  * directory, loaded, and deleted immediately. This leaves nothing behind, shares nothing with other
  * processes and needs no home directory. It takes about 5 ms.
  *
+ * The container image has no writable directory for that, and installs the addons as files instead.
+ * Such a file is used only if it is identical to the binary's own addon.
+ *
  * Threads that the loading thread starts later load the same copy by its path, which the dynamic
  * loader still recognises after the file is deleted. A process must contain only one instance of
  * LMDB, because threads that open the same store share LMDB's state for it.
  */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getRawAsset } from 'node:sea';
@@ -19,6 +22,9 @@ import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 /** Directories for the copy, in order of preference. Any of them may be read-only or noexec. */
 const DIRECTORIES = [tmpdir(), '/dev/shm', '/var/tmp', '.'];
+
+/** The directory of the installed addons. */
+export const INSTALLED_ADDONS = '/usr/local/lib/kvorum';
 
 export default function loadLmdb(): unknown {
   return loadAddon('lmdb');
@@ -29,6 +35,8 @@ export function loadAddon(name: string): unknown {
   const loaded = getEnvironmentData(`kvorum: ${name} addon`);
   if (typeof loaded === 'string') return loadFile(loaded);
   const bytes = Buffer.from(getRawAsset(`${name}.node`));
+  const installed = join(INSTALLED_ADDONS, `${name}.node`);
+  if (hasContents(installed, bytes)) return loadShared(name, installed);
   const failures: unknown[] = [];
   for (const directory of DIRECTORIES) {
     try {
@@ -47,12 +55,25 @@ function loadFrom(parent: string, name: string, bytes: Buffer): unknown {
   try {
     const file = join(directory, `${name}.node`);
     writeFileSync(file, bytes);
-    const addon = loadFile(file);
-    setEnvironmentData(`kvorum: ${name} addon`, file);
-    return addon;
+    return loadShared(name, file);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+function hasContents(file: string, bytes: Buffer): boolean {
+  try {
+    return readFileSync(file).equals(bytes);
+  } catch {
+    return false;
+  }
+}
+
+/** Loads an addon, and makes the threads that this one starts load the same file. */
+function loadShared(name: string, file: string): unknown {
+  const addon = loadFile(file);
+  setEnvironmentData(`kvorum: ${name} addon`, file);
+  return addon;
 }
 
 function loadFile(file: string): unknown {

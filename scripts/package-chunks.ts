@@ -7,6 +7,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin, transform } from 'esbuild';
+import { bundledPackages } from './bundled-packages.ts';
 
 const ADDON_FINDER = 'node-gyp-build-optional-packages';
 
@@ -49,16 +50,17 @@ const replaced: Plugin = {
  * Writes the chunks of a program to a directory.
  *
  * @param entries the entry point of each thread, by name
- * @returns the file names of the chunks
+ * @returns the file names of the chunks, and the folders of the npm packages in them
  */
 export async function writeChunks(
   entries: Readonly<Record<string, string>>,
   directory: string,
-): Promise<string[]> {
-  const { outputFiles } = await build({
+): Promise<{ names: string[]; packages: string[] }> {
+  const { outputFiles, metafile } = await build({
     entryPoints: { ...entries },
     outdir: directory,
     write: false,
+    metafile: true,
     bundle: true,
     splitting: true,
     platform: 'node',
@@ -77,11 +79,12 @@ export async function writeChunks(
     },
     plugins: [replaced],
   });
-  return outputFiles.map(({ path, text }) => {
+  const names = outputFiles.map(({ path, text }) => {
     const name = path.slice(directory.length + 1);
     writeFileSync(path, toScript(text, name));
     return name;
   });
+  return { names, packages: bundledPackages(metafile) };
 }
 
 /** The name of the chunk loader inside a script. No name in the program may shadow it. */

@@ -5,13 +5,12 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setFlagsFromString } from 'node:v8';
-import { Script } from 'node:vm';
 import { freePorts } from '../test/free-ports.ts';
+import { commandFor } from './package-architectures.ts';
 
 /** The main script of the recording runs. */
 const MAIN = 'recording.cjs';
@@ -33,6 +32,9 @@ const COMMANDS = [
   ['help'],
 ];
 
+/** Timeouts that a client meets even in an emulator. */
+const TIMEOUTS = ['--dial-timeout=60s', '--command-timeout=120s'];
+
 /** HTTP requests to send to the gateway: path and body. */
 const REQUESTS = [
   ['/health', ''],
@@ -46,13 +48,16 @@ const REQUESTS = [
  *
  * @param node path of the Node runtime that goes into the binary
  * @param directory holds the chunks and receives the code caches
+ * @param converter the script of package-convert.ts
  */
-export async function record(node: string, directory: string): Promise<void> {
+export async function record(node: string, directory: string, converter: string): Promise<void> {
   const home = mkdtempSync(join(tmpdir(), 'kvorum-record-'));
   const main = join(directory, MAIN);
   writeFileSync(main, `${readFileSync(join(directory, 'loader.js'), 'utf8')}start('main');`);
-  const start = (args: readonly string[]): ChildProcess =>
-    spawn(node, [MAIN, ...args], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
+  const [file, ...prefix] = commandFor(node);
+  const startNode = (args: readonly string[]): ChildProcess =>
+    spawn(file, [...prefix, ...args], { cwd: directory, stdio: ['ignore', 'pipe', 'pipe'] });
+  const start = (args: readonly string[]): ChildProcess => startNode([MAIN, ...args]);
   try {
     const [peerPort, clientPort] = await freePorts(2);
     const [peer, client] = [peerPort, clientPort].map((port) => `http://127.0.0.1:${port}`);
@@ -61,7 +66,7 @@ export async function record(node: string, directory: string): Promise<void> {
       --initial-cluster=default=${peer} --data-dir=${join(home, 'etcd')}`;
     await withServer(start(['etcd', ...urls.split(/\s+/)]), async () => {
       for (const args of COMMANDS) {
-        await waitForSuccess(start([...args, `--endpoints=127.0.0.1:${peerPort}`]));
+        await waitForSuccess(start([...args, ...TIMEOUTS, `--endpoints=127.0.0.1:${peerPort}`]));
       }
       for (const [path, body] of REQUESTS) await request(`${client}${path}`, body);
     });
@@ -69,29 +74,10 @@ export async function record(node: string, directory: string): Promise<void> {
     writeFileSync(conf, `0 127.0.0.1 ${peerPort} client=${clientPort}\n`);
     const serve = ['serve', '--id=0', `--conf=${conf}`, `--data-dir=${join(home, 'serve')}`];
     await withServer(start(serve), async () => undefined);
-    convertCaches(directory);
+    await waitForSuccess(startNode(['--eval', converter]));
   } finally {
     rmSync(main);
     rmSync(home, { recursive: true, force: true });
-  }
-}
-
-/** Rewrites each recorded cache for the binary's V8 flags, and checks that V8 accepts it. */
-function convertCaches(directory: string): void {
-  for (const name of globSync('*/*.js', { cwd: directory })) {
-    const path = join(directory, name);
-    const source = readFileSync(join(directory, basename(name)), 'latin1');
-    // V8 reuses a script of the same name and source without reading the cache.
-    const load = (filename: string): Script => {
-      const script = new Script(source, { filename, cachedData: readFileSync(path) });
-      if (script.cachedDataRejected === false) return script;
-      throw new Error(`V8 rejects the code cache ${filename}`);
-    };
-    setFlagsFromString('--no-flush-bytecode');
-    const recorded = load(`${name} (recorded)`);
-    setFlagsFromString('--flush-bytecode');
-    writeFileSync(path, recorded.createCachedData());
-    load(name);
   }
 }
 
@@ -108,8 +94,7 @@ async function withServer(server: ChildProcess, use: () => Promise<void>): Promi
     server.once('close', () => resolve(false));
   });
   if (!isServing) throw new Error(`${server.spawnargs.join(' ')}: ${output}`);
-  await use();
-  server.kill('SIGTERM');
+  await use().finally(() => server.kill('SIGTERM'));
   await waitForSuccess(server);
 }
 

@@ -1,14 +1,17 @@
 /**
- * Packages build/ as one executable for Linux x64, target/kvorum. It is a Node single executable
- * application: a copy of the pinned Node runtime with the program embedded.
+ * Packages build/ as one executable for Linux. It is a Node single executable application: a copy
+ * of the pinned Node runtime with the program embedded.
+ *
+ *   node scripts/package.ts [--arch=arm64] [--no-code-cache] [target/kvorum]
  *
  * 1. esbuild bundles build/src and its dependencies into chunks (package-chunks.ts).
  * 2. The program runs briefly to record V8's code cache for the chunks (package-record.ts), so that
- *    the binary compiles almost nothing at start-up.
+ *    the binary compiles almost nothing at start-up. For another architecture, it runs in QEMU.
  * 3. pkg builds the executable, with the chunks, the code caches and the addons as assets. It is
  *    called as a library because its command line cannot embed assets unchanged, and it is given
  *    the runtime so that it does not download one. The runtime and the addon are stripped of debug
  *    information (package-strip.ts).
+ * 4. The binary's SBOM is written next to it, as NAME.cdx.json (package-sbom.ts).
  *
  * Code in src/ must follow these rules so that `node src/main.ts`, build/ and the binary behave the
  * same:
@@ -25,7 +28,6 @@
 
 import {
   chmodSync,
-  copyFileSync,
   globSync,
   mkdirSync,
   readFileSync,
@@ -33,21 +35,34 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import pkg from '@yao-pkg/pkg/lib-es5/sea.js';
 import { buildSync } from 'esbuild';
 import { NODE_FLAGS } from '../src/server/threads/heap.ts';
+import { readPagePackages } from './bundled-packages.ts';
+import { addonsFor, parseArchitecture, runtimeFor } from './package-architectures.ts';
 import { ARCHIVE, writeArchive } from './package-archive.ts';
 import { writeChunks } from './package-chunks.ts';
 import { record } from './package-record.ts';
+import { sbomOf } from './package-sbom.ts';
 import { strip } from './package-strip.ts';
 
+const { values, positionals } = parseArgs({
+  options: {
+    arch: { type: 'string', default: process.arch },
+    'code-cache': { type: 'boolean', default: true },
+  },
+  allowNegative: true,
+  allowPositionals: true,
+});
+const architecture = parseArchitecture(values.arch);
 const root = resolve(import.meta.dirname, '..');
 const built = join(root, 'build', 'src');
-const staging = join(root, 'build', 'package');
-const output = join(root, 'target', 'kvorum');
-const require = createRequire(import.meta.url);
+const variant = values['code-cache'] ? architecture : `${architecture}-fast`;
+const workspace = join(root, 'build', `package-${variant}`);
+const staging = join(workspace, 'assets');
+const output = resolve(positionals[0] ?? join(root, 'target', 'kvorum'));
 /** pkg is a CommonJS module, so the default import is its whole exports object. */
 const { default: sea } = pkg;
 
@@ -62,31 +77,31 @@ const ENTRIES = {
   'password-thread': join(built, 'base', 'passwords', 'password-thread.js'),
 };
 
-/** The Node-API build for glibc, which works with every Node version. */
-const ADDON = '@lmdb/lmdb-linux-x64/node.napi.glibc.node';
-
-/** The addon that sends systemd's notifications. */
-const SOCKET_ADDON = 'node-unix-socket-linux-x64-gnu';
-
 await main();
 
 async function main(): Promise<void> {
-  rmSync(staging, { recursive: true, force: true });
+  rmSync(workspace, { recursive: true, force: true });
   mkdirSync(staging, { recursive: true });
   mkdirSync(dirname(output), { recursive: true });
   rmSync(output, { force: true });
 
-  await writeChunks(ENTRIES, staging);
-  stripTo(require.resolve(ADDON), join(staging, 'lmdb.node'));
-  copyFileSync(require.resolve(SOCKET_ADDON), join(staging, 'unix-socket.node'));
-  const node = join(root, 'build', 'runtime');
-  stripTo(join(dirname(require.resolve('node/package.json')), 'bin', 'node'), node);
+  const { packages } = await writeChunks(ENTRIES, staging);
+  for (const [asset, { name, path }] of Object.entries(addonsFor(architecture))) {
+    stripTo(path, join(staging, asset));
+    packages.push(`node_modules/${name}`);
+  }
+  const node = join(workspace, 'node');
+  stripTo(runtimeFor(architecture), node);
   const loader = scriptOf('package-loader.ts', 'cjs');
-  const recorder = scriptOf('package-recorder.ts', 'iife');
-  writeFileSync(join(staging, 'loader.js'), `${recorder}\n${loader}`);
-  await record(node, staging);
+  if (values['code-cache']) {
+    const recorder = scriptOf('package-recorder.ts', 'iife');
+    writeFileSync(join(staging, 'loader.js'), `${recorder}\n${loader}`);
+    await record(node, staging, scriptOf('package-convert.ts', 'iife'));
+  }
   writeFileSync(join(staging, 'loader.js'), loader);
   await makeExecutable(node, loader);
+  const sbom = sbomOf(output, architecture, [...packages, ...readPagePackages()]);
+  writeFileSync(`${output}.cdx.json`, sbom);
   process.stdout.write(`${output}: ${(statSync(output).size / 2 ** 20).toFixed(0)} MiB\n`);
 }
 
@@ -109,20 +124,22 @@ function scriptOf(name: string, format: 'cjs' | 'iife'): string {
 }
 
 async function makeExecutable(node: string, loader: string): Promise<void> {
-  const entry = join(root, 'build', 'executable.js');
+  const entry = join(workspace, 'executable.js');
   writeFileSync(entry, `${loader}\nstart('main');\n`);
   writeFileSync(join(staging, ARCHIVE), writeArchive(staging));
   const names = [ARCHIVE, 'loader.js', ...globSync('*.node', { cwd: staging })];
   const assets = Object.fromEntries(names.map((name) => [name, join(staging, name)]));
-  const target = { nodeRange: 'node24', platform: 'linux', arch: 'x64', output } as const;
+  const target = { nodeRange: 'node24', platform: 'linux', arch: architecture, output } as const;
   // pkg passes on options that its types do not declare.
   const seaConfig = {
     assets,
     execArgv: NODE_FLAGS,
-    useCodeCache: true,
+    // The host's Node writes this cache, which covers only the loader.
+    useCodeCache: architecture === process.arch,
     useSnapshot: false,
     disableExperimentalSEAWarning: true,
   };
-  await sea(entry, { targets: [target], nodePath: node, seaConfig });
+  // With `useLocalNode`, pkg does not try to run a runtime of another architecture.
+  await sea(entry, { targets: [target], nodePath: node, useLocalNode: true, seaConfig });
   chmodSync(output, 0o755);
 }

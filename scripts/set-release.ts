@@ -1,4 +1,4 @@
-/** Copies the version from package.json into include/release.ts. `npm version` runs this. */
+/** Copies the version from package.json into the files that repeat it. `npm version` runs this. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import manifest from '../package.json' with { type: 'json' };
@@ -6,3 +6,9 @@ import manifest from '../package.json' with { type: 'json' };
 const path = new URL('../include/release.ts', import.meta.url);
 const line = `export const RELEASE = '${manifest.version}';`;
 writeFileSync(path, readFileSync(path, 'utf8').replace(/^export const RELEASE = .*$/m, line));
+
+for (const name of ['packaging/compose/compose.yaml', 'docs/operate/containers.md']) {
+  const file = new URL(`../${name}`, import.meta.url);
+  const image = /\bkvorum:\d+\.\d+\.\d+[\w.-]*/g;
+  writeFileSync(file, readFileSync(file, 'utf8').replace(image, `kvorum:${manifest.version}`));
+}

@@ -1,9 +1,11 @@
 /**
  * Smoke test of the packaged binary. It does what a new user does in the first minute after
  * downloading it, with an empty environment and an empty directory. Each step prints one line, and
- * the last line gives the totals.
+ * the last line gives the totals. An arm64 binary runs in QEMU on an x64 host.
  *
- *   node scripts/smoke.ts [target/kvorum]
+ *   node scripts/smoke.ts [--single-node] [target/kvorum]
+ *
+ * `--single-node` omits the certificates and the cluster, which are slow in the emulator.
  */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
@@ -12,16 +14,34 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { NODE_FLAGS } from '../src/server/threads/heap.ts';
 import { freePorts } from '../test/free-ports.ts';
+import { commandFor } from './package-architectures.ts';
+
+const { values, positionals } = parseArgs({
+  options: { 'single-node': { type: 'boolean' } },
+  allowPositionals: true,
+});
+const [program, ...prefix] = commandFor(resolve(positionals[0] ?? 'target/kvorum'));
+const isEmulated = prefix.length > 0;
+
+/** Multiplies the time limits. */
+const SLOWDOWN = isEmulated ? 30 : 1;
 
 const NODE_COUNT = 3;
-const VERSION_MS_MAX = 1_000;
-const COMMAND_MS_MAX = 10_000;
-const READY_MS_MAX = 30_000;
-const STOP_MS_MAX = 10_000;
+const VERSION_MS_MAX = 1_000 * SLOWDOWN;
+const COMMAND_MS_MAX = 10_000 * SLOWDOWN;
+const READY_MS_MAX = 30_000 * SLOWDOWN;
+const POLL_MS = isEmulated ? 1_000 : 100;
+const STOP_MS_MAX = 10_000 * SLOWDOWN;
 
-const binary = resolve(process.argv[2] ?? 'target/kvorum');
+/** Timeouts that the emulator can meet on a busy host. */
+const CLIENT_FLAGS = isEmulated ? ['--dial-timeout=60s', '--command-timeout=120s'] : [];
+const DEV_FLAGS = isEmulated
+  ? ['--heartbeat-interval=500', '--election-timeout=5000', '--raft-read-timeout=30s']
+  : [];
+
 const directory = mkdtempSync(join(tmpdir(), 'kvorum-smoke-'));
 let passed = 0;
 let failed = 0;
@@ -35,19 +55,30 @@ await main();
 
 async function main(): Promise<void> {
   const ports = await freePorts(2 * NODE_COUNT + 2);
-  const endpoints = ports.slice(0, NODE_COUNT).map((port) => `127.0.0.1:${port}`);
-  const conf = join(directory, 'nodes.conf');
-  writeFileSync(conf, nodesConf(ports));
-
   await step('version answers at once in an empty environment', printsVersionQuickly);
   await step('its Node has the flags that a server needs', hasNodeFlags);
   await step("a node starts by etcd's flags and answers its clients", () => {
     return startsAsEtcd(ports.slice(2 * NODE_COUNT));
   });
+  if (!values['single-node']) await checkCluster(ports);
+  rmSync(directory, { recursive: true, force: true });
+  process.stdout.write(`${passed} passed, ${failed} failed\n`);
+  process.exitCode = failed === 0 ? 0 : 1;
+}
+
+async function checkCluster(ports: readonly number[]): Promise<void> {
+  const addresses = ports.map((port) => `127.0.0.1:${port}`);
+  const endpoints = addresses.slice(0, NODE_COUNT);
+  const conf = join(directory, 'nodes.conf');
+  writeFileSync(conf, nodesConf(ports));
+
   await step('certificates are made for its nodes', makesCertificates);
   const cluster = startCluster(conf);
   try {
-    await step('dev starts a cluster that answers status', () => untilReady(cluster, endpoints));
+    await step('dev starts a cluster that answers status', async () => {
+      await untilHealthy(cluster, addresses.slice(NODE_COUNT, 2 * NODE_COUNT));
+      for (const endpoint of endpoints) succeed(endpoint, ['status']);
+    });
     for (const endpoint of endpoints) {
       await step(`put through ${endpoint}`, () => expect(endpoint, ['put', 'a', '10'], 'OK\n'));
     }
@@ -57,11 +88,8 @@ async function main(): Promise<void> {
     await step('SIGTERM stops it with exit code 0', () => stops(cluster.child));
   } finally {
     cluster.child.kill('SIGKILL');
-    rmSync(directory, { recursive: true, force: true });
   }
   if (failed > 0) process.stdout.write(`--- output of kvorum dev\n${cluster.output.join('')}---\n`);
-  process.stdout.write(`${passed} passed, ${failed} failed\n`);
-  process.exitCode = failed === 0 ? 0 : 1;
 }
 
 async function step(name: string, run: () => void | Promise<void>): Promise<void> {
@@ -100,7 +128,7 @@ function makesCertificates(): void {
 
 /** Runs one command with `env` as its entire environment. */
 function kvorum(args: readonly string[], env: NodeJS.ProcessEnv = {}): Outcome {
-  const { error, status, stdout, stderr } = spawnSync(binary, args, {
+  const { error, status, stdout, stderr } = spawnSync(program, [...prefix, ...args], {
     cwd: directory,
     env,
     encoding: 'utf8',
@@ -110,9 +138,15 @@ function kvorum(args: readonly string[], env: NodeJS.ProcessEnv = {}): Outcome {
   return { code: status, text: status === 0 ? stdout : `${stdout}${stderr}` };
 }
 
-function expect(endpoint: string, args: readonly string[], wanted: string): void {
-  const { code, text } = kvorum(['--endpoints', endpoint, ...args]);
+/** Runs a client command that must succeed, and returns its output. */
+function succeed(endpoint: string, args: readonly string[]): string {
+  const { code, text } = kvorum(['--endpoints', endpoint, ...CLIENT_FLAGS, ...args]);
   if (code !== 0) throw new Error(`exit code ${code}: ${text}`);
+  return text;
+}
+
+function expect(endpoint: string, args: readonly string[], wanted: string): void {
+  const text = succeed(endpoint, args);
   if (text !== wanted) throw new Error(`printed ${JSON.stringify(text)}`);
 }
 
@@ -122,8 +156,8 @@ interface Cluster {
 }
 
 function startCluster(conf: string): Cluster {
-  const args = ['dev', '--conf', conf, '--data-dir', join(directory, 'data')];
-  const child = spawn(binary, args, {
+  const args = ['dev', '--conf', conf, '--data-dir', join(directory, 'data'), ...DEV_FLAGS];
+  const child = spawn(program, [...prefix, ...args], {
     cwd: directory,
     env: {},
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -135,20 +169,24 @@ function startCluster(conf: string): Cluster {
   return { child, output };
 }
 
-async function untilReady(cluster: Cluster, endpoints: readonly string[]): Promise<void> {
+async function untilHealthy(cluster: Cluster, addresses: readonly string[]): Promise<void> {
   const deadlineMs = performance.now() + READY_MS_MAX;
-  for (;;) {
-    const outcomes = endpoints.map((endpoint) => kvorum(['--endpoints', endpoint, 'status']));
-    const broken = outcomes.find(({ code }) => code !== 0);
-    if (broken === undefined) return;
-    if (cluster.child.exitCode !== null) throw new Error('kvorum dev has exited');
-    if (performance.now() > deadlineMs) throw new Error(`status still fails: ${broken.text}`);
-    await sleep(100);
+  for (const address of addresses) {
+    while ((await fetch(`http://${address}/health`).catch(() => undefined))?.ok !== true) {
+      checkRunning(cluster.child);
+      if (performance.now() > deadlineMs) throw new Error(`${address} is still not healthy`);
+      await sleep(POLL_MS);
+    }
   }
 }
 
+function checkRunning({ exitCode, signalCode }: ChildProcess): void {
+  const end = exitCode ?? signalCode;
+  if (end !== null) throw new Error(`the server has exited with ${end}`);
+}
+
 async function stops(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null) throw new Error(`exited before, with code ${child.exitCode}`);
+  checkRunning(child);
   const exit = once(child, 'exit', { signal: AbortSignal.timeout(STOP_MS_MAX) });
   child.kill('SIGTERM');
   const [code, signal] = await exit;
@@ -167,17 +205,20 @@ async function startsAsEtcd(ports: readonly number[]): Promise<void> {
   const path = join(directory, 'etcd.yaml');
   writeFileSync(path, lines.join(''));
   const args = ['etcd', '--config-file', path];
-  const child = spawn(binary, args, { cwd: directory, env: {}, stdio: 'ignore' });
+  const child = spawn(program, [...prefix, ...args], { cwd: directory, env: {}, stdio: 'ignore' });
   try {
     const deadlineMs = performance.now() + READY_MS_MAX;
     const body = '{"key":"YQ==","value":"MTA="}';
     for (;;) {
       const put = fetch(`${client}/v3/kv/put`, { method: 'POST', body }).catch(() => undefined);
       if ((await put)?.ok === true) break;
-      if (child.exitCode !== null) throw new Error('kvorum etcd has exited');
+      checkRunning(child);
       if (performance.now() > deadlineMs) throw new Error('a put still fails');
-      await sleep(100);
+      await sleep(POLL_MS);
     }
+    const range = await fetch(`${client}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ=="}' });
+    const text = await range.text();
+    if (!text.includes('"value":"MTA="')) throw new Error(`a range returned ${text}`);
     await stops(child);
   } finally {
     child.kill('SIGKILL');

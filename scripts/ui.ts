@@ -7,14 +7,16 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { buildSync } from 'esbuild';
+import { writePagePackages } from './bundled-packages.ts';
 
 const root = resolve(import.meta.dirname, '..');
 const source = join(root, 'src', 'ui');
 
-const { outputFiles } = buildSync({
+const { outputFiles, metafile } = buildSync({
   entryPoints: [join(source, 'main.tsx')],
   outdir: 'ui',
   write: false,
+  metafile: true,
   bundle: true,
   // The value editor becomes editor.js, which src/gateway/ui/page-files.ts must list.
   splitting: true,
@@ -32,6 +34,7 @@ const files: Record<string, string> = {
 };
 for (const { path, text } of outputFiles) files[path.slice(path.lastIndexOf('/') + 1)] = text;
 mkdirSync(join(root, 'build'), { recursive: true });
+writePagePackages('ui', metafile);
 // The packager rejects any text that looks like a dynamic import, so hide it in a JSON escape.
 const json = JSON.stringify(files).replaceAll('import(', 'import\\u0028');
 const module = `export const files = JSON.parse(${JSON.stringify(json)});\n`;

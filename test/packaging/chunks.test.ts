@@ -36,7 +36,7 @@ t.test('the socket addon is loaded from its asset', async (t) => {
     out: {},
   });
   const out = join(directory, 'out');
-  const names = await writeChunks({ main: join(directory, 'main.js') }, out);
+  const { names } = await writeChunks({ main: join(directory, 'main.js') }, out);
   const assets = new Map([['unix-socket.node', require.resolve('node-unix-socket-linux-x64-gnu')]]);
   const load = (name: string) => {
     if (name === 'node:sea')

@@ -27,7 +27,7 @@ function run(file: string, ...args: readonly string[]): string {
 
 /** The binary to package. */
 async function findBinary(): Promise<string> {
-  const built = join(root, 'target/kvorum');
+  const built = process.env.TEST_BINARY ?? join(root, 'target/kvorum');
   if (existsSync(built)) return built;
   const program = join(directory, 'kvorum');
   const main = join(root, 'src/main.ts');
@@ -37,7 +37,7 @@ async function findBinary(): Promise<string> {
 }
 
 async function buildPackage(): Promise<string> {
-  run('make', '-s', 'deb', `BINARY=${await findBinary()}`, `DEB_DIR=${directory}`);
+  run('make', '-s', 'deb', 'FAST=1', `BINARY=${await findBinary()}`, `DEB_DIR=${directory}`);
   return join(directory, `kvorum_${manifest.version}_amd64.deb`);
 }
 
@@ -53,7 +53,7 @@ async function createSystem(): Promise<string> {
 
 /** Runs dpkg on a system; maintainer scripts are told where it is. */
 function dpkg(system: string, ...args: readonly string[]): void {
-  const force = ['--force-depends', '--force-script-chrootless'];
+  const force = ['--force-depends', '--force-script-chrootless', '--force-unsafe-io'];
   run('dpkg', `--root=${system}`, ...force, `--log=${system}/log`, ...args);
 }
 

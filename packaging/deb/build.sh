@@ -1,14 +1,24 @@
 #!/bin/sh
-# Usage: control.sh ROOT
-# Turns the installation in ROOT into a Debian package tree. DEBFULLNAME and DEBEMAIL set the
-# maintainer.
+# Usage: build.sh BINARY ARCHITECTURE HOST_BINARY DIRECTORY [DPKG_DEB_FLAG...]
+# Builds the Debian package of BINARY in DIRECTORY. HOST_BINARY is the same release for this host,
+# and prints the version and the completions. DEBFULLNAME and DEBEMAIL set the maintainer.
 set -eu
 umask 022
-root=$1
+binary=$1
+architecture=$2
+host_binary=$(realpath "$3")
+directory=$4
+shift 4
 here=$(dirname "$0")
-version=$("$root/usr/bin/kvorum" version | sed -n 's/^kvorum version: //p')
+root=$(mktemp -d)
+trap 'rm -rf "$root"' EXIT
+chmod 755 "$root"
+version=$("$host_binary" version | sed -n 's/^kvorum version: //p')
 maintainer="${DEBFULLNAME:-kvorum} <${DEBEMAIL:-kvorum@localhost}>"
 doc=$root/usr/share/doc/kvorum
+
+install -D -m 755 "$binary" "$root/usr/bin/kvorum"
+"$here/../install.sh" "$host_binary" "$root" /usr
 
 # Debian packages install zsh completions in vendor-completions.
 mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
@@ -28,4 +38,8 @@ install -m 755 "$here/postinst" "$here/prerm" "$here/postrm" "$root/DEBIAN"
 (cd "$root" && find usr -type f -print0 | sort -z | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 installed_kib=$(du -sk --exclude=DEBIAN "$root" | cut -f 1)
 sed -e "s|@VERSION@|$version|" -e "s|@MAINTAINER@|$maintainer|" \
-  -e "s|@INSTALLED_KIB@|$installed_kib|" "$here/control" >"$root/DEBIAN/control"
+  -e "s|@ARCHITECTURE@|$architecture|" -e "s|@INSTALLED_KIB@|$installed_kib|" \
+  "$here/control" >"$root/DEBIAN/control"
+
+mkdir -p "$directory"
+dpkg-deb --root-owner-group "$@" --build "$root" "$directory"

@@ -1,0 +1,303 @@
+/**
+ * `make dist`, `make image` and the Compose file, by the commands in the docs. They share one arm64
+ * binary, which is built with FAST=1. Commands that need a container engine run as in container.ts.
+ */
+
+import { execFile, execFileSync } from 'node:child_process';
+import { createHash, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import t, { type Test } from 'tap';
+import manifest from '../../package.json' with { type: 'json' };
+import {
+  architectureOf,
+  downloadFile,
+  EMULATOR,
+  EMULATOR_FLAGS,
+  EMULATOR_LIMIT,
+} from '../../scripts/package-architectures.ts';
+import { createAuthority, issueCertificate } from '../../src/tls/certificates/issue.ts';
+import { Cleanup } from '../chaos/cleanup.ts';
+import { probeMachine } from '../chaos/machine.ts';
+import { NamespaceNetwork } from '../chaos/namespaces.ts';
+import { findProgram, needs, needsAll, skipFileWithout } from '../requirements.ts';
+import { type Container, createVolume, exec, type Image, start, unpack } from './container.ts';
+
+skipFileWithout('apt-get', 'dpkg-deb', 'prlimit', EMULATOR, 'skopeo', 'umoci');
+t.setTimeout(1_400_000);
+
+const ROOT = resolve(import.meta.dirname, '../..');
+const { version } = manifest;
+const IMAGE = `kvorum:${version}`;
+const DATA = '/var/lib/kvorum';
+const CA_BUNDLE = '/etc/ssl/certs/ca-certificates.crt';
+const PLATFORMS = [
+  ['x64', 'amd64'],
+  ['arm64', 'arm64'],
+] as const;
+
+/** Client timeouts for a busy host. */
+const PATIENT = ['--dial-timeout=60s', '--command-timeout=120s'];
+
+const home = fs.mkdtempSync(join(tmpdir(), 'kvorum-dist-'));
+t.teardown(() => fs.rmSync(home, { recursive: true, force: true }));
+const dist = join(home, 'target/dist');
+const layout = join(home, 'target/image');
+const machine = probeMachine();
+const canRun = needsAll({ 'namespaces (root, ip)': machine.hasNamespaces });
+
+const read = (...path: string[]): string => fs.readFileSync(join(...path), 'utf8');
+
+/** Returns the commands of the first `sh` block after a heading. */
+function recipe(page: string, heading: string): string[] {
+  const [, section = ''] = read(ROOT, 'docs/operate', page).split(`# ${heading}\n`);
+  return /```sh\n(.*?)\n```/s.exec(section)![1]!.split('\n');
+}
+
+/** Runs commands in `home`, where `make` writes its output to ./target. */
+async function shell(...lines: readonly string[]): Promise<string> {
+  const make = `make() {
+    command make -s -C '${ROOT}' "$@" FAST=1 ARM64_BINARY='${home}/kvorum-arm64' \
+      BINARY='${process.env.TEST_BINARY ?? 'target/kvorum'}' \
+      DIST_DIR='${dist}' IMAGE_DIR='${layout}'
+  }`;
+  const script = [make, ...lines].join('\n');
+  return (await promisify(execFile)('bash', ['-ec', script], { cwd: home })).stdout;
+}
+
+/** Gives each container a network namespace on one bridge, for the duration of a test. */
+function createNetwork(t: Test, size: number): NamespaceNetwork {
+  const cleanup = new Cleanup();
+  t.teardown(() => cleanup.putAway());
+  return new NamespaceNetwork(size, machine, cleanup);
+}
+
+t.test('make dist', async (t) => {
+  const output = await shell(...recipe('install.md', 'Build the release files'));
+  t.match(output, /^3 passed, 0 failed$/m, 'the arm64 binary passes the smoke test');
+  const names = PLATFORMS.flatMap(([name, debian]) => {
+    const binary = `kvorum-${version}-linux-${name}`;
+    return [binary, `${binary}.cdx.json`, `kvorum_${version}_${debian}.deb`];
+  });
+  t.strictSame(fs.readdirSync(dist).sort(), ['SHA256SUMS', ...names].sort());
+  t.strictSame(output.match(/^\S+(?=: OK$)/gm)?.sort(), names.sort(), 'all have checksums');
+
+  for (const [name, debian] of PLATFORMS) {
+    const binary = join(dist, `kvorum-${version}-linux-${name}`);
+    await t.test(`the ${debian} package holds the ${name} binary`, async (t) => {
+      const deb = join(dist, `kvorum_${version}_${debian}.deb`);
+      t.equal(architectureOf(binary), name);
+      t.equal(await shell(`dpkg-deb --field ${deb} Architecture`), `${debian}\n`);
+      await shell(`dpkg-deb --fsys-tarfile ${deb} | tar -xO ./usr/bin/kvorum | cmp - ${binary}`);
+      const needed = await shell(`grep -aoE 'GLIBC_2\\.[0-9]+' ${binary} | sort -V | tail -n 1`);
+      const depends = await shell(`dpkg-deb --field ${deb} Depends`);
+      t.match(depends, `libc6 (>= ${needed.trim().replace('GLIBC_', '')})`);
+    });
+    await t.test(`the SBOM lists what is in the ${name} binary`, async (t) => {
+      checkSbom(t, binary, name);
+    });
+  }
+});
+
+function checkSbom(t: Test, binary: string, architecture: string): void {
+  const bytes = fs.readFileSync(binary);
+  const sbom = JSON.parse(read(`${binary}.cdx.json`));
+  const content = createHash('sha256').update(bytes).digest('hex');
+  const component = { name: 'kvorum', version, hashes: [{ alg: 'SHA-256', content }] };
+  t.has(sbom, { bomFormat: 'CycloneDX', specVersion: '1.6', metadata: { component } });
+  const components: { name: string; version: string; purl: string }[] = sbom.components;
+  const listed = components.map(({ name, version }) => `${name}@${version}`);
+  t.equal(new Set(components.map(({ purl }) => purl)).size, components.length, 'no duplicates');
+
+  const { dependencies, devDependencies } = manifest;
+  const expected = [
+    ...(['lmdb', 'pino', 'yargs'] as const).map((name) => `${name}@${dependencies[name]}`),
+    // The runtime, and development dependencies that are in the web UI and the lab.
+    ...(['node', 'preact', 'buffer'] as const).map((name) => `${name}@${devDependencies[name]}`),
+    `openssl@${process.versions.openssl}`,
+    `@lmdb/lmdb-linux-${architecture}@${dependencies.lmdb}`,
+  ];
+  t.strictSame(
+    expected.filter((each) => !listed.includes(each)),
+    [],
+  );
+  const names = components.map(({ name }) => name);
+  t.strictSame(
+    ['tap', 'typescript', 'esbuild', 'string-width'].filter((name) => names.includes(name)),
+    [],
+  );
+  const lmdb = components.find(({ name }) => name === 'liblmdb');
+  t.ok(bytes.includes(`LMDB ${lmdb?.version}:`), 'the version is that of the compiled LMDB');
+  const bundled = bundledIn(bytes);
+  t.ok(bundled.includes('pino'));
+  const known = [...names, ...bundledIn(fs.readFileSync(process.execPath))];
+  t.strictSame(
+    bundled.filter((name) => !known.includes(name)),
+    [],
+    "every package is listed or is part of Node's own code",
+  );
+}
+
+/** Finds the packages in an executable by the comments in which esbuild names each module. */
+function bundledIn(bytes: Buffer): string[] {
+  const comment = /\n\/\/ \S*node_modules\/((?:@[^/]+\/)?[^/]+)\//g;
+  return [...bytes.toString('latin1').matchAll(comment)].map(([, name = '']) => name);
+}
+
+t.test('a download with another checksum than the pinned one is rejected', async (t) => {
+  const spec = `ws@${manifest.dependencies.ws}`;
+  const message = /ws@\S+ has the checksum sha512-\S+ instead of sha512-AAAA/;
+  t.throws(() => downloadFile(spec, 'sha512-AAAA', 'package.json'), { message });
+});
+
+t.test('make image', canRun, async (t) => {
+  const commands = recipe('containers.md', 'Run in containers');
+  const [push = ''] = recipe('containers.md', 'Push to a registry');
+  await shell(...commands.filter((line) => !line.startsWith('docker ')));
+  const x64 = await unpack(layout, 'amd64', join(home, 'amd64'));
+
+  await t.test('skopeo copies the image for Docker, and both architectures', async (t) => {
+    const [{ RepoTags }] = JSON.parse(
+      await shell('tar -xOf target/kvorum-image.tar manifest.json'),
+    );
+    t.match(RepoTags, [new RegExp(`(^|/)${IMAGE}$`)]);
+    await shell(push.replace('docker://$REGISTRY/', 'oci:'));
+    const { manifests } = JSON.parse(await shell(`skopeo inspect --raw oci:${IMAGE}`));
+    t.strictSame(
+      manifests.map(({ platform }: { platform: object }) => platform),
+      PLATFORMS.map(([, architecture]) => ({ architecture, os: 'linux' })),
+    );
+    t.match(read(layout, 'index.json'), `"org.opencontainers.image.ref.name":"${IMAGE}"`);
+  });
+  await t.test('the image has no shell, and its user owns only the data directory', async (t) => {
+    t.has(x64.config, { User: '65532:65532', Entrypoint: ['/usr/local/bin/kvorum'] });
+    const find = (test: string) => shell(`cd ${x64.root}; find . ${test} | sort`);
+    t.equal(await find(`! -user 0 -printf '%U:%G %m %p\\n'`), `65532:65532 700 .${DATA}\n`);
+    const programs = ['etcd', 'etcdctl', 'etcdutl', 'kvorum'].map((n) => `./usr/local/bin/${n}\n`);
+    t.equal(await find(`-path '*bin/*'`), programs.join(''));
+    t.match(read(x64.root, 'var/lib/dpkg/status.d/libc6'), /^Version: 2\./m);
+  });
+  await t.test("S3 over HTTPS trusts the image's CA bundle", (t) => checkCaBundle(t, x64));
+  await t.test('a single node runs with a read-only root', (t) => checkSingleNode(t, x64));
+  await t.test('the arm64 image restores that snapshot', checkArm64);
+  await t.test('Compose runs three nodes', needs('docker-compose'), (t) => {
+    return checkCompose(t, x64, commands);
+  });
+});
+
+async function checkCaBundle(t: Test, image: Image): Promise<void> {
+  const bundle = read(image.root, CA_BUNDLE);
+  const subjects = bundle.split(/(?<=-\n)(?=-)/).map((pem) => new X509Certificate(pem).subject);
+  t.match(subjects.join('\n'), 'CN=Amazon Root CA 1');
+
+  const validity = { nowMs: Date.now(), days: 1 };
+  const authority = await createAuthority('private', validity);
+  const request = { commonName: 's3', hosts: ['127.0.0.1'], usages: ['server'] } as const;
+  const { certificate: cert, key } = await issueCertificate(request, validity, authority);
+  let requestCount = 0;
+  const server = createServer({ cert, key }, (_, response) => {
+    requestCount += 1;
+    response.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => server.close());
+  const { port } = server.address() as AddressInfo;
+  const list = ['kvorum', 'backup', 'list', `s3://backups/a?endpoint=https://127.0.0.1:${port}`];
+  const environment = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
+  await t.rejects(exec({ image, environment }, ...list), /certificate/);
+  t.equal(requestCount, 0);
+  const own = join(home, 'own-bundle.crt');
+  fs.writeFileSync(own, bundle + authority.certificate);
+  const mounts = { [CA_BUNDLE]: own };
+  await t.rejects(exec({ image, environment, mounts }, ...list));
+  t.ok(requestCount > 0, 'the request reaches a server that the mounted bundle trusts');
+}
+
+/** Leaves a snapshot with one key in the volume `single`. */
+async function checkSingleNode(t: Test, image: Image): Promise<void> {
+  const [command = ''] = recipe('containers.md', 'Run a single node');
+  t.match(command, new RegExp(`--read-only .*:2379 -v kvorum:${DATA} ${IMAGE}$`));
+  const network = createNetwork(t, 1);
+  const mounts = { [DATA]: createVolume(image, DATA, join(home, 'single')) };
+  const container = { image, mounts, enter: network.enter(0) };
+  const server = start(container);
+  t.teardown(() => server.child.kill('SIGKILL'));
+  await server.started;
+  t.match(read(`/proc/${server.child.pid}/status`), /^Uid:\t65532\t65532/m);
+  const published = `--endpoints=${network.addresses[0]}:2379`;
+  t.equal(await exec({ image }, 'etcdctl', published, ...PATIENT, 'put', 'a', '1'), 'OK\n');
+  t.equal(await exec(container, 'kvorum', ...PATIENT, 'get', 'a'), 'a\n1\n');
+  await exec(container, 'kvorum', ...PATIENT, 'snapshot', 'save', 'saved.db');
+  t.match(await exec(container, 'etcd', '--version'), /^etcd Version: 3\./);
+  t.equal(await server.stop(), 0);
+}
+
+/** No directory to which the binary could copy LMDB's addon is writable here. */
+async function checkArm64(t: Test): Promise<void> {
+  const image = await unpack(layout, 'arm64', join(home, 'arm64'));
+  const mounts = { '/emulator': findProgram(EMULATOR)!, '/work': join(home, 'single') };
+  const restore = ['snapshot', 'restore', '/work/saved.db', '--data-dir=/work/restored'];
+  const container = { image, mounts, enter: ['prlimit', EMULATOR_LIMIT] };
+  await exec(container, '/emulator', ...EMULATOR_FLAGS, '/usr/local/bin/etcdutl', ...restore);
+  t.equal(fs.globSync('single/restored/**/store.lmdb', { cwd: home }).length, 1);
+}
+
+/** The part of `docker-compose config` that a container is made from. */
+type Service = {
+  readonly image: string;
+  readonly hostname: string;
+  readonly read_only: boolean;
+  readonly command: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
+  readonly healthcheck: { readonly test: readonly string[] };
+  readonly configs: readonly { readonly source: string; readonly target: string }[];
+  readonly volumes: readonly { readonly source: string; readonly target: string }[];
+  readonly ports: readonly { readonly host_ip: string; readonly target: number }[];
+};
+
+async function checkCompose(t: Test, image: Image, commands: readonly string[]): Promise<void> {
+  const [, file = ''] = /compose -f (\S+) up/.exec(commands.join('\n'))!;
+  const config = ['-f', join(ROOT, file), 'config', '--format=json'];
+  const project = JSON.parse(execFileSync('docker-compose', config, { encoding: 'utf8' }));
+  const services = Object.entries<Service>(project.services);
+  const network = createNetwork(t, services.length);
+  const hosts = join(home, 'hosts');
+  const lines = services.map(([name], slot) => `${network.addresses[slot]} ${name}\n`);
+  fs.writeFileSync(hosts, lines.join(''));
+
+  const members = services.map(([name, service], slot) => {
+    const expected = { image: IMAGE, hostname: name, read_only: true };
+    t.has(service, { ...expected, ports: [{ host_ip: '127.0.0.1', target: 2379 }] });
+    const mounts: Record<string, string> = { '/etc/hosts': hosts };
+    for (const { source, target } of service.configs) mounts[target] = project.configs[source].file;
+    for (const { source, target } of service.volumes) {
+      mounts[target] = createVolume(image, target, join(home, source));
+    }
+    const { environment } = service;
+    const container: Container = { image, mounts, environment, enter: network.enter(slot) };
+    const server = start(container, service.command);
+    t.teardown(() => server.child.kill('SIGKILL'));
+    return { name, service, container, server };
+  });
+  await Promise.all(members.map(({ server }) => server.started));
+
+  const outputs: string[] = [];
+  for (const [, name, line = ''] of commands.join('\n').matchAll(/ exec (\S+) (.+)/g)) {
+    const { container } = members.find((member) => member.name === name)!;
+    outputs.push(await exec(container, ...line.split(' '), ...PATIENT));
+  }
+  t.strictSame(outputs, ['OK\n', 'greeting\nhello\n']);
+  for (const { name, service, container } of members) {
+    const [kind, ...check] = service.healthcheck.test;
+    t.equal(kind, 'CMD', 'the health check needs no shell');
+    t.match(await exec(container, ...check, ...PATIENT), `${name}:7001 is healthy`);
+  }
+  const published = `--endpoints=${network.addresses[1]}:2379`;
+  t.equal(await exec({ image }, 'kvorum', published, ...PATIENT, 'put', 'from', 'host'), 'OK\n');
+  t.strictSame(await Promise.all(members.map(({ server }) => server.stop())), [0, 0, 0]);
+}
