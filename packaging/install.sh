@@ -20,6 +20,8 @@ put_once "$here/kvorum.logrotate" "$etc/logrotate.d/kvorum"
 
 put "$here/kvorum.sysusers" "$destdir$prefix/lib/sysusers.d/kvorum.conf"
 put "$here/kvorum.1" "$share/man/man1/kvorum.1"
+put "$here/monitoring/alerts.yaml" "$share/kvorum/alerts.yaml"
+put "$here/monitoring/dashboard.json" "$share/kvorum/dashboard.json"
 unit=$destdir$prefix/lib/systemd/system/kvorum@.service
 put "$here/kvorum@.service" "$unit"
 sed -i "s|@PREFIX@|$prefix|" "$unit"

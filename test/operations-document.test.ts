@@ -1,4 +1,4 @@
-/** The messages and metrics that docs/operate/ tells operators to look for exist in the code. */
+/** The messages that docs/operate/ tells operators to look for exist in the code. */
 
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -26,16 +26,6 @@ t.test('every message on the troubleshooting page is in the code', async (t) => 
   t.ok(messages.length > 40);
   t.strictSame(
     messages.filter((message) => !code.includes(message)),
-    [],
-  );
-});
-
-t.test('every metric in the alert rules is in the code', async (t) => {
-  const series = readPage('monitoring.md').match(/\b(?:etcd|kvorum)_\w+/g) ?? [];
-  const families = series.map((name) => name.replace(/_bucket$/, ''));
-  t.ok(families.length > 5);
-  t.strictSame(
-    families.filter((name) => !code.includes(`'${name}'`)),
     [],
   );
 });

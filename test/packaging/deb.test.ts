@@ -83,6 +83,8 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
       '-rw-r--r-- ./usr/share/doc/kvorum/changelog.gz',
       '-rw-r--r-- ./usr/share/doc/kvorum/copyright',
       '-rw-r--r-- ./usr/share/fish/vendor_completions.d/kvorum.fish',
+      '-rw-r--r-- ./usr/share/kvorum/alerts.yaml',
+      '-rw-r--r-- ./usr/share/kvorum/dashboard.json',
       '-rw-r--r-- ./usr/share/man/man1/kvorum.1.gz',
       '-rw-r--r-- ./usr/share/zsh/vendor-completions/_kvorum',
     ]);

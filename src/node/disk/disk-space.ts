@@ -76,6 +76,8 @@ export type AvailableSpace = {
 
 /** Tracks the free disk space of one member. */
 export class DiskSpace {
+  /** The last measurement; undefined if there is none or it failed. */
+  sample: SpaceSample | undefined;
   readonly #options: DiskSpaceOptions;
   #isLow = false;
   /** When a measurement first found the disk low; undefined while it is not. */
@@ -140,6 +142,7 @@ export class DiskSpace {
     const countedBytes = this.#reservedBytes;
     void measure().then((sample) => {
       this.#isMeasuring = false;
+      this.sample = sample;
       this.#reservedBytes -= countedBytes;
       this.#evaluate(sample, demand);
     });

@@ -27,6 +27,7 @@ export function memberFamilies(member: Member, status: NodeStatus): MetricFamily
     ...membershipFamilies(member, status),
     featureFamily(member),
     ...diskFamilies(member),
+    ...spaceFamilies(member),
     ...storeFamilies(member, status),
     ...writeFamilies(member),
     ...leaseFamilies(member),
@@ -193,6 +194,14 @@ function diskFamilies({ metrics, defragmenter, options: { wal } }: Member): Metr
       'Whether the store is being defragmented.',
       defragmenter.isRunning,
     ),
+  ];
+}
+
+function spaceFamilies({ options: { space } }: Member): MetricFamily[] {
+  const { freeBytes = [], totalBytes = [] } = space.sample ?? {};
+  return [
+    gauge('kvorum_disk_free_bytes', "Free space on the store's file system.", freeBytes),
+    gauge('kvorum_disk_size_bytes', "Size of the store's file system.", totalBytes),
   ];
 }
 
