@@ -1,13 +1,16 @@
 /**
- * Measures what continuous backup to a directory costs in put throughput, and the peak memory of
- * backing up and of restoring `--keys` keys. Mapped store pages, which the kernel can drop, are not
- * counted as memory.
+ * Measures continuous backup to a directory: its cost in put throughput, and the peak memory of
+ * backing up, verifying and restoring `--keys` keys. Mapped store pages, which the kernel can drop,
+ * are not counted as memory. All keys have the same value, so the backups compress very well.
  */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Bench, fill, progress, undisturbed } from './bench.ts';
+import { text } from 'node:stream/consumers';
+import { type Bench, median, progress, undisturbed } from './bench.ts';
+import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
 import { jobOf, perSecond } from './effect.ts';
 import { command, confPath } from './kvorum.ts';
@@ -17,56 +20,76 @@ import { Operation } from './wire.ts';
 const SAMPLE_MS = 20;
 const MIB = 1024 * 1024;
 
-/** Runs both measurements on fresh clusters, and returns the report. */
-export async function measureContinuousBackup(bench: Bench): Promise<string> {
-  const { windowCount, largeKeyCount } = bench.options;
+/** Puts of random keys after the snapshot. A restore replays them, each on another store page. */
+const REPLAYED_PUTS = 100_000;
+
+/** Compares fresh clusters without and with backups, interleaved, and returns the report. */
+export async function measureBackupCost(bench: Bench): Promise<string> {
   const rates = { off: [] as number[], on: [] as number[] };
-  for (let round = 0; round < windowCount; round += 1) {
+  for (let round = 0; round < bench.options.windowCount; round += 1) {
     for (const mode of ['off', 'on'] as const) rates[mode].push(await putRate(bench, mode));
   }
-  const [off = 0, on = 0] = [rates.off, rates.on].map(
-    (all) => all.sort((a, b) => a - b)[all.length >> 1],
-  );
+  const [off, on] = [median(rates.off), median(rates.on)];
+  return `Continuous backup to a directory, three members
+puts per second: ${Math.round(off)} without, ${Math.round(on)} with
+cost: ${(100 * (1 - on / off)).toFixed(1)} % of put throughput (target: under 10 %)
+`;
+}
 
+/** Backs up, verifies and restores one large member, and returns the report. */
+export async function measureBackupMemory(bench: Bench): Promise<string> {
+  const { largeKeyCount: keyCount, valueBytes } = bench.options;
   const cluster = await bench.startCluster('kvorum', 'alone');
-  await fill(bench, cluster, largeKeyCount);
-  await restartWithBackup(cluster);
-  const backup = await runTool(bench, cluster, ['wait', '--timeout=1h'], cluster.pids[0]);
+  const [conf, dataDir] = [confPath(cluster.layout), join(cluster.layout.directory, 'n0')];
   await cluster.stopAll();
-  const destination = `--data-dir=${join(cluster.layout.directory, 'restored')}`;
-  const words = [
-    'restore',
-    targetOf(cluster),
-    '--id=0',
-    `--conf=${confPath(cluster.layout)}`,
-    destination,
-  ];
-  const restore = await runTool(bench, cluster, words);
+  rmSync(dataDir, { recursive: true });
+  await bulkFill(conf, dataDir, keyCount, valueBytes);
+  progress(`${keyCount} keys written`);
+
+  await restart(cluster, 'on');
+  const backup = await runTool(bench, cluster, ['wait', '--timeout=1h'], cluster.pids[0]);
+  let putCount = 0;
+  for (let seed = 1; putCount < REPLAYED_PUTS; seed += 1) {
+    const job = { ...jobOf(bench, cluster, 0, Operation.Put), keyCount, seed };
+    putCount += (await bench.generator.run({ ...job, warmupMs: 0, windowMs: 2_000 })).answeredCount;
+  }
+  await runTool(bench, cluster, ['wait', '--timeout=1h']);
+  await cluster.stopAll();
+  rmSync(dataDir, { recursive: true });
+
+  const verify = await runTool(bench, cluster, ['verify', targetOf(cluster)]);
+  const member = ['--id=0', `--conf=${conf}`, `--data-dir=${dataDir}`];
+  const restore = await runTool(bench, cluster, ['restore', targetOf(cluster), ...member]);
+  await restart(cluster, 'off');
+  const found = await cluster.system.countKeys(cluster.ports[0]!);
+  if (found !== keyCount) throw new Error(`the restored member has ${found} of ${keyCount} keys`);
   bench.destroyCluster(cluster);
-  const change = (100 * (on / off - 1)).toFixed(1);
-  return `Continuous backup to a directory
-puts per second: ${Math.round(off)} without, ${Math.round(on)} with (${change} %)
-backup of ${largeKeyCount} keys (the whole server): ${backup}
-restore of ${largeKeyCount} keys: ${restore}
+  return `Backup of ${keyCount} keys with values of ${valueBytes} bytes (target: under 512 MiB)
+backup (the whole server): ${backup.cost}
+verify: ${verify.cost}
+restore, with a replay of ${putCount} puts: ${restore.cost}
 `;
 }
 
 async function putRate(bench: Bench, mode: 'off' | 'on'): Promise<number> {
   const cluster = await bench.startCluster('kvorum');
-  if (mode === 'on') {
-    await restartWithBackup(cluster);
-    await runTool(bench, cluster, ['wait']);
-  }
+  await restart(cluster, mode);
+  if (mode === 'on') await runTool(bench, cluster, ['wait']);
   const job = jobOf(bench, cluster, await cluster.settled(), Operation.Put);
   const rate = perSecond(await undisturbed(() => bench.generator.run(job)));
   progress(`backup ${mode}: ${Math.round(rate)} puts per second`);
+  if (mode === 'on') {
+    await runTool(bench, cluster, ['wait']);
+    const { output } = await runTool(bench, cluster, ['list', targetOf(cluster), '-w', 'json']);
+    if (JSON.parse(output)[0].ranges.length > 1) progress('the backup fell behind and has a gap');
+  }
   bench.destroyCluster(cluster);
   return rate;
 }
 
-async function restartWithBackup(cluster: Cluster): Promise<void> {
+async function restart(cluster: Cluster, mode: 'off' | 'on'): Promise<void> {
   await cluster.stopAll();
-  cluster.environment = { KVORUM_BACKUP_TARGET: targetOf(cluster) };
+  cluster.environment = mode === 'on' ? { KVORUM_BACKUP_TARGET: targetOf(cluster) } : {};
   cluster.startAll();
   await cluster.settled();
 }
@@ -75,12 +98,16 @@ function targetOf({ layout }: Cluster): string {
   return join(layout.directory, 'backups');
 }
 
-/** Runs `kvorum backup`. Reports its duration, and the peak memory of `pid` or of the tool. */
+/** Runs `kvorum backup`. Its cost is the duration, and the peak memory of `pid` or of the tool. */
 async function runTool(bench: Bench, cluster: Cluster, words: string[], pid?: number) {
   const endpoints = `--endpoints=127.0.0.1:${cluster.ports[0]}`;
   const { file, args, env } = command(bench.options, ['backup', ...words, endpoints], []);
   const startMs = performance.now();
-  const tool = spawn(file, args, { env, stdio: ['ignore', 'ignore', 'inherit'] });
+  const tool = spawn(file, args, {
+    env: { ...process.env, ...env },
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const output = text(tool.stdout);
   let peakBytes = 0;
   const sampler = setInterval(() => {
     try {
@@ -92,5 +119,7 @@ async function runTool(bench: Bench, cluster: Cluster, words: string[], pid?: nu
   const [code] = await once(tool, 'exit').finally(() => clearInterval(sampler));
   if (code !== 0) throw new Error(`kvorum backup ${words[0]} exited with code ${code}`);
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
-  return `${seconds} s, peak memory ${Math.round(peakBytes / MIB)} MiB`;
+  const cost = `${seconds} s, peak memory ${Math.round(peakBytes / MIB)} MiB`;
+  progress(`backup ${words[0]}: ${cost}`);
+  return { cost, output: await output };
 }

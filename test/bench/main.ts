@@ -12,7 +12,7 @@ import { type Backup, measureBackup } from './backup.ts';
 import { type Bench, type Extra, progress } from './bench.ts';
 import { type Certificates, makeCertificates } from './certificates.ts';
 import { Cluster } from './cluster.ts';
-import { measureContinuousBackup } from './continuous-backup.ts';
+import { measureBackupCost, measureBackupMemory } from './continuous-backup.ts';
 import { type Defragmentation, measureDefragment } from './defragment.ts';
 import type { Effect } from './effect.ts';
 import { createEtcd } from './etcd.ts';
@@ -143,9 +143,9 @@ async function run(options: Options): Promise<void> {
 async function measureAll(bench: Bench): Promise<Line[]> {
   const lines = await measureLines(bench);
   await measureEvents(bench);
-  if (bench.options.parts.has('continuous-backup')) {
-    console.log(await measureContinuousBackup(bench));
-  }
+  const { parts } = bench.options;
+  if (parts.has('continuous-backup')) console.log(await measureBackupCost(bench));
+  if (parts.has('backup-memory')) console.log(await measureBackupMemory(bench));
   return lines;
 }
 

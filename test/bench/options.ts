@@ -32,6 +32,7 @@ export const PARTS = [
   'scattered',
   'defragment',
   'continuous-backup',
+  'backup-memory',
 ] as const;
 /** One of PARTS. */
 export type Part = (typeof PARTS)[number];
@@ -47,6 +48,7 @@ const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'large',
   'scattered',
   'continuous-backup',
+  'backup-memory',
   'defragment',
 ]);
 
@@ -56,13 +58,13 @@ const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
 export const USAGE = `usage: node test/bench/main.ts [options]
 
   --quick               Use short windows, fewer rounds and less data, for development
-  --only=PART,...       Parts to run (default: all but the last seven):
+  --only=PART,...       Parts to run (default: all but the last eight):
                         ${PARTS.join(', ')}
   --system=NAME         System to measure: kvorum, etcd or both (default: both)
   --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)
   --check               Report regressions from the ratios in expected.json; exit with 1 if any
   --record              Write the ratios of the measured rows to expected.json
-  --keys=COUNT          Keys for large and continuous-backup, 2.5 kB each (default: 10000000),
+  --keys=COUNT          Keys for large (2.5 kB each) and backup-memory (default: 10000000),
                         and for scattered (default: 3000000)
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
   --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
@@ -98,7 +100,7 @@ export type Options = {
   readonly stateValueBytes: number;
   readonly manyWatchesCount: number;
   readonly manyLeasesCount: number;
-  /** Number of keys for the part `large`. */
+  /** Number of keys for the parts `large` and `backup-memory`. */
   readonly largeKeyCount: number;
   readonly scatteredKeyCount: number;
   /** Bytes in use in kvorum's store for the part `defragment`. */
