@@ -73,6 +73,9 @@ export const BACKUP_QUEUED_BYTES_MAX = 64 * 1024 * 1024;
 /** Milliseconds without progress after which a request to a backup target in S3 fails. */
 export const BACKUP_STALL_MS_MAX = 20_000;
 
+/** Maximum milliseconds between checks that the backup target still has the newest snapshot. */
+export const BACKUP_CHECK_MS_MAX = 5_000;
+
 /** What a restore at first start adds to the revision: more than the writes that can be lost. */
 export const FIRST_START_BUMP = 1_000_000_000;
 
@@ -139,6 +142,8 @@ export type BackupProgress = {
   readonly currentMs: number;
   /** The time of the newest snapshot. */
   readonly snapshotMs: number;
+  /** The start of the last check that the target still has the files. */
+  readonly checkedMs: number;
 };
 
 /** A backup or a restore failed. The message names the file or the target, and the cause. */

@@ -23,6 +23,7 @@ const RARE_LABELS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^etcd_server_learner_promote_failures$/, ['Reason']],
   [/^etcd_debugging_server_alarms$/, ['alarm_type', 'server_id']],
   [/^kvorum_certificate_end_seconds$/, ['to']],
+  [/^kvorum_disk_/, []],
 ];
 
 /** Headings, each with the names that it takes. The first match decides. */
@@ -44,7 +45,7 @@ scraping and alert rules, see [Monitoring](../operate/monitoring.md).`;
 /** Returns the text of metrics.md. */
 export async function metricsPage(): Promise<string> {
   const tlsOnly = metricsText([certificateFamily({ client: undefined, peer: undefined })]);
-  const progress = { index: 1, revision: 1, currentMs: 0, snapshotMs: 0 };
+  const progress = { index: 1, revision: 1, currentMs: 0, snapshotMs: 0, checkedMs: 0 };
   const backup = { target: '/', isActive: true, progress, error: 'failed', failureCount: 0 };
   const backupOnly = metricsText(backupFamilies(backup, 0));
   const metrics = parse((await scrape()) + tlsOnly + backupOnly).sort((a, b) =>

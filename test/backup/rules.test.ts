@@ -6,10 +6,11 @@ import { Role } from '../../include/node.ts';
 import { EntryType } from '../../include/raft.ts';
 import { findMissing, rangesOf, type Timeline } from '../../src/backup/catalog.ts';
 import { CHANGES_HEADER, decodeBatches, encodeBatch } from '../../src/backup/format/changes.ts';
-import { EMPTY_HEAD } from '../../src/backup/format/head.ts';
+import { EMPTY_HEAD, readHead, writeHead } from '../../src/backup/format/head.ts';
 import { nameFile } from '../../src/backup/format/names.ts';
 import { encodeFile, readFile } from '../../src/backup/format/stored-file.ts';
 import { chooseTimeline, planRestore } from '../../src/backup/restore/plan.ts';
+import { verifyTimeline } from '../../src/backup/restore/verify.ts';
 import { DirectoryTarget } from '../../src/backup/target/directory.ts';
 import { readCredentials } from '../../src/backup/target/s3-credentials.ts';
 import { bodyOf } from '../../src/backup/target/target.ts';
@@ -44,6 +45,31 @@ t.test('a first snapshot counts as a backup only once a restore can find it', as
   await writer.saveHead(0);
   t.match(await chooseTimeline(target, undefined), { id: writer.id });
   t.equal(writer.publishedChain?.end, added);
+});
+
+t.test('after a loss of files, the head still names the newest one', async (t) => {
+  const { target, writer, added } = await addFile(t.testdir(), Buffer.from('snapshot'));
+  await writer.saveHead(0);
+  t.ok(await writer.hasChainStart());
+  await target.remove(added.name);
+  t.notOk(await writer.hasChainStart());
+  await writer.refresh();
+  await writer.saveHead(0);
+  t.equal(writer.publishedChain, undefined);
+  const timeline = await chooseTimeline(target, undefined);
+  t.throws(() => planRestore('', timeline!, {}), /snapshots\/.* is missing/);
+});
+
+t.test('`backup verify` ignores a file that retention removes meanwhile', async (t) => {
+  const { target, writer, added } = await addFile(t.testdir(), Buffer.from('snapshot'));
+  await writer.saveHead(0);
+  const timeline = await chooseTimeline(target, undefined);
+  const verify = () => verifyTimeline({ target, identities: [] }, timeline!);
+  await target.remove(added.name);
+  t.match(await verify(), [/is missing/]);
+  const head = await readHead(target, writer.id);
+  await writeHead(target, writer.id, { ...head, snapshots: [file(2).name] });
+  t.strictSame(await verify(), []);
 });
 
 t.test('a changes file with an unknown version is named', async (t) => {
@@ -113,6 +139,8 @@ t.test('bad settings are rejected without repeating a secret', async (t) => {
     's3://id:hush@bucket',
     's3://bucket?secret=hush',
     's3://bucket?endpoint=http://id:hush@127.0.0.1',
+    's3://bucket?endpoint=http://127.0.0.1/hush',
+    's3://hush_hush',
     'gs://hush',
   ]) {
     t.throws(() => read({ 'backup-target': url }), /^--backup-target: (?!.*hush)/);

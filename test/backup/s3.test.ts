@@ -1,14 +1,18 @@
 /**
  * Encrypted backup of three nodes with mutual TLS and authentication to a MinIO server on loopback,
- * while the leader (which uploads) and the S3 server are killed.
+ * over HTTPS with a private CA, while the leader (which uploads) and the S3 server are killed.
  */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createServer } from 'node:tls';
+import * as Minio from 'minio';
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
 import { parseLocation } from '../../src/backup/target/location.ts';
@@ -25,15 +29,26 @@ t.setTimeout(900_000);
 
 const cluster = await createCluster(t);
 const home = cluster.directory;
-const [port, consolePort] = await freePorts(2);
+const security = await createSecurity({ name: '', tls: 'mutual', hasAuth: true }, home);
+const { certFile, keyFile, trustedCaFile } = security.server;
+const [port = 0, consolePort, securePort] = await freePorts(3);
 const origin = `http://127.0.0.1:${port}`;
+const secureOrigin = `https://127.0.0.1:${securePort}`;
 const aws = {
-  AWS_ENDPOINT_URL_S3: origin,
+  AWS_ENDPOINT_URL_S3: secureOrigin,
+  AWS_CA_BUNDLE: trustedCaFile,
   AWS_ACCESS_KEY_ID: 'kvorum-test',
   AWS_SECRET_ACCESS_KEY: 'a-secret-of-the-test',
   AWS_SESSION_TOKEN: '',
 };
-const target = `s3://backups/prod?endpoint=${origin}`;
+const target = `s3://backups/prod?endpoint=${secureOrigin}`;
+
+// Requests are signed differently with and without TLS, so the one server is reachable both ways.
+const certificate = { cert: fs.readFileSync(certFile), key: fs.readFileSync(keyFile) };
+const terminator = createServer(certificate, (socket) => {
+  pipeline(socket, connect(port, '127.0.0.1'), socket, () => {});
+}).listen(securePort, '127.0.0.1');
+t.teardown(() => terminator.close());
 
 let minio: ChildProcess;
 async function startMinio(): Promise<void> {
@@ -64,15 +79,13 @@ await startMinio();
 
 const open = (url: string, environment = aws) =>
   openTarget({ location: parseLocation('url', url), credentialsFile: undefined }, environment);
-const bucket = await open(`s3://backups?endpoint=${origin}`);
+const bucket = await open('s3://backups');
 t.teardown(() => bucket.close());
 
 const [key, otherKey] = ['key', 'other-key'].map((name) => {
   execFileSync('age-keygen', ['-o', join(home, name)], { stdio: 'ignore' });
   return join(home, name);
 }) as [string, string];
-const security = await createSecurity({ name: '', tls: 'mutual', hasAuth: true }, home);
-const { certFile, keyFile, trustedCaFile } = security.server;
 const member = `--id 0 --conf ${home}/nodes.conf`;
 const flags = [
   ...['', 'peer-'].flatMap((side) => [
@@ -110,18 +123,35 @@ async function historyOf(client: Client) {
 
 t.test('the S3 target names its errors, and stores a large file in parts', async (t) => {
   await t.rejects(bucket.list(''), /cannot list s3:\/\/backups\/: HTTP 404: NoSuchBucket.*create/);
-  // A PUT without a key creates the bucket.
-  await bucket.put('', bodyOf(Buffer.alloc(0)));
+  const keys = { accessKey: aws.AWS_ACCESS_KEY_ID, secretKey: aws.AWS_SECRET_ACCESS_KEY };
+  const admin = new Minio.Client({ endPoint: '127.0.0.1', port, useSSL: false, ...keys });
+  await admin.makeBucket('backups');
+  const plain = await open(`s3://backups?endpoint=${origin}`);
+  t.teardown(() => plain.close());
   const bytes = randomBytes(9 * 1024 * 1024);
-  await bucket.put('a=b/large', bodyOf(bytes));
-  t.ok(bytes.equals(await readAll(bucket.get('a=b/large'), bytes.length, '')));
+  for (const each of [plain, bucket]) {
+    await each.put('a=b/large', bodyOf(bytes.reverse()));
+    t.ok(bytes.equals(await readAll(each.get('a=b/large'), bytes.length, '')));
+  }
+  t.ok(await bucket.has('a=b/large'));
   t.strictSame(await bucket.list('a=b/', 'l'), [{ name: 'large', sizeBytes: bytes.length }]);
   t.strictSame(await bucket.list('a=b/', 'm'), []);
   await bucket.remove('a=b/large');
   await t.rejects(readAll(bucket.get('a=b/large'), 1, ''), /large is missing/);
+  t.notOk(await bucket.has('a=b/large'));
   const wrong = await open(target, { ...aws, AWS_SECRET_ACCESS_KEY: 'wrong' });
   await t.rejects(wrong.list(''), /SignatureDoesNotMatch.*check the credentials/);
   wrong.close();
+  const distrustful = await open(target, { ...aws, AWS_CA_BUNDLE: '' });
+  await t.rejects(distrustful.list(''), /certificate.*set AWS_CA_BUNDLE/);
+  distrustful.close();
+});
+
+t.test('a listing of more than 1,000 files is complete', async (t) => {
+  const names = Array.from({ length: 1_010 }, (_, n) => String(n).padStart(4, '0'));
+  for (const name of names) await bucket.put(`many/${name}`, bodyOf(Buffer.alloc(1)));
+  const listed = await bucket.list('many/', '0004');
+  t.equal(listed.map(({ name }) => name).join(), names.slice(5).join());
 });
 
 t.test('no revision is lost when the leader and the S3 server are killed', async (t) => {
@@ -157,7 +187,9 @@ t.test('no revision is lost when the leader and the S3 server are killed', async
   await killLeader();
   await wait();
   await killMinio();
-  while (!/Backup error: .*ECONN/.test((await operator.run(`status ${atCluster}`)).out)) {
+  while (
+    !/Backup error: .*reachable S3 server/.test((await operator.run(`status ${atCluster}`)).out)
+  ) {
     await writeMore();
   }
   await killLeader();

@@ -7,10 +7,19 @@
 
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { transformSync } from 'esbuild';
 import t, { type Test } from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
 import { findProgram, needsAll, type SkipOptions } from '../requirements.ts';
@@ -191,6 +200,8 @@ t.test(`the tarball on Node ${OLDEST_NODE}`, needsNamespace(), async (t) => {
   await t.test('runs a development cluster', (t) => putAndGet(t, [kvorum], env));
 
   cpSync(join(import.meta.dirname, 'oldest-node.mjs'), join(project, 'oldest-node.mjs'));
+  const s3 = readFileSync(join(import.meta.dirname, '../backup/faulty-s3.ts'));
+  writeFileSync(join(project, 'faulty-s3.mjs'), transformSync(s3, { loader: 'ts' }).code);
   mkdirSync(join(project, 'work'));
   const isolated = ['unshare', '-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
   const output = await run(
@@ -198,5 +209,5 @@ t.test(`the tarball on Node ${OLDEST_NODE}`, needsNamespace(), async (t) => {
     join(project, 'work'),
     env,
   );
-  t.equal(output, 'all checks passed\n', 'TLS, the library and the gateway work');
+  t.equal(output, 'all checks passed\n', 'TLS, the library, the gateway and backups work');
 });

@@ -5,14 +5,17 @@
  */
 
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectHttp2 } from 'node:http2';
 import { request } from 'node:https';
 import { createRequire } from 'node:module';
 import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { connect, createLock, createNode } from 'kvorum';
+import { FaultyS3 } from './faulty-s3.mjs';
 
 const [command] = process.argv.slice(2);
 const kvorum = (line) => execFileSync(command, line.split(' '), { encoding: 'utf8' });
@@ -84,6 +87,18 @@ async function checkGateway() {
   session.close();
 }
 
+/** The S3 server runs in this process, so these commands must not block it. */
+async function checkBackups() {
+  const run = async (line) => (await promisify(execFile)(command, line.split(' '))).stdout;
+  const root = `${ROOT} --command-timeout 60s`;
+  for (const line of ['backup wait', 'put saved 1', 'backup wait']) await run(`${root} ${line}`);
+  const source = `${target} --backup-identity-file age.key`;
+  assert.match(await run(`backup verify ${source}`), /: intact\n$/);
+  await run(`backup restore ${source} --id 0 --data-dir continuous.restored`);
+  const undo = `${root} backup restore-prefix ${source} --prefix saved --dry-run`;
+  assert.match(await run(undo), /^Dry run .*: 0 created, 0 updated, 0 deleted/);
+}
+
 function checkCommands() {
   const root = `${ROOT} --command-timeout 60s`;
   kvorum(`${root} user add root:password`);
@@ -99,7 +114,14 @@ function checkCommands() {
 for (const line of ['init', 'cert init', 'cert issue --server dev', 'cert issue --client root'])
   kvorum(line);
 const tls = '--cert-file certs/dev.crt --key-file certs/dev.key --trusted-ca-file certs/ca.crt';
-const flags = `${tls} --client-cert-auth --audit-log audit.log`.split(' ');
+const s3 = new FaultyS3();
+const target = await s3.listen();
+const identity = await generateIdentity();
+writeFileSync('age.key', identity);
+Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' });
+const encryption = `--backup-recipients ${await identityToRecipient(identity)}`;
+const backup = `--backup-target ${target} --backup-interval 200ms ${encryption}`;
+const flags = `${tls} --client-cert-auth --audit-log audit.log ${backup}`.split(' ');
 const server = spawn(command, ['dev', ...flags], { stdio: ['ignore', 'pipe', 'inherit'] });
 try {
   let log = '';
@@ -109,8 +131,10 @@ try {
   while (log.split('gateway started').length <= 3) await once(server.stdout, 'data');
   await checkLibrary();
   await checkGateway();
+  await checkBackups();
   checkCommands();
   console.log('all checks passed');
 } finally {
   server.kill('SIGKILL');
+  s3.close();
 }

@@ -21,7 +21,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   ],
   kubernetes: ['conformance/kubernetes', 'conformance/kubernetes-storage/*'],
   upgrade: ['upgrade/*'],
-  backup: ['backup/{directory,s3}'],
+  backup: ['backup/{directory,failing-target,launchers,s3}'],
   lifecycle: ['lifecycle/*'],
   browser: [
     'ui/{every-page,lab,operate,overview,users}',
@@ -41,6 +41,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'cluster/{full-disk,hostile-auth,terminal,tls}',
     'commands/cert',
     'dns/dns',
+    'monitoring/*',
     'gateway/certificate-user',
     'kvstore/lmdb/{address-limit,defragment-full-disk,preallocate}',
     'rpc/connections/check-tls-role',

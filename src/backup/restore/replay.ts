@@ -1,13 +1,19 @@
 /** Applies backed-up log entries to a store, with the code that a member applies them with. */
 
 import type { EntryBatch } from '../../../include/backup.ts';
-import { FLUSH_BYTES, type Store } from '../../../include/kvstore.ts';
+import type { Store } from '../../../include/kvstore.ts';
 import { type Entry, EntryType } from '../../../include/raft.ts';
 import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
 import { decodeConfiguration } from '../../base/configuration.ts';
 import { applyCommand, prepareCommand } from '../../node/state-machine/apply-command.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import type { RestoreGoal } from './plan.ts';
+
+/**
+ * Unflushed bytes at which the store is flushed. LMDB keeps every page that a transaction changes
+ * in memory, and in a large store each small record may be on a page of its own.
+ */
+const UNFLUSHED_BYTES_MAX = 1024 * 1024;
 
 /**
  * Applies the entries of a batch that the store lacks, up to the goal.
@@ -48,7 +54,7 @@ export async function flushStore(store: Store): Promise<void> {
 }
 
 function isFlushDue(store: Store): boolean {
-  return store.isHalted() || store.unflushedBytes() >= FLUSH_BYTES;
+  return store.isHalted() || store.unflushedBytes() >= UNFLUSHED_BYTES_MAX;
 }
 
 function applyEntry(store: Store, { index, term, type, data }: Entry, revisionMax: number): void {

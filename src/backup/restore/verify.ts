@@ -4,6 +4,7 @@ import { BackupError } from '../../../include/backup.ts';
 import { SnapshotSummary } from '../../kvstore/snapshots/summary.ts';
 import { findMissing, type Timeline } from '../catalog.ts';
 import { decodeBatches } from '../format/changes.ts';
+import { readHead } from '../format/head.ts';
 import type { BackupFile } from '../format/names.ts';
 import { checkFile, type Reader, readFile } from '../format/stored-file.ts';
 import { snapshotStreamOf } from './snapshot-stream.ts';
@@ -23,10 +24,22 @@ export async function verifyTimeline(reader: Reader, timeline: Timeline): Promis
       else await readFile(reader, file, (content) => decode(content, file));
     } catch (cause) {
       if (!(cause instanceof BackupError) || cause.fileFault === undefined) throw cause;
+      if (cause.fileFault === 'missing' && (await hasExpired(reader, timeline, file))) continue;
       problems.push(cause.message);
     }
   }
   return problems;
+}
+
+/** Returns whether retention has removed a file since it was listed. */
+async function hasExpired({ target }: Reader, { id }: Timeline, file: BackupFile) {
+  const head = await readHead(target, id).catch(() => undefined);
+  const oldest = head?.snapshots[0]?.split('/').at(-1);
+  return (
+    oldest !== undefined &&
+    file.index <= Number.parseInt(oldest, 10) &&
+    !head?.snapshots.includes(file.name)
+  );
 }
 
 async function decodeSnapshot(content: AsyncIterable<Buffer>, file: BackupFile): Promise<void> {

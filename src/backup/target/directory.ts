@@ -65,6 +65,16 @@ export class DirectoryTarget implements Target {
     }
   }
 
+  async has(name: string): Promise<boolean> {
+    try {
+      fs.accessSync(join(this.url, name));
+      return true;
+    } catch (cause) {
+      if (isAbsent(cause)) return false;
+      throw this.#failure('read', name, cause);
+    }
+  }
+
   async list(folder: string, after = ''): Promise<Listed[]> {
     const path = join(this.url, folder);
     try {

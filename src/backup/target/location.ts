@@ -18,7 +18,10 @@ export function parseLocation(label: string, text: string): TargetLocation {
   const url = new URL(text);
   if (url.username !== '' || url.password !== '') throw invalid(NO_CREDENTIALS);
   if (url.protocol === 'file:' && url.host === '') return directoryAt(fileURLToPath(url));
-  if (url.protocol !== 's3:' || !/^[\w.-]+$/.test(url.host)) throw invalid(FORMS);
+  if (url.protocol !== 's3:') throw invalid(FORMS);
+  if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(url.host)) {
+    throw invalid(`a bucket name has 3 to 63 lowercase letters, digits, dots and dashes: ${FORMS}`);
+  }
 
   const unknown = [...url.searchParams.keys()].find((key) => !/^(endpoint|region)$/.test(key));
   if (unknown !== undefined) throw invalid(`unknown parameter "${unknown}": ${FORMS}`);
@@ -37,16 +40,18 @@ export function parseLocation(label: string, text: string): TargetLocation {
   };
 }
 
-/** Validates the URL of an S3 server, and returns it without a final slash. @throws BackupError */
+/** Validates the URL of an S3 server, and returns its origin. @throws BackupError */
 export function parseS3Endpoint(label: string, text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol)) {
-    throw new BackupError(`${label}: expected http://HOST:PORT or https://HOST:PORT`);
+  if (url === undefined || !/^https?:$/.test(url.protocol) || /[^/]/.test(url.pathname)) {
+    throw new BackupError(
+      `${label}: expected http://HOST:PORT or https://HOST:PORT, without a path`,
+    );
   }
   if (url.username !== '' || url.password !== '') {
     throw new BackupError(`${label}: ${NO_CREDENTIALS}`);
   }
-  return url.origin + url.pathname.replace(/\/+$/, '');
+  return url.origin;
 }
 
 function directoryAt(given: string): TargetLocation {

@@ -1,15 +1,26 @@
-/** Opens a backup target. The S3 code is loaded only for a target that needs it. */
+/** Opens a backup target. The S3 library is loaded only to open a target that needs it. */
 
-import type { TargetConfig } from '../../../include/backup.ts';
+import { BACKUP_STALL_MS_MAX, type TargetConfig } from '../../../include/backup.ts';
 import { DirectoryTarget } from './directory.ts';
-import type { Environment, Target } from './target.ts';
+import { readS3Settings } from './s3-settings.ts';
+import type { Environment, Patience, Target } from './target.ts';
+
+/** A restore reads thousands of files, and one busy moment of the server must not end it. */
+const PATIENCE: Patience = { retryCount: 4, stallMsMax: BACKUP_STALL_MS_MAX };
+
+/** Checks a target's settings without contacting it. @throws BackupError */
+export function checkTarget({ location, credentialsFile }: TargetConfig, environment: Environment) {
+  if (location.kind === 's3') readS3Settings(location, credentialsFile, environment);
+}
 
 /** Opens a target without contacting it. @throws BackupError if its settings are unusable */
 export async function openTarget(
   { location, credentialsFile }: TargetConfig,
   environment: Environment,
+  patience: Partial<Patience> = {},
 ): Promise<Target> {
   if (location.kind === 'directory') return new DirectoryTarget(location.path);
+  const settings = readS3Settings(location, credentialsFile, environment);
   const { S3Target } = await import('./s3.ts');
-  return new S3Target(location, credentialsFile, environment);
+  return new S3Target(location, settings, { ...PATIENCE, ...patience });
 }

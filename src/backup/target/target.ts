@@ -18,6 +18,8 @@ export type Target = {
   /** Stores a file durably. It appears completely or not at all. */
   readonly put: (name: string, body: Body) => Promise<void>;
   readonly get: (name: string) => AsyncIterable<Buffer>;
+  /** Returns whether a file exists. */
+  readonly has: (name: string) => Promise<boolean>;
   /**
    * Lists the direct children of a folder. A folder that does not exist is empty.
    *
@@ -28,6 +30,14 @@ export type Target = {
   /** Removes a file if it exists. */
   readonly remove: (name: string) => Promise<void>;
   readonly close: () => void;
+};
+
+/** When a request to a remote target fails. */
+export type Patience = {
+  /** How often it is repeated if the server reports a temporary failure. */
+  readonly retryCount: number;
+  /** Milliseconds for which it may make no progress. */
+  readonly stallMsMax: number;
 };
 
 /** The process's environment variables. */

@@ -89,6 +89,8 @@ export class TimelineWriter {
   chain: Chain | undefined;
   readonly #target: Target;
   #head: Head;
+  /** Whether the stored head names a chain. Restores ignore a timeline without such a head. */
+  #isPublished: boolean;
   #snapshots: BackupFile[] = [];
   /** The changes from the newest snapshot on. */
   #changes: BackupFile[] = [];
@@ -98,6 +100,7 @@ export class TimelineWriter {
     this.#target = target;
     this.id = id;
     this.#head = head;
+    this.#isPublished = head.index > 0;
   }
 
   /** The time up to which the head says that the backup is complete. */
@@ -105,9 +108,9 @@ export class TimelineWriter {
     return this.#head.currentMs;
   }
 
-  /** The chain, once a restore can find it: restores ignore a timeline whose head has no files. */
+  /** The chain, once a restore can find it. */
   get publishedChain(): Chain | undefined {
-    return this.#head.index > 0 ? this.chain : undefined;
+    return this.#isPublished ? this.chain : undefined;
   }
 
   /** Lists the files again, and so notices those that were removed by others. */
@@ -117,6 +120,21 @@ export class TimelineWriter {
       this.#changes = await listFiles(this.#target, this.id, 'changes', snapshots.at(-1)?.index);
       this.#snapshots = snapshots;
       this.#follow();
+      // If the target was emptied, the head is gone too.
+      if (this.chain === undefined) this.#isPublished = false;
+    });
+  }
+
+  /**
+   * Returns whether the chain's snapshot and first changes still exist. This is much cheaper than a
+   * listing, and notices an emptied target and an expiry rule that removes the oldest files.
+   */
+  hasChainStart(): Promise<boolean> {
+    return this.#serialize(async () => {
+      for (const file of [this.chain?.snapshot, this.chain?.changes[0]]) {
+        if (file !== undefined && !(await this.#target.has(file.name))) return false;
+      }
+      return true;
     });
   }
 
@@ -157,15 +175,19 @@ export class TimelineWriter {
   /** Records the files in the head. @param currentMs the chain has all writes before this time */
   saveHead(currentMs: number): Promise<void> {
     return this.#serialize(async () => {
+      const end = this.chain?.end;
+      // After a loss of files, the head keeps its index. Otherwise a restore would take an older
+      // state for the latest one.
+      const isNewest = end !== undefined && end.index >= this.#head.index;
       const head = {
         ...this.#head,
-        index: this.chain?.end.index ?? 0,
-        newestFile: this.chain?.end.name ?? '',
+        ...(isNewest ? { index: end.index, newestFile: end.name } : {}),
         currentMs: Math.max(this.#head.currentMs, currentMs),
         snapshots: this.#snapshots.map(({ name }) => name),
       };
       await writeHead(this.#target, this.id, head);
       this.#head = head;
+      this.#isPublished = end !== undefined;
     });
   }
 
@@ -196,7 +218,7 @@ export class TimelineWriter {
   }
 
   /** Snapshots and changes are uploaded concurrently, but share the lists and the head. */
-  #serialize(step: () => Promise<void>): Promise<void> {
+  #serialize<T>(step: () => Promise<T>): Promise<T> {
     const result = this.#steps.then(step);
     this.#steps = result.catch(() => {});
     return result;

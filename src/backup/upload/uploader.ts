@@ -2,7 +2,8 @@
  * Backs up a node for as long as it leads. Three loops run concurrently:
  *
  *   collect     reads applied entries from the node into a bounded queue of files
- *   changes     uploads those files in order, and keeps the timeline's head current
+ *   changes     uploads those files in order, keeps the timeline's head current, and checks that
+ *               the stored files still exist
  *   snapshots   takes one on schedule, or when the newest does not connect to the changes
  *
  * A failed step is reported and repeated. The node never waits for any of this. A deposed leader
@@ -13,7 +14,13 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BackupConfig, BackupProgress, BackupSource } from '../../../include/backup.ts';
+import {
+  BACKUP_CHECK_MS_MAX,
+  type BackupConfig,
+  BackupError,
+  type BackupProgress,
+  type BackupSource,
+} from '../../../include/backup.ts';
 import type { Log } from '../../../include/log.ts';
 import type { Clock } from '../../base/clock.ts';
 import { bodyOf, reasonOf, type Target } from '../target/target.ts';
@@ -27,7 +34,7 @@ const POLL_MS = 100;
 /** An idle cluster rewrites its head this often, which proves that the target works. */
 const HEARTBEAT_MS = 60_000;
 
-/** Milliseconds between listings, which find out whether the newest files still exist. */
+/** Milliseconds between listings, which find the loss of any file that a restore needs. */
 const REFRESH_MS = 10 * 60_000;
 
 /** The pause after a failure doubles up to these limits. A snapshot is costly to repeat. */
@@ -107,7 +114,12 @@ class Uploader {
   #awaitedIndex = 0;
   #currentMs: number;
   #headSavedMs = Number.NEGATIVE_INFINITY;
+  /** Whether a file was uploaded since the head was saved. */
+  #isHeadStale = false;
   #refreshedMs: number;
+  /** The start of the last successful check of the stored files, as a wall-clock time. */
+  #checkedMs = 0;
+  #nextCheckMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: UploaderOptions, opened: OpenedTimeline, retries: Retries) {
     const { writer, cluster, resumeIndex } = opened;
@@ -149,7 +161,7 @@ class Uploader {
     const queue = this.#queue;
     while (this.#isCollecting || queue.next !== undefined) {
       const isHeadDue = clock.nowMs() - this.#headSavedMs >= HEARTBEAT_MS;
-      if (queue.next === undefined && !isHeadDue) {
+      if (queue.next === undefined && !isHeadDue && clock.nowMs() < this.#nextCheckMs) {
         this.#report();
         await sleep(POLL_MS);
       } else if ((await this.#retries.run('changes', () => this.#uploadNext())) === undefined) {
@@ -164,21 +176,44 @@ class Uploader {
     const { clock, config } = this.#options;
     const { writer } = this.#opened;
     const queue = this.#queue;
-    // A target that has failed may have come back with other content.
-    if (this.#retries.isFailing('changes') || clock.nowMs() - this.#refreshedMs >= REFRESH_MS) {
-      await writer.refresh();
-      this.#refreshedMs = clock.nowMs();
-    }
+    await this.#checkFiles();
     if (queue.next !== undefined) {
       await writer.add(queue.next.file, bodyOf(queue.next.bytes));
       queue.shift();
+      this.#isHeadStale = true;
     }
-    if (queue.next === undefined || clock.nowMs() - this.#headSavedMs >= config.intervalMs) {
+    const headAgeMs = clock.nowMs() - this.#headSavedMs;
+    const mayWait = queue.next !== undefined && headAgeMs < config.intervalMs;
+    if ((this.#isHeadStale && !mayWait) || headAgeMs >= HEARTBEAT_MS) {
       await writer.saveHead(this.#advance());
       this.#headSavedMs = clock.nowMs();
+      this.#isHeadStale = false;
     }
     this.#report();
     return true;
+  }
+
+  /** Checks the stored files if that is due. @throws BackupError once, if some were lost */
+  async #checkFiles(): Promise<void> {
+    const { clock, config, target } = this.#options;
+    const { writer } = this.#opened;
+    const [nowMs, wallMs] = [clock.nowMs(), clock.wallMs()];
+    const isFailing = this.#retries.isFailing('changes');
+    if (!isFailing && nowMs < this.#nextCheckMs) return;
+    // A target that has failed may have come back with other content.
+    if (isFailing || nowMs - this.#refreshedMs >= REFRESH_MS || !(await writer.hasChainStart())) {
+      const reachedIndex = writer.chain?.end.index ?? 0;
+      await writer.refresh();
+      this.#refreshedMs = nowMs;
+      if ((writer.chain?.end.index ?? 0) < reachedIndex) {
+        this.#currentMs = writer.chain?.end.timeMs ?? 0;
+        this.#report();
+        const what = `files were removed from ${target.url}/${writer.id}`;
+        throw new BackupError(`${what}; a new snapshot follows, but find out what removed them`);
+      }
+    }
+    this.#checkedMs = wallMs;
+    this.#nextCheckMs = nowMs + Math.min(config.intervalMs, BACKUP_CHECK_MS_MAX);
   }
 
   async #uploadSnapshots(): Promise<void> {
@@ -230,6 +265,7 @@ class Uploader {
         revision: chain.end.revision,
         currentMs: Math.max(this.#advance(), chain.snapshot.timeMs),
         snapshotMs: chain.snapshot.timeMs,
+        checkedMs: this.#checkedMs,
       },
     );
   }

@@ -16,25 +16,31 @@ import { untilInterrupted } from '../line/interrupts.ts';
 const TIMEOUT_MS = 600_000;
 const POLL_MS = 200;
 
-/** Polls the members' metrics until the backup reaches the cluster's current log index. */
+/**
+ * Polls the members' metrics until the backup reaches the cluster's current log index, and the
+ * leader has found its files in the target since this command started.
+ */
 export async function waitForBackup(context: CommandContext, argv: ArgumentsCamelCase) {
   rejectPositionals(argv, 2);
   const { client } = await openInvocation(context, argv, undefined);
   const clock = createSystemClock();
-  const deadlineMs = clock.nowMs() + ((argv.timeout as number | undefined) ?? TIMEOUT_MS);
+  const startMs = clock.nowMs();
+  const deadlineMs = startMs + ((argv.timeout as number | undefined) ?? TIMEOUT_MS);
   const monitor = new ClusterMonitor(client, clock);
   let index: number | undefined;
   await untilInterrupted(context, async (signal) => {
     for (;;) {
       // A linearizable read: the member that serves it has then applied every acknowledged write.
       if (index === undefined) await client.alarms();
+      const waitedSeconds = (clock.nowMs() - startMs) / 1_000;
       const nodes = await monitor.poll();
       signal.throwIfAborted();
       index ??= appliedIndexOf(nodes.map(({ status }) => status));
       const view = backupViewOf(nodes);
       const { sample } = nodes.find(({ nodeId }) => nodeId === view?.nodeId) ?? {};
       const backedUpIndex = (sample && numberOf(sample, 'kvorum_backup_log_index')) ?? -1;
-      if (view && index !== undefined && backedUpIndex >= index) {
+      const checkAge = (sample && numberOf(sample, 'kvorum_backup_check_age_seconds')) ?? Infinity;
+      if (view && index !== undefined && backedUpIndex >= index && checkAge <= waitedSeconds) {
         return context.terminal.write(`Backed up to revision ${view.revision} in ${view.target}\n`);
       }
       if (view === undefined && nodes.every((node) => node.sample !== undefined)) {

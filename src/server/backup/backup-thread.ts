@@ -24,7 +24,8 @@ async function run({ config, dataDir, restoredFrom }: BackupWorkerData): Promise
   await runUploader({
     config,
     dataDir,
-    target: await openTarget(config, process.env),
+    // The uploader repeats failed requests itself, and reports each failure.
+    target: await openTarget(config, process.env, { retryCount: 0 }),
     source: {
       describe: () => call('describe'),
       fingerprintAt: (index) => call('fingerprintAt', index),

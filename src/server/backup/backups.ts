@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import {
+  BACKUP_STALL_MS_MAX,
   BACKUP_TIME_PRECISION_MS,
   type BackupConfig,
   type BackupProgress,
@@ -27,8 +28,8 @@ import type { BackupWorkerData, FromBackupThread, SourceCall, ToBackupThread } f
 import { backupFamilies } from './metrics.ts';
 import { createNodeSource } from './node-source.ts';
 
-/** Milliseconds that a stopping thread has to upload its last changes. */
-const STOP_MS_MAX = 5_000;
+/** Milliseconds that a stopping thread has to upload its last changes, by the target's state. */
+const STOP_MS_MAX = { working: BACKUP_STALL_MS_MAX, failing: 2_000 } as const;
 
 /** Milliseconds before a thread that crashed is started again. */
 const RESTART_MS = 5_000;
@@ -55,7 +56,7 @@ type Thread = {
 export class Backups {
   readonly #data: BackupWorkerData;
   readonly #log: Log;
-  readonly #clock: Clock = createSystemClock();
+  readonly #clock: Clock;
   #timer: Timer | undefined;
   #feed: ChangeFeed | undefined;
   #thread: Thread | undefined;
@@ -65,11 +66,12 @@ export class Backups {
   #restartMs = 0;
   #loggedMs: number | undefined;
 
-  constructor(config: BackupConfig, dataDir: string, log: Log) {
+  constructor(config: BackupConfig, dataDir: string, log: Log, clock: Clock = createSystemClock()) {
     const path = join(dataDir, TIMELINE_NAME);
     const restoredFrom = existsSync(path) ? readFileSync(path, 'utf8') : '';
     this.#data = { config, dataDir, restoredFrom };
     this.#log = log;
+    this.#clock = clock;
   }
 
   /** Starts following a node's role. */
@@ -133,7 +135,7 @@ export class Backups {
       workerData: this.#data,
       resourceLimits: WORKER_LIMITS,
     });
-    const source = createNodeSource(feed);
+    const source = createNodeSource(feed, this.#clock);
     this.#progress = undefined;
     this.#error = '';
     this.#loggedMs = undefined;
@@ -159,15 +161,19 @@ export class Backups {
   #setError(error: string): void {
     this.#error = error;
     if (error !== '') this.#failureCount += 1;
+    // A short failure may be over before the next tick.
+    this.#logError();
   }
 
   #stopThread(thread: Thread): Promise<void> {
     const { worker, ended } = thread;
+    const limitMs = STOP_MS_MAX[this.#currentError() === '' ? 'working' : 'failing'];
     thread.isStopping = true;
     worker.postMessage({ kind: 'stop' } satisfies ToBackupThread);
     return new Promise((resolve) => {
       // A thread in a hung system call cannot be terminated, so its end is not awaited.
-      const timer = this.#clock.after(STOP_MS_MAX, () => {
+      const timer = this.#clock.after(limitMs, () => {
+        this.#log.warn('backup stopped before its last changes', { waitedMs: limitMs });
         void worker.terminate();
         worker.unref();
         resolve();

@@ -10,7 +10,7 @@ import { ConnectionRole, ErrorCode, PROTOCOL_VERSION } from '../../../include/rp
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import type { Reader } from '../../backup/format/stored-file.ts';
 import { chooseTimeline, planRestore, type RestorePlan } from '../../backup/restore/plan.ts';
-import { openTarget } from '../../backup/target/open-target.ts';
+import { checkTarget, openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
@@ -29,7 +29,7 @@ const PROBE_TIMEOUT_MS = 15_000;
 /** Checks the keys and credentials without contacting the target. @throws ServerError */
 export async function checkBackupConfig(backup: BackupConfig): Promise<void> {
   try {
-    (await openTarget(backup, process.env)).close();
+    checkTarget(backup, process.env);
     if (backup.recipients.length === 0) return;
     (await import('../../backup/format/encryption.ts')).checkRecipients(backup.recipients);
   } catch (cause) {

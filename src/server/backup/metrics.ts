@@ -45,6 +45,11 @@ export function backupFamilies(state: BackupState, nowMs: number): MetricFamily[
       'Age of the newest full snapshot in the backup target.',
       ageOf(progress?.snapshotMs),
     ),
+    gauge(
+      'kvorum_backup_check_age_seconds',
+      'Time since the last check that the backup target still has the newest snapshot.',
+      ageOf(progress?.checkedMs),
+    ),
     gauge('kvorum_backup_revision', 'Newest revision in the backup.', progress?.revision ?? []),
     gauge('kvorum_backup_log_index', 'Newest log entry in the backup.', progress?.index ?? []),
   ];

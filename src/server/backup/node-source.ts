@@ -3,17 +3,18 @@
  * thread. Nothing here runs per write, and nothing waits for that thread.
  */
 
-import type { BackupSource } from '../../../include/backup.ts';
+import { BACKUP_STALL_MS_MAX, type BackupSource } from '../../../include/backup.ts';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { FrameType, KvorumError } from '../../../include/rpc.ts';
 import { encodeBatch, fingerprintOf } from '../../backup/format/changes.ts';
+import type { Clock } from '../../base/clock.ts';
 import { handleRead } from '../../node/admit/handlers.ts';
 import type { ChangeFeed } from '../../node/change-feed.ts';
 import type { Member } from '../../node/member/member.ts';
 import { NO_FLOW_CONTROL } from '../../node/respond/responder.ts';
 
 /** Creates the source for one backup thread. Call `closeSnapshot` when that thread has ended. */
-export function createNodeSource(feed: ChangeFeed): BackupSource {
+export function createNodeSource(feed: ChangeFeed, clock: Pick<Clock, 'nowMs'>): BackupSource {
   const { member } = feed;
   let snapshot: SnapshotPipe | undefined;
   return {
@@ -42,7 +43,7 @@ export function createNodeSource(feed: ChangeFeed): BackupSource {
     openSnapshot: async () => {
       snapshot?.close();
       if (member.isStopped || member.isInstalling) throw new Error('the store is not available');
-      snapshot = new SnapshotPipe(member);
+      snapshot = new SnapshotPipe(member, clock);
     },
     readSnapshot: async () => snapshot?.read(),
     closeSnapshot: async () => snapshot?.close(),
@@ -67,21 +68,34 @@ function readLinearizably(member: Member): Promise<void> {
   });
 }
 
-/** Buffers a member's snapshot stream, which pauses while too much of it is unread. */
+/**
+ * Buffers a member's snapshot stream, which pauses while too much of it is unread. A hung directory
+ * target blocks the reader's thread. The stream then ends, because it makes the store's file grow.
+ */
 class SnapshotPipe {
   readonly #member: Member;
+  readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #chunks: Uint8Array[] = [];
+  /** Since when the oldest chunk has waited for the reader. */
+  #waitingSinceMs = 0;
   #isEnded = false;
   #failure: unknown;
   #wake: () => void = () => {};
 
-  constructor(member: Member) {
+  constructor(member: Member, clock: Pick<Clock, 'nowMs'>) {
     this.#member = member;
+    this.#clock = clock;
     const streamed = member.snapshots.stream({
-      isClosed: () => this.#failure !== undefined,
+      isClosed: () => {
+        if (this.#chunks.length > 0 && clock.nowMs() - this.#waitingSinceMs > BACKUP_STALL_MS_MAX) {
+          this.#fail(new Error(`the target blocked it for ${BACKUP_STALL_MS_MAX} ms`));
+        }
+        return this.#failure !== undefined;
+      },
       queuedBytes: () => this.#chunks.reduce((sum, { length }) => sum + length, 0),
       sizes: () => {},
       chunk: (chunk) => {
+        if (this.#chunks.length === 0) this.#waitingSinceMs = clock.nowMs();
         this.#chunks.push(new Uint8Array(chunk));
         this.#wake();
       },
@@ -98,6 +112,7 @@ class SnapshotPipe {
     if (Number.isFinite(this.#member.options.space.logBytesMax)) {
       throw new Error('the disk is low on space; it needs room for one compressed snapshot');
     }
+    this.#waitingSinceMs = this.#clock.nowMs();
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
       if (this.#chunks.length > 0 || this.#isEnded) return this.#chunks.shift();

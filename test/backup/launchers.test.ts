@@ -1,0 +1,69 @@
+/** Continuous backup and restore under `kvorum etcd` and `kvorum dev`. */
+
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { NodeProcess } from '../cluster/processes.ts';
+import { freePorts } from '../free-ports.ts';
+import { Operator } from './fixture.ts';
+
+t.setTimeout(900_000);
+
+const home = fs.mkdtempSync(join(tmpdir(), 'kvorum-'));
+t.teardown(() => fs.rmSync(home, { recursive: true }));
+const [peerPort, clientPort] = await freePorts(2);
+const operator = new Operator(home, {
+  KVORUM_ENDPOINTS: `127.0.0.1:${peerPort}`,
+  KVORUM_COMMAND_TIMEOUT: '60s',
+});
+
+/** Runs a server for the duration of `use`, and then stops it in order. */
+async function serve(t: Test, line: string, use: () => Promise<unknown>): Promise<void> {
+  const server = new NodeProcess(0, '', `${line} --backup-interval=100ms`.split(' '), home);
+  try {
+    await server.waitFor(({ event }) => event === 'backup started');
+    await use();
+  } finally {
+    server.kill('SIGTERM');
+    t.match(await server.ended, { code: 0 });
+  }
+}
+
+t.test('`kvorum etcd` backs up, and restores at first start or from a command', async (t) => {
+  const target = join(home, 'etcd-backups');
+  const [peer, client] = [peerPort, clientPort].map((port) => `http://127.0.0.1:${port}`);
+  const member = `--name=a --initial-cluster=a=${peer} --initial-advertise-peer-urls=${peer}`;
+  const urls = `--listen-client-urls=${client} --advertise-client-urls=${client}`;
+  const etcd = `etcd --log-outputs=stdout ${member} --listen-peer-urls=${peer} ${urls}`;
+  const flags = `--backup-target=${target} --backup-auto-restore`;
+  const write = async (key: string, expected: string): Promise<void> => {
+    t.equal(await operator.succeed('get k --prefix --print-value-only'), expected);
+    await operator.succeed(`put k${key} ${key}`);
+    await operator.succeed('backup wait');
+  };
+  await serve(t, `${etcd} ${flags} --data-dir=first`, () => write('1', ''));
+  await serve(t, `${etcd} ${flags} --data-dir=second`, () => write('2', '1\n'));
+  await serve(t, `${etcd} ${flags} --data-dir=second`, () => write('3', '1\n2\n'));
+  await operator.succeed(`backup restore ${target} ${member} --data-dir=${home}/third`);
+  await serve(t, `${etcd} ${flags} --data-dir=third`, () => write('4', '1\n2\n3\n'));
+  const timelines = JSON.parse(await operator.succeed(`backup list ${target} -w json`));
+  t.strictSame(
+    timelines.map(({ parent }: { parent: string }) => parent),
+    ['', timelines[0].timeline, timelines[1].timeline],
+  );
+});
+
+t.test('`kvorum dev` backs up, and a delete can be undone', async (t) => {
+  const target = join(home, 'dev-backups');
+  fs.writeFileSync(join(home, 'nodes.conf'), `0 127.0.0.1 ${peerPort} client=${clientPort}\n`);
+  await serve(t, `dev --data-dir=dev --backup-target=${target}`, async () => {
+    await operator.succeed('backup wait');
+    for (const line of ['put a 1', 'del a', 'backup wait']) await operator.succeed(line);
+    await operator.succeed(`backup restore-prefix ${target} --prefix a --revision 2`);
+    t.equal(await operator.succeed('get a'), 'a\n1\n');
+  });
+  t.match(JSON.parse(await operator.succeed(`backup list ${target} -w json`)), [
+    { ranges: [{ toRevision: 4 }] },
+  ]);
+});
