@@ -131,9 +131,14 @@ function bind(names = '', from = ''): string {
   return `${all}const {${rest.replaceAll(' as ', ': ')}} = ${load(from)}`;
 }
 
-/** Module syntax that must not remain in a script. A method named `import` is allowed. */
-const LEFTOVER_SYNTAX =
-  /^(import|export)\b.*|\b__esm\b.*|import\.meta.*|^(?!\s*import\(.*\{$).*(?<!\.)\bimport\(.*/m;
+/** Module syntax that must not remain in a script. Allowed: a method named `import`, and JSDoc. */
+const LEFTOVER_SYNTAX = new RegExp(
+  [
+    /^(import|export)\b.*|\b__esm\b.*|import\.meta.*/.source,
+    /^(?!\s*(import\(.*\{$|\/?\*)).*(?<!\.)\bimport\(.*/.source,
+  ].join('|'),
+  'm',
+);
 
 /** Converts an ES module to a script that evaluates to a function of `exports` and the loader. */
 function toScript(module: string, name: string): string {
