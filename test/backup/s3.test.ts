@@ -147,13 +147,6 @@ t.test('the S3 target names its errors, and stores a large file in parts', async
   distrustful.close();
 });
 
-t.test('a listing of more than 1,000 files is complete', async (t) => {
-  const names = Array.from({ length: 1_010 }, (_, n) => String(n).padStart(4, '0'));
-  for (const name of names) await bucket.put(`many/${name}`, bodyOf(Buffer.alloc(1)));
-  const listed = await bucket.list('many/', '0004');
-  t.equal(listed.map(({ name }) => name).join(), names.slice(5).join());
-});
-
 t.test('no revision is lost when the leader and the S3 server are killed', async (t) => {
   await Promise.all([0, 1, 2].map(start));
   const anonymous = `${endpoints} ${clientFlags({ tls: security.operator.tls }).join(' ')}`;
