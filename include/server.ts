@@ -51,6 +51,8 @@ export type ServerConfig = ServerTuning &
     readonly forceNewCluster?: { readonly bumpRevision: number } | undefined;
     /** If true, writes are acknowledged without fsync, and a power failure loses them. */
     readonly skipsFsync?: boolean;
+    /** If set, the server enables authentication, with the password in this file for root. */
+    readonly rootPasswordFile?: string | undefined;
     /** Problems in the user's settings that do not stop the start. The server logs them. */
     readonly warnings: readonly string[];
   };
@@ -130,6 +132,7 @@ export type Bootstrap =
       readonly isAdded: boolean;
     }
   | Discovery
+  | ReplicaBootstrap
   /** The settings cannot create a member. With an empty directory the start fails with `reason`. */
   | { readonly kind: 'restart-only'; readonly reason: string };
 
@@ -138,6 +141,15 @@ export type ListedBootstrap = {
   readonly kind: 'listed';
   readonly cluster: ClusterConfig;
   readonly id: NodeId;
+};
+
+/** One of a set of interchangeable servers, such as the pods of a StatefulSet. */
+export type ReplicaBootstrap = {
+  readonly kind: 'replica';
+  /** The peer addresses of the set, by ordinal. */
+  readonly replicas: readonly ServerUrl[];
+  /** This server's ordinal. It lies beyond `replicas` if the set has shrunk. */
+  readonly ordinal: number;
 };
 
 /** How the members of a new cluster find each other. */

@@ -1,8 +1,9 @@
-/** `kvorum member list|add|promote|remove|update|change`: manages cluster membership. */
+/** `kvorum member list|add|promote|remove|update|change|scale`: manages cluster membership. */
 
 import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import type { MemberChange, NewMember } from '../../include/client.ts';
 import { parseMemberUrl } from '../base/member-urls.ts';
+import { parseReplicaName, REPLICAS_MAX } from '../base/replica-names.ts';
 import { parseEndpoint } from '../client/routing/endpoint.ts';
 import { commandArguments, rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
@@ -11,6 +12,7 @@ import { readPort } from './line/flag-values.ts';
 import { findNodeId, parseMemberId } from './line/member-ids.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
+import { type Scale, scaleMembers } from './operations/scale.ts';
 import type { MemberChanged } from './printers/printer.ts';
 import { awaitVoters } from './terminal/member-progress.ts';
 
@@ -101,6 +103,17 @@ export const MEMBER_CHANGE_FLAGS = {
   ...FORCE_FLAGS,
 } as const satisfies Flags;
 
+/** The flags of `member scale`. */
+export const MEMBER_SCALE_FLAGS = {
+  'peer-urls': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'peer URL of any pod of the StatefulSet, as http://NAME-ORDINAL.DOMAIN:PORT',
+  },
+} as const satisfies Flags;
+
+const SUBCOMMANDS = ['list', 'add', 'promote', 'remove', 'update', 'change', 'scale'];
+
 /** Creates the `kvorum member` command. */
 export function memberCommand(context: CommandContext): CommandModule {
   return {
@@ -115,9 +128,9 @@ export function memberCommand(context: CommandContext): CommandModule {
         .command(promoteCommand(context))
         .command(removeCommand(context))
         .command(updateCommand(context))
-        .command(changeCommand(context)),
-    handler: (argv) =>
-      rejectSubcommand(argv, 'member', ['list', 'add', 'promote', 'remove', 'update', 'change']),
+        .command(changeCommand(context))
+        .command(scaleCommand(context)),
+    handler: (argv) => rejectSubcommand(argv, 'member', SUBCOMMANDS),
   };
 }
 
@@ -289,6 +302,43 @@ function changeCommand(context: CommandContext): ChangeModule {
       if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
     },
   };
+}
+
+type ScaleModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_SCALE_FLAGS>>;
+
+function scaleCommand(context: CommandContext): ScaleModule {
+  return {
+    command: 'scale',
+    describe: 'add or remove members before the number of pods of a StatefulSet changes',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 member scale <replicas> [flags]')
+        .options(MEMBER_SCALE_FLAGS)
+        .example('$0 member scale 5 --peer-urls http://kv-0.kv-peers:7001', ''),
+    handler: async (argv) => {
+      const scale = readScale(commandArguments(argv, 2), argv['peer-urls']);
+      const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+      await scaleMembers(client, scale, (reply, removed) => {
+        const done: MemberChanged[] = [
+          ...reply.added.map((id) => ({ id, became: 'added to' as const })),
+          ...removed.map((id) => ({ id, became: 'removed from' as const })),
+        ];
+        printer.memberChange(reply, done, scheme);
+      });
+    },
+  };
+}
+
+function readScale(args: readonly string[], url: string | undefined): Scale {
+  const count = args.length === 1 && /^\d+$/.test(args[0]!) ? Number(args[0]) : 0;
+  if (count < 1 || count > REPLICAS_MAX) {
+    rejectArguments(`member scale needs the number of replicas, from 1 to ${REPLICAS_MAX}`);
+  }
+  if (url === undefined) return rejectArguments('member peer urls not provided');
+  const { host, port } = parseEndpoint(url);
+  const name = parseReplicaName(host);
+  if (name !== undefined) return { name, port, count };
+  return rejectArguments(`--peer-urls has the host ${host}: expected NAME-ORDINAL.DOMAIN`);
 }
 
 function onlyId(argv: Parameters<typeof commandArguments>[0]): bigint {

@@ -32,8 +32,12 @@ export async function runInForeground(
   let stopRequested: Promise<void> | undefined;
   let manager: ServiceManager | undefined;
   let startLog: Log | undefined;
+  // A container's first process ignores a signal for which it has no handler.
+  const exitAtOnce = (): never => process.exit(0);
+  if (process.pid === 1) process.on('SIGTERM', exitAtOnce).on('SIGINT', exitAtOnce);
   // Until this is called, as during discovery, a signal ends the process at once.
   const onStarting = (log: Log, reopenLog: () => void): void => {
+    process.off('SIGTERM', exitAtOnce).off('SIGINT', exitAtOnce);
     startLog = log;
     process.on('uncaughtException', (cause) => exitOnFatal(cause, log));
     if (handlesHangup) process.on('SIGHUP', reopenLog);

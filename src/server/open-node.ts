@@ -10,6 +10,7 @@ import type { Jwt } from '../node/identity/jwt.ts';
 import type { LogTail } from '../node/member/log-tail.ts';
 import type { Node, NodeOptions } from '../node/node.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
+import type { RootLogin } from './bootstrap/enable-auth.ts';
 import type { MemberIdentity } from './bootstrap/join.ts';
 import { KeptEvents } from './log/kept-events.ts';
 import { memberAddress, peerListeners } from './urls.ts';
@@ -22,6 +23,8 @@ export type NodeStart = {
   /** The recent events of `log`. If given, they are persisted in the data directory. */
   readonly logTail: LogTail | undefined;
   readonly jwt: Jwt | undefined;
+  /** If set, the server enables authentication. */
+  readonly rootLogin: RootLogin | undefined;
   /** The secret with which the node's front-end threads authenticate. */
   readonly secret: string;
   readonly dial: OpenStream | undefined;

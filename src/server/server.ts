@@ -14,6 +14,7 @@ import type { Node, StopOptions } from '../node/node.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import { End, openEnd } from '../rpc/connections/memory-pair.ts';
 import { createStateVersionMemory } from '../rpc/connections/state-version.ts';
+import { keepEnablingAuth, readRootLogin } from './bootstrap/enable-auth.ts';
 import { announceMember, findIdentity } from './bootstrap/identity.ts';
 import { markDataDir, prepareDataDir } from './etcd-import/data-dir.ts';
 import type { ServerLog } from './log/log.ts';
@@ -63,6 +64,7 @@ type Run = {
  */
 export async function startServer(given: ServerConfig, host: ServerHost): Promise<Server> {
   const jwt = await openJwt(given.auth.jwt);
+  const rootLogin = readRootLogin(given);
   if (!given.gateway.isOptional) await checkPortsFree(gatewayListeners(given));
   if (given.backup) await (await import('./backup/first-start.ts')).checkBackupConfig(given.backup);
   const prepared = await withCertificates(await prepareDataDir(given, host), given.dataDir);
@@ -78,13 +80,18 @@ export async function startServer(given: ServerConfig, host: ServerHost): Promis
     log,
     logTail: ownLog?.log.memory,
     jwt,
+    rootLogin,
     secret: host.secret ?? generateSecret(),
     dial: host.dial,
     onFatal: (cause) => host.onFatal(cause, log),
   };
-  const run = await startRun(start, host);
-  markDataDir(given, config.dataDir, log);
-  return supervise(start, host, run);
+  const serve = async (first: NodeStart): Promise<Server> => {
+    const run = await startRun(first, host);
+    markDataDir(given, config.dataDir, log);
+    return supervise(first, host, run);
+  };
+  if (config.bootstrap.kind !== 'replica') return serve(start);
+  return (await import('./start-replica.ts')).startReplica(start, config.bootstrap, serve);
 }
 
 async function findOrRestoreIdentity(config: ServerConfig, host: ServerHost) {
@@ -186,7 +193,9 @@ async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
   const stopping = new AbortController();
   const openOwn = (): Duplex => running.openStream();
   const own = { endpoint: ownEndpoint(config), tls: config.tls, secret, openOwn };
-  announceMember(config, { id: identity.id, node: own, log, stopped: stopping.signal }, host);
+  const member = { id: identity.id, node: own, log, stopped: stopping.signal };
+  announceMember(config, member, host);
+  if (start.rootLogin !== undefined) void keepEnablingAuth(start.rootLogin, member);
   return {
     node: running,
     restored,

@@ -3,10 +3,12 @@
 import {
   type Bootstrap,
   type LogConfig,
+  type ServerAddresses,
   type ServerConfig,
   ServerError,
   type ServerUrl,
 } from '../../../include/server.ts';
+import { parseReplicaName, replicaHosts } from '../../base/replica-names.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { type OwnAddress, readAddresses } from '../../server/settings/addresses.ts';
 import type { ServerSettings } from '../../server/settings/settings.ts';
@@ -31,18 +33,35 @@ export function readServeConfig(settings: ServerSettings, terminal: Terminal): S
   const tls = readServerTls(settings);
   const log = readLog(settings, terminal);
   const { bootstrap, own } = readMembership(settings);
+  const addresses = readAddresses(settings, own, tls);
+  const isReplica = bootstrap.kind === 'replica';
   return {
     ...tuning,
-    ...readAddresses(settings, own, tls),
-    name: settings.get('name'),
+    ...(isReplica ? withPodListeners(addresses) : addresses),
+    name: settings.get('name') ?? (isReplica ? own.address.split('.')[0] : undefined),
     dataDir,
     bootstrap,
-    publishes: bootstrap.kind === 'join' ? 'once' : 'never',
+    publishes: bootstrap.kind === 'join' || isReplica ? 'once' : 'never',
     tls,
     log,
     followsRestore: true,
     forceNewCluster,
+    rootPasswordFile: settings.get('root-password-file'),
     warnings: [...checkVariables(terminal.environment), ...checkUnused(settings, bootstrap)],
+  };
+}
+
+/** A pod serves clients on all its addresses, because port forwarding connects to loopback. */
+function withPodListeners(addresses: ServerAddresses): ServerAddresses {
+  const { listenClientUrls, listenMetricsUrls, advertisePeerUrls } = addresses;
+  const widen = (url: ServerUrl): ServerUrl => {
+    const isWide = url.host === advertisePeerUrls[0].host || url.host === '0.0.0.0';
+    return isWide ? { ...url, host: '0.0.0.0', isDualStack: true } : url;
+  };
+  return {
+    ...addresses,
+    listenClientUrls: listenClientUrls.map(widen),
+    listenMetricsUrls: listenMetricsUrls.map(widen),
   };
 }
 
@@ -56,6 +75,10 @@ function checkUnused(settings: ServerSettings, { kind }: Bootstrap): string[] {
     if (!isGiven('id')) return [];
     const reason = `nodes.conf describes this node; edit its line, or use ${label('join')}`;
     return ignored(['listen', 'client-port', 'name', 'learner'], reason);
+  }
+  if (kind === 'replica') {
+    const names = ['id', 'join', 'learner', 'discovery', 'discovery-srv'] as const;
+    return ignored(names, `${label('replicas')} finds the cluster`);
   }
   if (kind === 'join') {
     const reason = `${label('join')} finds the cluster, which assigns the id`;
@@ -98,6 +121,8 @@ function readLog({ get }: ServerSettings, terminal: Terminal): LogConfig {
 
 function readMembership(settings: ServerSettings): Membership {
   const { get, isGiven, label } = settings;
+  const replicaCount = get('replicas');
+  if (replicaCount !== undefined) return readReplica(settings, replicaCount);
   const endpoints = get('join');
   if (endpoints !== undefined) {
     const bootstrap = {
@@ -118,6 +143,19 @@ function readMembership(settings: ServerSettings): Membership {
   const cluster = single?.cluster ?? readCluster(settings);
   const own = single?.self ?? nodeOf(cluster, readNodeId(settings));
   return { bootstrap: { kind: 'listed', cluster, id: own.id }, own };
+}
+
+function readReplica(settings: ServerSettings, count: number): Membership {
+  const { label } = settings;
+  const listen = readListen(settings, label('replicas'));
+  const name = parseReplicaName(listen.host);
+  if (name === undefined) {
+    const what = `${label('listen')} has the host ${listen.host}, but ${label('replicas')} needs`;
+    throw new ServerError(`${what} a pod's host name with its ordinal, such as kv-0.kv-peers`);
+  }
+  const replicas = replicaHosts(name, count).map((host) => ({ host, port: listen.port }));
+  const bootstrap = { kind: 'replica', replicas, ordinal: name.ordinal } as const;
+  return { bootstrap, own: ownAddress(settings, listen) };
 }
 
 function readDiscovery(settings: ServerSettings): Membership | undefined {

@@ -33,6 +33,7 @@ import {
   MEMBER_CHANGE_FLAGS,
   MEMBER_FORCE_FLAGS,
   MEMBER_LIST_FLAGS,
+  MEMBER_SCALE_FLAGS,
   MEMBER_UPDATE_FLAGS,
 } from '../member.ts';
 import { MIGRATE_FLAGS } from '../migrate.ts';
@@ -123,6 +124,7 @@ export const SHELL_COMMANDS: CommandTable = new Map<string, Flags>([
   ['member remove', MEMBER_FORCE_FLAGS],
   ['member update', MEMBER_UPDATE_FLAGS],
   ['member change', MEMBER_CHANGE_FLAGS],
+  ['member scale', MEMBER_SCALE_FLAGS],
   ['snapshot', NO_FLAGS],
   ['snapshot save', SNAPSHOT_SAVE_FLAGS],
   ['snapshot status', NO_FLAGS],

@@ -50,7 +50,8 @@ export async function restoreAtFirstStart(
   identity: MemberIdentity,
   observer: StartObserver,
 ): Promise<MemberIdentity> {
-  if (config.bootstrap.kind === 'join' || readIdentity(config.dataDir)) return identity;
+  const isJoining = identity.cluster.nodes.length === 0;
+  if (isJoining || readIdentity(config.dataDir)) return identity;
   const target = await openTarget(backup, process.env);
   try {
     const { clusterIdOf, restoreMember } = await import('../../backup/restore/restore.ts');

@@ -1,9 +1,11 @@
 /**
- * Learns a member's ids from the first peer that dials its address.
+ * The peer port of a server that has no member yet.
  *
- * With authentication enabled, a cluster reveals a started member's ids only to a server with a
- * verified peer certificate. Without such certificates, receiving the peers' connections is the
- * server's proof that it is that member.
+ * It learns the member's ids from the first peer that dials it. With authentication enabled, a
+ * cluster reveals a started member's ids only to a server with a verified peer certificate. Without
+ * such certificates, receiving the peers' connections is the server's proof that it is that member.
+ *
+ * It also tells other such servers that it is vacant, which a running node never does (replica.ts).
  */
 
 import { NO_LOG } from '../../../include/log.ts';
@@ -11,7 +13,9 @@ import { NO_NODE } from '../../../include/node.ts';
 import {
   CONNECTIONS_RESERVED,
   ConnectionRole,
+  ErrorCode,
   type Hello,
+  KvorumError,
   PEER_SILENCE_MAX_MS,
   RECONNECT_MAX_MS,
 } from '../../../include/rpc.ts';
@@ -30,23 +34,22 @@ import { openPortTls, type PortTls } from '../../tls/member-tls.ts';
 /** Long enough for a peer to give up one attempt, pause and dial again. */
 const WAIT_MS = PEER_SILENCE_MAX_MS + 2 * RECONNECT_MAX_MS;
 
-/**
- * Listens until a peer sends HELLO.
- *
- * @returns that HELLO, or undefined if no peer dials within a few seconds
- * @throws KvorumError BadEndpoint, BadCredentials (as rejection)
- */
-export async function awaitPeer(
+/** The open peer ports of a server that has no member. */
+export type VacantPort = {
+  /** Resolves with the next HELLO of a peer, or undefined if none dials within a few seconds. */
+  readonly awaitPeer: () => Promise<Hello | undefined>;
+  readonly close: () => Promise<void>;
+};
+
+/** Opens the ports. @throws KvorumError BadEndpoint, BadCredentials (as rejection) */
+export async function openVacantPort(
   listeners: readonly (MemberAddress & Partial<PeerListener>)[],
   settings: TlsNodeSettings | undefined,
-): Promise<Hello | undefined> {
+): Promise<VacantPort> {
   const clock = createSystemClock();
   const flushQueue = new FlushQueue(clock);
   const connections: Set<Connection> = new Set();
-  let settle: (hello: Hello | undefined) => void = () => {};
-  const received = new Promise<Hello | undefined>((resolve) => {
-    settle = resolve;
-  });
+  let onPeer: (hello: Hello | undefined) => void = () => {};
   const createPort = (tls: PortTls | undefined): Port =>
     new Port({
       openMax: CONNECTIONS_RESERVED,
@@ -56,29 +59,44 @@ export async function awaitPeer(
       onFailed: () => {},
       onConnection: (stream, remote, accepted) => {
         const connection = new Connection(stream, remote, HANDSHAKE_LIMITS, clock, flushQueue);
+        const deadline = clock.after(WAIT_MS, () => connection.close());
         connections.add(connection);
-        connection.onSocketClosed = () => void connections.delete(connection);
+        connection.onSocketClosed = () => {
+          deadline.cancel();
+          connections.delete(connection);
+        };
         connection.onFrame = (_connection, type, _id, buffer, start, end) => {
           const hello = readHello(type, buffer, start, end);
           checkTlsRole(hello, accepted, { tls });
+          if (hello.role === ConnectionRole.Member && hello.nodeId === NO_NODE) {
+            throw new KvorumError(ErrorCode.MemberNotFound);
+          }
           connection.close();
-          if (hello.role === ConnectionRole.Peer && hello.targetId !== NO_NODE) settle(hello);
+          if (hello.role === ConnectionRole.Peer && hello.targetId !== NO_NODE) onPeer(hello);
         };
       },
     });
   const ports: Port[] = [];
-  const timer = clock.after(WAIT_MS, () => settle(undefined));
+  const close = async (): Promise<void> => {
+    const closed = Promise.all(ports.map((port) => port.close()));
+    for (const connection of connections) connection.close();
+    await closed;
+  };
   try {
     for (const { address, port, isSecure, isDualStack } of listeners) {
       const listener = createPort(openPortTls(settings, { clock, log: NO_LOG }, isSecure));
       ports.push(listener);
       await listener.open(address, port, isDualStack);
     }
-    return await received;
-  } finally {
-    timer.cancel();
-    const closed = Promise.all(ports.map((port) => port.close()));
-    for (const connection of connections) connection.close();
-    await closed;
+  } catch (cause) {
+    await close();
+    throw cause;
   }
+  const awaitPeer = (): Promise<Hello | undefined> => {
+    const timer = clock.after(WAIT_MS, () => onPeer(undefined));
+    return new Promise<Hello | undefined>((resolve) => {
+      onPeer = resolve;
+    }).finally(() => timer.cancel());
+  };
+  return { awaitPeer, close };
 }

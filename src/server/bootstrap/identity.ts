@@ -6,7 +6,9 @@ import type { StartObserver } from '../start-observer.ts';
 import { memberAddress, peerListeners } from '../urls.ts';
 import { joinCluster, type MemberIdentity } from './join.ts';
 import { connectAsMember, MEMBER_REQUEST_TIMEOUT_MS } from './member-client.ts';
-import { publishAttributes, type RunningMember } from './publish.ts';
+import { publishAttributes } from './publish.ts';
+import { readReplicaState } from './replica-state.ts';
+import type { RunningMember } from './running-member.ts';
 
 /** Determines the member's id and cluster. @throws ServerError, NodeFault, KvorumError */
 export async function findIdentity(
@@ -20,7 +22,8 @@ export async function findIdentity(
     return { id: bootstrap.id, cluster: restoredCluster(bootstrap.cluster, dataDir) };
   }
   const known = readIdentity(dataDir);
-  if (known !== undefined) {
+  const isRemoved = bootstrap.kind === 'replica' && readReplicaState(dataDir) === 'removed';
+  if (known !== undefined && !isRemoved) {
     return { id: known.nodeId, cluster: { path: dataDir, nodes: [], clusterId: known.clusterId } };
   }
   switch (bootstrap.kind) {
@@ -36,6 +39,8 @@ export async function findIdentity(
         clientPort: config.advertiseClientUrls[0]?.port,
         credentials: { tls: config.tls, usesSchemes: config.listenPeerUrls !== 'advertised' },
       });
+    case 'replica':
+      return (await import('./replica.ts')).findReplicaIdentity(config, bootstrap, observer);
     default: {
       const { discover } = await import('../discovery/discover.ts');
       return discover(bootstrap, config, observer);

@@ -17,7 +17,7 @@ import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { PeerListener } from '../../node/network.ts';
 import type { MemberAddress } from '../../node/node.ts';
 import { isAt, peerAddressesOf } from '../../node/peers/roster.ts';
-import { awaitPeer } from './await-peer.ts';
+import { openVacantPort, type VacantPort } from './await-peer.ts';
 import { connectAsJoiner, connectToPeers, type MemberCredentials } from './member-client.ts';
 
 /** Settings of a joining node. */
@@ -31,6 +31,8 @@ export type JoinSettings = {
   readonly credentials: MemberCredentials;
   /** If true, the cluster must already know the member, and it is not added automatically. */
   readonly isAdded?: boolean;
+  /** The server's peer port, if the caller holds it open. */
+  readonly vacantPort?: VacantPort;
 };
 
 /** Which member of which cluster a server is. */
@@ -92,8 +94,10 @@ async function listAsJoiner({
 
 /** Waits for a peer to dial this address, as peers do if a member here has lost its directory. */
 async function rejoinUnlisted(settings: JoinSettings): Promise<MemberIdentity> {
-  const { place, listeners = [place], credentials } = settings;
-  const hello = await awaitPeer(listeners, credentials.tls);
+  const { place, listeners = [place], credentials, vacantPort } = settings;
+  const port = vacantPort ?? (await openVacantPort(listeners, credentials.tls));
+  const hello = await port.awaitPeer();
+  if (vacantPort === undefined) await port.close();
   if (hello !== undefined) {
     return { ...joinedAs(hello.targetId, hello.clusterId, settings), hasRunBefore: true };
   }

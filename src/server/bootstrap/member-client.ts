@@ -4,7 +4,13 @@
  */
 
 import type { Duplex } from 'node:stream';
-import { type Client, type ClientOptions, DIAL_TIMEOUT_MS } from '../../../include/client.ts';
+import {
+  type AuthRequests,
+  type Client,
+  type ClientOptions,
+  DIAL_TIMEOUT_MS,
+  type MemberRequests,
+} from '../../../include/client.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import { type AsRequest, FrameType, LoginMethod } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
@@ -12,6 +18,7 @@ import { createSystemClock } from '../../base/clock.ts';
 import { parseMemberUrls } from '../../base/member-urls.ts';
 import { createRandom, generateSeed } from '../../base/random.ts';
 import { connect } from '../../client/connect.ts';
+import { authRequests } from '../../client/operations/auth.ts';
 import { memberRequests } from '../../client/operations/members.ts';
 import {
   type Credentials,
@@ -48,10 +55,12 @@ export type OwnNode = MemberCredentials & {
   readonly openOwn: () => Duplex;
 };
 
-/** The requests that a server makes about its own membership. */
-export type MembershipClient = Pick<Client, 'members' | 'addMember' | 'updateMember' | 'close'> & {
-  readonly clusterVersion: () => Promise<number>;
-};
+/** The requests that a server makes about its own membership, and to enable authentication. */
+export type MembershipClient = MemberRequests &
+  AuthRequests &
+  Pick<Client, 'close'> & {
+    readonly clusterVersion: () => Promise<number>;
+  };
 
 /** Makes a client that does not log in. @throws KvorumError BadEndpoint, BadCredentials */
 export function connectAsMember(options: ClientOptions, { tls }: MemberCredentials): Client {
@@ -132,12 +141,11 @@ function connectWith(
   const sendUnwrapped = createSendRequest(router, MEMBER_REQUEST_TIMEOUT_MS);
   const send: SendRequest = (how, shape, pick) =>
     sendUnwrapped(how, () => internalRequest(credentials, shape() as AsRequest['request']), pick);
-  const { members, addMember, updateMember } = memberRequests(send);
   const clusterVersion = async (): Promise<number> =>
     (await send({}, () => ({ type: FrameType.Status }), pickStatus)).clusterVersion;
   const close = async (): Promise<void> => {
     router.close();
     dialer.close();
   };
-  return { members, addMember, updateMember, clusterVersion, close };
+  return { ...memberRequests(send), ...authRequests(send), clusterVersion, close };
 }

@@ -5,25 +5,13 @@
  */
 
 import type { Member, MemberUpdate } from '../../../include/client.ts';
-import type { Log } from '../../../include/log.ts';
 import { MEMBER_URLS_VERSION, type NodeId } from '../../../include/node.ts';
 import type { ServerConfig } from '../../../include/server.ts';
 import { urlsOf } from '../../base/member-urls.ts';
 import { isAt } from '../../node/peers/roster.ts';
 import { distinctUrls, formatUrl, memberAddress } from '../urls.ts';
-import { connectToOwnNode, type MembershipClient, type OwnNode } from './member-client.ts';
-
-/** Delay before the next attempt, in milliseconds. */
-const RETRY_MS = 1_000;
-
-/** A member whose node has started. */
-export type RunningMember = {
-  readonly id: NodeId;
-  readonly node: OwnNode;
-  readonly log: Log;
-  /** Aborts when the node is about to stop. */
-  readonly stopped: AbortSignal;
-};
+import type { MembershipClient } from './member-client.ts';
+import { type RunningMember, repeatUntilDone } from './running-member.ts';
 
 /** The parts of a server's configuration that it publishes. */
 export type Attributes = Pick<
@@ -32,26 +20,10 @@ export type Attributes = Pick<
 >;
 
 /** Publishes the member's attributes if they need updating. Retries until done or stopped. */
-export async function publishAttributes(
-  attributes: Attributes,
-  { id, node, log, stopped }: RunningMember,
-): Promise<void> {
-  const client = connectToOwnNode(node);
-  stopped.addEventListener('abort', () => void client.close(), { once: true });
-  let failedCount = 0;
-  while (!stopped.aborted) {
-    try {
-      if (await tryPublish(attributes, id, client)) break;
-    } catch (cause) {
-      if (stopped.aborted) break;
-      failedCount += 1;
-      // The first attempt may fail while a member that has just joined receives its data.
-      const level = failedCount === 1 ? 'debug' : 'warn';
-      log[level]('not named', { reason: cause instanceof Error ? cause.message : String(cause) });
-    }
-    await new Promise<void>((resolve) => void setTimeout(resolve, RETRY_MS).unref());
-  }
-  await client.close();
+export function publishAttributes(attributes: Attributes, member: RunningMember): Promise<void> {
+  return repeatUntilDone(member, 'not named', (client) =>
+    tryPublish(attributes, member.id, client),
+  );
 }
 
 /** Updates what the member list can hold now. Returns whether nothing is left to publish. */

@@ -44,6 +44,7 @@ import {
 import { TLS_VERSIONS } from '../../../include/tls.ts';
 import { COLLECTOR_ADDRESS, SAMPLES_MAX } from '../../../include/tracing.ts';
 import { BCRYPT_COST, BCRYPT_COST_MAX, BCRYPT_COST_MIN } from '../../base/passwords/passwords.ts';
+import { REPLICAS_MAX } from '../../base/replica-names.ts';
 import { TOKEN_TTL_MS } from '../../node/identity/token-expiry.ts';
 import { REGISTRY_URL } from './registry-url.ts';
 import {
@@ -184,6 +185,13 @@ export const SETTINGS = {
     whenUnset: "the system's servers",
     isServeOnly: true,
     description: 'DNS server (address:port) to query for SRV discovery',
+  },
+  replicas: {
+    group: SettingGroup.Bootstrap,
+    type: integer(1, REPLICAS_MAX),
+    isServeOnly: true,
+    description:
+      'Number of pods in the StatefulSet of this node, whose listen host is NAME-ORDINAL.DOMAIN',
   },
 
   'force-new-cluster': {
@@ -466,6 +474,12 @@ export const SETTINGS = {
     description: 'Also accept plaintext connections, while a running cluster migrates to TLS',
   },
 
+  'root-password-file': {
+    group: SettingGroup.Auth,
+    type: FILE,
+    isServeOnly: true,
+    description: "Enable authentication if it is disabled, with root's password from this file",
+  },
   'auth-token': {
     group: SettingGroup.Auth,
     type: text('simple, or jwt with its options'),
