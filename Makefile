@@ -8,7 +8,7 @@
 #   make test-all            run the quick suite and all slow suites
 #   make test-slow           run all slow suites; make test-NAME runs one of: integration,
 #                            cluster, exhaustive, mutations, system, etcd, kubernetes, browser,
-#                            docs, packaging, upgrade, lifecycle, backup
+#                            docs, packaging, upgrade, lifecycle, backup, helm
 #   make cover               run the tests and report coverage per file
 #   make sim                 run the simulator; SEEDS=1000 sets the number of seeds, SEED=123
 #                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults

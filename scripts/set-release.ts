@@ -12,3 +12,7 @@ for (const name of ['packaging/compose/compose.yaml', 'docs/operate/containers.m
   const image = /\bkvorum:\d+\.\d+\.\d+[\w.-]*/g;
   writeFileSync(file, readFileSync(file, 'utf8').replace(image, `kvorum:${manifest.version}`));
 }
+
+const chart = new URL('../packaging/helm/kvorum/Chart.yaml', import.meta.url);
+const fields = /(?<=^(?:version|appVersion): ).*$/gm;
+writeFileSync(chart, readFileSync(chart, 'utf8').replace(fields, manifest.version));

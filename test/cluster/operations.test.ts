@@ -201,7 +201,7 @@ const pages = await Promise.all((await readdir(PAGES)).map(readPage));
 t.test('every code block has a known tag, and few are skipped', async (t) => {
   const blocks = pages.flatMap((page) => page.blocks);
   const executed = ['console', 'console stopped', 'console differing'];
-  const known = [...executed, 'sh', 'dockerfile', 'ini', 'yaml', 'json'];
+  const known = [...executed, 'sh', 'sh kubernetes', 'dockerfile', 'ini', 'yaml', 'json'];
   t.strictSame(
     blocks.map(({ kind }) => kind).filter((kind) => !known.includes(kind)),
     [],

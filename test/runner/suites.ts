@@ -13,6 +13,7 @@ export const QUICK = 'quick';
 const SLOW: Readonly<Record<string, readonly string[]>> = {
   mutations: ['sim/mutations'],
   packaging: ['packaging/*'],
+  helm: ['helm/*', 'server/bootstrap/replica'],
   exhaustive: [
     'sim/{fitness,scenarios,sim}',
     'fuzz/fuzz',

@@ -1,0 +1,124 @@
+/** A real kube-apiserver (conda-forge: kubernetes-server) on loopback, and requests to it. */
+
+import { spawn } from 'node:child_process';
+import { generateKeyPairSync } from 'node:crypto';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { Agent, request } from 'node:https';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Test } from 'tap';
+import { freePorts } from '../free-ports.ts';
+
+const TOKEN = 'let-me-in';
+
+/** A request to the API server. */
+export type Ask = <T>(
+  method: string,
+  path: string,
+  body?: object,
+) => Promise<{ status: number; body: T }>;
+
+/** A running API server. */
+export type ApiServer = {
+  readonly ask: Ask;
+  /** Opens a watch, which ends with the test. */
+  readonly watch: <Event>(path: string, onEvent: (event: Event) => void) => Promise<void>;
+  /** The path of a kubeconfig file for an administrator. */
+  readonly kubeconfig: string;
+};
+
+const agent = new Agent({ keepAlive: true, rejectUnauthorized: false });
+
+/** Starts a program that is killed when the test ends. */
+export function startComponent(
+  t: Test,
+  name: string,
+  flags: Readonly<Record<string, string | number>>,
+): void {
+  const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
+  const child = spawn(name, words, { stdio: 'ignore' });
+  const ended = once(child, 'close');
+  t.teardown(async () => {
+    child.kill('SIGKILL');
+    await ended;
+  });
+}
+
+/** Starts an API server on a cluster's client ports. Resolves when the default namespace exists. */
+export async function startApiServer(
+  t: Test,
+  endpoints: readonly string[],
+  moreFlags: Readonly<Record<string, string>> = {},
+): Promise<ApiServer> {
+  const directory = t.testdir({ 'tokens.csv': `${TOKEN},admin,admin,"system:masters"\n` });
+  const file = (name: string): string => join(directory, name);
+  const { privateKey, publicKey } = generateKeyPairSync('rsa', {
+    modulusLength: 2_048,
+    privateKeyEncoding: { type: 'pkcs1', format: 'pem' },
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+  });
+  writeFileSync(file('sa.key'), privateKey, { mode: 0o600 });
+  writeFileSync(file('sa.pub'), publicKey);
+  const [port = 0] = await freePorts(1);
+  const flags = {
+    'etcd-servers': endpoints.map((endpoint) => `http://${endpoint}`).join(),
+    'secure-port': port,
+    'bind-address': '127.0.0.1',
+    'cert-dir': file('certs'),
+    'service-account-key-file': file('sa.pub'),
+    'service-account-signing-key-file': file('sa.key'),
+    'service-account-issuer': 'https://kubernetes.default.svc',
+    'service-cluster-ip-range': '10.96.0.0/16',
+    'token-auth-file': file('tokens.csv'),
+  };
+  startComponent(t, 'kube-apiserver', { ...flags, ...moreFlags });
+  writeFileSync(file('kubeconfig'), JSON.stringify(kubeconfigOf(port)), { mode: 0o600 });
+  const ask: Ask = async (method, path, body) => {
+    const response = await open(port, method, path, body);
+    return { status: response.statusCode!, body: (await json(response)) as never };
+  };
+  const probe = () => ask('GET', '/api/v1/namespaces/default').catch(() => undefined);
+  while ((await probe())?.status !== 200) await sleep(100);
+  const watch: ApiServer['watch'] = async (path, onEvent) => {
+    const stream = await open(port, 'GET', path);
+    createInterface({ input: stream })
+      .on('line', (line) => onEvent(JSON.parse(line)))
+      .on('error', () => {});
+    t.teardown(() => stream.destroy());
+  };
+  return { ask, watch, kubeconfig: file('kubeconfig') };
+}
+
+function kubeconfigOf(port: number): object {
+  const cluster = { server: `https://127.0.0.1:${port}`, 'insecure-skip-tls-verify': true };
+  return {
+    apiVersion: 'v1',
+    kind: 'Config',
+    clusters: [{ name: 'test', cluster }],
+    users: [{ name: 'test', user: { token: TOKEN } }],
+    contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],
+    'current-context': 'test',
+  };
+}
+
+/** Sends a request. Resolves with the response before its body is read. */
+async function open(
+  port: number,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<IncomingMessage> {
+  const text = body === undefined ? '' : JSON.stringify(body);
+  const headers = {
+    authorization: `Bearer ${TOKEN}`,
+    'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
+    'content-length': Buffer.byteLength(text),
+  };
+  const sent = request({ host: '127.0.0.1', port, method, path, headers, agent }).end(text);
+  const [response] = await once(sent, 'response');
+  return response;
+}
