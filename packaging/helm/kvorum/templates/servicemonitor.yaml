@@ -7,8 +7,7 @@ metadata:
   labels:
     {{- merge (include "kvorum.labels" . | fromYaml) .Values.serviceMonitor.labels | toYaml | nindent 4 }}
 spec:
-  jobLabel: app.kubernetes.io/instance
-  # The headless Service also lists the pods that are not ready.
+  # The headless Service also lists the pods that are not ready. Its name becomes the `job` label.
   selector:
     matchLabels:
       {{- include "kvorum.releaseLabels" . | nindent 6 }}
