@@ -1,5 +1,6 @@
 /** The context and helpers that all parts of the benchmark share. */
 
+import type { Certificates } from './certificates.ts';
 import type { Cluster } from './cluster.ts';
 import type { Generator } from './generate.ts';
 import type { LoadJob, LoadResult } from './load.ts';
@@ -9,9 +10,9 @@ import type { SystemName } from './wires.ts';
 
 /**
  * A variation of the default cluster: kvorum with etcd gateways, TLS on all connections, an audit
- * log, or a single node with a gateway.
+ * log, a single node with a gateway, or a single node that requires client certificates.
  */
-export type Extra = 'gateways' | 'tls' | 'audit' | 'alone';
+export type Extra = 'gateways' | 'tls' | 'audit' | 'alone' | 'mtls';
 
 /** A run of the benchmark. */
 export type Bench = {
@@ -23,6 +24,8 @@ export type Bench = {
    * @param extra a variation of the default cluster
    */
   readonly startCluster: (system: SystemName, extra?: Extra) => Promise<Cluster>;
+  /** Returns the run's TLS certificates, which the first call creates. */
+  readonly certificates: () => Promise<Certificates>;
   /** Reserves `count` unused key numbers and returns the first. */
   readonly takeKeys: (count: number) => number;
   /** Kills a cluster and removes its data. */

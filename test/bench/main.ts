@@ -36,6 +36,7 @@ import { crowdTable, largeTable } from './scale-table.ts';
 import { measureScattered, type Scattered, scatteredTable } from './scattered.ts';
 import { measureSecured } from './secured.ts';
 import { measureShapes } from './shapes.ts';
+import type { System } from './system.ts';
 import {
   defragmentTable,
   eventsTable,
@@ -48,6 +49,7 @@ import {
   watchersTable,
 } from './table.ts';
 import { measureThroughput, type Throughput } from './throughput.ts';
+import { createMutualTls, measureTlsBurst } from './tls-burst.ts';
 import { measureWatchers } from './watchers.ts';
 import type { SystemName } from './wires.ts';
 
@@ -86,26 +88,18 @@ async function run(options: Options): Promise<void> {
   const bench: Bench = {
     options,
     generator,
+    certificates: async () => {
+      certificates ??= await makeCertificates(directory);
+      return certificates;
+    },
     takeKeys: (count) => {
       freshKey += count;
       return freshKey - count;
     },
     startCluster: async (name, extra) => {
-      if (extra === 'tls') certificates ??= await makeCertificates(directory);
-      const shown = extra === 'tls' ? certificates : undefined;
-      const etcd = options.etcds.find((each) => each.name === name);
-      const system =
-        etcd !== undefined
-          ? createEtcd(etcd, shown)
-          : createKvorum({
-              ...options,
-              name,
-              binary: name === 'baseline' ? options.baseline : options.binary,
-              hasGateways: extra === 'gateways' || extra === 'alone',
-              isAudited: extra === 'audit',
-              certificates: shown,
-            });
-      const cluster = await Cluster.create(system, directory, extra === 'alone' ? 1 : 3);
+      const system = await createSystem(bench, name, extra);
+      const nodeCount = extra === 'alone' || extra === 'mtls' ? 1 : 3;
+      const cluster = await Cluster.create(system, directory, nodeCount);
       running.add(cluster);
       cluster.startAll();
       await cluster.settled();
@@ -139,6 +133,22 @@ async function run(options: Options): Promise<void> {
   }
 }
 
+async function createSystem(bench: Bench, name: SystemName, extra?: Extra): Promise<System> {
+  const { options } = bench;
+  if (extra === 'mtls') return createMutualTls(name, options, await bench.certificates());
+  const certificates = extra === 'tls' ? await bench.certificates() : undefined;
+  const etcd = options.etcds.find((each) => each.name === name);
+  if (etcd !== undefined) return createEtcd(etcd, certificates);
+  return createKvorum({
+    ...options,
+    name,
+    binary: name === 'baseline' ? options.baseline : options.binary,
+    hasGateways: extra === 'gateways' || extra === 'alone',
+    isAudited: extra === 'audit',
+    certificates,
+  });
+}
+
 /** Measures and prints the selected parts. Returns the rows whose ratios can be checked. */
 async function measureAll(bench: Bench): Promise<Line[]> {
   const lines = await measureLines(bench);
@@ -159,6 +169,7 @@ async function measureLines(bench: Bench): Promise<Line[]> {
   }
   if (parts.has('shapes')) lines.push(...showThroughput(await measureShapes(bench)));
   if (parts.has('tls')) console.log(securedTable(await measureSecured(bench)));
+  if (parts.has('tls-burst')) console.log(await measureTlsBurst(bench));
   if (parts.has('watches')) {
     const cells = await measureWatchers(bench);
     console.log(watchersTable(cells));

@@ -12,6 +12,7 @@ export const PARTS = [
   'keepalives',
   'gets',
   'tls',
+  'tls-burst',
   'watches',
   'go-client',
   'grpc',

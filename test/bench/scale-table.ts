@@ -37,8 +37,16 @@ export function crowdTable(
   if (leases.size > 0) {
     const what = `${counted(manyLeasesCount)} leases end`;
     rows.push(...effectRows(leases, what, 'puts', (effect) => effect));
+    const perLease = (effect: Effect): number => extraCpuMicros(effect) / manyLeasesCount;
+    rows.push(pair('  server us/lease, estimated', leases, perLease, short));
   }
   return align(rows);
+}
+
+/** Estimates the servers' CPU time for an event, if a request costs as much as before. */
+function extraCpuMicros({ before, meanwhile, eventMs }: Effect): number {
+  const requestsMicros = (before.serverCpuMicros / before.answeredCount) * meanwhile.answeredCount;
+  return (meanwhile.serverCpuMicros - requestsMicros) * (eventMs / meanwhile.elapsedMs);
 }
 
 /** Formats the results of `large`. */
