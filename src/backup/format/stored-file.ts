@@ -32,7 +32,8 @@ export async function encodeFile(
   write: (piece: Uint8Array) => void,
 ): Promise<Pick<BackupFile, 'checksum' | 'isEncrypted'>> {
   async function* compressed(): AsyncIterable<Uint8Array> {
-    for await (const piece of content) yield gzipSync(piece, { level: 1, chunkSize: PIECE_BYTES });
+    // A larger `chunkSize` fragments the allocator's memory, by hundreds of MiB in a large backup.
+    for await (const piece of content) yield gzipSync(piece, { level: 1 });
   }
   const isEncrypted = recipients.length > 0;
   const stored = isEncrypted

@@ -19,6 +19,9 @@ import { END_BYTES, END_MARK, LONG_KEY, PAIR_HEADER_BYTES, SNAPSHOT_TABLES } fro
  */
 const VALUE_BYTES_MAX = Math.max(2 * REQUEST_BYTES_CEILING, SESSION_CACHE_BYTES_MAX) + 64 * 1024;
 
+/** Bytes of a chunk that are enough to complete most pairs that the previous chunk began. */
+const JOINED_BYTES = 2 * 1024;
+
 /**
  * Receives a pair. All buffers are views of a chunk.
  * @param content the key followed by the value
@@ -44,7 +47,22 @@ export class SnapshotPairs {
 
   /** Takes ownership of a chunk. @throws KvorumError FrameMalformed if the stream is corrupt */
   write(chunk: Buffer): void {
-    const bytes = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk]);
+    const rest = this.#rest;
+    let bytes = chunk;
+    if (rest.length > 0) {
+      // Copying every chunk to complete one pair would fragment the allocator's memory.
+      const isShort = rest.length < JOINED_BYTES;
+      const start = chunk.subarray(0, JOINED_BYTES);
+      const parsedBytes = isShort ? this.#parse(Buffer.concat([rest, start])) : 0;
+      if (parsedBytes > 0) bytes = chunk.subarray(parsedBytes - rest.length);
+      else bytes = Buffer.concat([rest, chunk]);
+    }
+    // Copy the rest, so that a few bytes do not retain a large chunk.
+    this.#rest = Buffer.from(bytes.subarray(this.#parse(bytes)));
+  }
+
+  /** Processes the complete items at the start of `bytes`, and returns their size. */
+  #parse(bytes: Buffer): number {
     let offset = 0;
     for (;;) {
       if (this.#isEnded && offset < bytes.length)
@@ -57,8 +75,7 @@ export class SnapshotPairs {
       offset += sizeBytes;
     }
     this.#checksum = crc32(bytes.subarray(0, offset), this.#checksum);
-    // Copy the rest, so that a few bytes do not retain a large chunk.
-    this.#rest = Buffer.from(bytes.subarray(offset));
+    return offset;
   }
 
   /** Checks that the stream is complete. @throws KvorumError FrameMalformed */
