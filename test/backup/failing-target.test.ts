@@ -92,6 +92,29 @@ for (const part of ['', '/changes/']) {
   });
 }
 
+const namesIn = (folder: string): string[] =>
+  [...s3.objects.keys()].filter((key) => key.includes(`/${folder}/`)).sort();
+
+t.test('`backup wait` outlasts the removal of the last changes file', async (t) => {
+  for (const value of ['first', 'last']) await client.put('removed', value).then(wait);
+  events.length = 0;
+  s3.objects.delete(namesIn('changes').at(-1)!);
+  await wait();
+  t.match(events.join(), /backup target failed.*files were removed/);
+  t.strictSame(await restored(), await stateOf(client));
+});
+
+t.test('a lost snapshot is reported and replaced, even if an older one suffices', async (t) => {
+  const newest = namesIn('snapshots').at(-1)!;
+  const older = newest.replace(/-t(\d+)-/, (_, timeMs) => `-t${timeMs - 1}-`);
+  events.length = 0;
+  s3.objects.set(older, s3.objects.get(newest)!);
+  s3.objects.delete(newest);
+  await until(() => namesIn('snapshots').at(-1) !== older);
+  await wait();
+  t.match(events.join(), /backup target failed.*files were removed/);
+});
+
 t.test('a target that hangs blocks no write, holds no log, and leaves a known gap', async (t) => {
   const ranges = async () => JSON.parse(await operator.succeed('backup list -w json'))[0].ranges;
   const before = await ranges();

@@ -50,9 +50,9 @@ t.test('a first snapshot counts as a backup only once a restore can find it', as
 t.test('after a loss of files, the head still names the newest one', async (t) => {
   const { target, writer, added } = await addFile(t.testdir(), Buffer.from('snapshot'));
   await writer.saveHead(0);
-  t.ok(await writer.hasChainStart());
+  t.ok(await writer.hasChainEnds());
   await target.remove(added.name);
-  t.notOk(await writer.hasChainStart());
+  t.notOk(await writer.hasChainEnds());
   await writer.refresh();
   await writer.saveHead(0);
   t.equal(writer.publishedChain, undefined);

@@ -82,6 +82,12 @@ export function countExpired(
   return Math.max(0, byAge, snapshots.length - keepCount);
 }
 
+/** Whether neither the snapshot nor the end of a chain is older than those of an earlier one. */
+function isAsRecent(chain: Chain | undefined, earlier: Chain): boolean {
+  if (chain === undefined) return false;
+  return byIndex(chain.snapshot, earlier.snapshot) >= 0 && chain.end.index >= earlier.end.index;
+}
+
 /** The writer of one timeline. All methods fail with BackupError, and can then be repeated. */
 export class TimelineWriter {
   readonly id: string;
@@ -91,6 +97,7 @@ export class TimelineWriter {
   #head: Head;
   /** Whether the stored head names a chain. Restores ignore a timeline without such a head. */
   #isPublished: boolean;
+  #hasLostFiles = false;
   #snapshots: BackupFile[] = [];
   /** The changes from the newest snapshot on. */
   #changes: BackupFile[] = [];
@@ -119,19 +126,29 @@ export class TimelineWriter {
       const snapshots = await listFiles(this.#target, this.id, 'snapshots');
       this.#changes = await listFiles(this.#target, this.id, 'changes', snapshots.at(-1)?.index);
       this.#snapshots = snapshots;
+      const before = this.chain;
       this.#follow();
+      if (before !== undefined && !isAsRecent(this.chain, before)) this.#hasLostFiles = true;
       // If the target was emptied, the head is gone too.
       if (this.chain === undefined) this.#isPublished = false;
     });
   }
 
+  /** Returns whether a listing has missed files of the chain since the last call. */
+  takeLoss(): boolean {
+    const hasLostFiles = this.#hasLostFiles;
+    this.#hasLostFiles = false;
+    return hasLostFiles;
+  }
+
   /**
-   * Returns whether the chain's snapshot and first changes still exist. This is much cheaper than a
-   * listing, and notices an emptied target and an expiry rule that removes the oldest files.
+   * Returns whether the chain's snapshot and its first and last changes still exist. This is much
+   * cheaper than a listing, and notices an emptied target, an expiry rule and a lost last upload.
    */
-  hasChainStart(): Promise<boolean> {
+  hasChainEnds(): Promise<boolean> {
     return this.#serialize(async () => {
-      for (const file of [this.chain?.snapshot, this.chain?.changes[0]]) {
+      const { chain } = this;
+      for (const file of new Set([chain?.snapshot, chain?.changes[0], chain?.end])) {
         if (file !== undefined && !(await this.#target.has(file.name))) return false;
       }
       return true;
@@ -150,6 +167,8 @@ export class TimelineWriter {
       } catch (cause) {
         if (!(cause instanceof BackupError && cause.fileFault === 'corrupt')) throw cause;
         await this.#target.remove(tip.name);
+        // The next listing must not count this removal as a loss.
+        this.chain = undefined;
       }
     }
   }

@@ -4,7 +4,8 @@
  *   collect     reads applied entries from the node into a bounded queue of files
  *   changes     uploads those files in order, keeps the timeline's head current, and checks that
  *               the stored files still exist
- *   snapshots   takes one on schedule, or when the newest does not connect to the changes
+ *   snapshots   takes one on schedule, after a loss of files, or when the newest does not connect
+ *               to the changes
  *
  * A failed step is reported and repeated. The node never waits for any of this. A deposed leader
  * may still upload, which is harmless: it has only committed entries, and files have unique names.
@@ -112,6 +113,8 @@ class Uploader {
   #isCollecting = true;
   /** The index of a snapshot that waits for the changes before it. */
   #awaitedIndex = 0;
+  /** Whether files were lost since the last snapshot was stored. */
+  #needsSnapshot = false;
   #currentMs: number;
   #headSavedMs = Number.NEGATIVE_INFINITY;
   /** Whether a file was uploaded since the head was saved. */
@@ -201,16 +204,16 @@ class Uploader {
     const isFailing = this.#retries.isFailing('changes');
     if (!isFailing && nowMs < this.#nextCheckMs) return;
     // A target that has failed may have come back with other content.
-    if (isFailing || nowMs - this.#refreshedMs >= REFRESH_MS || !(await writer.hasChainStart())) {
-      const reachedIndex = writer.chain?.end.index ?? 0;
+    if (isFailing || nowMs - this.#refreshedMs >= REFRESH_MS || !(await writer.hasChainEnds())) {
       await writer.refresh();
       this.#refreshedMs = nowMs;
-      if ((writer.chain?.end.index ?? 0) < reachedIndex) {
-        this.#currentMs = writer.chain?.end.timeMs ?? 0;
-        this.#report();
-        const what = `files were removed from ${target.url}/${writer.id}`;
-        throw new BackupError(`${what}; a new snapshot follows, but find out what removed them`);
-      }
+    }
+    if (writer.takeLoss()) {
+      this.#needsSnapshot = true;
+      this.#currentMs = writer.chain?.end.timeMs ?? 0;
+      this.#report();
+      const what = `files were removed from ${target.url}/${writer.id}`;
+      throw new BackupError(`${what}; a new snapshot follows, but find out what removed them`);
     }
     this.#checkedMs = wallMs;
     this.#nextCheckMs = nowMs + Math.min(config.intervalMs, BACKUP_CHECK_MS_MAX);
@@ -220,7 +223,8 @@ class Uploader {
     const { clock, config, stop } = this.#options;
     while (!stop.aborted) {
       const ageMs = clock.wallMs() - (this.#opened.writer.chain?.snapshot.timeMs ?? 0);
-      const isDue = !this.#isRestorable || ageMs >= config.snapshotIntervalMs;
+      const isDue =
+        this.#needsSnapshot || !this.#isRestorable || ageMs >= config.snapshotIntervalMs;
       if (isDue && !this.#retries.isFailing('changes')) await this.#uploadSnapshot();
       await sleep(POLL_MS);
     }
@@ -239,6 +243,7 @@ class Uploader {
       if (stop.aborted) return;
       await this.#retries.run('snapshots', async () => {
         await writer.add(file, body);
+        this.#needsSnapshot = false;
         await writer.saveHead(this.#advance());
         log.info('backup snapshot stored', { revision: file.revision, bytes: file.sizeBytes });
       });
