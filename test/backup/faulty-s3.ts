@@ -28,6 +28,8 @@ export class FaultyS3 {
   /** The parts of the multipart uploads in progress, by upload id. */
   readonly uploads: Map<string, Buffer[]> = new Map();
   fault: Fault | undefined;
+  /** Whether the response that completes a multipart upload has a `Location`. */
+  sendsLocation = true;
   readonly #server: Server = createServer((request, response) => {
     buffer(request).then(
       (body) => {
@@ -74,7 +76,8 @@ export class FaultyS3 {
       else this.uploads.delete(id);
       if (method !== 'POST') return response.writeHead(method === 'PUT' ? 200 : 204).end();
       this.objects.set(key, Buffer.concat(parts));
-      return response.end(xml('CompleteMultipartUploadResult', xml('Location', key) + ETAG));
+      const location = this.sendsLocation ? xml('Location', key) : '';
+      return response.end(xml('CompleteMultipartUploadResult', location + ETAG));
     }
     if (method === 'PUT') this.objects.set(key, body);
     if (method === 'DELETE') this.objects.delete(key);

@@ -1,11 +1,14 @@
 /** The S3 target against a server that hangs, is slow, full or busy, or is not S3 at all. */
 
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import t from 'tap';
+import { EMPTY_HEAD } from '../../src/backup/format/head.ts';
+import { checksumOf, nameFile } from '../../src/backup/format/names.ts';
 import { parseLocation } from '../../src/backup/target/location.ts';
 import { openTarget } from '../../src/backup/target/open-target.ts';
 import { bodyOf, type Patience, readAll } from '../../src/backup/target/target.ts';
+import { TimelineWriter } from '../../src/backup/upload/timeline-writer.ts';
 import { FaultyS3, FULL, HANG, reject } from './faulty-s3.ts';
 
 const s3 = new FaultyS3();
@@ -13,6 +16,7 @@ const location = parseLocation('url', await s3.listen());
 t.teardown(() => s3.close());
 t.afterEach(() => {
   s3.fault = undefined;
+  s3.sendsLocation = true;
 });
 
 async function open(patience: Partial<Patience>) {
@@ -76,6 +80,22 @@ t.test('a full server is named, and an upload in parts is aborted', async (t) =>
   s3.fault = undefined;
   await target.put('a', large);
   t.equal(s3.objects.get('a')?.length, large.sizeBytes);
+});
+
+t.test('an upload in parts needs no Location if the file can be read back', async (t) => {
+  const writer = new TimelineWriter(target, 't', EMPTY_HEAD);
+  const checksum = checksumOf(createHash('sha256').update(large.read(0, large.sizeBytes)));
+  const facts = { index: 1, firstIndex: 0, revision: 1, timeMs: 1, fingerprint: 0, checksum };
+  const file = nameFile('t', { ...facts, isStart: false, isEncrypted: false }, large.sizeBytes);
+  s3.fault = ({ method, url = '' }, response) =>
+    method === 'POST' &&
+    url.includes('uploadId') &&
+    response.end('<CompleteMultipartUploadResult></CompleteMultipartUploadResult>');
+  await t.rejects(writer.add(file, large), /is missing/);
+  s3.fault = undefined;
+  s3.sendsLocation = false;
+  await writer.add(file, large);
+  t.equal(writer.chain?.snapshot, file);
 });
 
 t.test('a busy server is named, or asked again', async (t) => {

@@ -3,7 +3,9 @@
  * response, and errors with a remedy.
  *
  * The library gets fixed keys and no credentials provider, and it follows no redirect. It therefore
- * contacts only the configured server, and never an instance metadata service.
+ * never contacts an instance metadata service. It uses the configured server, except that it
+ * replaces `s3.amazonaws.com` and `s3.cn-north-1.amazonaws.com.cn` with the AWS host of the
+ * configured region.
  */
 
 import * as http from 'node:http';

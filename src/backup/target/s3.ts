@@ -14,6 +14,8 @@ const PART_BYTES = 8 * 1024 * 1024;
 const PARTS_MAX = 10_000;
 const PAGE_KEYS_MAX = 1_000;
 
+const NO_LOCATION = 'BUG: failed to parse server response';
+
 /** A target under a prefix of an existing bucket. */
 export class S3Target implements Target {
   readonly url: string;
@@ -123,7 +125,7 @@ export class S3Target implements Target {
         parts.push(await session.call(what, (client) => client.uploadPart(part, bytes)));
       }
       await session.call(what, (client) =>
-        client.completeMultipartUpload(bucketName, objectName, id, parts),
+        client.completeMultipartUpload(bucketName, objectName, id, parts).catch(allowNoLocation),
       );
     } catch (cause) {
       // The server charges for the parts until the upload is aborted.
@@ -135,6 +137,14 @@ export class S3Target implements Target {
       throw cause;
     }
   }
+}
+
+/**
+ * Ignores the library's error for a `CompleteMultipartUploadResult` that has no `Location`.
+ * Only snapshots and changes are large enough for parts, and `TimelineWriter.add` reads those back.
+ */
+function allowNoLocation(cause: unknown): void {
+  if (!(cause instanceof Error && cause.message === NO_LOCATION)) throw cause;
 }
 
 /** Waits for a call, and returns false instead of failing if its file does not exist. */
