@@ -81,6 +81,8 @@ const open = (url: string, environment = aws) =>
   openTarget({ location: parseLocation('url', url), credentialsFile: undefined }, environment);
 const bucket = await open('s3://backups');
 t.teardown(() => bucket.close());
+const keys = { accessKey: aws.AWS_ACCESS_KEY_ID, secretKey: aws.AWS_SECRET_ACCESS_KEY };
+const admin = new Minio.Client({ endPoint: '127.0.0.1', port, useSSL: false, ...keys });
 
 const [key, otherKey] = ['key', 'other-key'].map((name) => {
   execFileSync('age-keygen', ['-o', join(home, name)], { stdio: 'ignore' });
@@ -123,8 +125,6 @@ async function historyOf(client: Client) {
 
 t.test('the S3 target names its errors, and stores a large file in parts', async (t) => {
   await t.rejects(bucket.list(''), /cannot list s3:\/\/backups\/: HTTP 404: NoSuchBucket.*create/);
-  const keys = { accessKey: aws.AWS_ACCESS_KEY_ID, secretKey: aws.AWS_SECRET_ACCESS_KEY };
-  const admin = new Minio.Client({ endPoint: '127.0.0.1', port, useSSL: false, ...keys });
   await admin.makeBucket('backups');
   const plain = await open(`s3://backups?endpoint=${origin}`);
   t.teardown(() => plain.close());
@@ -145,6 +145,20 @@ t.test('the S3 target names its errors, and stores a large file in parts', async
   const distrustful = await open(target, { ...aws, AWS_CA_BUNDLE: '' });
   await t.rejects(distrustful.list(''), /certificate.*set AWS_CA_BUNDLE/);
   distrustful.close();
+});
+
+t.test('a listing of more than 1,000 files is complete', async (t) => {
+  const names = Array.from({ length: 1_010 }, (_, n) => String(n).padStart(4, '0'));
+  fs.mkdirSync(join(home, 'many'));
+  for (const name of names) fs.writeFileSync(join(home, 'many', name), '');
+  // MinIO unpacks the archive, which saves a request per file.
+  const archive = execFileSync('tar', ['-c', ...names.map((name) => `many/${name}`)], {
+    cwd: home,
+  });
+  const unpack = { 'X-Amz-Meta-Snowball-Auto-Extract': 'true' };
+  await admin.putObject('backups', 'many.tar', archive, archive.length, unpack);
+  const listed = await bucket.list('many/', '0004');
+  t.equal(listed.map(({ name }) => name).join(), names.slice(5).join());
 });
 
 t.test('no revision is lost when the leader and the S3 server are killed', async (t) => {
