@@ -212,6 +212,7 @@ dist: $(BINARY) $(ARM64_BINARY)
 	cd '$(DIST_DIR)' && sha256sum kvorum[-_]$(version)[-_]* >SHA256SUMS
 
 image: $(BINARY) $(ARM64_BINARY)
+	@test "$$(uname -m)" = x86_64 || { echo 'make image needs a Linux x64 host' >&2; exit 1; }
 	node scripts/image.ts $(if $(FAST),--fast) '$(IMAGE_DIR)' '$(BINARY)' '$(ARM64_BINARY)'
 
 clean:
