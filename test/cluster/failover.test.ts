@@ -39,7 +39,10 @@ t.test('a follower that needs compacted entries receives a snapshot', async (t) 
   const away = (leader + 1) % 3;
   const client = cluster.client([leader]);
   // No event reports that the log was trimmed. If the follower returns before that, try again.
+  let attempts = 0;
   do {
+    attempts += 1;
+    if (attempts > 10) throw new Error('the follower received no snapshot in 10 attempts');
     await client.put('before', 'v');
     await cluster.kill(away);
     for (let i = 0; i < 300; i += 1) await client.put(`k${i % 30}`, `v${i}`);

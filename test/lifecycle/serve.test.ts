@@ -44,11 +44,10 @@ async function found(cluster: Deployment, program: string): Promise<void> {
         while ((await client.status({ endpoint })).clusterVersion <= 1) await pause();
       }
       if (!hasAuth) return;
-      for (const { user, password } of [ROOT_USER, GUEST_USER]) {
-        // Every start of a member verifies both hashes, and `addUser` would use the default cost.
-        const passwordHash = await client.hashPassword(password, BCRYPT_COST_MIN);
-        await client.changeAuth({ action: AuthAction.UserAdd, user, passwordHash });
-      }
+      await client.addUser(GUEST_USER.user, { password: GUEST_USER.password });
+      // Every start of a member verifies both hashes, so the second has the minimum cost.
+      const passwordHash = await client.hashPassword(ROOT_USER.password, BCRYPT_COST_MIN);
+      await client.changeAuth({ action: AuthAction.UserAdd, user: ROOT_USER.user, passwordHash });
       await client.grantRole(ROOT_USER.user, 'root');
       await client.enableAuth();
     },

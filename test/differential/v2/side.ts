@@ -29,7 +29,7 @@ export type V2Watching = {
 };
 
 /** Milliseconds that a server may take to answer. */
-const ANSWER_MS = 3_000;
+const ANSWER_MS = 30_000;
 
 /** Headers that say how a connection goes on, or when it was. */
 const PASSING = ['date', 'connection', 'keep-alive', 'content-length'];
