@@ -5,7 +5,7 @@ import { TRIAL_MUTATIONS } from '../../src/sim/faults/trials.ts';
 import { runSeed, SimFailure } from '../../src/sim/run.ts';
 import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
 import { MEMBERSHIP_MUTATIONS, MEMBERSHIP_SCENARIO } from './membership-mutations.ts';
-import { MUTATIONS } from './mutations.ts';
+import { MUTATION_SCENARIOS, MUTATIONS } from './mutations.ts';
 import { V2_MUTATIONS } from './v2-mutations.ts';
 
 /** Each mutation must be caught within this many seeds. */
@@ -32,7 +32,9 @@ export async function findCatchingSeed(
     MEMBERSHIP_MUTATIONS.get(name) ??
     staged?.mutationHooks;
   if (mutationHooks === undefined) throw new Error(`no deliberate fault is called ${name}`);
-  const scenario = MEMBERSHIP_MUTATIONS.has(name) ? MEMBERSHIP_SCENARIO : staged?.scenario;
+  const scenario = MEMBERSHIP_MUTATIONS.has(name)
+    ? MEMBERSHIP_SCENARIO
+    : (MUTATION_SCENARIOS.get(name) ?? staged?.scenario);
   const how = scenario === undefined ? {} : { scenario };
   for (const seed of seeds) {
     try {

@@ -18,6 +18,7 @@ import { quorumValue } from '../../src/node/raft/quorum.ts';
 import type { Raft } from '../../src/node/raft/raft.ts';
 import { confirmReadRound } from '../../src/node/raft/read-index.ts';
 import type { MutationHooks } from '../../src/sim/cluster/sim-node.ts';
+import type { Scenario } from '../../src/sim/plan.ts';
 
 /** The smallest possible key. */
 const SMALLEST = Buffer.of(0);
@@ -350,3 +351,32 @@ function halved(lease: Lease): Lease {
 function halvedIfAny(lease: Lease | undefined): Lease | undefined {
   return lease === undefined ? undefined : halved(lease);
 }
+
+/** Crashes during slow elections, so that a voter restarts between two requests for its vote. */
+const CONTESTED_ELECTIONS: Scenario = {
+  plan: {
+    nodeCount: 3,
+    spareCount: 0,
+    changePauseMs: undefined,
+    clientCount: 1,
+    faultPauseMs: 200,
+    heartbeatMs: 50,
+    electionMs: 400,
+    diskMs: 0.05,
+    networkProfile: {
+      latencyMs: 40,
+      jitterMs: 80,
+      isFrameWise: false,
+      lostPermille: 0,
+      duplicatedPermille: 0,
+      sendBufferBytes: 64_000,
+    },
+  },
+  load: { workers: 1, watchers: 1, leaseHolders: 0, paddingBytes: 0 },
+  faults: ['ambush', 'power failure of all'],
+};
+
+/** The scenarios of those mutations that random runs rarely expose. */
+export const MUTATION_SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
+  ['a member forgets its term and vote on restart', CONTESTED_ELECTIONS],
+]);
