@@ -47,8 +47,13 @@ export type ServerConfig = ServerTuning &
     readonly etcdImport?: { readonly token: string; readonly walDir?: string | undefined };
     /** Whether the member follows its cluster to the new id that a snapshot restore gives it. */
     readonly followsRestore: boolean;
-    /** If set, the member continues alone, and adds `bumpRevision` to its revision. */
-    readonly forceNewCluster?: { readonly bumpRevision: number } | undefined;
+    /**
+     * If set, the member continues alone, and adds `bumpRevision` to its revision. A replica does
+     * so only once per `token`.
+     */
+    readonly forceNewCluster?:
+      | { readonly bumpRevision: number; readonly token?: string }
+      | undefined;
     /** If true, writes are acknowledged without fsync, and a power failure loses them. */
     readonly skipsFsync?: boolean;
     /** If set, the server enables authentication, with the password in this file for root. */

@@ -9,6 +9,7 @@
 import type { ReplicaBootstrap } from '../../include/server.ts';
 import { isAt } from '../node/peers/roster.ts';
 import { enableAuth, type RootLogin } from './bootstrap/enable-auth.ts';
+import { isForceTokenUsed, recordForceToken } from './bootstrap/force-tokens.ts';
 import type { MembershipClient } from './bootstrap/member-client.ts';
 import { readReplicaState, recordRemoval, writeReplicaState } from './bootstrap/replica-state.ts';
 import { repeatUntilDone } from './bootstrap/running-member.ts';
@@ -36,6 +37,7 @@ export async function startReplica<Server>(
   };
   const start = { ...given, onFatal };
   try {
+    start.config = await forceOnce(start);
     if (readReplicaState(dataDir) === undefined) {
       await finishFounding(start, bootstrap);
       writeReplicaState(dataDir, 'member');
@@ -47,10 +49,32 @@ export async function startReplica<Server>(
   }
 }
 
+/**
+ * Runs a force that has a token, unless the token was used. The node opens no port meanwhile, so no
+ * member can be added before the token is recorded. Returns the configuration to continue with.
+ */
+async function forceOnce(start: NodeStart): Promise<NodeStart['config']> {
+  const { dataDir, forceNewCluster } = start.config;
+  const token = forceNewCluster?.token;
+  if (token === undefined) return start.config;
+  if (isForceTokenUsed(dataDir, token)) {
+    start.log.warn('new cluster not forced again', { token, remedy: 'use a new token to force' });
+  } else {
+    await (await openWithoutPorts(start)).stop({ handsOver: false });
+    recordForceToken(dataDir, token);
+  }
+  return { ...start.config, forceNewCluster: undefined };
+}
+
+function openWithoutPorts(start: NodeStart): ReturnType<typeof openNode> {
+  const config = { ...start.config, listenPeerUrls: [], backup: undefined };
+  return openNode({ ...start, config, logTail: undefined }, {});
+}
+
 async function finishFounding(start: NodeStart, { replicas }: ReplicaBootstrap): Promise<void> {
   const { identity, secret, log, rootLogin } = start;
-  const config = { ...start.config, listenPeerUrls: [], backup: undefined };
-  const node = await openNode({ ...start, config, logTail: undefined }, {});
+  const config = { ...start.config, listenPeerUrls: [] };
+  const node = await openWithoutPorts(start);
   const stopping = new AbortController();
   try {
     // A directory that was used without `--replicas` may belong to a cluster that needs its peers.

@@ -82,6 +82,12 @@ t.test('without TLS and authentication there are no Secrets', async (t) => {
   t.equal(objects['PodDisruptionBudget/db-kvorum'].spec.maxUnavailable, 1);
 });
 
+t.test('a force has a token, and an upgrade waits for DNS caches', async (t) => {
+  const objects = render(OWN_TLS, 'forceNewCluster=db-kvorum-0');
+  t.match(settingsOf(objects), { 'force-new-cluster': 'true', 'force-token': /^revision-1-\d+$/ });
+  t.equal(objects['StatefulSet/db-kvorum'].spec.minReadySeconds, 30);
+});
+
 t.test('unknown and contradictory values are rejected', async (t) => {
   for (const [values, message] of [
     ['replica=5', 'replica'],

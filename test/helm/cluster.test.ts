@@ -77,7 +77,7 @@ async function startKubernetes(t: Test) {
   mkdirSync(home);
   symlinkSync(join(PROJECT, 'packaging'), join(home, 'packaging'));
   // The page's values end in `config`. Cheaper logins save CPU time.
-  const values = `${/^```yaml\n(.*?)```/ms.exec(PAGE)![1]}  bcrypt-cost: 4\n`;
+  const values = `${/^```yaml\n(.*?)```/ms.exec(PAGE)![1]}  bcrypt-cost: 4\nminReadySeconds: 0\n`;
   writeFileSync(join(home, 'values.yaml'), values);
   const stage = new Stage(kubelet, home, api.kubeconfig);
   for (const kind of ['servicemonitors.monitoring.coreos.com', 'certificates.cert-manager.io']) {
@@ -144,8 +144,13 @@ class Stage {
     await this.until(`${count} ready pods`, () => kubelet.pods.size === count && isReady());
     const before = writer?.acknowledged.length ?? 0;
     await this.until('a write', () => writer === undefined || writer.acknowledged.length > before);
-    const lines = (await this.exec('kvorum-0', 'member list')).trim().split('\n');
-    return lines.map((line) => line.split(', ')).map(([id, , name]) => `${id} ${name}`);
+    let rows: string[][] = [];
+    await this.until('a name for each member', async () => {
+      const lines = (await this.exec('kvorum-0', 'member list')).trim().split('\n');
+      rows = lines.map((line) => line.split(', '));
+      return rows.every(([, , name]) => name !== '');
+    });
+    return rows.map(([id, , name]) => `${id} ${name}`);
   }
 
   /** Returns the acknowledged keys that a pod lacks. */

@@ -93,6 +93,9 @@ resources:
 # How long a pod may take to join, restore or recover before it is restarted.
 startupTimeoutSeconds: 3600
 
+# How long an upgrade waits after a pod is ready, so that DNS caches drop its old address.
+minReadySeconds: 30
+
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChangedMembersReply, Client, Member, MemberChange } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { ordinalIn, type ReplicaName, replicaHosts } from '../../base/replica-names.ts';
+import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
 /** How often, and at which interval, a change is tried while another one is in progress. */
@@ -35,18 +36,52 @@ export function planScale(
 }
 
 /**
+ * Checks that each voter that stays responds. A StatefulSet restarts a pod for an upgrade even if
+ * another pod is down, which can lose the quorum.
+ *
+ * @throws CommandError (as rejection)
+ */
+export async function checkVoters(
+  client: { readonly status: (options: { endpoint: string }) => Promise<unknown> },
+  members: readonly Pick<Member, 'address' | 'port' | 'isLearner'>[],
+  { name, count }: Scale,
+): Promise<void> {
+  const probes = members
+    .filter(({ address, isLearner }) => !isLearner && (ordinalIn(name, address) ?? 0) < count)
+    .map(async ({ address, port }) => {
+      const endpoint = formatEndpoint(address, port);
+      try {
+        await client.status({ endpoint });
+        return [];
+      } catch (cause) {
+        if (!(cause instanceof KvorumError)) throw cause;
+        return [`the voter at ${endpoint} does not respond (${cause.message})`];
+      }
+    });
+  const failures = (await Promise.all(probes)).flat();
+  if (failures.length === 0) return;
+  const remedy =
+    'restarting another pod could lose the quorum, so repair this first, or keep the number ' +
+    "of replicas and skip the check with Helm's --no-hooks";
+  throw new CommandError(ExitCode.Error, `${failures.join('; ')}: ${remedy}`);
+}
+
+/**
  * Adds and removes members until they match. The leader's safety checks apply to each change.
+ * Fails first, even if no change is due, if a voter that stays is down.
  *
  * @param onChanged receives the reply to each change, and the ids that it removed
  * @throws CommandError, KvorumError (as rejection)
  */
 export async function scaleMembers(
-  client: Pick<Client, 'members' | 'changeMembers'>,
+  client: Pick<Client, 'members' | 'changeMembers' | 'status'>,
   scale: Scale,
   onChanged: (reply: ChangedMembersReply, removed: readonly number[]) => void,
 ): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
-    const changes = planScale((await client.members()).members, scale);
+    const { members } = await client.members();
+    const changes = planScale(members, scale);
+    if (attempt === 1) await checkVoters(client, members, scale);
     if (changes.length === 0) return;
     try {
       const removed = changes.flatMap((change) => ('remove' in change ? change.remove : []));

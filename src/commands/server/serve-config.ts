@@ -99,7 +99,13 @@ export function readForceNewCluster({
     const given = `${label('bump-revision')} and ${label('mark-compacted')}`;
     rejectArguments(`${given} require ${label('force-new-cluster')}`);
   }
-  return isForced ? { bumpRevision } : undefined;
+  const token = get('force-token');
+  if (token === undefined) return isForced ? { bumpRevision } : undefined;
+  if (!isForced || get('replicas') === undefined) {
+    const needed = `${label('force-new-cluster')} and ${label('replicas')}`;
+    rejectArguments(`${label('force-token')} requires ${needed}`);
+  }
+  return { bumpRevision, token };
 }
 
 /** An invalid bump has the exit code of wrong arguments, as it has in `snapshot restore`. */

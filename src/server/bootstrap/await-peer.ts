@@ -41,10 +41,16 @@ export type VacantPort = {
   readonly close: () => Promise<void>;
 };
 
-/** Opens the ports. @throws KvorumError BadEndpoint, BadCredentials (as rejection) */
+/**
+ * Opens the ports.
+ *
+ * @param probeResponse the error with which the server responds to another replica's probe
+ * @throws KvorumError BadEndpoint, BadCredentials (as rejection)
+ */
 export async function openVacantPort(
   listeners: readonly (MemberAddress & Partial<PeerListener>)[],
   settings: TlsNodeSettings | undefined,
+  probeResponse: ErrorCode = ErrorCode.MemberNotFound,
 ): Promise<VacantPort> {
   const clock = createSystemClock();
   const flushQueue = new FlushQueue(clock);
@@ -69,7 +75,7 @@ export async function openVacantPort(
           const hello = readHello(type, buffer, start, end);
           checkTlsRole(hello, accepted, { tls });
           if (hello.role === ConnectionRole.Member && hello.nodeId === NO_NODE) {
-            throw new KvorumError(ErrorCode.MemberNotFound);
+            throw new KvorumError(probeResponse);
           }
           connection.close();
           if (hello.role === ConnectionRole.Peer && hello.targetId !== NO_NODE) onPeer(hello);

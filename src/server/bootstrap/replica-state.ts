@@ -3,11 +3,14 @@
  *
  *   member    it has joined its cluster, or has finished founding it
  *   removed   its member was removed; the data stays until the replica is a member again
+ *
+ * While that data is being moved aside, a second line names the target: `moving set-aside-TIME`.
  */
 
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
+import { createSystemClock } from '../../base/clock.ts';
 import { lockDirectory } from '../../node/disk/directory-lock.ts';
 import {
   makeDirectory,
@@ -15,13 +18,15 @@ import {
   unusableFault,
   writeFileAtomically,
 } from '../../node/start/directory-files.ts';
+import { asideName } from '../../node/start/incarnation-file.ts';
 
 /** The content of the file. */
 export type ReplicaState = 'member' | 'removed';
 
 const NAME = 'replica';
+const REMOVED_PATTERN = /^removed\n(?:moving (set-aside-[0-9TZ-]+)\n)?$/;
 
-/** What a member leaves in its directory. Anything else there is not deleted. */
+/** What a member leaves in its directory. Anything else there is not moved. */
 const MEMBER_FILES = [
   'identity',
   'incarnation',
@@ -34,11 +39,11 @@ const MEMBER_FILES = [
   'store.incoming',
 ];
 
-/** Returns undefined if there is no file. Data is never deleted because of a corrupt one. */
+/** Returns undefined if there is no file. Data is never moved because of a corrupt one. */
 export function readReplicaState(dataDir: string): ReplicaState | undefined {
   const path = join(dataDir, NAME);
   if (!existsSync(path)) return undefined;
-  return readFileSync(path, 'utf8') === 'removed\n' ? 'removed' : 'member';
+  return REMOVED_PATTERN.test(readFileSync(path, 'utf8')) ? 'removed' : 'member';
 }
 
 /** Writes the file. @throws NodeFault DirectoryUnusable */
@@ -58,20 +63,38 @@ export function recordRemoval(dataDir: string, cause: unknown): void {
 }
 
 /**
- * Deletes a removed member's data, and then the file, so that a crash in between repeats it.
+ * Moves a removed member's data aside, and then deletes the file, so that the next start finishes
+ * the move after a crash.
  *
- * @throws NodeFault DirectoryLocked (as rejection)
+ * @returns where the data is now, or undefined if there was none
+ * @throws NodeFault DirectoryLocked, DirectoryUnusable (as rejection)
  */
-export async function resetReplica(dataDir: string): Promise<void> {
+export async function resetReplica(dataDir: string): Promise<string | undefined> {
   const state = readReplicaState(dataDir);
-  if (state === undefined) return;
+  if (state === undefined) return undefined;
   const lock = await lockDirectory(dataDir);
   try {
-    for (const name of state === 'removed' ? [...MEMBER_FILES, NAME] : [NAME]) {
-      rmSync(join(dataDir, name), { recursive: true, force: true });
-      syncDirectory(dataDir);
-    }
+    const target = state === 'removed' ? moveMemberAside(dataDir) : undefined;
+    rmSync(join(dataDir, NAME));
+    syncDirectory(dataDir);
+    return target;
+  } catch (cause) {
+    throw cause instanceof NodeFault ? cause : unusableFault(dataDir, cause);
   } finally {
     await lock.release();
   }
+}
+
+function moveMemberAside(dataDir: string): string {
+  const begun = REMOVED_PATTERN.exec(readFileSync(join(dataDir, NAME), 'utf8'))?.[1];
+  const name = begun ?? asideName(createSystemClock().wallMs());
+  writeFileAtomically(dataDir, NAME, `removed\nmoving ${name}\n`);
+  const target = join(dataDir, name);
+  makeDirectory(target);
+  for (const file of MEMBER_FILES) {
+    if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(target, file));
+  }
+  syncDirectory(target);
+  syncDirectory(dataDir);
+  return target;
 }

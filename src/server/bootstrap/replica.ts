@@ -6,6 +6,7 @@
  *
  * Replica 0 founds a cluster only if every other replica responds that it is vacant too. A replica
  * that is down or unreachable may hold the data, so losing a volume never creates a second cluster.
+ * A replica with a removed member's data is not vacant either.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -29,7 +30,7 @@ import type { StartObserver } from '../start-observer.ts';
 import { memberAddress } from '../urls.ts';
 import { openVacantPort, type VacantPort } from './await-peer.ts';
 import { joinCluster, type MemberIdentity } from './join.ts';
-import { resetReplica, writeReplicaState } from './replica-state.ts';
+import { readReplicaState, resetReplica, writeReplicaState } from './replica-state.ts';
 
 /** Milliseconds between two rounds of probes. */
 const RETRY_MS = 500;
@@ -39,7 +40,7 @@ const PROBE_TIMEOUT_MS = 5_000;
 
 /** What a probe found at another replica's address. */
 type Probed =
-  | { readonly state: 'vacant' | 'running'; readonly endpoint: string }
+  | { readonly state: 'vacant' | 'removed' | 'running'; readonly endpoint: string }
   | { readonly state: 'unknown'; readonly reason: string };
 
 /**
@@ -54,19 +55,23 @@ export async function findReplicaIdentity(
 ): Promise<MemberIdentity> {
   const { dataDir, advertisePeerUrls, tls } = config;
   const others = bootstrap.replicas.filter((_, ordinal) => ordinal !== bootstrap.ordinal);
-  const port = await openVacantPort([memberAddress(advertisePeerUrls[0])], tls);
+  const isRemoved = readReplicaState(dataDir) === 'removed';
+  const response = isRemoved ? ErrorCode.MemberRemoved : ErrorCode.MemberNotFound;
+  const port = await openVacantPort([memberAddress(advertisePeerUrls[0])], tls, response);
   try {
     for (let reported = ''; ; await sleep(RETRY_MS)) {
       const probed = await probeAll(others, config);
-      if (bootstrap.ordinal === 0 && probed.every(({ state }) => state === 'vacant')) {
+      const isEmpty = !isRemoved && probed.every(({ state }) => state === 'vacant');
+      if (bootstrap.ordinal === 0 && isEmpty) {
         onNotice?.('No replica has data: founding a new cluster\n');
         await resetReplica(dataDir);
         return founderOf(config);
       }
-      const outcome = await tryJoin(config, probed, port);
+      const outcome = await tryJoin(config, probed, port, isRemoved);
       if (typeof outcome !== 'string') {
-        await resetReplica(dataDir);
+        const aside = await resetReplica(dataDir);
         writeReplicaState(dataDir, 'member');
+        if (aside !== undefined) onNotice?.(`Moved the removed member's data to ${aside}\n`);
         return outcome;
       }
       if (outcome !== reported) onNotice?.(`Waiting to join the cluster: ${outcome}\n`);
@@ -82,12 +87,10 @@ async function tryJoin(
   { advertisePeerUrls, tls }: ServerConfig,
   probed: readonly Probed[],
   vacantPort: VacantPort,
+  isRemoved: boolean,
 ): Promise<MemberIdentity | string> {
   const endpoints = probed.flatMap((each) => (each.state === 'running' ? [each.endpoint] : []));
-  if (endpoints.length === 0) {
-    const reasons = probed.flatMap((each) => (each.state === 'unknown' ? [each.reason] : []));
-    return ['no member is running', ...reasons].join('; ');
-  }
+  if (endpoints.length === 0) return describeNoMember(probed, isRemoved);
   const place = memberAddress(advertisePeerUrls[0]);
   const settings = { endpoints, place, clientPort: undefined, isLearner: false, isAdded: true };
   try {
@@ -97,6 +100,19 @@ async function tryJoin(
     if (!(cause instanceof ServerError)) throw cause;
     return 'this replica is not a member: change the number of replicas with member scale';
   }
+}
+
+function describeNoMember(probed: readonly Probed[], isRemoved: boolean): string {
+  const reasons = probed.flatMap((each) => (each.state === 'unknown' ? [each.reason] : []));
+  const holders = probed.flatMap((each) => (each.state === 'removed' ? [each.endpoint] : []));
+  if (isRemoved) holders.unshift('this replica');
+  if (holders.length > 0) {
+    reasons.push(
+      `a removed member's data on ${holders.join(', ')} prevents a new cluster: start the ` +
+        'current members, or, if they are lost, copy that data elsewhere and delete its volume',
+    );
+  }
+  return ['no member is running', ...reasons].join('; ');
 }
 
 /** The id is random, so that a volume of an earlier cluster of the same replicas is rejected. */
@@ -138,8 +154,9 @@ async function probeAll(replicas: readonly ServerUrl[], { tls }: ServerConfig): 
             connection.close();
           },
           onFailed: (_, { code, message: reason }) => {
-            const isVacant = code === ErrorCode.MemberNotFound;
-            resolve(isVacant ? { state: 'vacant', endpoint } : { state: 'unknown', reason });
+            if (code === ErrorCode.MemberNotFound) resolve({ state: 'vacant', endpoint });
+            else if (code === ErrorCode.MemberRemoved) resolve({ state: 'removed', endpoint });
+            else resolve({ state: 'unknown', reason });
           },
         },
       );

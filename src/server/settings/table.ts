@@ -201,6 +201,12 @@ export const SETTINGS = {
     isServeOnly: true,
     description: 'Continue as a single-member cluster after the other members are permanently lost',
   },
+  'force-token': {
+    group: SettingGroup.Recovery,
+    type: text('a token'),
+    isServeOnly: true,
+    description: 'Token with which a replica forces a new cluster only once, even if it restarts',
+  },
   'bump-revision': {
     group: SettingGroup.Recovery,
     type: integer(0, BUMP_MAX),

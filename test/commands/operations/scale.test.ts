@@ -1,9 +1,10 @@
 /** The plans and the arguments of `kvorum member scale`. test/helm/ runs it against a cluster. */
 
 import t from 'tap';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { parseReplicaName } from '../../../src/base/replica-names.ts';
 import { ExitCode } from '../../../src/commands/line/errors.ts';
-import { planScale } from '../../../src/commands/operations/scale.ts';
+import { checkVoters, planScale } from '../../../src/commands/operations/scale.ts';
 import { runCommand } from '../fake-terminal.ts';
 
 const name = parseReplicaName('kv-0.peers')!;
@@ -24,6 +25,21 @@ t.test('missing replicas are added before surplus ones are removed', async (t) =
 t.test('members outside the set are left alone', async (t) => {
   t.strictSame(plan(1, 'kv-0.peers', 'kv-1.other', 'db-1.peers', 'kv-01.peers', '10.0.0.1'), []);
   t.throws(() => plan(1, 'db-0.peers'), /no member has a host name like kv-0.peers/);
+});
+
+t.test('each voter that stays must respond', async (t) => {
+  const members = [0, 1, 2, 3].map((ordinal) => {
+    return { address: `kv-${ordinal}.peers`, port: 7001, isLearner: ordinal === 1 };
+  });
+  const check = (down: number): Promise<void> => {
+    const status = async ({ endpoint }: { endpoint: string }): Promise<void> => {
+      if (endpoint === `kv-${down}.peers:7001`) throw new KvorumError(ErrorCode.BadEndpoint);
+    };
+    return checkVoters({ status }, members, { name, port: 7001, count: 3 });
+  };
+  await t.rejects(check(0), /voter at kv-0.peers:7001 does not respond .*--no-hooks/);
+  await t.resolves(check(1), 'a learner may be down');
+  await t.resolves(check(3), 'so may a voter that is to be removed');
 });
 
 t.test('bad arguments are rejected before any request', async (t) => {

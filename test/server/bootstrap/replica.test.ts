@@ -1,6 +1,6 @@
 /** Servers with `--replicas` or `--root-password-file`, in this process and in plaintext. */
 
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
@@ -13,6 +13,8 @@ import { connect } from '../../../src/client/connect.ts';
 import { readServerSettings } from '../../../src/commands/server/flags.ts';
 import { readServeConfig } from '../../../src/commands/server/serve-config.ts';
 import { createTerminal } from '../../../src/commands/terminal/terminal.ts';
+import { openVacantPort } from '../../../src/server/bootstrap/await-peer.ts';
+import { writeReplicaState } from '../../../src/server/bootstrap/replica-state.ts';
 import { type Server, startServer } from '../../../src/server/server.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { freePorts } from '../../free-ports.ts';
@@ -139,6 +141,46 @@ t.test('a removed replica keeps its data, and returns only when it is added', as
   t.equal((await restarted).id, 3);
   await voting(2);
   t.ok(existsSync(join(set.dataDir(2), 'set-aside-1')), 'other files are not deleted');
+  const aside = /data to (.*set-aside-.*)/.exec(notices[2]!)![1]!;
+  for (const name of ['identity', 'store', 'wal']) t.ok(readdirSync(aside).includes(name), name);
+});
+
+for (const removed of [0, 1]) {
+  t.test(`no cluster is founded while replica ${removed} has removed data`, async (t) => {
+    const { replicas, notices, dataDir, start } = await createSet(t, false);
+    writeReplicaState(dataDir(removed), 'removed');
+    const waiting = [0, 1].map((ordinal) => start(ordinal));
+    const last = await openVacantPort([{ address: HOST, port: replicas[2]!.port }], undefined);
+    const reason = /no member is running; a removed member's data on .* delete its volume/;
+    await until(() => reason.test(notices[0]!) || notices[0]!.includes('founding'));
+    t.notMatch(notices[0], 'founding');
+    await last.close();
+    // Both starts end once a cluster lists their addresses.
+    const [first, second, own] = replicas;
+    await start(2, { bootstrap: { kind: 'replica', replicas: [own!], ordinal: 0 } });
+    const client = connect({ endpoints: [`${HOST}:${own!.port}`], requestTimeoutMs: 120_000 });
+    t.teardown(() => client.close());
+    const changes = [first!, second!].map(({ port }) => ({ add: { address: HOST, port } }));
+    await change(() => client.changeMembers(changes));
+    await Promise.all(waiting);
+  });
+}
+
+t.test('a force with a token happens once', async (t) => {
+  const { replicas, servers, start, open, wipe, voting } = await createSet(t, false);
+  await Promise.all([0, 1, 2].map((ordinal) => start(ordinal)));
+  await voting(0, 1, 2);
+  await Promise.all([wipe(1), wipe(2)]);
+  const restart = async (token: string) => {
+    await servers[0]!.stop();
+    await start(0, { forceNewCluster: { bumpRevision: 1_000, token } });
+    return (await open().members()).members.map(({ id }) => id);
+  };
+  t.strictSame(await restart('a'), [0]);
+  await change(() => open().addMember({ address: HOST, port: replicas[1]!.port }));
+  t.strictSame(await restart('a'), [0, 3]);
+  t.strictSame(await restart('b'), [0]);
+  t.throws(() => configOf({ 'force-token': 'a' }), /requires --force-new-cluster and --replicas/);
 });
 
 t.test('authentication is enabled later, and a set password is kept from then on', async (t) => {

@@ -13,6 +13,8 @@ data:
     replicas: {{ $.Values.replicas }}
     {{- if eq $pod $.Values.forceNewCluster }}
     force-new-cluster: true
+    {{- /* The time is included because a reinstall over kept volumes repeats revisions. */}}
+    force-token: revision-{{ $.Release.Revision }}-{{ now | unixEpoch }}
     bump-revision: 1000000000
     mark-compacted: true
     {{- end }}

@@ -4,8 +4,8 @@
 {{- range include "kvorum.pods" . | splitList "," }}
 {{- $endpoints = append $endpoints (printf "%s.%s:7001" . (include "kvorum.peerDomain" $)) }}
 {{- end }}
-# Changes the membership before the StatefulSet changes, while all old pods still run. If the leader
-# rejects the change as unsafe, the upgrade stops here. Pods never add or remove themselves.
+# Changes the membership before the StatefulSet changes, while all old pods still run. If a voter is
+# down or the change is unsafe, the upgrade stops here. Pods never add or remove themselves.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -28,6 +28,7 @@ spec:
   serviceName: {{ $name }}-peers
   # No pod is ready without a majority, so they must start together. Updates still go one by one.
   podManagementPolicy: Parallel
+  minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
     matchLabels:
       {{- include "kvorum.selector" . | nindent 6 }}
