@@ -56,7 +56,7 @@ const read = (...path: string[]): string => fs.readFileSync(join(...path), 'utf8
 /** Returns the commands of the first `sh` block after a heading. */
 function recipe(page: string, heading: string): string[] {
   const [, section = ''] = read(ROOT, 'docs/operate', page).split(`# ${heading}\n`);
-  return /```sh\n(.*?)\n```/s.exec(section)![1]!.split('\n');
+  return /```sh release\n(.*?)\n```/s.exec(section)![1]!.split('\n');
 }
 
 /** Runs commands in `home`, where `make` writes its output to ./target. */
