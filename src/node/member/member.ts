@@ -222,8 +222,7 @@ export class Member {
   }
 
   #createWriteQueue(): WriteQueue {
-    const { raft, proposals, v2Clock } = this;
-    const leader = { ...this.options, v2Clock };
+    const { raft, proposals } = this;
     return new WriteQueue({
       clock: this.options.clock,
       admit: (isHeld) =>
@@ -233,7 +232,7 @@ export class Member {
         const write =
           this.checkIntact(command) ||
           this.fitness.admit(command, data.length) ||
-          completeWrite(leader, { data, command });
+          completeWrite(this, { data, command });
         if (typeof write === 'number') responder.reject(id, write, undefined);
         else this.proposer.proposeFor(responder, id, write.data, write.command);
       },

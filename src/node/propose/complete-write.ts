@@ -16,8 +16,7 @@ import { stampV2Write } from '../../rpc/codecs/v2.ts';
 export type Leader = {
   readonly v2Clock: { readonly isLeading: boolean; readonly now: () => V2Time };
   readonly store: Pick<Store, 'lease'>;
-  readonly random: Random;
-  readonly leaseTtlSecondsMin: number;
+  readonly options: { readonly random: Random; readonly leaseTtlSecondsMin: number };
 };
 
 /** A write and its encoding as entry data. */
@@ -50,7 +49,7 @@ function complete(leader: Leader, data: Buffer, command: Command): Command {
     return { type: command.type, body: { ...command.body, time } };
   }
   if (command.type !== FrameType.LeaseGrant) return command;
-  const { leaseTtlSecondsMin } = leader;
+  const { leaseTtlSecondsMin } = leader.options;
   const { id, ttlSeconds } = command.body;
   if (id !== 0n && ttlSeconds >= leaseTtlSecondsMin) return command;
   const body = {
@@ -65,7 +64,7 @@ function complete(leader: Leader, data: Buffer, command: Command): Command {
  * the id as a number (CoreDNS uses the low 32 bits as a TTL). A collision with an in-flight grant
  * is very unlikely, and is rejected at apply time like a duplicate client-chosen id.
  */
-function generateLeaseId({ random, store }: Leader): bigint {
+function generateLeaseId({ options: { random }, store }: Leader): bigint {
   for (;;) {
     const id = (BigInt(random.below(2 ** 31)) << 32n) | BigInt(random.below(2 ** 32));
     if (id !== 0n && store.lease(id) === undefined) return id;
