@@ -96,6 +96,9 @@ export class Deployment {
         await client.moveLeader(id).catch(pause);
       }
     });
+    // A member that finds a restored cluster restarts itself, and its gateway starts last.
+    const started = server.process!.lines.findLastIndex(({ event }) => event === 'node started');
+    await server.process!.waitFor(({ event }) => event === 'gateway started', started);
   }
 
   /** Runs requests with a native client of the members. */
