@@ -86,6 +86,12 @@ export class Deployment {
     mkdirSync(join(this.directory, server.name));
     await this.write(`while ${server.name} is empty`);
     await this.start(server);
+    // A member that finds a restored cluster restarts itself with that cluster's id. A client that
+    // connected before would keep the old id.
+    const started = server.process!;
+    await started.waitFor(({ event }) => event === 'leader elected');
+    const lastStart = started.lines.findLastIndex(({ event }) => event === 'node started');
+    await started.waitFor(({ event }) => event === 'gateway started', lastStart);
     const id = (await this.untilVoters())[this.members.indexOf(server)]!;
     await this.withClient(async (client) => {
       const endpoint = endpointOf(server);
@@ -96,9 +102,6 @@ export class Deployment {
         await client.moveLeader(id).catch(pause);
       }
     });
-    // A member that finds a restored cluster restarts itself, and its gateway starts last.
-    const started = server.process!.lines.findLastIndex(({ event }) => event === 'node started');
-    await server.process!.waitFor(({ event }) => event === 'gateway started', started);
   }
 
   /** Runs requests with a native client of the members. */
