@@ -109,6 +109,9 @@ export const FLUSH_TARGET_MS = 1_500;
  */
 export const FLUSH_BUDGET_BYTES_MIN = 2 * 1024 * 1024;
 
+/** The same while flushes are fast, so that a burst after a quiet period is not slowed down. */
+export const FLUSH_BUDGET_BYTES_START = 8 * 1024 * 1024;
+
 /**
  * Unflushed bytes at which the caller pauses applying until the flush in progress completes. This
  * happens when the store's disk cannot keep up with the log.

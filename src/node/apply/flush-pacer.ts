@@ -14,6 +14,7 @@
 
 import {
   FLUSH_BUDGET_BYTES_MIN,
+  FLUSH_BUDGET_BYTES_START,
   FLUSH_BYTES,
   FLUSH_TARGET_MS,
   type Store,
@@ -51,7 +52,7 @@ export type FlushPacerOptions = {
   readonly store: Pick<Store, 'flushIfDue' | 'unflushedBytes' | 'lastCommitMs'>;
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
   readonly metrics: Pick<NodeMetrics, 'flushes' | 'commits'>;
-  /** Default: FLUSH_BUDGET_BYTES_MIN. */
+  /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number | undefined;
   readonly schedulePump: () => void;
   readonly onFatal: (cause: unknown) => void;
@@ -61,6 +62,7 @@ export type FlushPacerOptions = {
 export class FlushPacer {
   readonly #options: FlushPacerOptions;
   readonly #budgetBytesMin: number;
+  readonly #budgetBytesStart: number;
   #budgetBytes: number;
   /** When the flush in progress began; undefined if there is none. */
   #beganMs: number | undefined;
@@ -77,7 +79,8 @@ export class FlushPacer {
   constructor(options: FlushPacerOptions) {
     this.#options = options;
     this.#budgetBytesMin = options.flushBudgetBytesMin ?? FLUSH_BUDGET_BYTES_MIN;
-    this.#budgetBytes = this.#budgetBytesMin;
+    this.#budgetBytesStart = options.flushBudgetBytesMin ?? FLUSH_BUDGET_BYTES_START;
+    this.#budgetBytes = this.#budgetBytesStart;
   }
 
   /** Starts a flush if one is due. Call it in every pump. */
@@ -90,11 +93,13 @@ export class FlushPacer {
     this.#beganMs = beganMs;
     this.#removedBytes = 0;
     this.#hasDelayedWrite = false;
-    this.#setBudget(Math.min(this.#budgetBytes, GROWTH_MAX * sizeBytes));
+    const grownBytes = Math.max(GROWTH_MAX * sizeBytes, this.#budgetBytesStart);
+    this.#setBudget(Math.min(this.#budgetBytes, grownBytes));
     flushing.then(() => {
       const tookMs = clock.nowMs() - beganMs;
       this.#beganMs = undefined;
-      this.#setBudget(sizeBytes * Math.min(GROWTH_MAX, FLUSH_TARGET_MS / tookMs));
+      const speedUp = FLUSH_TARGET_MS / tookMs;
+      this.#setBudget(speedUp < GROWTH_MAX ? sizeBytes * speedUp : grownBytes);
       metrics.flushes.observe(tookMs / 1_000);
       metrics.commits.observe(store.lastCommitMs() / 1_000);
       schedulePump();

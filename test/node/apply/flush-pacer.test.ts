@@ -15,7 +15,7 @@ import { ManualClock } from '../../rpc/manual-clock.ts';
 const WRITE_BYTES = 400;
 
 /** A store whose flushes take `fixedMs` plus one millisecond per `bytesPerMs`. */
-function start(bytesPerMs: number, fixedMs = 0) {
+function start(bytesPerMs: number, fixedMs = 0, flushBudgetBytesMin?: number) {
   const clock = new ManualClock();
   const state = { unflushedBytes: 0, isFlushing: false, pumps: 0, flushMs: [] as number[] };
   const flushIfDue = (_nowMs: number, dueBytes = 0): Promise<void> | undefined => {
@@ -33,6 +33,7 @@ function start(bytesPerMs: number, fixedMs = 0) {
   const pacer = new FlushPacer({
     store: { flushIfDue, unflushedBytes: () => state.unflushedBytes, lastCommitMs: () => 0 },
     clock,
+    flushBudgetBytesMin,
     metrics: new NodeMetrics(),
     schedulePump: () => {
       state.pumps += 1;
@@ -62,6 +63,11 @@ t.test('writes that the store can keep up with are never delayed', async (t) => 
   t.strictSame(new Set(await offer(10, 20_000)), new Set([500]));
 });
 
+t.test('a burst after a quiet period is not delayed by the first flushes', async (t) => {
+  const { offer } = start(Number.POSITIVE_INFINITY, 300);
+  t.strictSame(new Set(await offer(20, 4_000)), new Set([1_000]));
+});
+
 t.test('under overload, writes flow at the rate of the store and never stop', async (t) => {
   const { state, offer } = start(4_000);
   await offer(20, 20_000);
@@ -80,7 +86,7 @@ t.test('slow syncs do not shrink flushes below the minimum', async (t) => {
 });
 
 t.test('a flush that hangs slows writers down, and is reported once it delays one', async (t) => {
-  const { clock, state, pacer, offer } = start(1, 1e9);
+  const { clock, state, pacer, offer } = start(1, 1e9, FLUSH_BUDGET_BYTES_MIN);
   state.unflushedBytes = FLUSH_BUDGET_BYTES_MIN;
   pacer.run();
   await offer(0.02, 20_000);
@@ -96,7 +102,7 @@ t.test('a flush that hangs slows writers down, and is reported once it delays on
 
 /** A pacer that is a quarter of the target into a flush, so its allowance is half the budget. */
 function startFlushing(flushMs = 1e9) {
-  const started = start(Number.POSITIVE_INFINITY, flushMs);
+  const started = start(Number.POSITIVE_INFINITY, flushMs, FLUSH_BUDGET_BYTES_MIN);
   const { clock, state, pacer } = started;
   state.unflushedBytes = FLUSH_BUDGET_BYTES_MIN;
   pacer.run();
