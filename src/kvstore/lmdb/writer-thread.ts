@@ -7,7 +7,13 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
-import { copyInto, RecordReader, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
+import {
+  copyInto,
+  RecordReader,
+  type SharedRecords,
+  type VisitRecord,
+  visitRecords,
+} from '../map/slabs.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
 import { commitDurably } from './commit.ts';
 import { transactionBytesMax } from './preallocate.ts';
@@ -23,7 +29,9 @@ export type LmdbWriteRequest = SharedRecords | undefined;
 export type LmdbWriteReply = { readonly message: string; readonly code: unknown } | number;
 
 /** The fields used from LMDB's statistics, which are untyped. */
-type Stats = Readonly<Record<'pageSize' | 'lastPageNumber' | 'lastTxnId', number>>;
+type Stats = Readonly<
+  Record<'pageSize' | 'lastPageNumber' | 'lastTxnId' | 'treeLeafPageCount', number>
+>;
 
 /** Initial size of the buffer for encoding a record. It grows as needed. */
 const SCRATCH_BYTES = 16 * 1024;
@@ -34,6 +42,12 @@ const SCRATCH_BYTES = 16 * 1024;
  * its parent's in one pass. Only the outer transaction reaches the disk, so a flush stays atomic.
  */
 const NESTED_RECORDS = 2_048;
+
+/**
+ * Leaves in the table of keys from which nested transactions are used. In a smaller table the array
+ * stays short, and each nested transaction would copy the same pages again.
+ */
+const NESTED_LEAVES_MIN = 8_192;
 
 /**
  * Dirty pages up to which nested transactions are used. LMDB holds 131,071 and then writes some out
@@ -89,7 +103,9 @@ function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
       if (table === Table.Revisions) revisions.put(key, record);
       else put(trees[table]!, key, record, false);
     };
-    writeNested(root, records, write);
+    const { treeLeafPageCount } = trees[Table.Keys]!.getStats() as Stats;
+    if (treeLeafPageCount < NESTED_LEAVES_MIN) visitRecords(records, write);
+    else writeNested(root, records, write);
     commitBeganMs = clock.nowMs();
   });
   return clock.nowMs() - commitBeganMs;

@@ -3,7 +3,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { Table } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
@@ -85,12 +85,29 @@ t.test('if the file cannot be opened, every write fails with the reason', async 
   await writer.close();
 });
 
-t.test('large flushes, which use nested transactions, match a model and reuse pages', async (t) => {
+/** The keys that start with a digit. */
+const DIGIT_KEYS = { ...ALL_PAIRS, to: Buffer.from(':') };
+
+/** Creates a base with enough other keys that its large flushes use nested transactions. */
+async function createLargeBase(t: Test) {
   const path = join(await temporaryDirectory(t), 'file');
-  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
+  const file = openLmdbTrees(path);
+  const base = createLmdbBase(path, file, NO_RETRY);
   t.teardown(() => base.close());
+  const value = Buffer.alloc(1_900);
+  const keys = Array.from({ length: 17_000 }, (_, n) => Buffer.from(`padding ${100_000 + n}`));
+  await base.write(recordsOf(keys.map((key) => [Table.Keys, key, value])));
+  base.refresh();
+  const stats = file.trees[Table.Keys]!.getStats() as { treeLeafPageCount: number };
+  t.ok(stats.treeLeafPageCount >= 8_192, 'the table of keys is large');
+  return base;
+}
+
+t.test('large flushes, which use nested transactions, match a model and reuse pages', async (t) => {
+  const base = await createLargeBase(t);
   const random = createRandom(Number(process.env.SEED ?? 11));
   const twin = new Map<string, string>();
+  const paddingBytes = base.size().dbSizeInUseBytes;
   let usedBytesMax = 0;
   for (let flush = 0; flush < Number(process.env.FLUSHES ?? 8); flush += 1) {
     const written: [Table, Buffer, Buffer | undefined][] = [];
@@ -107,19 +124,18 @@ t.test('large flushes, which use nested transactions, match a model and reuse pa
     await base.write(recordsOf(written));
     base.refresh();
     const found: [string, string][] = [];
-    const cursor = base.cursor(Table.Keys, ALL_PAIRS);
+    const cursor = base.cursor(Table.Keys, DIGIT_KEYS);
     for (; cursor.key; cursor.advance()) found.push([`${cursor.key}`, `${cursor.value}`]);
     cursor.close();
     t.ok(isDeepStrictEqual(new Map(found), twin), `flush ${flush}`);
-    usedBytesMax = Math.max(usedBytesMax, base.size().dbSizeInUseBytes);
+    usedBytesMax = Math.max(usedBytesMax, base.size().dbSizeInUseBytes - paddingBytes);
   }
-  t.ok(base.size().dbSizeBytes < 4 * usedBytesMax, 'the file holds at most three versions');
+  const grownBytes = base.size().dbSizeBytes - paddingBytes;
+  t.ok(grownBytes < 4 * usedBytesMax, 'the file holds at most three versions');
 });
 
 t.test('a failure in a nested transaction discards the whole flush', async (t) => {
-  const path = join(await temporaryDirectory(t), 'file');
-  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
-  t.teardown(() => base.close());
+  const base = await createLargeBase(t);
   const value = Buffer.from('value');
   const keys = Array.from({ length: 7_000 }, (_, n) => Buffer.from(`${n}`));
   const good: Written = keys.map((key) => [Table.Keys, key, value]);
@@ -127,7 +143,7 @@ t.test('a failure in a nested transaction discards the whole flush', async (t) =
   const countAfter = async (writing: Promise<unknown>): Promise<number> => {
     await writing;
     base.refresh();
-    return base.countSome(Table.Keys, ALL_PAIRS, Number.POSITIVE_INFINITY).count;
+    return base.countSome(Table.Keys, DIGIT_KEYS, Number.POSITIVE_INFINITY).count;
   };
   t.equal(await countAfter(t.rejects(base.write(recordsOf([...good, bad])))), 0);
   t.equal(await countAfter(base.write(recordsOf(good))), 7_000);
