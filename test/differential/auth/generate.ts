@@ -12,8 +12,11 @@ const KEYS = ['a', 'b', 'c', 'd'];
 /** One key, some, all from one on. */
 const ENDS = ['', '', 'b', 'c', 'e', '\0'];
 const LEASES = ['7', '8'];
-/** What etcd 3.4 lets anybody do: leases, members, and what is nested in a transaction. */
-const HOLES = /^.v3.(?:lease|cluster|maintenance)|request_txn/;
+/**
+ * Requests whose permissions etcd 3.4.23 does not check, unlike later releases: leases, members,
+ * nested transactions, and `prev_kv` of a put in a transaction.
+ */
+const HOLES = /^.v3.(?:lease|cluster|maintenance)|request_txn|request_put":\{[^}]*prev_kv/;
 
 const PERMISSIONS = ['READ', 'WRITE', 'READWRITE'];
 
