@@ -101,7 +101,7 @@ export class Channel {
   /** Data held back, in order, by a partition, a full reader, or a connection not yet accepted. */
   #held: Payload[] = [];
   #lastArrivalMs = 0;
-  /** The arrival time of the last introduction frame. No message overtakes it. */
+  /** When the handshake and the last introduction arrive. No message overtakes them. */
   #introducedMs = 0;
   #inFlightBytes = 0;
   #isFull = false;
@@ -125,6 +125,7 @@ export class Channel {
     const held = this.#held;
     this.#held = [];
     for (const payload of held) this.#send(payload);
+    this.#introducedMs = this.#lastArrivalMs;
   }
 
   write(chunk: Buffer, callback: Callback): void {
@@ -192,7 +193,8 @@ export class Channel {
   }
 
   #sendFrame(type: number, frame: Buffer): void {
-    if (type < RAFT_TYPE_MIN || type > RAFT_TYPE_MAX) {
+    // Messages written before the connection is accepted wait in order behind the handshake.
+    if (type < RAFT_TYPE_MIN || type > RAFT_TYPE_MAX || this.#receiver === undefined) {
       this.#send(frame);
       if (type === FrameType.Introduce) this.#introducedMs = this.#lastArrivalMs;
       return;
