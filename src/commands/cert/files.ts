@@ -52,11 +52,10 @@ export function certificateExists(directory: string, name: string): boolean {
 export function listNames(directory: string): string[] {
   const files = attempt(directory, 'read', () => readdirSync(directory));
   const names = files.filter((file) => file.endsWith('.crt')).map((file) => file.slice(0, -4));
+  // Natural sort order: node-9 comes before node-10.
+  const { compare } = new Intl.Collator('en', { numeric: true });
   return names.sort((a, b) => Number(b === AUTHORITY) - Number(a === AUTHORITY) || compare(a, b));
 }
-
-/** Natural sort order: node-9 comes before node-10. */
-const { compare } = new Intl.Collator('en', { numeric: true });
 
 /** Reads a certificate and its key. @throws CommandError */
 export function readPair(directory: string, name: string): CertificatePair {
