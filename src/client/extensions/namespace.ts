@@ -3,6 +3,7 @@
 import type {
   Bytes,
   Client,
+  Expected,
   KeySpan,
   Operation,
   SwapReply,
@@ -16,6 +17,7 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import { mapWatcher } from '../operations/map-watcher.ts';
+import { TYPES } from '../requests/argument-checks.ts';
 import { prefixEnd, toBuffer } from '../requests/key-requests.ts';
 
 /** The methods that send or return keys. */
@@ -64,9 +66,9 @@ export function namespacedMethods(client: Client, prefix: Buffer): KeyMethods {
     txn: async (transaction, options) =>
       keys.txnResult(await client.txn(keys.transaction(transaction), options)),
     compareAndSwap: async (key, expected, value, options) =>
-      swapped(await client.compareAndSwap(keys.add(key), expected, value, options)),
+      swapped(await client.compareAndSwap(keys.add(key), keys.expected(expected), value, options)),
     compareAndDelete: async (key, expected, options) =>
-      swapped(await client.compareAndDelete(keys.add(key), expected, options)),
+      swapped(await client.compareAndDelete(keys.add(key), keys.expected(expected), options)),
     watch: (key, options = {}) =>
       mapWatcher(client.watch(keys.add(key), keys.span(options)), ({ revision, events }) => ({
         revision,
@@ -107,6 +109,11 @@ class KeyMapping {
     const end = toBuffer(options.rangeEnd ?? (isOpen ? FROM_KEY : ''), 'rangeEnd');
     if (end.length === 0) return options;
     return { ...options, rangeEnd: end.equals(FROM_KEY) ? prefixEnd(this.#prefix) : this.add(end) };
+  }
+
+  /** An untyped caller can give an expectation a range, like any other condition. */
+  expected(expected: Expected): Expected {
+    return TYPES.object.accepts(expected) ? this.span(expected) : expected;
   }
 
   transaction({ when = [], then = [], otherwise = [] }: Transaction): Transaction {

@@ -247,6 +247,8 @@ t.test('a namespace confines ranges, transactions, watches and recipes', async (
   }
   t.strictSame((await own.leaseTimeToLive(lease.id, { keys: true })).keys.map(String), ['a']);
   t.equal(String((await own.compareAndDelete('a', { version: 9 })).current?.key), 'a');
+  const onlyOwn = { value: '2', fromKey: true };
+  t.ok((await own.compareAndDelete('b', onlyOwn)).succeeded, 'a swap compares no outside key');
   const reply = await own.txn({
     when: [{ key: 'b', fromKey: true, value: '2' }],
     then: [{ txn: { then: [{ delete: 'b', fromKey: true, prevKv: true }] } }],
