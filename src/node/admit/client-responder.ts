@@ -34,7 +34,7 @@ import { type AuditTrail, ConnectionAudit } from '../audit/connection-audit.ts';
 import type { Member } from '../member/member.ts';
 import { commitIndex } from '../raft/raft.ts';
 import { announceCommit } from '../raft/replicate.ts';
-import type { Responder } from '../respond/responder.ts';
+import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
@@ -113,17 +113,8 @@ export class ClientResponder implements Responder {
     from: string | undefined,
     claimed?: ForwardedPrincipal,
   ): Responder {
-    return {
-      principal,
-      claimed: this.isGateway ? claimed : undefined,
-      from,
-      connection: this.connection,
-      isGone: (id) => this.isGone(id),
-      isFull: () => this.isFull(),
-      respond: (id, reply) => this.respond(id, reply),
-      reject: (id, code, detail) => this.reject(id, code, detail),
-      redirect: (id, to) => this.redirect(id, to),
-    };
+    const caller = { principal, claimed: this.isGateway ? claimed : undefined, from };
+    return withFixedPrincipal(this, caller);
   }
 
   /** Returns the forwarder, unless this client is to be redirected to that leader. */

@@ -38,12 +38,19 @@ export type FlowControl = {
 /** A FlowControl that never cancels and never applies backpressure. */
 export const NO_FLOW_CONTROL: FlowControl = { isGone: () => false, isFull: () => false };
 
-/** Returns a responder whose principal stays as it is now, even if its connection logs in again. */
-export function withFixedPrincipal(responder: Responder): Responder {
+/**
+ * Returns a responder whose principal stays fixed, even if its connection logs in again.
+ *
+ * @param caller who made the request; by default, the responder's current principal
+ */
+export function withFixedPrincipal(
+  responder: Responder,
+  caller: Pick<Responder, 'principal' | 'claimed' | 'from'> = responder,
+): Responder {
   return {
-    principal: responder.principal,
-    claimed: responder.claimed,
-    from: responder.from,
+    principal: caller.principal,
+    claimed: caller.claimed,
+    from: caller.from,
     connection: responder.connection,
     isGone: (id) => responder.isGone(id),
     isFull: () => responder.isFull(),
