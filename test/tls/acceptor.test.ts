@@ -174,7 +174,7 @@ t.test('a plaintext connection is passed on and marked as insecure', async (t) =
 // GHSA-6vch-q96h-7gc3: etcd waited for the end of a handshake without a deadline.
 t.test('a silent or stalled handshake is closed at the timeout', async (t) => {
   const clock = new Today();
-  const { port, door } = await openPort(t, { client: server, clock });
+  const { port, acceptor } = await openPort(t, { client: server, clock });
   const silent = openPlain('127.0.0.1', port);
   const halfway = openPlain('127.0.0.1', port);
   for (const socket of [silent, halfway]) {
@@ -182,19 +182,19 @@ t.test('a silent or stalled handshake is closed at the timeout', async (t) => {
     await once(socket, 'connect');
   }
   halfway.write(Buffer.from('160301', 'hex'));
-  while (door.handshakes.count < 2) await new Promise(setImmediate);
+  while (acceptor.handshakes.count < 2) await new Promise(setImmediate);
   clock.advance(TLS_HANDSHAKE_TIMEOUT_MS - 1);
-  t.equal(door.handshakes.count, 2);
+  t.equal(acceptor.handshakes.count, 2);
   const gone = [silent, halfway].map(
     (socket) => new Promise((resolve) => socket.once('close', resolve)),
   );
   clock.advance(1);
   await Promise.all(gone);
-  t.equal(door.handshakes.count, 0);
+  t.equal(acceptor.handshakes.count, 0);
 });
 
 t.test('a flood of half-open handshakes does not lock out clients', async (t) => {
-  const { port, door } = await openPort(t, { client: server });
+  const { port, acceptor } = await openPort(t, { client: server });
   const hello = Buffer.from('16030100c8010000c40303', 'hex');
   const sockets: Socket[] = [];
   for (let round = 1; round <= 3; round += 1) {
@@ -203,7 +203,7 @@ t.test('a flood of half-open handshakes does not lock out clients', async (t) =>
     sockets.push(...flood);
     t.equal(await ask(trust, port), 'hello');
   }
-  t.ok(door.handshakes.count <= TLS_HANDSHAKES_MAX);
-  t.ok(door.handshakes.droppedCount >= TLS_HANDSHAKES_MAX);
+  t.ok(acceptor.handshakes.count <= TLS_HANDSHAKES_MAX);
+  t.ok(acceptor.handshakes.droppedCount >= TLS_HANDSHAKES_MAX);
   for (const socket of sockets) socket.destroy();
 });

@@ -62,7 +62,7 @@ async function openBurst(t: Test): Promise<{ port: EchoPort; clients: HeldClient
     for (const { socket } of clients) socket.destroy();
   });
   await Promise.all(clients.map(({ socket }) => once(socket, 'connect')));
-  await largestStep(() => port.door.handshakes.count);
+  await largestStep(() => port.acceptor.handshakes.count);
   await largestStep(() => countReady(clients));
   return { port, clients };
 }
@@ -108,7 +108,7 @@ t.test('clients that stop during their handshake delay no other client', async (
   const { port, clients } = await openBurst(t);
   for (const client of clients) client.send();
   t.equal(await ask(own, port.port), 'hello');
-  t.equal(port.door.handshakes.count, CLIENTS, 'they are still connected');
+  t.equal(port.acceptor.handshakes.count, CLIENTS, 'they are still connected');
 });
 
 t.test('a client that disconnects while it is queued is forgotten', async (t) => {
@@ -117,6 +117,6 @@ t.test('a client that disconnects while it is queued is forgotten', async (t) =>
     client.send();
     client.socket.end();
   }
-  await largestStep(() => CLIENTS - port.door.handshakes.count);
+  await largestStep(() => CLIENTS - port.acceptor.handshakes.count);
   t.equal(await ask(own, port.port), 'hello');
 });

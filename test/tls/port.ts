@@ -39,12 +39,12 @@ export class EchoPort {
   /** The TCP side of every connection. */
   readonly sockets: Socket[] = [];
   readonly log: KeptLog = new KeptLog();
-  readonly door: TlsAcceptor;
+  readonly acceptor: TlsAcceptor;
   readonly #server: Server;
 
   constructor({ client, peer, clock = createSystemClock() }: PortOptions) {
     const { log } = this;
-    this.door = new TlsAcceptor({
+    this.acceptor = new TlsAcceptor({
       client: client && openServerSide(client, CLIENT_FLAGS, clock, log),
       peer: peer && openServerSide(peer, PEER_FLAGS, clock, log),
       ...{ clock, log },
@@ -53,7 +53,7 @@ export class EchoPort {
     });
     this.#server = createServer((socket) => {
       this.sockets.push(socket);
-      this.door.accept(socket);
+      this.acceptor.accept(socket);
     });
   }
 
@@ -67,7 +67,7 @@ export class EchoPort {
   }
 
   async close(): Promise<void> {
-    this.door.close();
+    this.acceptor.close();
     for (const { stream } of this.guests) stream.destroy();
     this.#server.close();
     await once(this.#server, 'close');
