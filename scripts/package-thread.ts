@@ -5,7 +5,7 @@ import { getAsset } from 'node:sea';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 
 export function startThread(entry: URL, options: WorkerOptions): Worker {
-  const name = basename(entry.pathname, '.ts');
-  const code = `${getAsset('loader.js', 'utf8')}\nstart('${name}');`;
-  return new Worker(code, { ...options, eval: true });
+  const name = basename(entry.pathname, '-thread.ts');
+  const code = `${getAsset('loader.js', 'utf8')}\nstart('${name}-thread');`;
+  return new Worker(code, { name, ...options, eval: true });
 }
