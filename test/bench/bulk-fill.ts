@@ -4,7 +4,8 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { Table } from '../../include/kvstore.ts';
 import { Arena } from '../../src/kvstore/map/arena.ts';
 import { encodeKeyRecord, headKey } from '../../src/kvstore/records/key.ts';
@@ -14,19 +15,24 @@ import { loadState, saveState } from '../../src/kvstore/state/store-state.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../src/node/peers/roster.ts';
 import { restoreDirectory } from '../../src/node/start/restore.ts';
+import { progress } from './bench.ts';
+import type { Cluster } from './cluster.ts';
+import { confPath } from './kvorum.ts';
 import { keyOf, patchKey } from './wire.ts';
 
 /** Keys between two waits for the disk. */
 const SETTLE_KEYS = 10_000;
 
-/** Creates the data directory of member 0, with the keys that a load of `keyCount` keys uses. */
+/** Stops a single node, and replaces its data with the keys that a load of `keyCount` keys uses. */
 export async function bulkFill(
-  confPath: string,
-  dataDir: string,
+  cluster: Cluster,
   keyCount: number,
   valueBytes: number,
 ): Promise<void> {
-  const { clusterId, nodes } = parseNodesConf(confPath, readFileSync(confPath, 'utf8'));
+  const [conf, dataDir] = [confPath(cluster.layout), join(cluster.layout.directory, 'n0')];
+  await cluster.stopAll();
+  rmSync(dataDir, { recursive: true });
+  const { clusterId, nodes } = parseNodesConf(conf, readFileSync(conf, 'utf8'));
   const configuration = firstConfiguration(nodes);
   const fill: FillStore = async (load, path) => {
     const [arena, key, value] = [new Arena(), keyOf(0), randomBytes(valueBytes)];
@@ -46,4 +52,5 @@ export async function bulkFill(
   };
   const identity = { nodeId: 0, clusterId, bornId: clusterId, configuration };
   await restoreDirectory({ ...identity, dataDir, fill, bumpRevision: 0, marksCompacted: false });
+  progress(`${cluster.system.name}: ${keyCount} keys written`);
 }

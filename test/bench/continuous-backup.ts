@@ -40,11 +40,7 @@ cost: ${(100 * (1 - on / off)).toFixed(1)} % of put throughput (target: under 10
 export async function measureBackupMemory(bench: Bench): Promise<string> {
   const { largeKeyCount: keyCount, valueBytes } = bench.options;
   const cluster = await bench.startCluster('kvorum', 'alone');
-  const [conf, dataDir] = [confPath(cluster.layout), join(cluster.layout.directory, 'n0')];
-  await cluster.stopAll();
-  rmSync(dataDir, { recursive: true });
-  await bulkFill(conf, dataDir, keyCount, valueBytes);
-  progress(`${keyCount} keys written`);
+  await bulkFill(cluster, keyCount, valueBytes);
 
   await restart(cluster, 'on');
   const backup = await runTool(bench, cluster, ['wait', '--timeout=1h'], cluster.pids[0]);
@@ -55,6 +51,7 @@ export async function measureBackupMemory(bench: Bench): Promise<string> {
   }
   await runTool(bench, cluster, ['wait', '--timeout=1h']);
   await cluster.stopAll();
+  const [conf, dataDir] = [confPath(cluster.layout), join(cluster.layout.directory, 'n0')];
   rmSync(dataDir, { recursive: true });
 
   const verify = await runTool(bench, cluster, ['verify', targetOf(cluster)]);

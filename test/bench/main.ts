@@ -22,7 +22,7 @@ import { measureGateways } from './gateways.ts';
 import { Generator } from './generate.ts';
 import { measureGoClient } from './go-client.ts';
 import { measureJoin } from './join.ts';
-import { measureKubernetes } from './kubernetes.ts';
+import { leasesWorkload, measureKubernetes, NODES_WORKLOAD } from './kubernetes.ts';
 import { createKvorum } from './kvorum.ts';
 import { type Large, measureLarge } from './large.ts';
 import { measureManyLeases } from './many-leases.ts';
@@ -41,7 +41,6 @@ import {
   defragmentTable,
   eventsTable,
   gatewaysTable,
-  kubernetesTable,
   removalTable,
   securedTable,
   throughputTable,
@@ -181,7 +180,10 @@ async function measureLines(bench: Bench): Promise<Line[]> {
     console.log(gatewaysTable(rows));
     lines.push(...rows);
   }
-  if (parts.has('kubernetes')) console.log(kubernetesTable(await measureKubernetes(bench)));
+  if (parts.has('kubernetes')) console.log(await measureKubernetes(bench, NODES_WORKLOAD));
+  if (parts.has('kubernetes-leases')) {
+    console.log(await measureKubernetes(bench, leasesWorkload(options.leaseObjectCount)));
+  }
   return lines;
 }
 

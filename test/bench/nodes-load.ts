@@ -9,11 +9,10 @@ import { ControlPlane, type Rates } from '../conformance/kubernetes-storage/cont
 import { GrpcConnection } from '../conformance/kubernetes-storage/grpc-connection.ts';
 import { Watcher } from '../conformance/kubernetes-storage/watcher.ts';
 import { createHistogram, percentileMicros, record } from './histogram.ts';
-import { cpuMicros } from './proc.ts';
+import { cpuMicros, cpuMicrosByThread } from './proc.ts';
 import { Ticker } from './ticker.ts';
 
-/** The watchers of all keys and the connections for other calls, both spread over the members. */
-export const WATCHER_COUNT = 20;
+/** The connections for calls other than watches, spread over the members. */
 const CONNECTION_COUNT = 12;
 
 /** Polling interval. */
@@ -36,7 +35,12 @@ const RATES: Rates = {
 export type NodesJob = {
   /** `host:port` of each member. */
   readonly endpoints: readonly string[];
-  readonly nodeCount: number;
+  /** All that so many nodes do, or only the renewals of Lease objects at a fixed rate. */
+  readonly load:
+    | { readonly nodeCount: number }
+    | { readonly leaseCount: number; readonly perSecond: number };
+  /** Watchers of all keys, spread over the members. */
+  readonly watcherCount: number;
   readonly warmupMs: number;
   readonly windowMs: number;
   readonly serverPids: readonly number[];
@@ -53,6 +57,8 @@ export type NodesResult = {
   /** Time until the last watcher received the last write. */
   readonly toldMs: number;
   readonly serverCpuMicros: number;
+  /** The CPU time of the busiest member, by thread name. */
+  readonly threadCpuMicros: Readonly<Record<string, number>>;
   readonly generatorCpuMicros: number;
   /** The longest stall of this process. */
   readonly stillMs: number;
@@ -70,17 +76,20 @@ const sites = new Map<string, Site>();
 
 /** Runs the load. @throws Error if a connection closes or a watcher misses a change */
 export async function runNodes(job: NodesJob): Promise<NodesResult> {
-  const site = siteOf(job.endpoints);
+  const site = siteOf(job);
   const { plane } = site;
-  await plane.grow(job.nodeCount);
+  const { load } = job;
+  await ('nodeCount' in load ? plane.grow(load.nodeCount) : plane.growLeases(load.leaseCount));
   await untilTold(site, plane.revision);
-  plane.start(job.nodeCount);
+  if ('nodeCount' in load) plane.start(load.nodeCount);
+  else plane.startRenewals(load.perSecond);
   await sleep(job.warmupMs);
 
   site.histogram = createHistogram();
   const { failedCount, writeCount } = plane;
   const startedMs = performance.now();
   const serverStart = cpuMicros(job.serverPids);
+  const threadsStart = job.serverPids.map(cpuMicrosByThread);
   const ownStart = process.cpuUsage();
   const ticker = new Ticker(LOOK_MS);
   await sleep(job.windowMs);
@@ -90,6 +99,7 @@ export async function runNodes(job: NodesJob): Promise<NodesResult> {
     writeCount: plane.writeCount - writeCount,
     elapsedMs: performance.now() - startedMs,
     serverCpuMicros: cpuMicros(job.serverPids) - serverStart,
+    threadCpuMicros: busiest(threadsStart, job.serverPids.map(cpuMicrosByThread)),
     generatorCpuMicros: own.user + own.system,
     stillMs: ticker.stillMs,
   };
@@ -108,7 +118,22 @@ export async function runNodes(job: NodesJob): Promise<NodesResult> {
   };
 }
 
-function siteOf(endpoints: readonly string[]): Site {
+/** Returns the CPU time by thread of the member that used the most between two readings. */
+function busiest(
+  before: readonly Record<string, number>[],
+  after: readonly Record<string, number>[],
+): Record<string, number> {
+  const members = after.map((threads, slot) =>
+    Object.entries(threads).map(
+      ([name, micros]) => [name, micros - (before[slot]![name] ?? 0)] as const,
+    ),
+  );
+  const total = (threads: (typeof members)[number]): number =>
+    threads.reduce((sum, [, micros]) => sum + micros, 0);
+  return Object.fromEntries(members.toSorted((a, b) => total(b) - total(a))[0]!);
+}
+
+function siteOf({ endpoints, watcherCount }: NodesJob): Site {
   const name = endpoints.join();
   const known = sites.get(name);
   if (known !== undefined) return known;
@@ -121,7 +146,7 @@ function siteOf(endpoints: readonly string[]): Site {
   });
   const site: Site = {
     plane: new ControlPlane(connections, RATES, (micros) => record(site.histogram, micros)),
-    watchers: Array.from({ length: WATCHER_COUNT }, (_, slot) => {
+    watchers: Array.from({ length: watcherCount }, (_, slot) => {
       return new Watcher(spread(slot), 1, failed);
     }),
     histogram: createHistogram(),

@@ -27,6 +27,7 @@ export const PARTS = [
   'backup',
   'removal',
   'shapes',
+  'kubernetes-leases',
   'many-watches',
   'many-leases',
   'large',
@@ -44,6 +45,7 @@ const COMPARED_WINDOWS_MIN = 3;
 /** Parts that run only if selected, because they need too much time or disk space. */
 const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'shapes',
+  'kubernetes-leases',
   'many-watches',
   'many-leases',
   'large',
@@ -59,7 +61,7 @@ const DEFAULT_PARTS = PARTS.filter((part) => !ASKED_PARTS.has(part));
 export const USAGE = `usage: node test/bench/main.ts [options]
 
   --quick               Use short windows, fewer rounds and less data, for development
-  --only=PART,...       Parts to run (default: all but the last eight):
+  --only=PART,...       Parts to run (default: all but the last nine):
                         ${PARTS.join(', ')}
   --system=NAME         System to measure: kvorum, etcd or both (default: both)
   --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)
@@ -99,6 +101,8 @@ export type Options = {
   readonly statePairCount: number;
   /** Value size of those extra pairs. */
   readonly stateValueBytes: number;
+  /** Number of Kubernetes Lease objects for the part `kubernetes-leases`. */
+  readonly leaseObjectCount: number;
   readonly manyWatchesCount: number;
   readonly manyLeasesCount: number;
   /** Number of keys for the parts `large` and `backup-memory`. */
@@ -160,6 +164,7 @@ export function readOptions(args: string[]): Options | undefined {
     restartKeyCount: quick ? 100_000 : 1_000_000,
     statePairCount: quick ? 25_600 : 262_144,
     stateValueBytes: 4_096,
+    leaseObjectCount: quick ? 100_000 : 1_050_000,
     manyWatchesCount: quick ? 100_000 : 1_000_000,
     manyLeasesCount: quick ? 90_000 : 900_000,
     defragmentBytes: quick ? 100e6 : 2e9,

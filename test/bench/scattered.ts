@@ -4,12 +4,14 @@
  */
 
 import { type Bench, fill, progress } from './bench.ts';
+import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, type Results, short, whole } from './columns.ts';
 import { jobOf, perSecond, summaryOf } from './effect.ts';
 import type { LoadResult } from './load.ts';
 import { memoryOfLargest } from './proc.ts';
 import { Operation } from './wire.ts';
+import { isKvorum } from './wires.ts';
 
 /** The longest that any of kvorum's puts may take. */
 const TARGET_MS = 250;
@@ -22,8 +24,13 @@ export type Scattered = LoadResult & { readonly anonBytes: number };
 
 /** Fills a fresh single-node cluster, and then keeps 256 random puts in flight. */
 export async function measureScattered(bench: Bench, cluster: Cluster): Promise<Scattered> {
-  const { scatteredKeyCount: keyCount, windowMs } = bench.options;
-  await fill(bench, cluster, keyCount);
+  const { scatteredKeyCount: keyCount, valueBytes, windowMs } = bench.options;
+  if (isKvorum(cluster.system.name)) {
+    await bulkFill(cluster, keyCount, valueBytes);
+    cluster.startAll();
+  } else {
+    await fill(bench, cluster, keyCount);
+  }
   const result = await bench.generator.run({
     ...jobOf(bench, cluster, await cluster.settled(), Operation.Put),
     connectionCount: 16,

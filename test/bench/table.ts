@@ -6,9 +6,7 @@ import { DEFRAGMENT_TARGET_MS, type Defragmentation } from './defragment.ts';
 import { CLIENTS, type Effect, perSecond } from './effect.ts';
 import type { Failover } from './failover.ts';
 import type { GatewayCell, GatewayRow } from './gateways.ts';
-import type { Held } from './kubernetes.ts';
 import type { LoadResult } from './load.ts';
-import { type NodesResult, WATCHER_COUNT } from './nodes-load.ts';
 import type { Options } from './options.ts';
 import type { Memory } from './proc.ts';
 import type { PairTimes, Removal } from './removal.ts';
@@ -107,24 +105,6 @@ export function gatewaysTable(rows: readonly GatewayRow[]): string {
     return [...perSecond, ...cost.slice(1), ...client.slice(1)];
   });
   return `${align([titles, heads, ...lines])}clients at the leader's port for clients of etcd\n`;
-}
-
-/** Formats the results of the Kubernetes load. */
-export function kubernetesTable(cells: ReadonlyMap<SystemName, Held>): string {
-  const rows = [headsOf(cells)];
-  const add = (label: string, value: (result: NodesResult) => number): void => {
-    const of = ({ result }: Held): number => (result === undefined ? Number.NaN : value(result));
-    rows.push(pair(label, cells, of, short));
-  };
-  rows.push(pair('nodes of Kubernetes held', cells, ({ nodeCount }) => nodeCount, whole));
-  add('  writes/s', ({ writeCount, elapsedMs }) => (writeCount * 1_000) / elapsedMs);
-  add('  writes, p50 ms', ({ p50Micros }) => p50Micros / 1_000);
-  add('  writes, p99 ms', ({ p99Micros }) => p99Micros / 1_000);
-  add('  server us/write', (result) => result.serverCpuMicros / result.writeCount);
-  add('  client us/write', (result) => result.generatorCpuMicros / result.writeCount);
-  return `${align(rows)}held: 99 % of the writes under 100 ms, all watchers told within 1 s; with
-${WATCHER_COUNT} watchers of everything, spread over the members like the writes
-`;
 }
 
 /** Formats the failover and restart results. */

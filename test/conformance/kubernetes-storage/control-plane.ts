@@ -39,7 +39,10 @@ const EVENT_SECONDS = 3_600;
 const PAGE_PODS = 500;
 
 /** Objects that are created at once before the load begins. */
-const CREATED_AT_ONCE = 100;
+const CREATED_AT_ONCE = 500;
+
+/** A prime step that visits all Lease objects in scattered order, as nodes renew at any phase. */
+const LEASE_STRIDE = 611_953;
 
 /** How much of what happens. Times are in milliseconds. */
 export type Rates = {
@@ -104,6 +107,7 @@ export class ControlPlane {
   /** Pods that wait for each of STAGES, in the order of their time. */
   readonly #pods: readonly Ring<{ readonly pod: Stored; readonly dueMs: number }>[];
   #connectionTurn = 0;
+  #leaseTurn = 0;
   #podNumber = 0;
   #eventNumber = 0;
   #eventLease = 0n;
@@ -122,39 +126,39 @@ export class ControlPlane {
 
   /** Adds nodes, until there are so many. */
   async grow(nodeCount: number): Promise<void> {
-    const missing: [Stored, number][] = [];
-    for (let number = this.#nodes.length; number < nodeCount; number += 1) {
-      const lease = stored(`/registry/leases/kube-node-lease/node-${number}`);
-      const node = stored(`/registry/minions/node-${number}`);
-      this.#leases.push(lease);
-      this.#nodes.push(node);
-      missing.push([lease, LEASE_BYTES], [node, NODE_BYTES]);
-    }
-    const create = async (): Promise<void> => {
-      for (let next = missing.pop(); next !== undefined; next = missing.pop()) {
-        const [object, sizeBytes] = next;
-        await new Promise<void>((resolve) => this.#write(object, sizeBytes, resolve));
-      }
-    };
-    await Promise.all(Array.from({ length: CREATED_AT_ONCE }, create));
+    await this.growLeases(nodeCount);
+    await this.#create(this.#nodes, nodeCount, '/registry/minions/', NODE_BYTES);
     if (this.#eventLease === 0n) await new Promise<void>((resolve) => this.#grantLease(resolve));
+  }
+
+  /** Adds only the nodes' Lease objects, up to this number. */
+  growLeases(count: number): Promise<void> {
+    return this.#create(this.#leases, count, '/registry/leases/kube-node-lease/', LEASE_BYTES);
+  }
+
+  /** Starts a load of nothing but renewals, spread over all Lease objects, and compactions. */
+  startRenewals(perSecond: number): void {
+    const renewals = new Every(1_000 / perSecond, performance.now());
+    this.#startTicking((nowMs) => {
+      for (let left = renewals.count(nowMs); left > 0; left -= 1) {
+        this.#leaseTurn = (this.#leaseTurn + LEASE_STRIDE) % this.#leases.length;
+        this.#write(this.#leases[this.#leaseTurn]!, LEASE_BYTES);
+      }
+    });
   }
 
   /** Begins the load of the first so many nodes. Pods of a load before stay as they are. */
   start(nodeCount: number): void {
-    const { renewMs, reportMs, podMs, listMs, compactMs } = this.#rates;
+    const { renewMs, reportMs, podMs, listMs } = this.#rates;
     const nowMs = performance.now();
     const renewals = new Every(renewMs / nodeCount, nowMs);
     const reports = new Every(reportMs / nodeCount, nowMs);
     const pods = new Every(podMs / nodeCount, nowMs);
     const lists = new Every(listMs, nowMs);
-    const compactions = new Every(compactMs, nowMs);
     let renewed = 0;
     let reported = 0;
-    let compacted = { version: 0, revision: 0 };
     for (const waiting of this.#pods) waiting.clear();
-    this.#timer = setInterval(() => {
-      const now = performance.now();
+    this.#startTicking((now) => {
       for (let left = renewals.count(now); left > 0; left -= 1) {
         this.#write(this.#leases[renewed % nodeCount]!, LEASE_BYTES);
         renewed += 1;
@@ -166,15 +170,7 @@ export class ControlPlane {
       for (let left = pods.count(now); left > 0; left -= 1) this.#createPod();
       for (const stage of STAGES.keys()) this.#goOnWithPods(stage, now);
       if (lists.count(now) > 0) this.#list();
-      if (compactions.count(now) === 0) return;
-      this.#call((connection, told) =>
-        compact(connection, compacted.version, compacted.revision, (result, failure) => {
-          if (result !== undefined) compacted = result;
-          if (result !== undefined) this.compactCount += 1;
-          told(failure);
-        }),
-      );
-    }, TICK_MS);
+    });
   }
 
   /** Ends the load; resolves when all that was asked is answered. */
@@ -185,6 +181,36 @@ export class ControlPlane {
         this.#onIdle = resolve;
       });
     }
+  }
+
+  /** Calls `onTick` until the load stops, and compacts at the configured interval. */
+  #startTicking(onTick: (nowMs: number) => void): void {
+    const compactions = new Every(this.#rates.compactMs, performance.now());
+    let compacted = { version: 0, revision: 0 };
+    this.#timer = setInterval(() => {
+      const nowMs = performance.now();
+      onTick(nowMs);
+      if (compactions.count(nowMs) === 0) return;
+      this.#call((connection, told) =>
+        compact(connection, compacted.version, compacted.revision, (result, failure) => {
+          if (result !== undefined) compacted = result;
+          if (result !== undefined) this.compactCount += 1;
+          told(failure);
+        }),
+      );
+    }, TICK_MS);
+  }
+
+  /** Creates one object per node below a prefix, until the list has `count`. */
+  async #create(objects: Stored[], count: number, prefix: string, bytes: number): Promise<void> {
+    const createNext = async (): Promise<void> => {
+      while (objects.length < count) {
+        const object = stored(`${prefix}node-${objects.length}`);
+        objects.push(object);
+        await new Promise<void>((resolve) => this.#write(object, bytes, resolve));
+      }
+    };
+    await Promise.all(Array.from({ length: CREATED_AT_ONCE }, createNext));
   }
 
   #createPod(): void {
