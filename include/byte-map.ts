@@ -134,6 +134,10 @@ export type ByteMap = {
     bounds: ScanBounds,
     countMax: number,
   ) => Promise<Buffer | undefined>;
+  /** Reads the pages of these keys from disk on another thread. Never rejects. */
+  readonly prefetch: (table: Table, keys: readonly Buffer[]) => Promise<void>;
+  /** Returns whether recent lookups had to wait for the disk. */
+  readonly isReadingFromDisk: () => boolean;
   /** Returns the bytes of memory used by writes that no flush has picked up yet. */
   readonly unflushedBytes: () => number;
   /**

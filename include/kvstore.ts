@@ -109,7 +109,10 @@ export const FLUSH_TARGET_MS = 1_500;
  */
 export const FLUSH_BUDGET_BYTES_MIN = 2 * 1024 * 1024;
 
-/** The same while flushes are fast, so that a burst after a quiet period is not slowed down. */
+/**
+ * The smallest size that a member limits its flushes to while they are fast, so that a burst after
+ * a quiet period is not slowed down.
+ */
 export const FLUSH_BUDGET_BYTES_START = 8 * 1024 * 1024;
 
 /**
@@ -372,6 +375,10 @@ export type Store = {
    * the data is already in memory or there is currently nothing to remove.
    */
   readonly readAhead: () => Promise<void> | undefined;
+  /** Reads the records of these keys from disk on another thread. Never rejects. */
+  readonly prefetchKeys: (keys: readonly Buffer[]) => Promise<void>;
+  /** Returns whether recent lookups had to wait for the disk, so that prefetching pays. */
+  readonly isReadingFromDisk: () => boolean;
   /**
    * Removes some compacted revisions, for a few milliseconds at most. Returns true if more remain.
    * While a deletion is in progress, it removes nothing and returns false.

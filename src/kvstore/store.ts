@@ -22,6 +22,7 @@ import {
   type SnapshotWriter,
   type Store,
   type StoreLocation,
+  Table,
 } from '../../include/kvstore.ts';
 import type { LogIndex } from '../../include/node.ts';
 import type { ErrorCode } from '../../include/rpc.ts';
@@ -152,13 +153,24 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
 /** Returns the operations that concern the store's file, and not its contents. */
 function fileOperations(
   store: OpenStore,
-): Pick<Store, 'size' | 'lastCommitMs' | 'defragment' | 'corruption' | 'scrub'> {
+): Pick<
+  Store,
+  | 'size'
+  | 'lastCommitMs'
+  | 'defragment'
+  | 'corruption'
+  | 'scrub'
+  | 'prefetchKeys'
+  | 'isReadingFromDisk'
+> {
   return {
     size: () => store.state.map.size(),
     lastCommitMs: () => store.state.map.lastCommitMs(),
     defragment: (control) => store.state.map.defragment(control),
     corruption: () => store.state.map.corruption(),
     scrub: (place) => store.state.map.scrub(place),
+    prefetchKeys: (keys) => store.state.map.prefetch(Table.Keys, keys),
+    isReadingFromDisk: () => store.state.map.isReadingFromDisk(),
   };
 }
 

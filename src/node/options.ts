@@ -64,7 +64,7 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   /** How the leader confirms linearizable reads. Default: `quorum`. */
   readonly reads?: ReadMode;
   readonly logKept?: LogRetention;
-  /** The smallest size that flushes are limited to. Default: FLUSH_BUDGET_BYTES_MIN. */
+  /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number;
   /** Overrides for the maintenance defaults in MAINTENANCE_DEFAULTS. */
   readonly maintenance?: Partial<MaintenanceSettings>;

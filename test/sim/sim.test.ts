@@ -38,7 +38,7 @@ const EXPECTED_EVENTS = [
   ...['data directory was rolled back', 'readmitted to the cluster'],
   ...['bit of a store flipped', 'store damaged'],
   ...['healing a corrupt member', 'replacing a corrupt state', 'corrupt member healed'],
-  'member named',
+  ...['member named', 'keys prefetched'],
   ...['runs out of v2', 'told of v2', 'reads granted by lease'],
   ...['stranger refused: AlreadyConnected', 'stranger refused: FrameMalformed'],
 ];

@@ -32,6 +32,7 @@ import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { checkMapGrowth } from './address-space.ts';
 import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
+import { PageFaults } from './page-faults.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
 import { scrubLeaf } from './scrub.ts';
 import { type LmdbTrees, storedChecksum, type Tree } from './trees.ts';
@@ -114,12 +115,18 @@ class LmdbBase implements LmdbFileBase {
   readonly readAhead: MapBase['readAhead'] = async (table, bounds, countMax) => {
     const keys = this.#view.keys(table, bounds, countMax + 1);
     const nextKey = keys.length > countMax ? keys.pop() : undefined;
-    const prefetching = this.#file.trees[table]!.prefetch(keys);
+    await this.prefetch(table, keys);
+    return nextKey;
+  };
+
+  readonly prefetch: MapBase['prefetch'] = async (table, keys) => {
+    const prefetching = this.#file.trees[table]!.prefetch([...keys]);
     this.#prefetches.add(prefetching);
     await prefetching;
     this.#prefetches.delete(prefetching);
-    return nextKey;
   };
+
+  readonly isReadingFromDisk = new PageFaults().areRecent;
 
   readonly write = async (records: SharedRecords): Promise<void> => {
     this.#writer ??= new LmdbWriter(this.#path);

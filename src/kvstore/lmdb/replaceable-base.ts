@@ -79,6 +79,8 @@ export class ReplaceableBase implements MapBase {
     this.#file.base.countSome(table, bounds, countMax);
   readonly readAhead: MapBase['readAhead'] = (table, bounds, countMax) =>
     this.#file.base.readAhead(table, bounds, countMax);
+  readonly prefetch: MapBase['prefetch'] = (table, keys) => this.#file.base.prefetch(table, keys);
+  readonly isReadingFromDisk = (): boolean => this.#file.base.isReadingFromDisk();
   readonly refresh: MapBase['refresh'] = () => this.#file.base.refresh();
   readonly size: MapBase['size'] = () => this.#file.base.size();
   readonly lastCommitMs: MapBase['lastCommitMs'] = () => this.#file.base.lastCommitMs();

@@ -28,6 +28,10 @@ export type MapBase = {
   readonly countSome: (table: Table, bounds: ScanBounds, countMax: number) => PartialCount;
   /** As ByteMap.readAhead. */
   readonly readAhead: ByteMap['readAhead'];
+  /** As ByteMap.prefetch, for keys that the base can hold. */
+  readonly prefetch: ByteMap['prefetch'];
+  /** As ByteMap.isReadingFromDisk. */
+  readonly isReadingFromDisk: ByteMap['isReadingFromDisk'];
   /**
    * Commits an overlay's records atomically and durably. The records are borrowed and must not
    * change until this resolves. Only one write may be in flight. Reads see it after `refresh`.

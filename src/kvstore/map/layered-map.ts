@@ -54,6 +54,12 @@ export function createLayeredMap(base: MapBase): ByteMap {
     count: (table, bounds) => map.countSome(table, bounds, Number.POSITIVE_INFINITY).count,
     countSome: (table, bounds, countMax) => map.countSome(table, bounds, countMax),
     readAhead: (table, bounds, countMax) => base.readAhead(table, bounds, countMax),
+    prefetch: (table, keys) =>
+      base.prefetch(
+        table,
+        keys.filter((key) => key.length > 0 && !isLong(key)),
+      ),
+    isReadingFromDisk: () => base.isReadingFromDisk(),
     unflushedBytes: () => map.unflushedBytes,
     flush: () => map.flush(),
     snapshot: () => map.snapshot(),

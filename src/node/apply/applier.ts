@@ -46,11 +46,12 @@ import { writeReply } from '../respond/write-reply.ts';
 import { type ApplyResult, applyCommand, prepareCommand } from '../state-machine/apply-command.ts';
 import { isBlockedByDeletion } from '../state-machine/blocked-by-deletion.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
+import { KeyPrefetcher } from './key-prefetcher.ts';
 
 /** What an Applier needs from its member. */
 export type ApplierOptions = {
   readonly store: Store;
-  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'after'>;
   readonly proposals: Proposals;
   /** Notified of changes to leases and sessions. */
   readonly lessor: Lessor;
@@ -59,6 +60,8 @@ export type ApplierOptions = {
   readonly slowApplyMs: number;
   /** Returns false while the store has too much unflushed data. */
   readonly mayApply: () => boolean;
+  /** Called when an entry that was waiting for the disk can be applied. */
+  readonly schedulePump: () => void;
   /** Returns a reply header for a revision. */
   readonly header: (revision: number) => ReplyHeader;
   /** Returns the configuration in effect at a log index. */
@@ -94,6 +97,7 @@ type WaitingTxn = { readonly proposal: Proposal; readonly result: WriteResult };
 export class Applier {
   readonly #options: ApplierOptions;
   readonly #waiting = new Ring<Entry>();
+  readonly #prefetcher: KeyPrefetcher;
   #compactions: PhysicalCompaction[] = [];
   #deletions: WaitingDeletion[] = [];
   #txns: WaitingTxn[] = [];
@@ -107,6 +111,7 @@ export class Applier {
 
   constructor(options: ApplierOptions) {
     this.#options = options;
+    this.#prefetcher = new KeyPrefetcher({ ...options, entryAt: (index) => this.entryAt(index) });
   }
 
   /** The number of entries waiting to be applied. */
@@ -137,11 +142,12 @@ export class Applier {
   run(): void {
     if (this.#waiting.count === 0) return;
     const { store, clock, metrics, slowApplyMs, mayApply, onResponded } = this.#options;
+    if (!store.isHalted()) this.#prefetcher.run(this.#waiting.peek()!.index);
     let beganMs = clock.nowMs();
     const untilMs = beganMs + APPLY_SLICE_MS;
     for (let count = 0; count < APPLY_SLICE_ENTRIES && !store.isHalted(); count += 1) {
       const entry = this.#waiting.peek();
-      if (entry === undefined || !mayApply()) return;
+      if (entry === undefined || this.#prefetcher.delays(entry.index) || !mayApply()) return;
       const command = this.#commandOf(entry);
       this.#isBlocked = false;
       if (command !== undefined && !this.#prepare(entry, command)) {
@@ -190,7 +196,9 @@ export class Applier {
   /** Whether `run` could make progress now. */
   get canRun(): boolean {
     const { store, mayApply } = this.#options;
-    return this.#waiting.count > 0 && !this.#isBlocked && !store.isHalted() && mayApply();
+    const entry = this.#waiting.peek();
+    if (entry === undefined || this.#prefetcher.delays(entry.index)) return false;
+    return !this.#isBlocked && !store.isHalted() && mayApply();
   }
 
   /** Discards the queued entries, because a snapshot replaces them. */

@@ -267,6 +267,7 @@ export class Member {
       metrics,
       slowApplyMs: limits.slowApplyMs,
       mayApply: () => this.#flushPacer.mayApply(),
+      schedulePump: () => this.schedulePump(),
       proposals: this.proposals,
       lessor: this.expiry.lessor,
       header: (revision) => this.header(revision),

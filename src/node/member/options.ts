@@ -51,7 +51,7 @@ export type MemberOptions = {
   readonly limits: Limits;
   /** How much of the log is kept for lagging followers. */
   readonly logKept: LogRetention;
-  /** The smallest size that flushes are limited to. Default: FLUSH_BUDGET_BYTES_MIN. */
+  /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number | undefined;
   /** The member was removed from the cluster and must be stopped. May be called repeatedly. */
   readonly onRemoved: () => void;

@@ -144,6 +144,11 @@ export class SimNode {
     const { verifiesChecksums = true } = options.mutationHooks;
     this.#home = createMemoryLocation({
       flushDelay: () => this.#flushDelay(),
+      // Every other process starts with an empty page cache.
+      reads: {
+        isReadingFromDisk: () => this.#restarts % 2 === 0,
+        prefetch: () => this.#prefetch(),
+      },
       checksSeals: verifiesChecksums,
     });
     this.directory = new SimDirectory(options.id, this.disk, this.#home);
@@ -387,6 +392,12 @@ export class SimNode {
       installIncoming: () => slowly(home.installIncoming),
       confirm: home.confirm,
     };
+  }
+
+  #prefetch(): Promise<void> {
+    const { world, random } = this.options;
+    world.counters.count('keys prefetched');
+    return world.pause(this.process, random.below(5), EventKind.Store);
   }
 
   async #flushDelay(): Promise<void> {

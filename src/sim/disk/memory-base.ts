@@ -72,10 +72,17 @@ export type MemoryLocation = StoreLocation & {
   readonly load: (tables?: Tables) => void;
 };
 
+/** How a base behaves when its pages are not cached. */
+type DiskReads = Pick<MapBase, 'isReadingFromDisk' | 'prefetch'>;
+
+const NO_DISK_READS: DiskReads = { isReadingFromDisk: () => false, prefetch: async () => {} };
+
 /** Options of an in-memory location. */
 export type MemoryLocationOptions = {
   /** Simulates flush latency. By default a flush completes in the next microtask. */
   readonly flushDelay?: () => Promise<void>;
+  /** Simulates reads from disk. By default everything is in memory. */
+  readonly reads?: DiskReads;
   /** Whether record checksums are verified. Defaults to true. */
   readonly checksSeals?: boolean;
 };
@@ -89,7 +96,7 @@ const NO_TABLES: Tables = Array.from({ length: TABLE_COUNT }, () => new MemoryTa
 export function createMemoryLocation(options: MemoryLocationOptions = {}): MemoryLocation {
   const disk: MemoryDisk = { current: NO_TABLES, incoming: undefined };
   const flushDelay = options.flushDelay ?? (() => Promise.resolve());
-  const { checksSeals = true } = options;
+  const { checksSeals = true, reads = NO_DISK_READS } = options;
   let crashCount = 0;
   /** The bases that currently read the disk. */
   let bases: MemoryBase[] = [];
@@ -101,7 +108,7 @@ export function createMemoryLocation(options: MemoryLocationOptions = {}): Memor
     const store = (tables: Tables) => {
       disk[which] = tables;
     };
-    const base = new MemoryBase(load, store, flushDelay, isAlive);
+    const base = new MemoryBase(load, store, flushDelay, isAlive, reads);
     if (!checksSeals) base.tracker.check = () => {};
     bases = [...bases.filter((other) => other.isOpen), base];
     return base;
@@ -170,6 +177,8 @@ class MemoryBase implements MapBase {
   readonly #store: (tables: Tables) => void;
   readonly #flushDelay: () => Promise<void>;
   readonly #isAlive: () => boolean;
+  readonly isReadingFromDisk: MapBase['isReadingFromDisk'];
+  readonly prefetch: MapBase['prefetch'];
   readonly tracker = new CorruptionTracker('in memory');
   isOpen = true;
   #view: MemoryView;
@@ -179,7 +188,10 @@ class MemoryBase implements MapBase {
     store: (tables: Tables) => void,
     flushDelay: () => Promise<void>,
     isAlive: () => boolean,
+    reads: DiskReads,
   ) {
+    this.isReadingFromDisk = reads.isReadingFromDisk;
+    this.prefetch = reads.prefetch;
     this.#load = load;
     this.#store = store;
     this.#flushDelay = flushDelay;

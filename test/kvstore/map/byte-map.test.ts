@@ -98,6 +98,14 @@ for (const home of HOMES) {
     await map.close();
   });
 
+  t.test(`${home.name}: any key can be prefetched, also while the map closes`, async (t) => {
+    const map = await (await home.create(t)).open();
+    map.put(Table.Keys, Buffer.from('a'), Buffer.from('1'));
+    await map.flush();
+    const keys = [0, 1, 2, 511, 512, 1_978, 1_979, 100_000].map((size) => Buffer.alloc(size, 'a'));
+    await t.resolves(Promise.all([map.prefetch(Table.Keys, keys), map.close()]));
+  });
+
   t.test(`${home.name}: read-ahead returns the first key that it did not prefetch`, async (t) => {
     const map = await (await home.create(t)).open();
     for (const key of ['a', 'b', 'c', 'd']) {

@@ -36,8 +36,8 @@ const TERM = 3;
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
 /** An applier on a store in memory, where looking at the clock takes `lookMs`. */
-async function createStage(t: Test, lookMs = 0) {
-  const store = await openStore(createMemoryLocation());
+async function createStage(t: Test, lookMs = 0, location = createMemoryLocation()) {
+  const store = await openStore(location);
   t.teardown(() => store.close());
   const told: string[] = [];
   const replies: Reply[] = [];
@@ -48,6 +48,7 @@ async function createStage(t: Test, lookMs = 0) {
       nowMs += lookMs;
       return nowMs;
     },
+    after: () => ({ cancel: () => {} }),
   };
   const metrics = new NodeMetrics();
   const answered: number[] = [];
@@ -60,6 +61,7 @@ async function createStage(t: Test, lookMs = 0) {
     metrics,
     slowApplyMs: 100,
     mayApply: () => true,
+    schedulePump: () => told.push('pump'),
     onResponded: ({ id }) => answered.push(id),
     header: (revision) => ({ clusterId: 1n, nodeId: 0, revision, term: TERM }),
     configurationAt: () => CONFIGURATION,
@@ -98,6 +100,20 @@ function put(key: string, lease = 0n): LoggedCommand {
     body: { key: Buffer.from(key), value: Buffer.from('v'), ...flags },
   };
 }
+
+t.test('an entry is applied once its key has been read from disk', async (t) => {
+  const read = Promise.withResolvers<void>();
+  const reads = { isReadingFromDisk: () => true, prefetch: () => read.promise };
+  const { applier, commit, told } = await createStage(t, 0, createMemoryLocation({ reads }));
+  commit(put('a'), 1);
+  applier.run();
+  t.equal(applier.backlog, 1);
+  t.notOk(applier.canRun, 'the member does not spin meanwhile');
+  read.resolve();
+  await read.promise;
+  applier.run();
+  t.strictSame(told, ['pump', '1 answered']);
+});
 
 t.test('a slice ends after APPLY_SLICE_ENTRIES entries', async (t) => {
   const { applier, commit } = await createStage(t);

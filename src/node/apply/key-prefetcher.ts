@@ -1,0 +1,119 @@
+/**
+ * Reads the keys of committed entries from disk on other threads, before the entries are applied.
+ *
+ * A write looks its key up. If the store is larger than the page cache, or the machine has just
+ * started, each lookup is a page fault that blocks the event loop for one disk read. While the
+ * store reports such reads, an entry waits until the page of its key is in memory.
+ *
+ * Prefetching changes no result, only when an entry is applied.
+ */
+
+import { OpKind, type Store, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
+import { type Entry, EntryType, type LogIndex } from '../../../include/node.ts';
+import { FrameType } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import { decodeCommand } from '../../rpc/codecs/command.ts';
+import { unwrapCommand } from '../state-machine/unwrap-command.ts';
+
+/** Entries per read. Smaller batches let applying begin sooner, and cost more thread hops. */
+export const PREFETCH_ENTRIES = 16;
+
+/** Concurrent reads. Node.js has four I/O threads, and the WAL needs one of them. */
+export const PREFETCHES_MAX = 3;
+
+/** Entries read ahead of the next one to apply. Pages read much earlier could be evicted again. */
+export const PREFETCH_AHEAD_ENTRIES = 1_024;
+
+/**
+ * Milliseconds after which entries are applied anyway. If the disk hangs, the member then blocks on
+ * it and is replaced as leader, instead of leading without applying anything.
+ */
+export const PREFETCH_WAIT_MS = 1_000;
+
+/** What a KeyPrefetcher needs from its member. */
+export type KeyPrefetcherOptions = {
+  readonly store: Pick<Store, 'isReadingFromDisk' | 'prefetchKeys'>;
+  readonly clock: Pick<Clock, 'after'>;
+  /** Returns the committed entry with that index, unless it has been applied. */
+  readonly entryAt: (index: LogIndex) => Entry | undefined;
+  readonly schedulePump: () => void;
+};
+
+/** The prefetches of one member. */
+export class KeyPrefetcher {
+  readonly #options: KeyPrefetcherOptions;
+  /** The first entry of each read that applying waits for, in log order. */
+  #awaited: LogIndex[] = [];
+  #runningCount = 0;
+  /** The first entry that no read has covered. */
+  #nextIndex: LogIndex = 0;
+
+  constructor(options: KeyPrefetcherOptions) {
+    this.#options = options;
+  }
+
+  /** Starts the reads that are due. @param firstIndex the next entry to apply */
+  run(firstIndex: LogIndex): void {
+    this.#nextIndex = Math.max(this.#nextIndex, firstIndex);
+    if (!this.#isDue(firstIndex) || !this.#options.store.isReadingFromDisk()) return;
+    while (this.#isDue(firstIndex)) this.#startRead();
+  }
+
+  /** Returns whether an entry must wait for a read. The end of that read schedules a pump. */
+  delays(index: LogIndex): boolean {
+    return this.#awaited.length > 0 && index >= this.#awaited[0]!;
+  }
+
+  #isDue(firstIndex: LogIndex): boolean {
+    return (
+      this.#runningCount < PREFETCHES_MAX &&
+      this.#nextIndex < firstIndex + PREFETCH_AHEAD_ENTRIES &&
+      this.#options.entryAt(this.#nextIndex) !== undefined
+    );
+  }
+
+  #startRead(): void {
+    const { store, clock, entryAt, schedulePump } = this.#options;
+    const index = this.#nextIndex;
+    const keys: Buffer[] = [];
+    for (; this.#nextIndex < index + PREFETCH_ENTRIES; this.#nextIndex += 1) {
+      const entry = entryAt(this.#nextIndex);
+      if (entry === undefined) break;
+      collectKeys(entry, keys);
+    }
+    if (keys.length === 0) return;
+
+    const release = (): void => {
+      this.#awaited = this.#awaited.filter((other) => other !== index);
+      schedulePump();
+    };
+    const timer = clock.after(PREFETCH_WAIT_MS, release);
+    this.#awaited.push(index);
+    this.#runningCount += 1;
+    void store.prefetchKeys(keys).then(() => {
+      timer.cancel();
+      this.#runningCount -= 1;
+      release();
+    });
+  }
+}
+
+/** Adds the keys that an entry looks up. Of a range, only the first key is added. */
+function collectKeys({ type, data }: Entry, keys: Buffer[]): void {
+  if (type !== EntryType.Command) return;
+  const command = unwrapCommand(decodeCommand(data));
+  if (command.type === FrameType.Txn) collectTxnKeys(command.body, keys);
+  if (command.type === FrameType.Put || command.type === FrameType.DeleteRange) {
+    keys.push(command.body.key);
+  }
+}
+
+function collectTxnKeys({ compares, success, failure }: TxnRequest, keys: Buffer[]): void {
+  const collect = (op: TxnOp): void => {
+    if (op.kind === OpKind.Txn) collectTxnKeys(op.request, keys);
+    else keys.push(op.request.key);
+  };
+  for (const { key } of compares) keys.push(key);
+  success.forEach(collect);
+  failure.forEach(collect);
+}
