@@ -1,5 +1,5 @@
 /**
- * Measures the expiry of hundreds of thousands of leases within a minute, as when a large site is
+ * Measures the expiry of hundreds of thousands of leases at the same time, as when a large site is
  * disconnected. Each lease has one key. The results are the time until the last key is deleted and
  * the effect on another client.
  */
@@ -19,6 +19,7 @@ export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise
   const firstKey = bench.takeKeys(keyCount);
   for (const operation of [Operation.LeaseGrantBrief, Operation.PutLeased]) {
     await askAll(bench, cluster, { operation, keyCount, firstKey });
+    await replaceLeader(cluster);
   }
   progress(`${cluster.system.name}: ${keyCount} leases, each with a key`);
   const port = cluster.etcdPorts[await cluster.settled()]!;
@@ -39,6 +40,13 @@ export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise
       begunMs = performance.now();
     },
   );
+}
+
+/** A new leader restarts all TTLs, so that the leases expire together however slow the fill was. */
+async function replaceLeader(cluster: Cluster): Promise<void> {
+  const slot = await cluster.settled();
+  await cluster.endNode(slot, 'SIGTERM');
+  cluster.startNode(slot);
 }
 
 /**
