@@ -207,6 +207,7 @@ dist: $(BINARY) $(ARM64_BINARY)
 	install -m 644 '$(BINARY).cdx.json' '$(release)-x64.cdx.json'
 	install -m 755 '$(ARM64_BINARY)' '$(release)-arm64'
 	install -m 644 '$(ARM64_BINARY).cdx.json' '$(release)-arm64.cdx.json'
+	install -m 644 '$(BINARY).notices.txt' '$(release).notices.txt'
 	packaging/deb/build.sh '$(BINARY)' amd64 '$(BINARY)' '$(DIST_DIR)' $(deb_flags)
 	packaging/deb/build.sh '$(ARM64_BINARY)' arm64 '$(BINARY)' '$(DIST_DIR)' $(deb_flags)
 	cd '$(DIST_DIR)' && sha256sum kvorum[-_]$(version)[-_]* >SHA256SUMS

@@ -144,6 +144,7 @@ function writeProgram(root: string, binary: string, architecture: Architecture):
   copy(binary, PROGRAM, 0o755);
   for (const name of LINKS) fs.symlinkSync('kvorum', place(join(dirname(PROGRAM), name)));
   copy(`${binary}.cdx.json`, '/usr/local/share/doc/kvorum/sbom.cdx.json');
+  copy(`${binary}.notices.txt`, '/usr/local/share/doc/kvorum/notices.txt');
   copy(new URL('../LICENSE', import.meta.url), '/usr/local/share/doc/kvorum/LICENSE');
   for (const [asset, { path }] of Object.entries(addonsFor(architecture))) {
     fs.writeFileSync(place(join(INSTALLED_ADDONS, asset)), strip(fs.readFileSync(path)));

@@ -11,7 +11,8 @@
  *    called as a library because its command line cannot embed assets unchanged, and it is given
  *    the runtime so that it does not download one. The runtime and the addon are stripped of debug
  *    information (package-strip.ts).
- * 4. The binary's SBOM is written next to it, as NAME.cdx.json (package-sbom.ts).
+ * 4. The binary's SBOM is written next to it, as NAME.cdx.json (package-sbom.ts), and the licences
+ *    of the code in it as NAME.notices.txt (package-notices.ts).
  *
  * Code in src/ must follow these rules so that `node src/main.ts`, build/ and the binary behave the
  * same:
@@ -44,6 +45,7 @@ import { readPagePackages } from './bundled-packages.ts';
 import { addonsFor, parseArchitecture, runtimeFor } from './package-architectures.ts';
 import { ARCHIVE, writeArchive } from './package-archive.ts';
 import { writeChunks } from './package-chunks.ts';
+import { noticesOf } from './package-notices.ts';
 import { record } from './package-record.ts';
 import { sbomOf } from './package-sbom.ts';
 import { strip } from './package-strip.ts';
@@ -100,8 +102,9 @@ async function main(): Promise<void> {
   }
   writeFileSync(join(staging, 'loader.js'), loader);
   await makeExecutable(node, loader);
-  const sbom = sbomOf(output, architecture, [...packages, ...readPagePackages()]);
-  writeFileSync(`${output}.cdx.json`, sbom);
+  packages.push(...readPagePackages());
+  writeFileSync(`${output}.cdx.json`, sbomOf(output, architecture, packages));
+  writeFileSync(`${output}.notices.txt`, noticesOf(packages));
   process.stdout.write(`${output}: ${(statSync(output).size / 2 ** 20).toFixed(0)} MiB\n`);
 }
 

@@ -2,6 +2,7 @@
 # Usage: build.sh BINARY ARCHITECTURE HOST_BINARY DIRECTORY [DPKG_DEB_FLAG...]
 # Builds the Debian package of BINARY in DIRECTORY. HOST_BINARY is the same release for this host,
 # and prints the version and the completions. DEBFULLNAME and DEBEMAIL set the maintainer.
+# BINARY.notices.txt must be next to BINARY, where `make` writes it.
 set -eu
 umask 022
 binary=$1
@@ -28,7 +29,9 @@ install -d "$doc"
   printf 'Format: https://www.debian.org/doc/packaging-manuals/copyright-format/1.0/\n\n'
   printf 'Files: *\nCopyright: the kvorum authors\nLicense: Apache-2.0\n'
   printf ' See /usr/share/common-licenses/Apache-2.0.\n'
+  printf 'Comment: notices.txt.gz has the licences of the third-party code in the binary.\n'
 } >"$doc/copyright"
+gzip -9n <"$binary.notices.txt" >"$doc/notices.txt.gz"
 printf 'kvorum (%s) unstable; urgency=medium\n\n  * Release.\n\n -- %s  %s\n' \
   "$version" "$maintainer" "$(date -uR)" | gzip -9n >"$doc/changelog.gz"
 

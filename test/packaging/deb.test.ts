@@ -33,6 +33,7 @@ async function findBinary(): Promise<string> {
   const main = join(root, 'src/main.ts');
   await writeFile(program, `#!/bin/sh\nexec '${process.execPath}' '${main}' "$@"\n`);
   await chmod(program, 0o755);
+  await writeFile(`${program}.notices.txt`, '');
   return program;
 }
 
@@ -82,6 +83,7 @@ t.test('the Debian package', needs('dpkg-deb'), async (t) => {
       '-rw-r--r-- ./usr/share/bash-completion/completions/kvorum',
       '-rw-r--r-- ./usr/share/doc/kvorum/changelog.gz',
       '-rw-r--r-- ./usr/share/doc/kvorum/copyright',
+      '-rw-r--r-- ./usr/share/doc/kvorum/notices.txt.gz',
       '-rw-r--r-- ./usr/share/fish/vendor_completions.d/kvorum.fish',
       '-rw-r--r-- ./usr/share/kvorum/alerts.yaml',
       '-rw-r--r-- ./usr/share/kvorum/dashboard.json',

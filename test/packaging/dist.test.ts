@@ -34,6 +34,7 @@ t.setTimeout(1_400_000);
 const ROOT = resolve(import.meta.dirname, '../..');
 const { version } = manifest;
 const IMAGE = `kvorum:${version}`;
+const NOTICES = `kvorum-${version}-linux.notices.txt`;
 const DATA = '/var/lib/kvorum';
 const CA_BUNDLE = '/etc/ssl/certs/ca-certificates.crt';
 const PLATFORMS = [
@@ -84,6 +85,7 @@ t.test('make dist', async (t) => {
     const binary = `kvorum-${version}-linux-${name}`;
     return [binary, `${binary}.cdx.json`, `kvorum_${version}_${debian}.deb`];
   });
+  names.push(NOTICES);
   t.strictSame(fs.readdirSync(dist).sort(), ['SHA256SUMS', ...names].sort());
   t.strictSame(output.match(/^\S+(?=: OK$)/gm)?.sort(), names.sort(), 'all have checksums');
 
@@ -113,6 +115,11 @@ function checkSbom(t: Test, binary: string, architecture: string): void {
   const components: { name: string; version: string; purl: string }[] = sbom.components;
   const listed = components.map(({ name, version }) => `${name}@${version}`);
   t.equal(new Set(components.map(({ purl }) => purl)).size, components.length, 'no duplicates');
+  const notices = read(dist, NOTICES);
+  const packages = components.filter(({ purl }) => /^pkg:npm(?!.*-linux-)/.test(purl));
+  const unnamed = packages.filter((one) => !notices.includes(`= ${one.name} ${one.version} =`));
+  t.strictSame(unnamed, [], 'the notices name every package');
+  t.match(notices, /Node\.js is licensed for use.*The OpenLDAP Public License/s);
 
   const { dependencies, devDependencies } = manifest;
   const expected = [
