@@ -18,7 +18,13 @@ import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 /** Entries per read. Smaller batches let applying begin sooner, and cost more thread hops. */
 export const PREFETCH_ENTRIES = 16;
 
-/** Concurrent reads. Node.js has four I/O threads, and the WAL needs one of them. */
+/** Keys at which a read takes no further entry. A transaction can have thousands to decode. */
+export const PREFETCH_KEYS = 256;
+
+/**
+ * Concurrent reads. Node.js has four I/O threads, and the WAL needs one of them. While a compaction
+ * reads ahead on the fourth, a WAL write waits for the shortest of these reads.
+ */
 export const PREFETCHES_MAX = 3;
 
 /** Entries read ahead of the next one to apply. Pages read much earlier could be evicted again. */
@@ -78,7 +84,7 @@ export class KeyPrefetcher {
     const keys: Buffer[] = [];
     for (; this.#nextIndex < index + PREFETCH_ENTRIES; this.#nextIndex += 1) {
       const entry = entryAt(this.#nextIndex);
-      if (entry === undefined) break;
+      if (entry === undefined || keys.length >= PREFETCH_KEYS) break;
       collectKeys(entry, keys);
     }
     if (keys.length === 0) return;

@@ -8,6 +8,7 @@ import {
   KeyPrefetcher,
   PREFETCH_AHEAD_ENTRIES,
   PREFETCH_ENTRIES,
+  PREFETCH_KEYS,
   PREFETCH_WAIT_MS,
   PREFETCHES_MAX,
 } from '../../../src/node/apply/key-prefetcher.ts';
@@ -81,6 +82,17 @@ t.test('a hung read stops delaying entries, and takes no further thread', async 
   t.notOk(prefetcher.delays(100));
   prefetcher.run(1);
   t.equal(reads.length, PREFETCHES_MAX);
+});
+
+t.test('a large transaction has a read to itself', async (t) => {
+  const ops = Array.from({ length: PREFETCH_KEYS / 2 }, (_, at) => putOp(`k${at}`));
+  const txn = { type: FrameType.Txn, body: txnOf([], ops, ops) };
+  const { prefetcher, reads } = createStage([txn, txn]);
+  prefetcher.run(1);
+  t.strictSame(
+    reads.map(({ keys }) => keys.length),
+    [PREFETCH_KEYS, PREFETCH_KEYS],
+  );
 });
 
 t.test('the keys of both branches of a transaction are read', async (t) => {
