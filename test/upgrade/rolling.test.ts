@@ -63,6 +63,7 @@ async function upgradeFrom(t: Test, release: ReleaseName): Promise<void> {
     await old.grantRole(ROOT_LOGIN.user, 'root');
     await old.enableAuth();
   }
+  const { clusterId } = await old.status();
   const { id: lease } = await old.grantLease(900);
   await old.put('leased', '1', { lease });
   const watcher = old.watch('member/', { prefix: true });
@@ -91,6 +92,7 @@ async function upgradeFrom(t: Test, release: ReleaseName): Promise<void> {
     const client = cluster.client([id], REQUEST_MS);
     t.strictSame(await findLost(client, load), [], `member ${id} has every acknowledged write`);
     t.equal((await client.get('leased'))?.lease, lease);
+    t.equal((await client.status()).clusterId, clusterId, 'clients see the same cluster id');
     hashes.add((await client.hashKv({ endpoint: cluster.endpoints[id]! })).hash);
   }
   t.equal(hashes.size, 1, 'all members have the same history');

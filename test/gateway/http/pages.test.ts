@@ -3,7 +3,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import t, { type Test } from 'tap';
+import { AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
 import { type LogFields, NO_LOG } from '../../../include/log.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
@@ -174,6 +176,15 @@ t.test('a full store fails /health unless NOSPACE is excluded', async (t) => {
   t.equal((await page('/livez')).status, 200);
   t.equal((await page('/readyz')).status, 200, 'it is no corruption');
   t.match((await page('/metrics')).text, /\netcd_server_health_failures 1\n/);
+});
+
+t.test('a corrupt member fails /health and /readyz', async (t) => {
+  const { lone, page } = await openLone(t);
+  const body = { nodeId: lone.member.raft.id, kind: AlarmKind.Corrupt, action: AlarmAction.Raise };
+  await lone.write({ type: FrameType.AlarmSet, body });
+  const text = '{"health":"false","reason":"ALARM CORRUPT"}\n';
+  t.strictSame(await page('/health'), { status: 503, text });
+  t.match(await page('/readyz'), { status: 503, text: /data_corruption failed/ });
 });
 
 t.test('health and metrics endpoints time out with 503 if the node hangs', async (t) => {
