@@ -86,6 +86,8 @@ export const SHARED_SETTINGS: readonly SettingName[] = [
   'backup-recipients',
   'backup-identity-file',
   'backup-auto-restore',
+  'bump-revision',
+  'mark-compacted',
   'listen-dns',
   'dns-zones',
   'dns-stale',

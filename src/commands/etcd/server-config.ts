@@ -8,6 +8,7 @@ import { checkElectionTimeout, readTuning } from '../../server/settings/tuning.t
 import { secureIf } from '../../server/urls.ts';
 import { CommandError } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
+import { readForcedBump } from '../server/forced-bump.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { readDiscovery } from './discovery-flags.ts';
 import { featureGateWarnings, readFeatureGates } from './feature-gates.ts';
@@ -43,6 +44,8 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
   const ui = settings.get('listen-ui');
   const uiScheme = secureIf(listenClients[0]?.isSecure === true);
   const skipsFsync = parseBoolean(option('unsafe-no-fsync'));
+  const isForced = parseBoolean(option('force-new-cluster'));
+  const bumpRevision = readForcedBump(settings, isForced);
   return {
     ...tuning,
     name: initial.name,
@@ -59,7 +62,7 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
     log: { ...readEtcdLog(given, terminal), hasEtcdMessages: true },
     etcdImport: { token: initial.token, walDir: option('wal-dir') || undefined },
     followsRestore: true,
-    forceNewCluster: parseBoolean(option('force-new-cluster')) ? { bumpRevision: 0 } : undefined,
+    forceNewCluster: isForced ? { bumpRevision } : undefined,
     skipsFsync,
     warnings: [
       ...warnings,

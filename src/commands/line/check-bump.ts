@@ -1,4 +1,4 @@
-/** Validates `--bump-revision` and `--mark-compacted`, for `snapshot restore` and `serve`. */
+/** Validates `--bump-revision` and `--mark-compacted`, for restores and forced clusters. */
 
 import { rejectArguments } from './errors.ts';
 

@@ -16,10 +16,10 @@ import type { SettingName } from '../../server/settings/table.ts';
 import { readServerTls } from '../../server/settings/tls.ts';
 import { readTuning } from '../../server/settings/tuning.ts';
 import { formatUrl, memberAddress } from '../../server/urls.ts';
-import { checkBump } from '../line/check-bump.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import { readCluster, readNodeId, singleNode } from './conf-file.ts';
+import { readForcedBump } from './forced-bump.ts';
 import { checkVariables } from './variables.ts';
 
 /** How a server finds its cluster, and its own address there. */
@@ -88,17 +88,10 @@ function checkUnused(settings: ServerSettings, { kind }: Bootstrap): string[] {
 }
 
 /** Reads the settings that make the last survivor continue alone. @throws CommandError */
-export function readForceNewCluster({
-  get,
-  label,
-}: ServerSettings): ServerConfig['forceNewCluster'] {
+export function readForceNewCluster(settings: ServerSettings): ServerConfig['forceNewCluster'] {
+  const { get, label } = settings;
   const isForced = get('force-new-cluster');
-  const bumpRevision = readBump(get);
-  checkBump(bumpRevision, get('mark-compacted'));
-  if (bumpRevision > 0 && !isForced) {
-    const given = `${label('bump-revision')} and ${label('mark-compacted')}`;
-    rejectArguments(`${given} require ${label('force-new-cluster')}`);
-  }
+  const bumpRevision = readForcedBump(settings, isForced);
   const token = get('force-token');
   if (token === undefined) return isForced ? { bumpRevision } : undefined;
   if (!isForced || get('replicas') === undefined) {
@@ -106,16 +99,6 @@ export function readForceNewCluster({
     rejectArguments(`${label('force-token')} requires ${needed}`);
   }
   return { bumpRevision, token };
-}
-
-/** An invalid bump has the exit code of wrong arguments, as it has in `snapshot restore`. */
-function readBump(get: ServerSettings['get']): number {
-  try {
-    return get('bump-revision');
-  } catch (cause) {
-    if (!(cause instanceof ServerError)) throw cause;
-    return rejectArguments(cause.message);
-  }
 }
 
 function readLog({ get }: ServerSettings, terminal: Terminal): LogConfig {

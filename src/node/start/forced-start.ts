@@ -55,8 +55,7 @@ export async function startForced(
 function warnOfReuse(log: Log): void {
   log.warn('new cluster forced, revisions may be reused', {
     risk: 'if this member lagged, watches miss events and fencing tokens go backwards',
-    remedy:
-      'restart with kvorum serve --force-new-cluster --bump-revision 1000000000 --mark-compacted',
+    remedy: 'restart with --force-new-cluster --bump-revision 1000000000 --mark-compacted',
   });
 }
 

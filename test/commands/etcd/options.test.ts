@@ -26,6 +26,16 @@ function yaml(text: string): string {
   return path;
 }
 
+t.test('a forced cluster takes a revision bump, from flags or the config file', async (t) => {
+  const bump = ['--bump-revision=1000', '--mark-compacted'];
+  const file = yaml('force-new-cluster: true\nbump-revision: 1000\nmark-compacted: true\n');
+  for (const args of [['--force-new-cluster', ...bump], [`--config-file=${file}`]]) {
+    t.strictSame((await configOf(args)).forceNewCluster, { bumpRevision: 1_000 });
+  }
+  await t.rejects(configOf(bump), /require --force-new-cluster/);
+  await t.rejects(configOf(['--force-new-cluster', bump[0]!]), /--mark-compacted is required/);
+});
+
 t.test('without flags, the settings are the defaults of etcd', async (t) => {
   const config = await configOf([]);
   t.match(config, {
