@@ -111,7 +111,10 @@ export class IncarnationGuard {
     const introduction = sent ?? NOT_INTRODUCED;
     const { raft, transport, onChanged } = this.#options;
     const own = this.introduce(peer);
-    if (areForeign(own, introduction)) throw this.#rejectForeign(peer, introduction);
+    const isReplacement = !own.isRejoining && revealsReplacement(own, introduction);
+    // A sole member that has campaigned is founding another cluster, and would readmit itself.
+    const isFounding = isReplacement && this.#isAlone && raft.term > 0;
+    if (isFounding || areForeign(own, introduction)) throw this.#rejectForeign(peer, introduction);
     const known = this.#introductions.get(peer) ?? introduction;
     if (known.incarnation !== introduction.incarnation) {
       // The member is the process that answers at its address.
@@ -122,9 +125,7 @@ export class IncarnationGuard {
     }
     this.#remember(peer, introduction);
     core.setDirectoryClaim(raft, peer, introduction);
-    if (!own.isRejoining && revealsReplacement(own, introduction)) {
-      this.#setIncarnation({ ...this.#own, isRejoining: true });
-    }
+    if (isReplacement) this.#setIncarnation({ ...this.#own, isRejoining: true });
     onChanged();
   }
 
@@ -173,6 +174,11 @@ export class IncarnationGuard {
 
   get #own(): OwnIncarnation {
     return this.#options.directory.incarnation() ?? NOT_INTRODUCED;
+  }
+
+  get #isAlone(): boolean {
+    const { progress, id } = this.#options.raft;
+    return progress.size === 1 && progress.has(id);
   }
 
   #committedCluster(): number {
@@ -245,8 +251,7 @@ export class IncarnationGuard {
   #rejectForeign(peer: NodeId, introduction: Introduction): KvorumError {
     const { raft, store, onDiscard } = this.#options;
     // The first member of a cluster that grew from one node founds a new cluster when it is wiped.
-    const isAlone = raft.progress.size === 1 && raft.progress.has(raft.id);
-    if (isAlone && store.revision() <= 1 && introduction.recorded !== NO_INCARNATION) {
+    if (this.#isAlone && store.revision() <= 1 && introduction.recorded !== NO_INCARNATION) {
       onDiscard(`node ${peer} belongs to an older cluster of which this node is a member`);
     }
     const reason = `nodes ${peer} and ${raft.id} ${FOREIGN_REASON}`;
