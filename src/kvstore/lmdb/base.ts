@@ -27,6 +27,7 @@ import {
   type TableSize,
 } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { createSystemClock } from '../../base/clock.ts';
 import type { MapBase } from '../map/base.ts';
 import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
@@ -36,6 +37,7 @@ import { PageFaults } from './page-faults.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
 import { scrubLeaf } from './scrub.ts';
 import { type LmdbTrees, storedChecksum, type Tree } from './trees.ts';
+import { needsWriteBack, withWriteBack } from './write-back.ts';
 import { LmdbWriter } from './writer.ts';
 
 /** Keys skipped by the first probe of a count. For a shorter range, that probe is wasted. */
@@ -126,13 +128,12 @@ class LmdbBase implements LmdbFileBase {
     this.#prefetches.delete(prefetching);
   };
 
-  readonly isReadingFromDisk = new PageFaults().areRecent;
+  readonly isReadingFromDisk = new PageFaults(createSystemClock()).areRecent;
 
   readonly write = async (records: SharedRecords): Promise<void> => {
     this.#writer ??= new LmdbWriter(this.#path);
     try {
-      await this.#reserve(records);
-      this.#lastCommitMs = await this.#writer.write(records);
+      this.#lastCommitMs = await this.#commit(this.#writer, records);
     } catch (cause) {
       if (cause instanceof StoreError) throw cause;
       const text = cause instanceof Error ? cause.message : String(cause);
@@ -187,13 +188,20 @@ class LmdbBase implements LmdbFileBase {
     await this.#file.root.close();
   };
 
-  /** Reserves disk space and checks address space: LMDB must not run out during a transaction. */
-  #reserve({ count, sizeBytes }: SharedRecords): Promise<void> {
+  /**
+   * Checks address space and reserves disk space first, because LMDB must not run out of either.
+   * @returns the commit's milliseconds
+   */
+  async #commit(writer: LmdbWriter, records: SharedRecords): Promise<number> {
+    const { count, sizeBytes } = records;
     const { dbSizeBytes, dbSizeInUseBytes } = this.size();
     const addedBytes = transactionBytesMax(this.#pageBytes, dbSizeInUseBytes, count, sizeBytes);
     const endBytes = dbSizeBytes + addedBytes;
     checkMapGrowth(this.#path, this.#mapBytes, endBytes);
-    return this.#retryOnFullDisk(() => reserve(this.#path, endBytes));
+    const spread = <T>(write: () => Promise<T>): Promise<T> =>
+      needsWriteBack(addedBytes) ? withWriteBack(this.#path, write) : write();
+    await this.#retryOnFullDisk(() => spread(() => reserve(this.#path, endBytes)));
+    return spread(() => writer.write(records));
   }
 
   #openView(): View {

@@ -23,7 +23,7 @@ export const PREFETCH_KEYS = 256;
 
 /**
  * Concurrent reads. Node.js has four I/O threads, and the WAL needs one of them. While a compaction
- * reads ahead on the fourth, a WAL write waits for the shortest of these reads.
+ * or a large flush uses the fourth, a WAL write waits for the shortest of these reads.
  */
 export const PREFETCHES_MAX = 3;
 
