@@ -10,6 +10,10 @@ architecture=$2
 host_binary=$(realpath "$3")
 directory=$4
 shift 4
+if [ ! -f "$binary.notices.txt" ]; then
+  echo "$binary.notices.txt is missing; copy it from where make built the binary" >&2
+  exit 1
+fi
 here=$(dirname "$0")
 root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
