@@ -13,7 +13,7 @@ import { type Bench, median, progress, undisturbed } from './bench.ts';
 import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
 import { jobOf, perSecond } from './effect.ts';
-import { command, confPath } from './kvorum.ts';
+import { command, confPath, dataPath } from './kvorum.ts';
 import { memoryOf } from './proc.ts';
 import { Operation } from './wire.ts';
 
@@ -51,7 +51,7 @@ export async function measureBackupMemory(bench: Bench): Promise<string> {
   }
   await runTool(bench, cluster, ['wait', '--timeout=1h']);
   await cluster.stopAll();
-  const [conf, dataDir] = [confPath(cluster.layout), join(cluster.layout.directory, 'n0')];
+  const [conf, dataDir] = [confPath(cluster.layout), dataPath(cluster.layout, 0)];
   rmSync(dataDir, { recursive: true });
 
   const verify = await runTool(bench, cluster, ['verify', targetOf(cluster)]);

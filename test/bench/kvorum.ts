@@ -70,7 +70,7 @@ export function createKvorum(options: KvorumOptions): System {
         slot < layout.founderCount
           ? ['--id', String(slot), '--conf', confPath(layout)]
           : ['--join', endpointOf(layout, 0), '--listen', endpointOf(layout, slot)];
-      const dataDirectory = join(layout.directory, `n${slot}`);
+      const dataDirectory = dataPath(layout, slot);
       const data = ['--data-dir', dataDirectory];
       const audit = options.isAudited ? ['--audit-log', `${dataDirectory}.audit`] : [];
       return command(
@@ -179,4 +179,9 @@ function ask<R extends Extract<Request, { type: Reply['type'] }>>(
       }
     });
   });
+}
+
+/** Returns the data directory of the node in a slot. */
+export function dataPath(layout: Layout, slot: number): string {
+  return join(layout.directory, `n${slot}`);
 }

@@ -5,21 +5,27 @@
  */
 
 import { askAll, type Bench, fill, progress, sleep } from './bench.ts';
+import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
 import { type Effect, measureEffect } from './effect.ts';
 import { Operation } from './wire.ts';
+import { isKvorum } from './wires.ts';
 
 /** Polling interval for the number of keys. */
 const LOOK_MS = 500;
 
+/** The TTL of bulk-loaded leases, in windows. It outlasts the measurement before the expiry. */
+const TTL_WINDOWS = 22;
+
 /** Fills a fresh cluster with leased keys and measures their expiry. */
 export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise<Effect> {
-  const { keyCount: lastingCount, manyLeasesCount: keyCount } = bench.options;
-  await fill(bench, cluster, lastingCount);
-  const firstKey = bench.takeKeys(keyCount);
-  for (const operation of [Operation.LeaseGrantBrief, Operation.PutLeased]) {
-    await askAll(bench, cluster, { operation, keyCount, firstKey });
-    await replaceLeader(cluster);
+  const { keyCount: lastingCount, manyLeasesCount: keyCount, valueBytes, windowMs } = bench.options;
+  if (isKvorum(cluster.system.name)) {
+    const ttlSeconds = Math.ceil((TTL_WINDOWS * windowMs) / 1_000);
+    await bulkFill(cluster, lastingCount, valueBytes, { count: keyCount, ttlSeconds });
+    cluster.startAll();
+  } else {
+    await fillThroughApi(bench, cluster);
   }
   progress(`${cluster.system.name}: ${keyCount} leases, each with a key`);
   const port = cluster.etcdPorts[await cluster.settled()]!;
@@ -42,11 +48,17 @@ export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise
   );
 }
 
-/** A new leader restarts all TTLs, so that the leases expire together however slow the fill was. */
-async function replaceLeader(cluster: Cluster): Promise<void> {
-  const slot = await cluster.settled();
-  await cluster.endNode(slot, 'SIGTERM');
-  cluster.startNode(slot);
+async function fillThroughApi(bench: Bench, cluster: Cluster): Promise<void> {
+  const { keyCount: lastingCount, manyLeasesCount: keyCount } = bench.options;
+  await fill(bench, cluster, lastingCount);
+  const firstKey = bench.takeKeys(keyCount);
+  for (const operation of [Operation.LeaseGrantBrief, Operation.PutLeased]) {
+    await askAll(bench, cluster, { operation, keyCount, firstKey });
+    // A new leader restarts all TTLs, so that the leases expire together however slow the fill was.
+    const slot = await cluster.settled();
+    await cluster.endNode(slot, 'SIGTERM');
+    cluster.startNode(slot);
+  }
 }
 
 /**
