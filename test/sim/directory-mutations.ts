@@ -3,6 +3,7 @@
 import { Role } from '../../include/node.ts';
 import { changeIncarnations } from '../../src/node/raft/raft.ts';
 import type { MutationHooks } from '../../src/sim/cluster/sim-node.ts';
+import { treatCorruptionAsTorn } from '../../src/sim/disk/wal-corruption.ts';
 import type { Scenario } from '../../src/sim/plan.ts';
 
 type Mutation = { readonly mutationHooks: MutationHooks; readonly scenario: Scenario };
@@ -68,6 +69,10 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
         },
       },
     },
+  ],
+  [
+    'recovery mistakes corruption at the WAL tail for a torn write',
+    { scenario: scenarioWithFaults('damaged log'), mutationHooks: { disk: treatCorruptionAsTorn } },
   ],
   [
     'a member of an earlier cluster is accepted as a current member',

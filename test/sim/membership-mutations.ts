@@ -2,7 +2,6 @@
 
 import { Role } from '../../include/node.ts';
 import type { MutationHooks } from '../../src/sim/cluster/sim-node.ts';
-import { treatCorruptionAsTorn } from '../../src/sim/disk/wal-corruption.ts';
 import type { Scenario } from '../../src/sim/plan.ts';
 
 /** Constant, slow membership changes, interrupted by partitions that often last a whole term. */
@@ -63,8 +62,4 @@ export const MEMBERSHIP_MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<
     },
   ],
   ['a store does not verify the checksums of its records', { verifiesChecksums: false }],
-  [
-    'recovery mistakes corruption at the WAL tail for a torn write',
-    { disk: (disk) => treatCorruptionAsTorn(disk) },
-  ],
 ]);

@@ -130,8 +130,9 @@ export class SimNode {
   #discarded: Member | undefined;
   #space: DiskFullRetry | undefined;
   #lastConfiguration: Configuration | undefined;
-  #isWalCorrupted = false;
   #resumeWatch: () => void = () => {};
+  /** True from a flipped bit in its WAL until the member has moved its data aside. */
+  isWalCorrupted = false;
   /** True if a bit in its store has been flipped. */
   isStoreCorrupted = false;
   #restarts = 0;
@@ -153,9 +154,9 @@ export class SimNode {
     });
     this.directory = new SimDirectory(options.id, this.disk, this.#home);
     this.directory.onSetAside = () => {
-      const isUnsound = this.#isWalCorrupted || this.hasLostEntries;
+      const isUnsound = this.isWalCorrupted || this.hasLostEntries;
       must(isUnsound, 'a sound log is not moved aside', () => `member ${this.id}`);
-      this.#isWalCorrupted = false;
+      this.isWalCorrupted = false;
       this.hasLostEntries = false;
       this.#tracked = undefined;
       this.#discarded = this.node?.member;
@@ -230,7 +231,7 @@ export class SimNode {
     const { world, host, random } = this.options;
     const offset = flipLastGroup(this.disk, random);
     world.trace.note(host.name, `a bit of its log flips at ${offset}`);
-    this.#isWalCorrupted ||= offset !== undefined;
+    this.isWalCorrupted ||= offset !== undefined;
     return offset !== undefined;
   }
 
@@ -314,7 +315,7 @@ export class SimNode {
         this.#machine(process),
       );
       if (process.isDead) return;
-      must(!this.#isWalCorrupted, 'a damaged log is refused', () => `member ${id} started`);
+      must(!this.isWalCorrupted, 'a damaged log is refused', () => `member ${id} started`);
       this.node = node;
       this.#attach(node);
     } catch (cause) {
@@ -333,7 +334,7 @@ export class SimNode {
       this.retire('kill');
       safety.checkRemoved(id);
     } else if (
-      this.#isWalCorrupted &&
+      this.isWalCorrupted &&
       cause instanceof NodeFault &&
       cause.kind === FaultKind.LogCorrupt
     ) {

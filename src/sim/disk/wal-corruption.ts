@@ -42,6 +42,7 @@ export function treatCorruptionAsTorn(disk: Disk): Disk {
     ...disk,
     readNow: (file, target, offset) => {
       const readBytes = disk.readNow(file, target, offset);
+      if (offset > 0) return readBytes; // The groups cannot be found without the segment header.
       const { end } = extentOf(target.subarray(0, readBytes));
       target.fill(0, end, end + WAL_SECTOR_BYTES);
       return readBytes;

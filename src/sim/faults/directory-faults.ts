@@ -90,7 +90,8 @@ function directoryFault(
 function isTolerable(cluster: SimCluster): boolean {
   const { nodes } = cluster;
   if (!cluster.isFixed || nodes.length < 3 || busy.has(cluster)) return false;
-  if (!nodes.every((node) => cluster.isAdmitted(node) && !node.isCorrupt)) return false;
+  if (!nodes.every((node) => cluster.isAdmitted(node))) return false;
+  if (nodes.some(({ isCorrupt, isWalCorrupted }) => isCorrupt || isWalCorrupted)) return false;
   // An uncommitted entry may still exclude a member whose old directory has returned.
   const records = nodes.flatMap(({ configuration }) => configuration?.incarnations?.members ?? []);
   if (records.some(({ isAdmitted }) => !isAdmitted)) return false;
