@@ -20,7 +20,8 @@ t.test('a leader has a read lease only if a majority enables lease reads', async
   const client = cluster.client();
   await client.put('a', '1');
   const { nodeId: leader } = await cluster.leader();
-  while ((await leasedRounds(cluster, leader)) === 0) await client.get('a');
+  const atLeader = cluster.client([leader]);
+  while ((await leasedRounds(cluster, leader)) === 0) await atLeader.get('a');
 
   // Of three, two are started anew, one of them without the option. The one that has it leads then,
   // but nobody promises it anything.
@@ -30,7 +31,8 @@ t.test('a leader has a read lease only if a majority enables lease reads', async
   await client.moveLeader(leased);
   await cluster.kill(leader);
   t.equal((await cluster.leader([plain, leased])).nodeId, leased);
-  for (let count = 0; count < 5; count += 1) await client.get('a');
+  const atLeased = cluster.client([leased]);
+  for (let count = 0; count < 5; count += 1) await atLeased.get('a');
   t.equal(await leasedRounds(cluster, leased), 0);
 });
 

@@ -1,6 +1,7 @@
 /**
  * Hints about connections, passed to the core by its caller. A wrong hint is harmless: hints change
- * when requests are sent, never how they are answered.
+ * when requests are sent, never how they are answered. A caller whose members may restart from an
+ * older copy of their data must report every broken connection (read-index.ts).
  *
  * Lost leader. When the leader's process dies, its connections break immediately. A follower that
  * gets this hint forgets the leader, so that it can vote for others, and starts a pre-vote after a

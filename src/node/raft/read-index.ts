@@ -13,6 +13,9 @@
  * the leader treats as a single read. A thousand reads in one event-loop iteration thus cost one
  * message per peer.
  *
+ * A follower's request is itself a confirmation: the follower was in the leader's term after its
+ * reads had arrived. If the two members are a majority, the leader replies without a round.
+ *
  * A leader with a read lease (read-lease.ts) grants a round immediately: it read its clock after
  * all of the round's reads had arrived, and no other leader could exist at that time.
  *
@@ -24,7 +27,13 @@
  */
 
 import type { CoreMessage, LogIndex } from '../../../include/node.ts';
-import { MessageType, NO_NODE, READS_WAITING_MAX, Role } from '../../../include/node.ts';
+import {
+  MessageType,
+  NO_NODE,
+  ProgressState,
+  READS_WAITING_MAX,
+  Role,
+} from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
@@ -51,7 +60,7 @@ export function readIndex(raft: Raft, id: number): void {
 export function isReadRoundDue(raft: Raft): boolean {
   const { open, running } = raft.reads;
   if (open.length === 0 || running.length > 0) return false;
-  return raft.role !== Role.Leader || raft.log.commitIndex >= raft.termStartIndex;
+  return raft.role !== Role.Leader || knowsCommitIndex(raft);
 }
 
 /** Starts a round with all open reads. isRoundDue must be true. */
@@ -79,14 +88,18 @@ export function confirmReadRound(raft: Raft): void {
   grantRunningReads(raft, reads.runningIndex);
 }
 
-/** On a leader: queues another member's ReadIndex request. */
-export function handleReadIndex(raft: Raft, message: CoreMessage): void {
+/** On a leader: grants another member's ReadIndex request, or queues it for the next round. */
+export function handleReadIndex(raft: Raft, requester: Progress, message: CoreMessage): void {
   assert(raft.role === Role.Leader, 'only a leader grants a read index', raft.role);
-  if (raft.reads.open.length >= READS_WAITING_MAX) {
-    rejectRemoteRead(raft, message);
-    return;
+  const read = { from: message.from, id: message.context };
+  if (knowsCommitIndex(raft) && isConfirmedBy(raft, requester)) {
+    raft.lease.readMs = raft.lease.nowMs;
+    grantRead(raft, read, raft.log.commitIndex);
+  } else if (raft.reads.open.length >= READS_WAITING_MAX) {
+    rejectRead(raft, read);
+  } else {
+    raft.reads.open.push(read);
   }
-  raft.reads.open.push({ from: message.from, id: message.context });
 }
 
 /** Rejects another member's ReadIndex request. */
@@ -127,6 +140,21 @@ export function rejectAllReads(raft: Raft): void {
   for (const read of rejected) rejectRead(raft, read);
 }
 
+function knowsCommitIndex(leader: Raft): boolean {
+  return leader.log.commitIndex >= leader.termStartIndex;
+}
+
+/**
+ * Returns whether the leader and one member are a majority. A member that has reconnected counts
+ * only after it has acknowledged an Append: its data directory may have been rolled back.
+ */
+function isConfirmedBy(raft: Raft, requester: Progress): boolean {
+  if (requester.state !== ProgressState.Replicate) return false;
+  const own = raft.progress.get(raft.id);
+  const confirmationsOf = (voter: Progress): number => Number(voter === own || voter === requester);
+  return quorumValue(raft.voters, raft.outgoing, confirmationsOf) > 0;
+}
+
 /** Asks the voters to confirm leadership. A sole voter confirms the round immediately. */
 function confirmLeadership(raft: Raft): void {
   const { reads, lease } = raft;
@@ -155,16 +183,18 @@ function sendReadIndex(raft: Raft): void {
 function grantRunningReads(raft: Raft, index: LogIndex): void {
   const granted = raft.reads.running;
   raft.reads.running = [];
-  for (const read of granted) {
-    if (read.from === raft.id) {
-      raft.outbox.reads.push({ id: read.id, index });
-      continue;
-    }
-    replyTo(raft, read, index);
-    // The follower can serve the read only once it knows that the index is committed.
-    const requester = raft.progress.get(read.from);
-    if (requester !== undefined) scheduleCommitUpdate(raft, requester);
+  for (const read of granted) grantRead(raft, read, index);
+}
+
+function grantRead(raft: Raft, read: PendingRead, index: LogIndex): void {
+  if (read.from === raft.id) {
+    raft.outbox.reads.push({ id: read.id, index });
+    return;
   }
+  replyTo(raft, read, index);
+  // The follower can serve the read only once it knows that the index is committed.
+  const requester = raft.progress.get(read.from);
+  if (requester !== undefined) scheduleCommitUpdate(raft, requester);
 }
 
 function rejectRead(raft: Raft, read: PendingRead): void {

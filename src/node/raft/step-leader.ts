@@ -48,7 +48,7 @@ export function stepLeader(raft: Raft, message: CoreMessage): void {
       handleHeartbeatReply(raft, progress, message);
       return;
     case MessageType.ReadIndex:
-      handleReadIndex(raft, message);
+      handleReadIndex(raft, progress, message);
       return;
   }
 }

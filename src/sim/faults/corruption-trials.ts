@@ -1,14 +1,11 @@
 /** Trials of members that are corrupt, or whose committed entries a leader contradicts. */
 
-import { AlarmAction, AlarmKind, CLUSTER } from '../../../include/kvstore.ts';
+import { AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
 import { EntryType, MessageType, Role } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { emptyMessage } from '../../base/raft-message.ts';
-import { rangeRequest } from '../../client/requests/key-requests.ts';
-import { handleRead } from '../../node/admit/handlers.ts';
 import { lastTermOf } from '../../node/raft/log.ts';
 import { lastIndex, setCampaignDisabled, transferLeader } from '../../node/raft/raft.ts';
-import { NO_FLOW_CONTROL } from '../../node/respond/responder.ts';
 import type { SimNode } from '../cluster/sim-node.ts';
 import { EMPTY_IMAGE } from '../disk/sim-directory.ts';
 import { EventKind } from '../world/host.ts';
@@ -22,6 +19,7 @@ import {
   FAULT_DURATION_MS,
   memberOf,
   propose,
+  readAt,
   type Trial,
 } from './trial.ts';
 
@@ -257,14 +255,9 @@ function expectLeader(targets: FaultTargets, node: SimNode): void {
 function expectRejected({ world }: FaultTargets, node: SimNode): void {
   world.after(node.process, 1, EventKind.Work, () => {
     let code: ErrorCode | undefined;
-    const ignore = (): void => {};
-    const reject = (_id: number, rejection: ErrorCode): void => {
+    readAt(node, true, (rejection) => {
       code = rejection;
-    };
-    const callbacks = { respond: ignore, redirect: ignore, reject };
-    const responder = { ...NO_FLOW_CONTROL, ...callbacks, principal: CLUSTER } as const;
-    const body = rangeRequest('key', { serializable: true });
-    handleRead(memberOf(node), responder, 0, { type: FrameType.Range, body });
+    });
     must(code === ErrorCode.CorruptCluster, STOPS_SERVING, () => `member ${node.id}`);
   });
 }

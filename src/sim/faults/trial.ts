@@ -3,9 +3,13 @@
  * exact, and it comes with a mutation that breaks the rule.
  */
 
-import type { LoggedCommand } from '../../../include/rpc.ts';
+import { CLUSTER } from '../../../include/kvstore.ts';
+import { type ErrorCode, FrameType, type LoggedCommand } from '../../../include/rpc.ts';
+import { rangeRequest } from '../../client/requests/key-requests.ts';
+import { handleRead } from '../../node/admit/handlers.ts';
 import type { Member } from '../../node/member/member.ts';
 import { setCampaignDisabled } from '../../node/raft/raft.ts';
+import { NO_FLOW_CONTROL } from '../../node/respond/responder.ts';
 import type { MutationHooks, SimNode } from '../cluster/sim-node.ts';
 import { EventKind } from '../world/host.ts';
 import type { FaultTargets } from './fault-targets.ts';
@@ -46,6 +50,23 @@ export function cutBetween({ network }: FaultTargets, one: SimNode, other: SimNo
 /** Has the leader propose a command. */
 export function propose({ world }: FaultTargets, leader: SimNode, command: LoggedCommand): void {
   world.after(leader.process, 0, EventKind.Work, () => memberOf(leader).proposer.propose(command));
+}
+
+/** Has a member read a key. `onEnd` gets the error, or undefined if the read was served. */
+export function readAt(
+  node: SimNode,
+  serializable: boolean,
+  onEnd: (code: ErrorCode | undefined) => void,
+): void {
+  const responder = {
+    ...NO_FLOW_CONTROL,
+    principal: CLUSTER,
+    respond: (): void => onEnd(undefined),
+    reject: (_id: number, code: ErrorCode): void => onEnd(code),
+    redirect: (): void => {},
+  } as const;
+  const body = rangeRequest('key', { serializable });
+  handleRead(memberOf(node), responder, 0, { type: FrameType.Range, body });
 }
 
 /** Returns the running member of a node. */

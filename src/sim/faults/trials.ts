@@ -5,13 +5,14 @@ import type { Scenario } from '../plan.ts';
 import { CORRUPTION_TRIALS } from './corruption-trials.ts';
 import { type Fault, leaderOf } from './fault-kinds.ts';
 import { FITNESS_TRIALS } from './fitness-trials.ts';
+import { READ_TRIALS } from './read-trials.ts';
 import type { Trial } from './trial.ts';
 
 /** A trial begins once the cluster has had this long to settle. */
 const SETTLED_MS = 2_000;
 
 /** All trials. */
-export const TRIALS: readonly Trial[] = [...FITNESS_TRIALS, ...CORRUPTION_TRIALS];
+export const TRIALS: readonly Trial[] = [...FITNESS_TRIALS, ...CORRUPTION_TRIALS, ...READ_TRIALS];
 
 /** The faults of the trials, named after their rules. Only their own scenarios enable them. */
 export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, inject }) => ({
