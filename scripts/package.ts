@@ -40,7 +40,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import pkg from '@yao-pkg/pkg/lib-es5/sea.js';
 import { buildSync } from 'esbuild';
-import { NODE_FLAGS } from '../src/server/threads/heap.ts';
+import { NODE_FLAGS } from '../src/server/threads/v8-tuning.ts';
 import { readPagePackages } from './bundled-packages.ts';
 import { addonsFor, parseArchitecture, runtimeFor } from './package-architectures.ts';
 import { ARCHIVE, writeArchive } from './package-archive.ts';

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { NODE_FLAGS } from '../src/server/threads/heap.ts';
+import { NODE_FLAGS } from '../src/server/threads/v8-tuning.ts';
 import { freePorts } from '../test/free-ports.ts';
 import { commandFor } from './package-architectures.ts';
 

@@ -10,7 +10,7 @@ import { createSystemClock } from '../base/clock.ts';
 import { startServer } from './server.ts';
 import { findServiceManager, type ServiceManager } from './service-manager.ts';
 import type { StartObserver } from './start-observer.ts';
-import { Ballast, tuneHeap } from './threads/heap.ts';
+import { Ballast, tuneV8 } from './threads/v8-tuning.ts';
 
 /** Options of a server that owns its process. */
 export type ForegroundOptions = StartObserver & {
@@ -58,7 +58,7 @@ export async function runInForeground(
       throw stopRequested === undefined ? cause : new ServerError(textOf(cause), exitCodeOf(cause));
     },
   );
-  tuneHeap(Ballast.Node);
+  tuneV8(Ballast.Node);
   manager?.ready();
   await stopRequested;
   manager?.stopping();

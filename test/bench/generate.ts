@@ -1,7 +1,7 @@
 /** Controls the load generator process from the parent. */
 
 import { type ChildProcess, fork } from 'node:child_process';
-import { NODE_FLAGS } from '../../src/server/threads/heap.ts';
+import { NODE_FLAGS } from '../../src/server/threads/v8-tuning.ts';
 import type { FanOutJob, FanOutResult } from './fan-out.ts';
 import type { GeneratorJob, GeneratorReply } from './generator.ts';
 import type { LoadJob, LoadResult } from './load.ts';

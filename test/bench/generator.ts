@@ -3,7 +3,7 @@
  * is a separate process so that formatting tables and reading logs never delays a request.
  */
 
-import { Ballast, tuneHeap } from '../../src/server/threads/heap.ts';
+import { Ballast, tuneV8 } from '../../src/server/threads/v8-tuning.ts';
 import { type FanOutJob, type FanOutResult, runFanOut } from './fan-out.ts';
 import { type LoadJob, type LoadResult, runLoad } from './load.ts';
 import { type NodesJob, type NodesResult, runNodes } from './nodes-load.ts';
@@ -20,7 +20,7 @@ export type GeneratorJob =
 export type GeneratorReply<T> = { readonly result: T } | { readonly error: string };
 
 // A garbage collection pause here would be counted as server latency.
-tuneHeap(Ballast.Frontend);
+tuneV8(Ballast.Frontend);
 
 let finishing = new AbortController();
 

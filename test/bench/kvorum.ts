@@ -14,7 +14,7 @@ import {
 import { decodeError } from '../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
-import { NODE_FLAGS } from '../../src/server/threads/heap.ts';
+import { NODE_FLAGS } from '../../src/server/threads/v8-tuning.ts';
 import { type Certificates, openSocket } from './certificates.ts';
 import { framesOf, helloFrame } from './kvorum-frames.ts';
 import { plainRange } from './kvorum-wire.ts';

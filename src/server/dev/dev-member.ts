@@ -11,8 +11,8 @@ import { End, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
 import { openServerLog } from '../log/log.ts';
 import type { ConnectToNode } from '../threads/frontend-supervisor.ts';
 import { createFrontends, generateSecret } from '../threads/frontends.ts';
-import { WORKER_LIMITS } from '../threads/heap.ts';
 import { StopMessage } from '../threads/messages.ts';
+import { WORKER_LIMITS } from '../threads/v8-tuning.ts';
 import type { FaultTarget } from './dev-faults.ts';
 import type { DevConfig, NodeThreadMessage, NodeWorkerData } from './dev-messages.ts';
 

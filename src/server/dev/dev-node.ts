@@ -16,8 +16,8 @@ import { type OpenStream, openTcp } from '../../rpc/connections/dial.ts';
 import { End, openEnd } from '../../rpc/connections/memory-pair.ts';
 import { exitOnFatal } from '../foreground.ts';
 import { startServer } from '../server.ts';
-import { Ballast, tuneHeap } from '../threads/heap.ts';
 import { type ConnectMessage, StopMessage } from '../threads/messages.ts';
+import { Ballast, tuneV8 } from '../threads/v8-tuning.ts';
 import { type NodeThreadMessage, type NodeWorkerData, StartedMessage } from './dev-messages.ts';
 
 /** Runs one node and notifies the parent thread once it has started. */
@@ -38,7 +38,7 @@ export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
   const nodeOnly = { ...config, listenClientUrls: [], listenMetricsUrls: [], dns: undefined };
   const server = await startServer(nodeOnly, { secret, dial: dialer.open, onFatal: exitOnFatal });
   node = server.node();
-  tuneHeap(Ballast.Node);
+  tuneV8(Ballast.Node);
   parentPort?.postMessage(StartedMessage);
   await stopped;
   // No leadership transfer: either all nodes are stopping, or this simulates a crash.

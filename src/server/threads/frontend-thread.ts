@@ -15,8 +15,8 @@ import {
   RELAY_RING_BYTES,
 } from '../../rpc/connections/memory-pair.ts';
 import type { ThreadMessage } from './frontend-supervisor.ts';
-import { Ballast, tuneHeap } from './heap.ts';
 import { type FrontendData, OpenMessage } from './messages.ts';
+import { Ballast, tuneV8 } from './v8-tuning.ts';
 
 /** Services that the parent thread provides. */
 export type FrontendServices = {
@@ -33,7 +33,7 @@ export async function runFrontendThread(
   // Messages sent while this thread loads are queued until it listens.
   if ((await nextMessage()) !== OpenMessage) return;
   const started = await start({ log, openOwn });
-  if ((workerData as FrontendData).isEmbedded !== true) tuneHeap(Ballast.Frontend);
+  if ((workerData as FrontendData).isEmbedded !== true) tuneV8(Ballast.Frontend);
   postToParent({ kind: 'started' });
   await nextMessage();
   await started.stop();

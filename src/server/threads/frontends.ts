@@ -9,8 +9,8 @@ import type { ListenAddress } from '../../gateway/connections/listen.ts';
 import type { StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { distinctUrls, ownEndpoint } from '../urls.ts';
 import type { ConnectToNode, FrontendThread } from './frontend-supervisor.ts';
-import { WORKER_LIMITS } from './heap.ts';
 import type { FrontendData, StartWorker } from './messages.ts';
+import { WORKER_LIMITS } from './v8-tuning.ts';
 
 const ENTRY_POINTS = {
   dns: new URL('./dns-thread.ts', import.meta.url),

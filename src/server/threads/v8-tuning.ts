@@ -1,5 +1,5 @@
 /**
- * Tunes V8's garbage collector for server threads.
+ * Tunes V8's garbage collector and compilers for server threads.
  *
  * - The young generation would grow to 128 MiB. Few of a node's objects survive, so an eighth of
  *   that is as cheap to collect, and on one thread, because waking helpers takes longer. The size
@@ -17,6 +17,8 @@
  * - With a small live heap, that percentage is used up at once. A ballast adds a fixed amount: it
  *   counts as live but is never touched, so it uses no physical memory. The garbage that it allows
  *   does use memory, so the ballast shrinks with the cgroup's limit.
+ * - With a single client, most functions run once per request, and V8 would optimise them only
+ *   after tens of thousands of requests. COMPILER_FLAGS lower its thresholds.
  */
 
 import { PerformanceObserver } from 'node:perf_hooks';
@@ -37,6 +39,13 @@ export const YOUNG_BYTES_MAX = 16 * MIB;
 
 /** Flags that Node.js must be started with. */
 export const NODE_FLAGS: readonly string[] = [`--max-semi-space-size=${YOUNG_BYTES_MAX / 2 / MIB}`];
+
+/** Calls after which V8 optimises a function. Its defaults are 400, 3,000 and 500. */
+const COMPILER_FLAGS = [
+  '--invocation-count-for-maglev=30',
+  '--invocation-count-for-turbofan=200',
+  '--minimum-invocations-after-ic-update=100',
+];
 
 /** A worker's young generation size, in case Node lacks NODE_FLAGS. V8 uses 1.5 times this. */
 export const WORKER_LIMITS = { maxYoungGenerationSizeMb: 24 } as const;
@@ -59,7 +68,7 @@ const kept: { ballast?: ArrayBuffer } = {};
  * Setting them earlier would invalidate the cached compiled code of Node.js and of the binary,
  * which is only valid for the flags it was compiled with. Threads started later would recompile.
  */
-export function tuneHeap(ballast: Ballast): void {
+export function tuneV8(ballast: Ballast): void {
   inlineGlobalGetters();
   if (!HAS_EXTERNAL_MEMORY_FLAG) return;
   let collectionCount = 0;
@@ -72,6 +81,7 @@ export function tuneHeap(ballast: Ballast): void {
     setFlagsFromString('--no-allocation-site-pretenuring');
     setFlagsFromString('--external-memory-accounted-in-global-limit');
     setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
+    for (const flag of COMPILER_FLAGS) setFlagsFromString(flag);
     kept.ballast = new ArrayBuffer(Math.min(ballast, memoryBudget(undefined).responseBytesMax));
   });
   observer.observe({ entryTypes: ['gc'] });

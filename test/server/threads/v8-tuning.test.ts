@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import t from 'tap';
-import { Ballast, tuneHeap, YOUNG_BYTES_MAX } from '../../../src/server/threads/heap.ts';
+import { Ballast, tuneV8, YOUNG_BYTES_MAX } from '../../../src/server/threads/v8-tuning.ts';
 
 const MIB = 1024 * 1024;
 
@@ -25,7 +25,7 @@ async function inWorker(body: string, options: WorkerOptions): Promise<number> {
   return result;
 }
 
-tuneHeap(Ballast.Node);
+tuneV8(Ballast.Node);
 t.before(work);
 
 /**
