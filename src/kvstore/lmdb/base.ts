@@ -82,6 +82,7 @@ class LmdbBase implements LmdbFileBase {
   readonly #retryOnFullDisk: FullDiskRetry;
   readonly #corruptions: CorruptionTracker;
   readonly #pageBytes: number;
+  readonly #faults = new PageFaults(createSystemClock());
   #view: View;
   /** Cached until the next refresh, because LMDB's statistics cost as much as 50 puts. */
   #size: StoreSize | undefined;
@@ -107,7 +108,11 @@ class LmdbBase implements LmdbFileBase {
     this.#pageBytes = readNumber(file.root.getStats(), ['root', 'pageSize']);
   }
 
-  readonly get = (table: Table, key: Buffer): Buffer | undefined => this.#view.get(table, key);
+  readonly get = (table: Table, key: Buffer): Buffer | undefined => {
+    this.#faults.countLookup();
+    return this.#view.get(table, key);
+  };
+
   readonly has = (table: Table, key: Buffer): boolean => this.#view.has(table, key);
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor =>
     this.#view.cursor(table, bounds);
@@ -128,7 +133,7 @@ class LmdbBase implements LmdbFileBase {
     this.#prefetches.delete(prefetching);
   };
 
-  readonly isReadingFromDisk = new PageFaults(createSystemClock()).areRecent;
+  readonly isReadingFromDisk = this.#faults.areFrequent;
 
   readonly write = async (records: SharedRecords): Promise<void> => {
     this.#writer ??= new LmdbWriter(this.#path);

@@ -1,31 +1,58 @@
-/** Detecting that the store's reads go to the disk. */
+/** When page faults count as frequent, and how often they are checked. */
 
 import t from 'tap';
-import { PageFaults, QUIET_CHECK_MS, QUIET_CHECKS } from '../../../src/kvstore/lmdb/page-faults.ts';
+import {
+  CHECK_MS,
+  LOOKUPS_PER_FAULT,
+  PageFaults,
+  SCORE_MAX,
+} from '../../../src/kvstore/lmdb/page-faults.ts';
 
-function stage() {
-  const system = { nowMs: 0, faultCount: 7, callCount: 0 };
-  const faults = new PageFaults({ nowMs: () => system.nowMs }, () => {
-    system.callCount += 1;
-    return system.faultCount;
+function createFaults() {
+  const state = { nowMs: 0, faultCount: 5_000, readCount: 0 };
+  const faults = new PageFaults({ nowMs: () => state.nowMs }, () => {
+    state.readCount += 1;
+    return state.faultCount;
   });
-  return { system, areRecent: faults.areRecent };
+  /** Returns the verdict after one interval with these lookups and faults. */
+  const after = (lookupCount: number, faultCount: number) => {
+    for (let count = 0; count < lookupCount; count += 1) faults.countLookup();
+    state.faultCount += faultCount;
+    state.nowMs += CHECK_MS;
+    return faults.areFrequent();
+  };
+  return { state, faults, after };
 }
 
-t.test('without page faults, the system is polled at most once per interval', async (t) => {
-  const { system, areRecent } = stage();
-  system.callCount = 0;
-  const results = new Set<boolean>();
-  for (; system.nowMs < 3 * QUIET_CHECK_MS; system.nowMs += 1) results.add(areRecent());
-  t.strictSame([...results], [false]);
-  t.equal(system.callCount, 3);
+t.test('occasional faults are not frequent, however long they last', async (t) => {
+  const { after } = createFaults();
+  const verdicts = Array.from({ length: 1_000 }, () => after(20 * LOOKUPS_PER_FAULT, 20));
+  t.notOk(verdicts.includes(true));
 });
 
-t.test('a page fault is noticed within the interval, and counts for several checks', async (t) => {
-  const { system, areRecent } = stage();
-  t.equal(areRecent(), false);
-  system.faultCount += 1;
-  system.nowMs += QUIET_CHECK_MS;
-  const results = Array.from({ length: QUIET_CHECKS + 1 }, areRecent);
-  t.strictSame(results, [...Array(QUIET_CHECKS).fill(true), false]);
+t.test('a fault in every lookup is frequent, also on a slow disk', async (t) => {
+  const { after } = createFaults();
+  after(1_000_000, 0);
+  const verdicts = Array.from({ length: 100 }, () => after(1, 1));
+  t.notOk(verdicts[0]);
+  t.ok(verdicts.at(-1));
+});
+
+t.test('faults that have ended are forgotten', async (t) => {
+  const { after } = createFaults();
+  t.ok(after(0, 1_000_000));
+  t.ok(after(100, 0));
+  t.notOk(after(SCORE_MAX, 0));
+});
+
+t.test('the count is read once per interval', async (t) => {
+  const { state, faults, after } = createFaults();
+  after(1, 0);
+  const { readCount } = state;
+  state.nowMs += CHECK_MS - 1;
+  faults.areFrequent();
+  t.equal(state.readCount, readCount);
+  state.nowMs += 1;
+  faults.areFrequent();
+  t.equal(state.readCount, readCount + 1);
 });
