@@ -7,13 +7,8 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
-import {
-  copyInto,
-  RecordReader,
-  type SharedRecords,
-  type VisitRecord,
-  visitRecords,
-} from '../map/slabs.ts';
+import { copyInto, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
+import { SortedRecordReader } from '../map/sorted-records.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
 import { commitDurably } from './commit.ts';
 import { transactionBytesMax } from './preallocate.ts';
@@ -104,8 +99,8 @@ function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
       else put(trees[table]!, key, record, false);
     };
     const { treeLeafPageCount } = trees[Table.Keys]!.getStats() as Stats;
-    if (treeLeafPageCount < NESTED_LEAVES_MIN) visitRecords(records, write);
-    else writeNested(root, records, write);
+    if (treeLeafPageCount >= NESTED_LEAVES_MIN) writeNested(root, records, write);
+    else new SortedRecordReader(records).visit(Number.POSITIVE_INFINITY, write);
     commitBeganMs = clock.nowMs();
   });
   return clock.nowMs() - commitBeganMs;
@@ -116,7 +111,7 @@ function writeNested(root: LmdbTrees['root'], records: SharedRecords, write: Vis
   const { pageSize, lastPageNumber } = root.getStats() as Stats;
   const pagesMax = (count: number): number =>
     transactionBytesMax(pageSize, lastPageNumber * pageSize, count, records.sizeBytes) / pageSize;
-  const reader = new RecordReader(records);
+  const reader = new SortedRecordReader(records);
   reader.visit(NESTED_RECORDS, write);
   for (let count = 2 * NESTED_RECORDS; !reader.isDone; count += NESTED_RECORDS) {
     if (pagesMax(count) > NESTED_PAGES_MAX) reader.visit(Number.POSITIVE_INFINITY, write);

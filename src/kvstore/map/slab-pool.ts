@@ -13,7 +13,11 @@ export const SLAB_BYTES = 256 * 1024;
 const TRIM_INTERVAL_OVERLAYS = 64;
 
 /** One slab, viewed as 32-bit words and as bytes. */
-export type Slab = { readonly words: Int32Array; readonly bytes: Buffer };
+export type Slab = {
+  readonly memory: SharedArrayBuffer;
+  readonly words: Int32Array;
+  readonly bytes: Buffer;
+};
 
 /** The slabs of a map that are not in use. */
 export class SlabPool {
@@ -26,7 +30,7 @@ export class SlabPool {
   take(): Slab {
     const slab = this.#free.pop();
     this.#leastFree = Math.min(this.#leastFree, this.#free.length);
-    return slab ?? createSlab();
+    return slab ?? slabOver(new SharedArrayBuffer(SLAB_BYTES));
   }
 
   /** Returns an overlay's slabs to the pool. */
@@ -40,7 +44,7 @@ export class SlabPool {
   }
 }
 
-function createSlab(): Slab {
-  const memory = new SharedArrayBuffer(SLAB_BYTES);
-  return { words: new Int32Array(memory), bytes: Buffer.from(memory) };
+/** Returns the views of a slab's memory. */
+export function slabOver(memory: SharedArrayBuffer): Slab {
+  return { memory, words: new Int32Array(memory), bytes: Buffer.from(memory) };
 }

@@ -17,7 +17,7 @@
 
 import type { Table } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
-import { SLAB_BYTES, type Slab, SlabPool } from './slab-pool.ts';
+import { SLAB_BYTES, type Slab, SlabPool, slabOver } from './slab-pool.ts';
 import { readWord } from './sort-entries.ts';
 
 /** Size of a word, the unit in which records are aligned and slabs are measured. */
@@ -52,6 +52,8 @@ const FILL_BYTES_MIN = 192;
 export type SharedRecords = {
   /** The number of records, including stale ones. */
   readonly count: number;
+  /** How many of them are deletions. */
+  readonly deletionCount: number;
   /** Total size of the records. */
   readonly sizeBytes: number;
   readonly slabs: readonly SharedArrayBuffer[];
@@ -69,10 +71,23 @@ export class Records {
   readonly #usedWords: number[] = [];
   #usedBytes = 0;
   #count = 0;
+  #deletionCount = 0;
+  /** Buffer in which `visitAt` reassembles a value that spans slabs. */
+  #whole = Buffer.alloc(0);
 
   /** @param pool supplies the slabs and takes them back */
   constructor(pool: SlabPool = new SlabPool()) {
     this.#pool = pool;
+  }
+
+  /** Opens records that another thread has shared, for reading only. */
+  static fromShared({ slabs, usedWords }: SharedRecords): Records {
+    const records = new Records();
+    for (const [slot, memory] of slabs.entries()) {
+      records.#slabs.push(slabOver(memory));
+      records.#usedWords.push(usedWords[slot]!);
+    }
+    return records;
   }
 
   /** Total size of the records. */
@@ -94,6 +109,7 @@ export class Records {
     this.#use(slot, word + recordWords);
     this.#usedBytes += recordWords * WORD_BYTES;
     this.#count += 1;
+    if (value === undefined) this.#deletionCount += 1;
     const { words, bytes } = this.#slabs[slot]!;
     words[word] = table;
     words[word + KEY_BYTES_WORD] = key.length;
@@ -123,9 +139,42 @@ export class Records {
     if (valueBytes === DELETED) return undefined;
     const start = keyStart(address) + words[word + KEY_BYTES_WORD]!;
     if (start + valueBytes <= SLAB_BYTES) return copyOf(bytes, start, valueBytes);
-    const value = Buffer.allocUnsafe(valueBytes);
-    join((slot) => this.#slabs[slot]!.bytes, address >>> SLAB_SHIFT, start, value);
-    return value;
+    return this.#join(address, start, Buffer.allocUnsafe(valueBytes));
+  }
+
+  /** Returns the addresses of the records that no later one supersedes, in write order. */
+  newestAddresses(): number[] {
+    const addresses: number[] = [];
+    let word = 0;
+    for (const [slot, { words }] of this.#slabs.entries()) {
+      while (word < this.#usedWords[slot]!) {
+        if ((words[word]! & STALE) === 0) addresses.push((slot << SLAB_SHIFT) | word);
+        const valueBytes = Math.max(0, words[word + VALUE_BYTES_WORD]!);
+        word += wordsOf(words[word + KEY_BYTES_WORD]!, valueBytes);
+      }
+      // The next slab may begin with the rest of a split record.
+      word = Math.max(0, word - SLAB_WORDS);
+    }
+    return addresses;
+  }
+
+  /** Visits one record without copying it. */
+  visitAt(address: number, visit: VisitRecord): void {
+    const { memory, words } = this.#slabOf(address);
+    const key = new Uint8Array(memory, keyStart(address), this.keyBytesAt(address));
+    const start = keyStart(address) + key.length;
+    const valueBytes = words[(address & WORD_MASK) + VALUE_BYTES_WORD]!;
+    const table = this.tableAt(address);
+    if (valueBytes === DELETED) return visit(table, key, undefined);
+    if (start + valueBytes <= SLAB_BYTES) {
+      return visit(table, key, new Uint8Array(memory, start, valueBytes));
+    }
+    if (this.#whole.length < valueBytes) this.#whole = Buffer.alloc(valueBytes);
+    visit(table, key, this.#join(address, start, this.#whole.subarray(0, valueBytes)));
+  }
+
+  tableAt(address: number): Table {
+    return (this.#slabOf(address).words[address & WORD_MASK]! & TABLE_MASK) as Table;
   }
 
   isDeletion(address: number): boolean {
@@ -182,9 +231,13 @@ export class Records {
 
   /** Returns the records for another thread to read. Do not add records while it reads. */
   share(): SharedRecords {
-    const slabs = this.#slabs.map(({ words }) => words.buffer as SharedArrayBuffer);
-    const { sizeBytes } = this;
-    return { count: this.#count, sizeBytes, slabs, usedWords: [...this.#usedWords] };
+    return {
+      count: this.#count,
+      deletionCount: this.#deletionCount,
+      sizeBytes: this.sizeBytes,
+      slabs: this.#slabs.map(({ memory }) => memory),
+      usedWords: [...this.#usedWords],
+    };
   }
 
   /** Removes all records, and returns their slabs to the pool. */
@@ -194,6 +247,7 @@ export class Records {
     this.#usedWords.length = 0;
     this.#usedBytes = 0;
     this.#count = 0;
+    this.#deletionCount = 0;
   }
 
   #slabOf(address: number): Slab {
@@ -237,22 +291,18 @@ export class Records {
       offset = 0;
     }
   }
-}
 
-/** Fills `value` from consecutive slabs, starting at byte `start` of the first. */
-function join(
-  slabAt: (slot: number) => Uint8Array,
-  first: number,
-  start: number,
-  value: Buffer,
-): void {
-  let offset = start;
-  let at = 0;
-  for (let slot = first; at < value.length; slot += 1) {
-    const piece = slabAt(slot).subarray(offset, offset + value.length - at);
-    copyInto(value, at, piece);
-    at += piece.length;
-    offset = 0;
+  /** Fills `value` from consecutive slabs, starting at byte `start` of the record's slab. */
+  #join(address: number, start: number, value: Buffer): Buffer {
+    let offset = start;
+    let at = 0;
+    for (let slot = address >>> SLAB_SHIFT; at < value.length; slot += 1) {
+      const piece = this.#slabs[slot]!.bytes.subarray(offset, offset + value.length - at);
+      copyInto(value, at, piece);
+      at += piece.length;
+      offset = 0;
+    }
+    return value;
   }
 }
 
@@ -262,61 +312,9 @@ function keyStart(address: number): number {
 }
 
 /** Visits the newest record of each key, in the order they were written. */
-export function visitRecords(records: SharedRecords, visit: VisitRecord): void {
-  new RecordReader(records).visit(Number.POSITIVE_INFINITY, visit);
-}
-
-/** Reads shared records in the order they were written, some at a time. */
-export class RecordReader {
-  readonly #records: SharedRecords;
-  /** The next record's slab and offset. A slab may begin with the rest of a split record. */
-  #slot = 0;
-  #word = 0;
-  /** Buffer for reassembling a value that spans slabs. */
-  #whole = Buffer.alloc(0);
-
-  constructor(records: SharedRecords) {
-    this.#records = records;
-  }
-
-  /** Whether all records have been read. */
-  get isDone(): boolean {
-    return this.#slot >= this.#records.slabs.length;
-  }
-
-  /** Visits up to `countMax` further records. Skips those that a later record supersedes. */
-  visit(countMax: number, visit: VisitRecord): void {
-    const { slabs, usedWords } = this.#records;
-    for (let count = 0; !this.isDone; this.#slot += 1) {
-      const slab = slabs[this.#slot]!;
-      const words = new Int32Array(slab);
-      while (this.#word < usedWords[this.#slot]!) {
-        if (count >= countMax) return;
-        const head = words[this.#word]!;
-        const keyBytes = words[this.#word + KEY_BYTES_WORD]!;
-        const valueBytes = words[this.#word + VALUE_BYTES_WORD]!;
-        if ((head & STALE) === 0) {
-          const start = this.#word * WORD_BYTES + KEY_OFFSET;
-          const key = new Uint8Array(slab, start, keyBytes);
-          visit((head & TABLE_MASK) as Table, key, this.#value(start + keyBytes, valueBytes));
-          count += 1;
-        }
-        this.#word += wordsOf(keyBytes, Math.max(0, valueBytes));
-      }
-      this.#word = Math.max(0, this.#word - SLAB_WORDS);
-    }
-  }
-
-  #value(start: number, sizeBytes: number): Uint8Array | undefined {
-    if (sizeBytes === DELETED) return undefined;
-    const { slabs } = this.#records;
-    if (start + sizeBytes <= SLAB_BYTES)
-      return new Uint8Array(slabs[this.#slot]!, start, sizeBytes);
-    if (this.#whole.length < sizeBytes) this.#whole = Buffer.alloc(sizeBytes);
-    const joined = this.#whole.subarray(0, sizeBytes);
-    join((slot) => new Uint8Array(slabs[slot]!), this.#slot, start, joined);
-    return joined;
-  }
+export function visitRecords(shared: SharedRecords, visit: VisitRecord): void {
+  const records = Records.fromShared(shared);
+  for (const address of records.newestAddresses()) records.visitAt(address, visit);
 }
 
 /** Returns the 32-bit FNV-1a hash of a key, with a final mixing step. */

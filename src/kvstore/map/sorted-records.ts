@@ -1,0 +1,56 @@
+/**
+ * Reads the records of a flush table by table, in key order. A B+tree then finishes one page before
+ * it begins the next, while the page and the path to it are in the CPU's cache.
+ *
+ * The Revisions table keeps its write order. That is nearly sorted already, and it matters, because
+ * a key can have two records there (overlay.ts).
+ */
+
+import { TABLE_COUNT, Table } from '../../../include/kvstore.ts';
+import { Records, type SharedRecords, type VisitRecord } from './slabs.ts';
+import { SORTED_ENTRIES_MAX, sortEntries } from './sort-entries.ts';
+
+/** Reads the newest record of each key, some at a time. */
+export class SortedRecordReader {
+  readonly #records: Records;
+  readonly #addresses: Int32Array;
+  #readCount = 0;
+
+  constructor(shared: SharedRecords) {
+    this.#records = Records.fromShared(shared);
+    this.#addresses = sortedAddresses(this.#records);
+  }
+
+  /** Whether all records have been read. */
+  get isDone(): boolean {
+    return this.#readCount === this.#addresses.length;
+  }
+
+  /** Visits up to `countMax` further records. */
+  visit(countMax: number, visit: VisitRecord): void {
+    const end = Math.min(this.#addresses.length, this.#readCount + countMax);
+    for (; this.#readCount < end; this.#readCount += 1) {
+      this.#records.visitAt(this.#addresses[this.#readCount]!, visit);
+    }
+  }
+}
+
+function sortedAddresses(records: Records): Int32Array {
+  const newest = records.newestAddresses();
+  const tables = Array.from({ length: TABLE_COUNT }, (): number[] => []);
+  for (const address of newest) tables[records.tableAt(address)]!.push(address);
+  const order = {
+    compare: records.compareKeys.bind(records),
+    commonBytes: records.commonBytes.bind(records),
+    wordAt: records.keyWordAt.bind(records),
+    keyBytes: records.keyBytesAt.bind(records),
+  };
+  const sorted = new Int32Array(newest.length);
+  let count = 0;
+  for (const [table, addresses] of tables.entries()) {
+    const isSorted = table !== Table.Revisions && addresses.length <= SORTED_ENTRIES_MAX;
+    sorted.set(isSorted ? sortEntries(addresses, order) : addresses, count);
+    count += addresses.length;
+  }
+  return sorted;
+}
