@@ -23,7 +23,7 @@ import {
   StoreCorruption,
   StoreError,
   type StoreSize,
-  type Table,
+  Table,
   type TableSize,
 } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
@@ -37,7 +37,7 @@ import { PageFaults } from './page-faults.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
 import { scrubLeaf } from './scrub.ts';
 import { type LmdbTrees, storedChecksum, type Tree } from './trees.ts';
-import { needsWriteBack, withWriteBack } from './write-back.ts';
+import { estimateFlushBytes, needsWriteBack, withWriteBack } from './write-back.ts';
 import { LmdbWriter } from './writer.ts';
 
 /** Keys skipped by the first probe of a count. For a shorter range, that probe is wasted. */
@@ -88,6 +88,10 @@ class LmdbBase implements LmdbFileBase {
   #size: StoreSize | undefined;
   /** The size of LMDB's memory map; updated with #size. */
   #mapBytes = 0;
+  /** The size of the Revisions table; updated with #size. */
+  #revisionsBytes = 0;
+  /** The size to which earlier flushes have extended the file. */
+  #reservedBytes = 0;
   /** Prefetches in flight on other threads. */
   readonly #prefetches = new Set<Promise<void>>();
   /** Started by the first write, because a read-only store needs no writer. */
@@ -175,7 +179,9 @@ class LmdbBase implements LmdbFileBase {
     this.#mapBytes = readNumber(stats, ['mapSize']);
     const pages = readNumber(stats, ['lastPageNumber']) + 1;
     let usedPages = META_PAGES + treePages(stats, ['root']) + treePages(stats, ['free']);
-    for (const tree of this.#file.trees) usedPages += treePages(tree.getStats(), []);
+    const tablePages = this.#file.trees.map((tree) => treePages(tree.getStats(), []));
+    for (const count of tablePages) usedPages += count;
+    this.#revisionsBytes = tablePages[Table.Revisions]! * pageBytes;
     this.#size = { dbSizeBytes: pages * pageBytes, dbSizeInUseBytes: usedPages * pageBytes };
     return this.#size;
   };
@@ -203,10 +209,15 @@ class LmdbBase implements LmdbFileBase {
     const addedBytes = transactionBytesMax(this.#pageBytes, dbSizeInUseBytes, count, sizeBytes);
     const endBytes = dbSizeBytes + addedBytes;
     checkMapGrowth(this.#path, this.#mapBytes, endBytes);
-    const spread = <T>(write: () => Promise<T>): Promise<T> =>
-      needsWriteBack(addedBytes) ? withWriteBack(this.#path, write) : write();
-    await this.#retryOnFullDisk(() => spread(() => reserve(this.#path, endBytes)));
-    return spread(() => writer.write(records));
+    const revisionsBytes = this.#revisionsBytes;
+    const otherBytes = dbSizeInUseBytes - revisionsBytes;
+    const use = { pageBytes: this.#pageBytes, revisionsBytes, otherBytes };
+    const spread = <T>(writtenBytes: number, write: () => Promise<T>): Promise<T> =>
+      needsWriteBack(writtenBytes) ? withWriteBack(this.#path, write) : write();
+    const zeroBytes = endBytes - Math.max(this.#reservedBytes, dbSizeBytes);
+    await this.#retryOnFullDisk(() => spread(zeroBytes, () => reserve(this.#path, endBytes)));
+    this.#reservedBytes = Math.max(this.#reservedBytes, endBytes);
+    return spread(estimateFlushBytes(use, records), () => writer.write(records));
   }
 
   #openView(): View {

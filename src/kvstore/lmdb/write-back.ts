@@ -10,6 +10,7 @@
 
 import { open } from 'node:fs/promises';
 import { createSystemClock } from '../../base/clock.ts';
+import type { SharedRecords } from '../map/slabs.ts';
 
 /** The estimated size of a flush from which write-back is used. */
 export const WRITE_BACK_BYTES_MIN = 32 * 1024 * 1024;
@@ -17,7 +18,26 @@ export const WRITE_BACK_BYTES_MIN = 32 * 1024 * 1024;
 /** Milliseconds between the end of a sync and the next one. */
 const PAUSE_MS = 10;
 
-/** Returns whether a flush of up to `sizeBytes` should run with write-back. */
+/** The page size of a store file, and the bytes in use in its Revisions table and elsewhere. */
+export type FileUse = {
+  readonly pageBytes: number;
+  readonly revisionsBytes: number;
+  readonly otherBytes: number;
+};
+
+/**
+ * Estimates the bytes that a flush writes: its records, and the page that each of them changes. New
+ * revisions are appended, so only deletions change the existing pages of that table.
+ */
+export function estimateFlushBytes(
+  { pageBytes, revisionsBytes, otherBytes }: FileUse,
+  { count, deletionCount, sizeBytes }: Pick<SharedRecords, 'count' | 'deletionCount' | 'sizeBytes'>,
+): number {
+  const reachableBytes = otherBytes + Math.min(revisionsBytes, deletionCount * pageBytes);
+  return sizeBytes + Math.min(reachableBytes, count * pageBytes);
+}
+
+/** Returns whether about `sizeBytes` should be written with write-back. */
 export function needsWriteBack(sizeBytes: number, platform = process.platform): boolean {
   return sizeBytes >= WRITE_BACK_BYTES_MIN && platform === 'linux';
 }

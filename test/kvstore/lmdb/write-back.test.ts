@@ -9,11 +9,13 @@ import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
 import { NO_RETRY } from '../../../src/kvstore/lmdb/preallocate.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import {
+  estimateFlushBytes,
   needsWriteBack,
   WRITE_BACK_BYTES_MIN,
   withWriteBack,
 } from '../../../src/kvstore/lmdb/write-back.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
+import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 import { isDiskFullError } from '../../../src/node/disk/disk-full-retry.ts';
 import { temporaryDirectory } from '../map/map-homes.ts';
 import { interceptFileCalls } from './file-calls.ts';
@@ -95,5 +97,38 @@ t.test('a store writes back a large flush, but not a small one', async (t) => {
   await flush(WRITE_BACK_BYTES_MIN / 1024);
   t.equal(calls.has('datasync store.lmdb'), process.platform === 'linux');
   t.equal(base.get(Table.Keys, Buffer.from('30000'))?.length, 1024);
+  await base.close();
+});
+
+t.test('a long history counts only if the flush deletes', async (t) => {
+  const MIB = 1024 * 1024;
+  const use = { pageBytes: 4096, revisionsBytes: 1024 * MIB, otherBytes: 6 * MIB };
+  const puts = { count: 40_960, deletionCount: 0, sizeBytes: 8 * MIB };
+  t.equal(estimateFlushBytes(use, puts), 14 * MIB);
+  t.equal(estimateFlushBytes(use, { ...puts, deletionCount: 10_240 }), 54 * MIB);
+  t.equal(estimateFlushBytes({ ...use, otherBytes: 1024 * MIB }, puts), 168 * MIB);
+});
+
+t.test('a store does not write back updates of a few keys with a long history', async (t) => {
+  const directory = await temporaryDirectory(t);
+  const path = join(directory, 'store.lmdb');
+  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
+  let main = 0;
+  const flush = async (valueBytes: number) => {
+    const overlay = new Overlay();
+    for (let count = 0; count < 10_000; count += 1) {
+      main += 1;
+      overlay.write(Table.Revisions, encodeRevisionKey(main, 0), Buffer.alloc(valueBytes));
+      overlay.write(Table.Keys, Buffer.from(`${count}`), Buffer.alloc(32));
+    }
+    await base.write(overlay.share());
+    base.refresh();
+  };
+  await flush(4_000);
+  const calls = new Set<string>();
+  t.teardown(interceptFileCalls(directory, (call) => calls.add(call)));
+  await flush(256);
+  t.ok(calls.size > 0);
+  t.notOk(calls.has('datasync store.lmdb'));
   await base.close();
 });
