@@ -40,10 +40,13 @@ export const YOUNG_BYTES_MAX = 16 * MIB;
 /** Flags that Node.js must be started with. */
 export const NODE_FLAGS: readonly string[] = [`--max-semi-space-size=${YOUNG_BYTES_MAX / 2 / MIB}`];
 
-/** Calls after which V8 optimises a function. Its defaults are 400, 3,000 and 500. */
+/**
+ * Calls after which V8 optimises a function. Its defaults are 400, 3,000 and 500. Turbofan is the
+ * expensive compiler: with a lower threshold, it slows down the first half minute of heavy load.
+ */
 const COMPILER_FLAGS = [
   '--invocation-count-for-maglev=30',
-  '--invocation-count-for-turbofan=200',
+  '--invocation-count-for-turbofan=1000',
   '--minimum-invocations-after-ic-update=100',
 ];
 
