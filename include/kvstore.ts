@@ -129,6 +129,9 @@ export const RECENT_BYTES_MAX = 32 * 1024 * 1024;
 /** Milliseconds after which unflushed writes are flushed, however few there are. */
 export const FLUSH_MS = 500;
 
+/** Replaces FLUSH_MS while many writes keep arriving, so that more of them share each page. */
+export const FLUSH_BUSY_MS = 2_000;
+
 /** Maximum revisions visited per compaction step, which takes 1 to 2 ms. */
 export const COMPACT_STEP_REVISIONS_MAX = 250;
 
@@ -396,13 +399,18 @@ export type Store = {
   /** Makes `isCompactionAwaited` true until the revisions compacted so far are removed. */
   readonly hurryCompaction: () => void;
   /**
-   * Starts a flush if `dueBytes` or FLUSH_MS is reached and none is in progress. Call it after
+   * Starts a flush if `dueBytes` or `dueMs` is reached and none is in progress. Call it after
    * each batch and each tick. Returns the new flush's promise, or undefined if none was started. A
    * rejection is fatal.
    * @param nowMs monotonic milliseconds
    * @param dueBytes unflushed bytes that start a flush; FLUSH_BYTES by default
+   * @param dueMs the age of the oldest unflushed write that starts a flush; FLUSH_MS by default
    */
-  readonly flushIfDue: (nowMs: number, dueBytes?: number) => Promise<void> | undefined;
+  readonly flushIfDue: (
+    nowMs: number,
+    dueBytes?: number,
+    dueMs?: number,
+  ) => Promise<void> | undefined;
   /** Makes everything applied so far durable. A rejection is fatal. */
   readonly flush: () => Promise<void>;
   /**

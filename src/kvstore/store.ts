@@ -135,7 +135,8 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     compactedPhysically: () => sweptRevision(store.state),
     isCompactionAwaited: () => isSweepAwaited(store.state),
     hurryCompaction: () => awaitSweep(store.state),
-    flushIfDue: (nowMs, dueBytes = FLUSH_BYTES) => store.flushIfDue(nowMs, dueBytes),
+    flushIfDue: (nowMs, dueBytes = FLUSH_BYTES, dueMs = FLUSH_MS) =>
+      store.flushIfDue(nowMs, dueBytes, dueMs),
     flush: () => store.flush(),
     unflushedBytes: () => store.state.map.unflushedBytes(),
     exportSnapshot: (waitFor) => store.exportSnapshot(waitFor),
@@ -280,13 +281,13 @@ class OpenStore {
     return hashState(this.state);
   }
 
-  flushIfDue(nowMs: number, dueBytes: number): Promise<void> | undefined {
+  flushIfDue(nowMs: number, dueBytes: number, dueMs: number): Promise<void> | undefined {
     if (this.halt.isHalted) return undefined;
     const { sessions, map, arena } = this.state;
     this.halt.change(() => saveSessions(sessions, map, arena, CHANGED_SESSIONS_MAX));
     if (this.#flushing !== undefined || !this.#isDirty()) return undefined;
     this.#dirtySinceMs ??= nowMs;
-    const isDue = map.unflushedBytes() >= dueBytes || nowMs - this.#dirtySinceMs >= FLUSH_MS;
+    const isDue = map.unflushedBytes() >= dueBytes || nowMs - this.#dirtySinceMs >= dueMs;
     return isDue ? this.flush() : undefined;
   }
 

@@ -321,6 +321,7 @@ t.test('a flush is triggered by size or by time, and only one runs at a time', a
   apply(store, 'put a 1');
   t.equal(store.flushIfDue(1000), undefined, 'too young');
   t.equal(store.flushIfDue(1000 + FLUSH_MS - 1), undefined);
+  t.equal(store.flushIfDue(1000 + FLUSH_MS, undefined, FLUSH_MS + 1), undefined);
   const flush = store.flushIfDue(1000 + FLUSH_MS);
   t.not(flush, undefined);
   apply(store, `put b ${'v'.repeat(FLUSH_BYTES)}`);

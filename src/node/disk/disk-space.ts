@@ -103,6 +103,11 @@ export class DiskSpace {
     return this.#isLow;
   }
 
+  /** Whether so much is free that unflushed entries cannot matter. */
+  get isAmple(): boolean {
+    return this.#isAmple;
+  }
+
   /** Bytes of old entries, and of one segment, that the WAL may keep; usually unlimited. */
   get logBytesMax(): number {
     return this.#logBytesMax;
