@@ -11,8 +11,8 @@
  * A burst early in a flush is thus not delayed. If the flush is late, writers slow down gradually
  * and never stop. Under sustained load, every flush takes about FLUSH_TARGET_MS.
  *
- * While many writes keep arriving, a flush waits FLUSH_BUSY_MS instead of FLUSH_MS. That needs ample
- * disk space, because unflushed writes count several times against the free space.
+ * While many writes keep arriving, a flush waits FLUSH_BUSY_MS instead of FLUSH_MS. That needs
+ * ample disk space, because unflushed writes count several times against the free space.
  */
 
 import {
