@@ -18,8 +18,8 @@ const execFile = promisify(execFileWithCallback);
 /** The suite runs seeds 1 to this, in addition to the regression seeds in seeds.txt. */
 const SEEDS = 40;
 
-/** Covers a rare event that the other seeds miss: a torn write at the tail of the WAL. */
-const RARE_SEED = 55;
+/** Cover rare events that the other seeds miss: a torn WAL tail, and a detected rollback. */
+const RARE_SEEDS = [55, 68];
 
 /** Events, other than the faults themselves, that must occur in at least one of the seeds. */
 const EXPECTED_EVENTS = [
@@ -53,7 +53,7 @@ t.setTimeout(1_200_000);
 t.test('no seed violates a guarantee, and every cluster recovers', async (t) => {
   const outcomes: Outcome[] = [];
   const first = Array.from({ length: SEEDS }, (_, at) => at + 1);
-  const seeds = new Set([...known, ...first, RARE_SEED]);
+  const seeds = new Set([...known, ...first, ...RARE_SEEDS]);
   for (const seed of seeds) {
     try {
       outcomes.push(await runSeed(seed));
