@@ -1,7 +1,9 @@
 /** Membership changes under load: processes join, and are replaced, removed and killed. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import type { Client, MembersReply } from '../../include/client.ts';
+import { TRIM_INTERVAL_MS } from '../../include/node.ts';
 import { freePorts } from '../free-ports.ts';
 import { findLost, startLoad } from './load.ts';
 import { nextPoll, runCommand, startCluster } from './processes.ts';
@@ -110,6 +112,10 @@ t.test('a node killed while it joins resumes joining after a restart', async (t)
   for (let from = 0; from < 2_000; from += 50) {
     await Promise.all(Array.from({ length: 50 }, (_, i) => client.put(`k${from + i}`, value)));
   }
+  // The node needs a snapshot only once the leader has flushed, and has then trimmed its log.
+  while ((await client.status()).dbSizeInUseBytes < 1_000 * value.length) await nextPoll();
+  await sleep(TRIM_INTERVAL_MS);
+  await client.put('k0', value);
   const node = await cluster.join();
   await node.waitFor((line) => line.event === 'receiving a snapshot');
   await cluster.kill(1);
