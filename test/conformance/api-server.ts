@@ -48,7 +48,7 @@ export function startComponent(
   });
 }
 
-/** Starts an API server on a cluster's client ports. Resolves when the default namespace exists. */
+/** Starts an API server on a cluster's client ports. Resolves when it is ready. */
 export async function startApiServer(
   t: Test,
   endpoints: readonly string[],
@@ -81,8 +81,11 @@ export async function startApiServer(
     const response = await open(port, method, path, body);
     return { status: response.statusCode!, body: (await json(response)) as never };
   };
-  const probe = () => ask('GET', '/api/v1/namespaces/default').catch(() => undefined);
-  while ((await probe())?.status !== 200) await sleep(100);
+  // Until it is ready, the API server runs start-up hooks, and exits if one of them fails.
+  for (const path of ['/api/v1/namespaces/default', '/readyz']) {
+    const probe = () => open(port, 'GET', path).catch(() => undefined);
+    while ((await probe())?.resume().statusCode !== 200) await sleep(100);
+  }
   const watch: ApiServer['watch'] = async (path, onEvent) => {
     const stream = await open(port, 'GET', path);
     createInterface({ input: stream })
