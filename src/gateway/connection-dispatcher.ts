@@ -41,6 +41,7 @@ import { Http2Exchange } from './http/http2-exchange.ts';
 import type { Pages } from './http/pages.ts';
 import { RequestTimeouts } from './http/request-timeouts.ts';
 import { ResponseCache } from './http/response-cache.ts';
+import { CloseQueue } from './http2/close-queue.ts';
 import { Http2Connection } from './http2/connection.ts';
 import { PREFACE } from './http2/frames.ts';
 import { KeepAlive } from './http2/keep-alive.ts';
@@ -88,6 +89,7 @@ export class ConnectionDispatcher {
   readonly #outboxes: Outboxes;
   readonly #timeouts: RequestTimeouts;
   readonly #flushQueue: FlushQueue;
+  readonly #closeQueue: CloseQueue;
   readonly #budget: Budget;
   readonly #rejections: RejectionLog;
   readonly #connections: Set<Http2Connection> = new Set();
@@ -120,6 +122,7 @@ export class ConnectionDispatcher {
     );
     this.#fastHttp1 = options.v2 === undefined ? undefined : this.#createFastHttp1();
     this.#flushQueue = new FlushQueue(options.clock);
+    this.#closeQueue = new CloseQueue(options.clock);
     this.#tlsAcceptor = this.#createTlsAcceptor();
   }
 
@@ -247,6 +250,7 @@ export class ConnectionDispatcher {
       limits: this.#options.node.limits,
       clock: this.#options.clock,
       flushQueue: this.#flushQueue,
+      closeQueue: this.#closeQueue,
       outboxes: this.#outboxes,
       onStream: (stream) => this.#onStream(stream, identity),
       onClosed: (connection) => {

@@ -100,6 +100,7 @@ const http2: Target = {
       limits: LIMITS,
       clock: STILL,
       flushQueue: { add: () => {}, pool: new SegmentPool() },
+      closeQueue: { add: () => {} },
       outboxes: new Outboxes(STILL),
       onStream: (stream) => {
         stream.listener = {

@@ -16,6 +16,7 @@ import { NumberTable } from '../../base/number-table.ts';
 import { readSocket } from '../../rpc/connections/read-socket.ts';
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
+import type { CloseQueue } from './close-queue.ts';
 import { FloodGuard } from './flood-guard.ts';
 import { FrameSplitter } from './frame-splitter.ts';
 import {
@@ -46,6 +47,7 @@ export type Http2Options = {
   readonly limits: Pick<Limits, 'streamsMax' | 'pingMinMs'>;
   readonly clock: Clock;
   readonly flushQueue: Pick<FlushQueue, 'add' | 'pool'>;
+  readonly closeQueue: Pick<CloseQueue, 'add'>;
   readonly outboxes: Outboxes;
   /** Called for each new request. Must set the stream's listener. */
   readonly onStream: (stream: Http2Stream) => void;
@@ -79,7 +81,8 @@ export class Http2Connection implements StreamOwner {
     this.outbox = new Outbox(options.outboxes, () => this.#fail(H2Error.EnhanceYourCalm, 'unread'));
     this.#sender = new Sender(socket, options.flushQueue, this.#guard);
     readSocket(socket, (chunk) => this.#onChunk(chunk));
-    socket.on('end', () => this.#onRemoteEnd());
+    socket.allowHalfOpen = true; // or Node would close it without waiting for the queue
+    socket.on('end', () => options.closeQueue.add(() => this.#close()));
     socket.on('error', () => undefined); // 'close' follows
     socket.on('close', () => this.#onClose());
     this.#sender.settings([
@@ -365,12 +368,6 @@ export class Http2Connection implements StreamOwner {
     this.#streams.delete(stream.id);
     this.#sender.reset(stream.id, code);
     stream.abandon();
-  }
-
-  /** Handles the client's half-close. In-flight requests still get their responses. */
-  #onRemoteEnd(): void {
-    this.#isDraining = true;
-    this.#closeWhenDone();
   }
 
   #closeWhenDone(): void {

@@ -3,6 +3,7 @@
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
 import { createRandom } from '../../../src/base/random.ts';
+import { CLOSES_MAX } from '../../../src/gateway/http2/close-queue.ts';
 import {
   CONTROL_FRAMES_MAX,
   FRAME_BYTES_MAX,
@@ -324,6 +325,30 @@ t.test('a broken connection notifies and releases all its streams', async (t) =>
   while (connections.size > 0) await new Promise((resolve) => setImmediate(resolve));
   t.equal(closedCount, 100);
   t.equal(connection?.streamCount, 0);
+});
+
+t.test('clients that leave together are closed a few per iteration', async (t) => {
+  const clientCount = 4 * CLOSES_MAX;
+  let [openCount, closedCount] = [0, 0];
+  const { port, connections } = await serve(t, (stream) => {
+    openCount += 1;
+    const onClosed = () => (closedCount += 1);
+    stream.listener = { onData: () => {}, onEnd: () => {}, onClosed, onDrain: () => {} };
+  });
+  const clients = Array.from({ length: clientCount }, () => new RawClient(port));
+  for (const client of clients.slice(clientCount / 2)) client.send(OPENING, headersFrame(1));
+  while (openCount < clientCount / 2 || connections.size < clientCount) {
+    await new Promise(setImmediate);
+  }
+  for (const { socket } of clients) socket.end();
+  let largestStep = 0;
+  for (let left = connections.size; left > 0; left = connections.size) {
+    await new Promise(setImmediate);
+    largestStep = Math.max(largestStep, left - connections.size);
+  }
+  t.ok(largestStep <= CLOSES_MAX, `${largestStep} closed in one iteration`);
+  t.equal(closedCount, openCount, 'their open streams end');
+  await Promise.all(clients.map((client) => client.closed()));
 });
 
 t.test('a client that pauses reading gets all the data when it resumes', async (t) => {

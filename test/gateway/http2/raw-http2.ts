@@ -6,6 +6,7 @@ import type { Test } from 'tap';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import { type Clock, createSystemClock } from '../../../src/base/clock.ts';
 import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
+import { CloseQueue } from '../../../src/gateway/http2/close-queue.ts';
 import { Http2Connection } from '../../../src/gateway/http2/connection.ts';
 import { H2Flag, H2Frame, PREFACE } from '../../../src/gateway/http2/frames.ts';
 import { type Header, writeHeaderBlock } from '../../../src/gateway/http2/hpack.ts';
@@ -135,6 +136,7 @@ export async function serve(
   clock: Clock = createSystemClock(),
 ): Promise<RawServer> {
   const flushQueue = new FlushQueue(clock);
+  const closeQueue = new CloseQueue(createSystemClock());
   const outboxes = new Outboxes(clock);
   const connections = new Set<Http2Connection>();
   const server = createServer((socket) => {
@@ -142,6 +144,7 @@ export async function serve(
       limits: { ...LIMITS, ...limits },
       clock,
       flushQueue,
+      closeQueue,
       outboxes,
       onStream,
       onClosed: (closed) => connections.delete(closed),
