@@ -19,8 +19,8 @@ export const TLS_HANDSHAKE_TIMEOUT_MS = 10_000;
 export const TLS_HANDSHAKES_MAX = 1_000;
 
 /**
- * Maximum TLS handshakes that a port starts or finishes per event-loop iteration. Each takes about
- * a millisecond of CPU time, during which established connections wait.
+ * Maximum TLS handshakes that a port starts or finishes per event-loop iteration. Each takes one or
+ * two milliseconds of CPU time, during which established connections wait.
  */
 export const TLS_HANDSHAKE_STEPS_MAX = 4;
 
