@@ -90,8 +90,6 @@ class LmdbBase implements LmdbFileBase {
   #mapBytes = 0;
   /** The size of the Revisions table; updated with #size. */
   #revisionsBytes = 0;
-  /** The size to which earlier flushes have extended the file. */
-  #reservedBytes = 0;
   /** Prefetches in flight on other threads. */
   readonly #prefetches = new Set<Promise<void>>();
   /** Started by the first write, because a read-only store needs no writer. */
@@ -209,15 +207,13 @@ class LmdbBase implements LmdbFileBase {
     const addedBytes = transactionBytesMax(this.#pageBytes, dbSizeInUseBytes, count, sizeBytes);
     const endBytes = dbSizeBytes + addedBytes;
     checkMapGrowth(this.#path, this.#mapBytes, endBytes);
+    await this.#retryOnFullDisk(() => reserve(this.#path, endBytes));
     const revisionsBytes = this.#revisionsBytes;
     const otherBytes = dbSizeInUseBytes - revisionsBytes;
     const use = { pageBytes: this.#pageBytes, revisionsBytes, otherBytes };
-    const spread = <T>(writtenBytes: number, write: () => Promise<T>): Promise<T> =>
-      needsWriteBack(writtenBytes) ? withWriteBack(this.#path, write) : write();
-    const zeroBytes = endBytes - Math.max(this.#reservedBytes, dbSizeBytes);
-    await this.#retryOnFullDisk(() => spread(zeroBytes, () => reserve(this.#path, endBytes)));
-    this.#reservedBytes = Math.max(this.#reservedBytes, endBytes);
-    return spread(estimateFlushBytes(use, records), () => writer.write(records));
+    const write = (): Promise<number> => writer.write(records);
+    const isLarge = needsWriteBack(estimateFlushBytes(use, records));
+    return isLarge ? withWriteBack(this.#path, write) : write();
   }
 
   #openView(): View {

@@ -7,7 +7,8 @@
  * there, which terminates the node.
  */
 
-import { open } from 'node:fs/promises';
+import { type FileHandle, open } from 'node:fs/promises';
+import { needsWriteBack, withWriteBack } from './write-back.ts';
 
 /** A retry policy: runs an operation that may fail on a full disk, and may retry it. */
 export type FullDiskRetry = (attempt: () => Promise<void>) => Promise<void>;
@@ -59,17 +60,17 @@ export function transactionBytesMax(
 export async function reserve(path: string, endBytes: number): Promise<void> {
   const file = await open(path, 'r+');
   try {
-    let { size } = await file.stat();
-    while (size < endBytes) {
-      const { bytesWritten } = await file.write(
-        ZEROS,
-        0,
-        Math.min(ZEROS.length, endBytes - size),
-        size,
-      );
-      size += bytesWritten;
-    }
+    const { size } = await file.stat();
+    const extend = (): Promise<void> => writeZeros(file, size, endBytes);
+    await (needsWriteBack(endBytes - size) ? withWriteBack(path, extend) : extend());
   } finally {
     await file.close();
+  }
+}
+
+async function writeZeros(file: FileHandle, from: number, to: number): Promise<void> {
+  for (let at = from; at < to; ) {
+    const { bytesWritten } = await file.write(ZEROS, 0, Math.min(ZEROS.length, to - at), at);
+    at += bytesWritten;
   }
 }
