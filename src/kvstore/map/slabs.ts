@@ -311,12 +311,6 @@ function keyStart(address: number): number {
   return (address & WORD_MASK) * WORD_BYTES + KEY_OFFSET;
 }
 
-/** Visits the newest record of each key, in the order they were written. */
-export function visitRecords(shared: SharedRecords, visit: VisitRecord): void {
-  const records = Records.fromShared(shared);
-  for (const address of records.newestAddresses()) records.visitAt(address, visit);
-}
-
 /** Returns the 32-bit FNV-1a hash of a key, with a final mixing step. */
 export function hashKey(key: Uint8Array): number {
   let hash = 0x811c_9dc5 | 0;

@@ -48,8 +48,8 @@ function sortedAddresses(records: Records): Int32Array {
   const sorted = new Int32Array(newest.length);
   let count = 0;
   for (const [table, addresses] of tables.entries()) {
-    const isSorted = table !== Table.Revisions && addresses.length <= SORTED_ENTRIES_MAX;
-    sorted.set(isSorted ? sortEntries(addresses, order) : addresses, count);
+    const shouldSort = table !== Table.Revisions && addresses.length <= SORTED_ENTRIES_MAX;
+    sorted.set(shouldSort ? sortEntries(addresses, order) : addresses, count);
     count += addresses.length;
   }
   return sorted;

@@ -17,9 +17,9 @@ export function bytesOf({ buffer, sizeBytes }: Content): Buffer {
 export function put(content: Content, offset: number, bytes: Buffer): void {
   const end = offset + bytes.length;
   if (content.buffer.length < end) {
-    const { buffer } = content;
+    const used = bytesOf(content);
     content.buffer = Buffer.alloc(2 * end);
-    buffer.copy(content.buffer);
+    used.copy(content.buffer);
   }
   bytes.copy(content.buffer, offset);
   content.sizeBytes = Math.max(content.sizeBytes, end);

@@ -5,7 +5,7 @@ import { Table } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { SLAB_BYTES, SlabPool } from '../../../src/kvstore/map/slab-pool.ts';
-import { Records, visitRecords } from '../../../src/kvstore/map/slabs.ts';
+import { Records } from '../../../src/kvstore/map/slabs.ts';
 import { NO_ENTRY } from '../../../src/kvstore/map/sorted-entries.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 
@@ -55,6 +55,11 @@ t.test('the size of an overlay includes its stale records', async (t) => {
   t.equal(overlay.tables[Table.Keys]!.count, 1);
 });
 
+function visitShared(overlay, visit) {
+  const records = Records.fromShared(overlay.share());
+  for (const address of records.newestAddresses()) records.visitAt(address, visit);
+}
+
 t.test('an overlay shares the newest record of each key, in write order', async (t) => {
   const overlay = new Overlay();
   const large = Buffer.alloc(SLAB_BYTES / 2, 'x');
@@ -64,7 +69,7 @@ t.test('an overlay shares the newest record of each key, in write order', async 
   overlay.write(Table.Keys, Buffer.from('a'), Buffer.from('new'));
   overlay.write(Table.Keys, Buffer.from('c'), undefined);
   const told: unknown[] = [];
-  visitRecords(overlay.share(), (table, key, value) => {
+  visitShared(overlay, (table, key, value) => {
     told.push([table, `${Buffer.from(key)}`, value === undefined ? 'deleted' : `${value.length}`]);
   });
   t.strictSame(told, [
@@ -91,7 +96,7 @@ t.test('a value that spans several slabs is read back intact', async (t) => {
     if (!table.valueOf(table.find(Buffer.from(key)))?.equals(value)) t.fail(`read: ${key}`);
   }
   const told: [string, Buffer][] = [];
-  visitRecords(overlay.share(), (_table, key, value) => {
+  visitShared(overlay, (_table, key, value) => {
     told.push([`${Buffer.from(key)}`, Buffer.from(value ?? [])]);
   });
   t.equal(told.length, written.length);
