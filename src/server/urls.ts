@@ -65,3 +65,8 @@ export async function choosePort(url: ServerUrl): Promise<ServerUrl> {
   await once(server, 'close');
   return { ...url, port };
 }
+
+/** Formats a list of URLs as a member publishes it, without duplicates. */
+export function formatUrls(urls: readonly ServerUrl[]): string[] {
+  return distinctUrls(urls).map(formatUrl);
+}

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { freePorts } from '../free-ports.ts';
-import { NodeProcess, runCommand } from './processes.ts';
+import { type LogLine, NodeProcess, runCommand } from './processes.ts';
 
 t.setTimeout(240_000);
 
@@ -92,6 +92,29 @@ t.test('a single node needs no --initial-cluster, and ignores it on restart', as
   // Who has run does not ask who the initial cluster was.
   await start(t, directory, place!, ['--initial-cluster=odd=http://127.0.0.1:1']);
   t.match(await ask(place!.client, 'kv/range', { key: 'YQ==' }), { kvs: [{ value: 'MQ==' }] });
+});
+
+t.test('a member lists its name and client URL before they are committed', async (t) => {
+  const directory = await directoryOf(t);
+  const places = await choosePlaces(['a', 'b']);
+  const [first, second] = places as [Places, Places];
+  const flags = [`--initial-cluster=${initialCluster(places)}`, '--enable-v2'];
+  const node = await start(t, directory, first, flags);
+  const own = `a ${urlOf(first.client)}`;
+  t.ok((await members(first.client, () => true)).includes(own), 'without a quorum');
+  t.equal(await (await fetch(`${urlOf(first.client)}/v2/machines`)).text(), urlOf(first.client));
+
+  const other = await start(t, directory, second, flags);
+  const isReady = ({ event }: LogLine): boolean => event === 'ready to serve client requests';
+  await Promise.all([node.waitFor(isReady), other.waitFor(isReady)]);
+  const { members: listed } = await ask(first.client, 'cluster/member/list', {
+    linearizable: true,
+  });
+  t.strictSame(
+    (listed as { clientURLs: string[] }[]).flatMap(({ clientURLs }) => clientURLs).sort(),
+    places.map(({ client }) => urlOf(client)).sort(),
+    'a member is ready once the others can list it',
+  );
 });
 
 t.test('three members bootstrap, and a fourth joins only after member add', async (t) => {

@@ -33,10 +33,14 @@ import type { Call } from './call.ts';
 import { memberIdOf } from './member-id.ts';
 import { type Caller, GATEWAY_CALLER } from './principal.ts';
 
+/** The name and client URLs that a member publishes in the background when it starts. */
+export type Advertised = { readonly name: string; readonly clientUrls: readonly string[] };
+
 /** Options for connecting a gateway to its node. */
 export type NodeClientOptions = MemberClientOptions & {
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
+  readonly advertised?: Advertised | undefined;
   /** Shared memory in which the node signals state changes. Responses are not cached if omitted. */
   readonly mark?: StateVersionMemory | undefined;
 };
@@ -47,6 +51,7 @@ export class NodeClient extends MemberClient {
   readonly nodeId: NodeId;
   /** The node's etcd member ID. */
   readonly memberId: bigint;
+  readonly advertised: Advertised | undefined;
   /** The scheme shown for peers that have no URL: `https` if this member uses peer TLS. */
   readonly peerScheme: string;
   readonly clientScheme: string;
@@ -63,6 +68,7 @@ export class NodeClient extends MemberClient {
     this.clusterId = clusterId;
     this.nodeId = nodeId;
     this.memberId = memberIdOf(clusterId, nodeId);
+    this.advertised = options.advertised;
     this.memory = memoryBudget(this.limits);
     this.peerScheme = usesPeerTls(tls) ? 'https' : 'http';
     this.clientScheme = tls?.client === undefined ? 'http' : 'https';

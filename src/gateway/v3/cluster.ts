@@ -16,7 +16,7 @@ import {
   type MembersReport,
   type ReplyHeader,
 } from '../../../include/rpc.ts';
-import { parseMemberUrl, shownUrls } from '../../base/member-urls.ts';
+import { parseMemberUrl, shownUrls, urlsOf } from '../../base/member-urls.ts';
 import { checkStep } from '../../client/operations/members.ts';
 import { ClusterService, type Member } from '../../etcd/schema/cluster.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
@@ -105,8 +105,17 @@ function headerOf(node: NodeClient, reply: ReplyHeader): ResponseHeader {
 /** Returns the members in etcd's format, sorted by ID. */
 export function membersOf(node: NodeClient, reply: MembersReport): Member[] {
   return rosterOf(reply)
-    .members.map((record) => memberOf(node, record, reply))
+    .members.map((record) => memberOf(node, withAdvertised(node, record), reply))
     .sort((a, b) => (a.ID < b.ID ? -1 : 1));
+}
+
+/**
+ * Completes the local member's record. Its ports open before its attributes are committed, and a
+ * client that takes its endpoints from the member list would find none, or outdated ones.
+ */
+function withAdvertised({ nodeId, advertised }: NodeClient, record: MemberRecord): MemberRecord {
+  if (advertised === undefined || record.id !== nodeId) return record;
+  return { ...record, name: record.name || advertised.name, ...urlsOf(advertised) };
 }
 
 function memberOf(node: NodeClient, record: MemberRecord, reply: MembersReport): Member {

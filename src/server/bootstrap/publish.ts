@@ -9,7 +9,7 @@ import { MEMBER_URLS_VERSION, type NodeId } from '../../../include/node.ts';
 import type { ServerConfig } from '../../../include/server.ts';
 import { urlsOf } from '../../base/member-urls.ts';
 import { isAt } from '../../node/peers/roster.ts';
-import { distinctUrls, formatUrl, memberAddress } from '../urls.ts';
+import { distinctUrls, formatUrls, memberAddress } from '../urls.ts';
 import type { MembershipClient } from './member-client.ts';
 import { type RunningMember, repeatUntilDone } from './running-member.ts';
 
@@ -21,9 +21,14 @@ export type Attributes = Pick<
 
 /** Publishes the member's attributes if they need updating. Retries until done or stopped. */
 export function publishAttributes(attributes: Attributes, member: RunningMember): Promise<void> {
-  return repeatUntilDone(member, 'not named', (client) =>
-    tryPublish(attributes, member.id, client),
-  );
+  let isLogged = false;
+  return repeatUntilDone(member, 'not named', async (client) => {
+    const isDone = await tryPublish(attributes, member.id, client);
+    // URLs may have to wait for an upgrade, but the name and the client port are listed now.
+    if (!isLogged) member.log.info('member published');
+    isLogged = true;
+    return isDone;
+  });
 }
 
 /** Updates what the member list can hold now. Returns whether nothing is left to publish. */
@@ -56,8 +61,8 @@ function changedUrls(attributes: Attributes, own: Member): MemberUpdate | undefi
   const advertised = distinctUrls(attributes.advertisePeerUrls);
   const first = advertised.find((url) => isAt(memberAddress(url), own));
   const isPeerDue = own.peerUrls === undefined && first !== undefined;
-  const peerUrls = isPeerDue ? distinctUrls([first, ...advertised]).map(formatUrl) : [];
-  const clientUrls = distinctUrls(attributes.advertiseClientUrls).map(formatUrl);
+  const peerUrls = isPeerDue ? formatUrls([first, ...advertised]) : [];
+  const clientUrls = formatUrls(attributes.advertiseClientUrls);
   const isClientDue = clientUrls.length > 0 && clientUrls.join() !== own.clientUrls?.join();
   return isPeerDue || isClientDue ? urlsOf({ peerUrls, clientUrls }) : undefined;
 }

@@ -12,7 +12,7 @@ const READY = 'ready to serve client requests';
 /** Returns a log that writes etcd's message after each event that has one. */
 export function withEtcdMessages(log: Log): Log {
   /** The events that must still occur before the member is ready. */
-  const awaited = new Set(['gateway started', 'leader elected']);
+  const awaited = new Set(['gateway started', 'member published']);
   const info: LogEvent = (event, fields) => {
     log.info(event, fields);
     if (event === 'peer online') log.info(PEER_CONNECTED, { peer: fields?.peer });

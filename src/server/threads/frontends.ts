@@ -5,9 +5,10 @@ import type { Log } from '../../../include/log.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { ServerAddresses, ServerConfig, ServerUrl } from '../../../include/server.ts';
 import { startThread } from '../../base/thread.ts';
+import type { Advertised } from '../../gateway/calls/node-client.ts';
 import type { ListenAddress } from '../../gateway/connections/listen.ts';
 import type { StateVersionMemory } from '../../rpc/connections/state-version.ts';
-import { distinctUrls, ownEndpoint } from '../urls.ts';
+import { distinctUrls, formatUrls, ownEndpoint } from '../urls.ts';
 import type { ConnectToNode, FrontendThread } from './frontend-supervisor.ts';
 import type { FrontendData, StartWorker } from './messages.ts';
 import { WORKER_LIMITS } from './v8-tuning.ts';
@@ -82,6 +83,7 @@ async function createGateway(
     ...gateway,
     kind: 'gateway',
     listens,
+    advertised: advertisedBy(config),
     mark: node.mark,
     electionMs: config.electionMs,
     limits: config.limits,
@@ -94,6 +96,12 @@ async function createGateway(
   return tolerateOpenFailure(thread, (reason) =>
     node.log.warn('client port not served', { reason }),
   );
+}
+
+/** Returns what the member publishes on every start, if it does. */
+function advertisedBy(config: ServerConfig): Advertised | undefined {
+  if (config.publishes !== 'always' || config.name === undefined) return undefined;
+  return { name: config.name, clientUrls: formatUrls(config.advertiseClientUrls) };
 }
 
 async function createDns(

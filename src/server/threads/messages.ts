@@ -8,6 +8,7 @@ import type { RelayedClient } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { Tracing } from '../../../include/tracing.ts';
 import type { DnsAddress } from '../../dns/listener.ts';
+import type { Advertised } from '../../gateway/calls/node-client.ts';
 import type { ListenAddress } from '../../gateway/connections/listen.ts';
 import type { ThreadSlot } from '../../gateway/threads/shared-counters.ts';
 import type { PairMemory } from '../../rpc/connections/memory-pair.ts';
@@ -32,6 +33,7 @@ export type FrontendData = {
 export type GatewayWorkerData = FrontendData & {
   readonly kind: 'gateway';
   readonly listens: readonly ListenAddress[];
+  readonly advertised?: Advertised | undefined;
   /** Number of gateway threads. Defaults to a number based on the core count. */
   readonly threadCount?: number | undefined;
   /** This thread's position among the gateway threads. Omitted if it is the only one. */

@@ -7,17 +7,17 @@ t.test("peers, readiness and removal are also logged in etcd's wording", async (
   const events: string[] = [];
   const write = (line: string): void => void events.push(JSON.parse(line).event);
   const log = createServerLog(0, 'info', 'json', { write }, true);
-  for (const event of ['gateway started', 'peer online', 'leader elected', 'leader elected']) {
-    log.info(event);
-  }
+  const started = ['gateway started', 'peer online', 'leader elected', 'member published'];
+  for (const event of [...started, 'member published']) log.info(event);
   log.error('node stopped for good');
   t.strictSame(events, [
     'gateway started',
     'peer online',
     'established TCP streaming connection with remote peer',
     'leader elected',
+    'member published',
     'ready to serve client requests',
-    'leader elected',
+    'member published',
     'node stopped for good',
     'etcdserver: the member has been permanently removed from the cluster',
   ]);
