@@ -18,9 +18,8 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Proposer } from '../propose/proposer.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { LongReads } from '../read/long-reads.ts';
-import { NO_FLOW_CONTROL } from '../respond/responder.ts';
 import type { Alarms } from './alarms.ts';
+import type { BackgroundHash } from './background-hash.ts';
 import { divergedMembers } from './diverged-members.ts';
 
 /**
@@ -39,12 +38,12 @@ const REQUESTED_GAP_FACTOR = 10;
 /** What a HashCheck needs from its member. */
 export type HashCheckOptions = {
   readonly raft: Pick<Raft, 'id' | 'role' | 'leader'>;
-  readonly store: Pick<Store, 'beginHash' | 'applied'>;
+  readonly store: Pick<Store, 'applied'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   readonly proposer: Pick<Proposer, 'propose'>;
   readonly transport: Pick<Transport, 'report'>;
-  readonly longReads: LongReads;
+  readonly hash: Pick<BackgroundHash, 'begin' | 'isRunning'>;
   readonly alarms: Pick<Alarms, 'raise'>;
   readonly metrics: Pick<NodeMetrics, 'hashes'>;
   /** Called on the leader for each hash, with the reports so far and the diverged members. */
@@ -55,6 +54,7 @@ export type HashCheckOptions = {
   ) => void;
   /** Milliseconds between checks; 0 for none. */
   readonly corruptCheckMs: number;
+  readonly schedulePump: () => void;
 };
 
 /** The newest check and its reports. */
@@ -64,12 +64,11 @@ type Round = { readonly index: LogIndex; readonly reports: Map<NodeId, HashResul
 export class HashCheck {
   readonly #options: HashCheckOptions;
   #round: Round | undefined;
-  #isHashing = false;
   /** When this member last proposed a check, or last was not the leader. */
   #proposedMs = Number.NEGATIVE_INFINITY;
   #isEarly = true;
   #isRequested = false;
-  /** Milliseconds that the last local hash took. */
+  /** Milliseconds of work that the last local hash took. */
   #tookMs = 0;
 
   constructor(options: HashCheckOptions) {
@@ -78,13 +77,13 @@ export class HashCheck {
 
   /** Proposes a check when one is due. */
   tick(): void {
-    const { raft, clock, proposer } = this.#options;
+    const { raft, clock, proposer, hash } = this.#options;
     if (raft.role !== Role.Leader) {
       this.#isEarly = true;
       this.#proposedMs = clock.nowMs();
       return;
     }
-    if (clock.nowMs() - this.#proposedMs < this.#dueMs || this.#isHashing) return;
+    if (clock.nowMs() - this.#proposedMs < this.#dueMs || hash.isRunning) return;
     if (!proposer.propose({ type: FrameType.HashCheck })) return;
     this.#proposedMs = clock.nowMs();
     this.#isEarly = false;
@@ -110,19 +109,15 @@ export class HashCheck {
 
   /** Starts hashing the store when a HashCheck entry is applied. */
   begin(index: LogIndex): void {
-    const { store, longReads, raft, clock, metrics } = this.#options;
+    const { hash, raft, clock, metrics, schedulePump } = this.#options;
     const beganMs = clock.nowMs();
-    const round: Round = { index, reports: new Map() };
-    this.#round = round;
-    this.#isHashing = true;
-    const flow = { ...NO_FLOW_CONTROL, isGone: () => this.#round !== round };
-    const begin = () => store.beginHash(0);
-    longReads.add(flow, 0, begin, (result) => {
-      if (flow.isGone()) return;
-      this.#isHashing = false;
-      this.#tookMs = clock.nowMs() - beganMs;
-      metrics.hashes.observe(this.#tookMs / 1_000);
-      if (typeof result === 'object') this.#report(raft.id, { ...result, index });
+    this.#round = { index, reports: new Map() };
+    hash.begin((result, busyMs) => {
+      this.#tookMs = busyMs;
+      metrics.hashes.observe((clock.nowMs() - beganMs) / 1_000);
+      if (result === undefined) return;
+      this.#report(raft.id, { ...result, index });
+      schedulePump();
     });
   }
 

@@ -4,7 +4,7 @@
  * the member is fit to lead.
  */
 
-import { AlarmAction, type ReportedAlarm } from '../../../include/kvstore.ts';
+import { AlarmAction, AlarmKind, type ReportedAlarm } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   type LogIndex,
@@ -20,14 +20,15 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Proposer } from '../propose/proposer.ts';
 import type * as core from '../raft/raft.ts';
-import type { LongReads } from '../read/long-reads.ts';
 import { Alarms } from './alarms.ts';
 import { AutoCompactor } from './auto-compaction.ts';
+import { BackgroundHash } from './background-hash.ts';
 import { type ClusterSecretOptions, ensureClusterSecret } from './cluster-secret.ts';
 import { Fitness } from './fitness.ts';
 import { HashCheck } from './hash-check.ts';
 import { Repair } from './repair.ts';
 import { Scrub, type ScrubState } from './scrub.ts';
+import type { Throttle } from './throttle.ts';
 
 /** What maintenance needs from its member. */
 export type MemberMaintenanceOptions = {
@@ -38,7 +39,9 @@ export type MemberMaintenanceOptions = {
   readonly metrics: NodeMetrics;
   readonly proposer: Proposer;
   readonly transport: Transport;
-  readonly longReads: LongReads;
+  readonly throttle: Throttle;
+  /** Returns whether the store may be used now. */
+  readonly isOpen: () => boolean;
   readonly maintenance: MaintenanceSettings;
   readonly space: DiskSpace;
   /** Whether a flush is far too late and delays writes. */
@@ -66,8 +69,11 @@ export class MemberMaintenance {
     this.#alarms = new Alarms({ ...options, quotaBytes });
     this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
     this.#scrub = new Scrub({ ...options, scrubMs });
+    const isUrgent = (): boolean =>
+      this.#alarms.known.some(({ kind }) => kind === AlarmKind.Corrupt);
     this.#check = new HashCheck({
       ...options,
+      hash: new BackgroundHash({ ...options, isUrgent }),
       alarms: this.#alarms,
       corruptCheckMs,
       onReport: (...check) => this.#repair.evaluateHashes(...check),

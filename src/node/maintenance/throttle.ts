@@ -1,5 +1,5 @@
 /**
- * Throttles stepwise background work: backups, and the removal of deleted or compacted data.
+ * Throttles stepwise background work: backups, hash checks, and the removal of old data.
  *
  * While the member serves requests, the work pauses after each step for the time that the caller
  * specifies. While the member is idle, the next step runs in the next event-loop iteration.

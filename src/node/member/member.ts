@@ -153,9 +153,9 @@ export class Member {
     this.membership = this.#createMembership();
 
     const memory = memoryBudget(limits);
-    const longReads = new LongReads(memory.gatheredBytesMax);
+    const throttle = new Throttle(clock, () => store.applied().index + this.readServer.servedCount);
     this.#flushPacer = new FlushPacer({ ...options, schedulePump });
-    const parts = { proposer, longReads, flushPacer: this.#flushPacer, schedulePump };
+    const parts = { proposer, throttle, isOpen, flushPacer: this.#flushPacer, schedulePump };
     const maintenance = new MemberMaintenance({ ...options, ...parts });
     this.maintenance = maintenance;
     this.fitness = maintenance.fitness;
@@ -169,11 +169,10 @@ export class Member {
     });
     this.writeQueue = this.#createWriteQueue();
     this.applier = this.#createApplier();
-    this.readServer = this.#createReadServer(longReads, memory);
+    this.readServer = this.#createReadServer(memory);
     this.watchNotifier = new WatchNotifier(store, maintenance);
     this.#cacheInvalidator = new CacheInvalidator(options.mark);
 
-    const throttle = new Throttle(clock, () => store.applied().index + this.readServer.servedCount);
     const { quotaBytes } = options.maintenance;
     this.snapshots = new SnapshotExports({ ...options, throttle, quotaBytes, isOpen });
     this.#removal = this.#createRemoval(throttle);
@@ -283,12 +282,12 @@ export class Member {
     });
   }
 
-  #createReadServer(longReads: LongReads, memory: MemoryBudget): ReadServer {
+  #createReadServer(memory: MemoryBudget): ReadServer {
     const { store, clock, metrics } = this.options;
     return new ReadServer({
       context: {
         store,
-        longReads,
+        longReads: new LongReads(memory.gatheredBytesMax),
         memory,
         lessor: this.expiry.lessor,
         v2Clock: this.v2Clock,
