@@ -29,6 +29,7 @@ import {
 import { assert } from '../../base/assert.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import type { MapBase } from '../map/base.ts';
+import { copyFrom } from '../map/copy-from.ts';
 import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { checkMapGrowth } from './address-space.ts';
@@ -244,7 +245,7 @@ class View implements ByteMapSnapshot {
     if (shared === undefined) return undefined;
     const sizeBytes = shared.length;
     const value = Buffer.allocUnsafe(Math.max(0, sizeBytes - CHECKSUM_BYTES));
-    if (value.length > 0) value.set(shared.subarray(CHECKSUM_BYTES, sizeBytes));
+    copyFrom(shared, CHECKSUM_BYTES, value);
     this.#corruptions.check(table, key, value, storedChecksum(shared, sizeBytes));
     return value;
   };

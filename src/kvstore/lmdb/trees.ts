@@ -6,6 +6,7 @@
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb';
 import { BORROW_BUFFER_BYTES, StoreError, Table } from '../../../include/kvstore.ts';
 import { Arena } from '../map/arena.ts';
+import { copyFrom } from '../map/copy-from.ts';
 import { chooseMapBytes, mappableBytes } from './address-space.ts';
 import { checkLmdbFile } from './check-file.ts';
 import { CHECKSUM_BYTES } from './checksum.ts';
@@ -86,9 +87,7 @@ const ENCODING = {
 function checksummedEncoding(kept: { checksum: number }, reserve: (sizeBytes: number) => Buffer) {
   const decode = (bytes: Uint8Array, sizeBytes = bytes.length): Buffer => {
     kept.checksum = storedChecksum(bytes, sizeBytes);
-    const value = reserve(Math.max(0, sizeBytes - CHECKSUM_BYTES));
-    if (value.length > 0) value.set(bytes.subarray(CHECKSUM_BYTES, sizeBytes));
-    return value;
+    return copyFrom(bytes, CHECKSUM_BYTES, reserve(Math.max(0, sizeBytes - CHECKSUM_BYTES)));
   };
   return { ...ENCODING, encoder: { ...ENCODING.encoder, decode } } as const;
 }

@@ -30,8 +30,8 @@ type Batch = {
 };
 
 /**
- * Returns the keys of the first leases, each lease's in key order, as views of the table's keys.
- * The result ends before the total would exceed `visitsMax`, or where the IDs become scattered.
+ * Returns the keys of the first leases, each lease's in key order. The result ends before the total
+ * would exceed `visitsMax`, or where the IDs become scattered.
  */
 export function readLeaseBatch(
   state: StoreState,

@@ -20,6 +20,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import type { Arena } from '../map/arena.ts';
+import { copyFrom } from '../map/copy-from.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, readCounter, readLease, writeCounter, writeLease } from '../records/key.ts';
 import { NO_VALUE } from '../records/revision.ts';
@@ -93,8 +94,8 @@ export function visitLeases(
 /**
  * Visits LeaseKeys from a lease on, until `visit` returns false.
  *
- * @param visit gets the unsigned lease ID and a view of the key. The key is undefined if it was
- *   detached recently: skipping such a pair also takes time.
+ * @param visit gets the unsigned lease ID and the key. The key is undefined if it was detached
+ *   recently: skipping such a pair also takes time.
  */
 export function scanAttachments(
   state: StoreState,
@@ -104,12 +105,12 @@ export function scanAttachments(
   state.map.scan(
     Table.LeaseKeys,
     { from: Buffer.from(leaseKey(state, from)), to: undefined, reverse: false },
-    (pair) => visit(pair.readBigUInt64BE(0), pair.subarray(LEASE_BYTES)),
+    (pair) => visit(pair.readBigUInt64BE(0), attachedKey(pair)),
     (pair) => visit(pair.readBigUInt64BE(0), undefined),
   );
 }
 
-/** Visits a lease's keys within bounds, in key order, as views of the table's keys. */
+/** Visits a lease's keys within bounds, in key order. */
 export function scanLeaseKeys(
   state: StoreState,
   id: bigint,
@@ -117,7 +118,7 @@ export function scanLeaseKeys(
   visit: (key: Buffer) => boolean,
 ): void {
   state.map.scan(Table.LeaseKeys, attachmentBounds(state, id, bounds), (key) =>
-    visit(key.subarray(LEASE_BYTES)),
+    visit(attachedKey(key)),
   );
 }
 
@@ -136,7 +137,7 @@ export function lastLeaseKey(state: StoreState, id: bigint): Buffer | undefined 
   let last: Buffer | undefined;
   const bounds = { ...attachmentBounds(state, id, ALL_PAIRS), reverse: true };
   state.map.scan(Table.LeaseKeys, bounds, (key) => {
-    last = key.subarray(LEASE_BYTES);
+    last = attachedKey(key);
     return false;
   });
   return last;
@@ -175,6 +176,14 @@ export function decodeLease(id: bigint, record: Buffer): Lease {
     remainingSeconds: readCounter(record, 8),
     grantIndex: readCounter(record, 16),
   };
+}
+
+/**
+ * Returns the key in a key of LeaseKeys. A view would cost more than this copy: lmdb-js puts a
+ * short key on V8's heap, and its first view moves it to an allocation of its own.
+ */
+function attachedKey(pair: Buffer): Buffer {
+  return copyFrom(pair, LEASE_BYTES, Buffer.allocUnsafe(pair.length - LEASE_BYTES));
 }
 
 function leaseKey(state: Pick<StoreState, 'arena'>, id: bigint): Buffer {
