@@ -66,6 +66,8 @@ export type ApplierOptions = {
   readonly header: (revision: number) => ReplyHeader;
   /** Returns the configuration in effect at a log index. */
   readonly configurationAt: (index: LogIndex) => Configuration;
+  /** Called with the milliseconds that an Expire entry took to apply. */
+  readonly onExpired: (tookMs: number) => void;
   /** Called when a HashCheck entry is applied. The hash must start from the current state. */
   readonly onHashCheck: (index: LogIndex) => void;
   /** Called when a configuration entry is applied. */
@@ -188,6 +190,7 @@ export class Applier {
   /** Records the apply time of the last entry, if it was a write. */
   #measure(tookMs: number): void {
     if (this.#appliedType === undefined) return;
+    if (this.#appliedType === FrameType.Expire) this.#options.onExpired(tookMs);
     const { applies } = this.#options.metrics;
     applies.observe(this.#appliedType, tookMs / 1_000);
     if (this.#isRejected) applies.rejected(this.#appliedType, tookMs / 1_000);

@@ -10,6 +10,7 @@ import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Proposer } from '../propose/proposer.ts';
 import { lastIndex, type Raft } from '../raft/raft.ts';
+import { ExpiryPacer } from './expiry-pacer.ts';
 import { LeaseClock } from './lease-clock.ts';
 import { Lessor, NO_TERM } from './lessor.ts';
 import type { V2Clock } from './v2-clock.ts';
@@ -25,21 +26,26 @@ export type ExpiryOptions = {
   /** When the unconfirmed ReadIndex round began; infinite if there is none. */
   readonly reads: { readonly inFlightSinceMs: number };
   readonly health: { readonly isCorrupt: boolean };
+  /** Returns a number that grows by one per applied entry and per read. */
+  readonly servedCount: () => number;
 };
 
 /** The expiry timers of one member. */
 export class Expiry {
   readonly lessor: Lessor;
+  readonly pacer: ExpiryPacer;
   readonly #options: ExpiryOptions;
   readonly #leaseClock: LeaseClock;
   readonly #v2Expiry: V2Expiry;
 
   constructor(options: ExpiryOptions) {
-    const { raft, store, clock, v2Clock, proposer } = options;
+    const { raft, store, clock, v2Clock, proposer, servedCount } = options;
     this.#options = options;
     this.#leaseClock = new LeaseClock(clock);
+    this.pacer = new ExpiryPacer(clock, servedCount);
     this.lessor = new Lessor({
       store,
+      pacer: this.pacer,
       clock: this.#leaseClock,
       propose: (command) => proposer.propose(command),
     });

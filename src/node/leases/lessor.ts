@@ -25,7 +25,7 @@
  * earliest deadline, so no lease is passed over forever.
  *
  * Limits: one Expire per tick, with at most DELETE_AT_ONCE_KEYS_MAX keys in total. At most
- * EXPIRING_MAX expiries are proposed and unapplied.
+ * EXPIRING_MAX expiries are proposed and unapplied, and expiry-pacer.ts leaves time for clients.
  */
 
 import {
@@ -43,6 +43,7 @@ import { FrameType, type InternalCommand } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import type { ExpiryPacer } from './expiry-pacer.ts';
 import {
   checkpointAfter,
   type ExpiryTimer,
@@ -77,6 +78,7 @@ export type LessorOptions = {
   >;
   /** Stands still while the leader is stalled (lease-clock.ts). */
   readonly clock: Pick<Clock, 'nowMs'>;
+  readonly pacer: Pick<ExpiryPacer, 'run'>;
   /** Proposes a command and returns whether it was accepted. */
   readonly propose: (command: InternalCommand) => boolean;
 };
@@ -147,12 +149,17 @@ export class Lessor {
     return Math.max(1, Math.ceil(leftMs / TICK_MS));
   }
 
-  /** Proposes the expiries and checkpoints that are due. */
+  /** Continues loading, and proposes the expiries and checkpoints that are due. */
   tick(): void {
     if (this.#unloaded !== undefined) this.#load(this.#unloaded);
-    const nowMs = this.#options.clock.nowMs();
+    const { clock, pacer } = this.#options;
+    const nowMs = clock.nowMs();
     const earliest = this.#timers.peek();
-    if (earliest === undefined || earliest.fireMs > nowMs) return;
+    if (earliest !== undefined && earliest.fireMs <= nowMs)
+      pacer.run(() => this.#proposeDue(nowMs));
+  }
+
+  #proposeDue(nowMs: number): void {
     const due = this.#takeDue(nowMs);
     this.#limitKeys(due.leases);
     if (due.leases.length + due.sessions.length > 0) this.#proposeExpiry(due, nowMs);

@@ -153,7 +153,8 @@ export class Member {
     this.membership = this.#createMembership();
 
     const memory = memoryBudget(limits);
-    const throttle = new Throttle(clock, () => store.applied().index + this.readServer.servedCount);
+    const servedCount = (): number => store.applied().index + this.readServer.servedCount;
+    const throttle = new Throttle(clock, servedCount);
     this.#flushPacer = new FlushPacer({ ...options, schedulePump });
     const parts = { proposer, throttle, isOpen, flushPacer: this.#flushPacer, schedulePump };
     const maintenance = new MemberMaintenance({ ...options, ...parts });
@@ -166,6 +167,7 @@ export class Member {
       proposer,
       reads: this.reads,
       health: maintenance,
+      servedCount,
     });
     this.writeQueue = this.#createWriteQueue();
     this.applier = this.#createApplier();
@@ -271,6 +273,7 @@ export class Member {
       lessor: this.expiry.lessor,
       header: (revision) => this.header(revision),
       configurationAt: (index) => core.configurationAt(raft, index),
+      onExpired: (tookMs) => this.expiry.pacer.applied(tookMs),
       onHashCheck: (index) => this.maintenance.beginCheck(index),
       onConfiguration: (entry, configuration) => this.membership.applied(entry, configuration),
       onResponded: (proposal, nowMs, isRejected) =>

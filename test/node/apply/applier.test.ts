@@ -52,7 +52,7 @@ async function createStage(t: Test, lookMs = 0, location = createMemoryLocation(
   };
   const metrics = new NodeMetrics();
   const answered: number[] = [];
-  const lessor = new Lessor({ store, clock, propose: () => false });
+  const lessor = new Lessor({ store, clock, pacer: { run: () => {} }, propose: () => false });
   const applier = new Applier({
     store,
     clock,
@@ -65,6 +65,7 @@ async function createStage(t: Test, lookMs = 0, location = createMemoryLocation(
     onResponded: ({ id }) => answered.push(id),
     header: (revision) => ({ clusterId: 1n, nodeId: 0, revision, term: TERM }),
     configurationAt: () => CONFIGURATION,
+    onExpired: () => {},
     onHashCheck: () => {},
     onConfiguration: () => {},
     onLost: ({ id }) => told.push(`${id} lost`),

@@ -48,6 +48,7 @@ class Stage {
 
   constructor() {
     this.lessor = new Lessor({
+      pacer: { run: (propose) => propose() },
       clock: { nowMs: () => this.nowMs },
       store: {
         lease: (id) => this.leases.get(id),

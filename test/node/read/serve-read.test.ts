@@ -42,7 +42,12 @@ function memberOf(store: Store, longReads: LongReads): ReadContext {
     v2Clock: { now: () => NO_V2_TIME },
     longReads,
     memory: memoryBudget(undefined),
-    lessor: new Lessor({ clock: { nowMs: () => 0 }, store, propose: () => false }),
+    lessor: new Lessor({
+      clock: { nowMs: () => 0 },
+      store,
+      pacer: { run: () => {} },
+      propose: () => false,
+    }),
     header: (revision) => ({ clusterId: 1n, nodeId: 1, revision, term: 1 }),
     isCorrupt: () => false,
     alarms: () => [],

@@ -1,0 +1,49 @@
+/** A mass expiry shares the leader's time with its clients. */
+
+import t from 'tap';
+import { ExpiryPacer, IDLE_MS, PAUSE_MS_MAX } from '../../../src/node/leases/expiry-pacer.ts';
+
+/** A leader on which a batch takes `proposeMs` to propose and `applyMs` to apply. */
+function createLeader(proposeMs: number, applyMs: number) {
+  const state = { nowMs: 0, servedCount: 0 };
+  const pacer = new ExpiryPacer({ nowMs: () => state.nowMs }, () => state.servedCount);
+  const tick = (): boolean => {
+    let isProposed = false;
+    pacer.run(() => {
+      isProposed = true;
+      state.nowMs += proposeMs;
+    });
+    if (!isProposed) return false;
+    state.nowMs += applyMs;
+    state.servedCount += 1;
+    pacer.applied(applyMs);
+    return true;
+  };
+  /** Ticks after each millisecond of other work, and returns the number of batches. */
+  const runFor = (durationMs: number, hasClients: boolean): number => {
+    let count = 0;
+    for (const endMs = state.nowMs + durationMs; state.nowMs < endMs; state.nowMs += 1) {
+      if (hasClients) state.servedCount += 1;
+      if (tick()) count += 1;
+    }
+    return count;
+  };
+  return { runFor };
+}
+
+t.test('expiries take half of the time while there are clients, and else all of it', async (t) => {
+  const { runFor } = createLeader(3, 6);
+  t.equal(runFor(1_800, true), 100);
+  runFor(2 * IDLE_MS, false);
+  t.equal(runFor(1_000, false), 100);
+  runFor(2 * PAUSE_MS_MAX, true);
+  t.equal(runFor(1_800, true), 100);
+});
+
+t.test('a few expiries cause no pause', async (t) => {
+  t.equal(createLeader(0.125, 0.125).runFor(125, true), 100);
+});
+
+t.test('a very slow batch causes a limited pause', async (t) => {
+  t.equal(createLeader(0, 5_000).runFor(10 * (5_000 + PAUSE_MS_MAX), true), 10);
+});
