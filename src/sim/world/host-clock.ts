@@ -50,8 +50,9 @@ export class HostClock {
   /** Returns the Clock for a process on this host. */
   clockOf(process: Process): Clock {
     const world = this.#world;
+    // As in Node, no timer fires at once. Otherwise, polling with a zero delay would stop time.
     const after = (delayMs: number, run: () => void): Timer =>
-      world.after(process, delayMs / this.#rate, EventKind.Timer, run);
+      world.after(process, Math.max(ITERATION_MS, delayMs / this.#rate), EventKind.Timer, run);
     return {
       nowMs: () => this.nowMs,
       wallMs: () => WALL_START_MS + this.nowMs,
