@@ -61,5 +61,5 @@ export function short(value: number): string {
 /** Formats `ours / theirs`. */
 export function ratio(ours: number, theirs: number): string {
   const value = ours / theirs;
-  return Number.isNaN(value) ? NONE : value.toFixed(2);
+  return Number.isFinite(value) ? value.toFixed(2) : NONE;
 }
