@@ -19,7 +19,7 @@ const execFile = promisify(execFileWithCallback);
 const SEEDS = 40;
 
 /** Cover rare events that the other seeds miss: a torn WAL tail, and a detected rollback. */
-const RARE_SEEDS = [55, 68];
+const RARE_SEEDS = [55, 68, 97];
 
 /** Events, other than the faults themselves, that must occur in at least one of the seeds. */
 const EXPECTED_EVENTS = [
