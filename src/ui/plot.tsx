@@ -62,7 +62,7 @@ export function Plot(props: PlotData) {
       <figcaption>
         {title} <time class="quiet">{showTime(times[at] ?? 0)}</time>
       </figcaption>
-      <div ref={container} />
+      <div class="plot" ref={container} />
       <ul class="plot-legend">
         {lines.map(([name, values], slot) => (
           <li key={name}>

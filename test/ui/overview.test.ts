@@ -58,4 +58,9 @@ t.test('the overview reports health and fault tolerance', needsBrowser(), async 
   await page.setViewportSize({ width: 390, height: 800 });
   const width = await page.evaluate('document.documentElement.scrollWidth');
   t.equal(width, 390, 'nothing sticks out on a phone');
+  // Measured in the task that narrows the page, before the plots are drawn at their new size.
+  const overflow = await page.evaluate(`
+    document.body.style.width = '300px';
+    document.body.scrollWidth - document.body.clientWidth`);
+  t.equal(overflow, 0, 'nor while the window shrinks');
 });
