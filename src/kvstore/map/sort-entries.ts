@@ -41,13 +41,22 @@ export function sortEntries(
     'the number of entries to sort is within the limit',
     entries.length,
   );
-  const sorted = Int32Array.from(entries);
+  const sorted = new Int32Array(entries);
+  if (isAscending(sorted, order)) return sorted;
   let common = Number.POSITIVE_INFINITY;
   for (let slot = 1; slot < sorted.length && common > 0; slot += 1) {
     common = Math.min(common, order.commonBytes(sorted[0]!, sorted[slot]!));
   }
   sortFrom(sorted, order, common);
   return sorted;
+}
+
+/** Range deletions, imports and mass expiries write in key order. Other input fails this early. */
+function isAscending(entries: Int32Array, order: Pick<EntryOrder, 'compare'>): boolean {
+  for (let slot = 1; slot < entries.length; slot += 1) {
+    if (order.compare(entries[slot - 1]!, entries[slot]!) > 0) return false;
+  }
+  return true;
 }
 
 /** Reads up to four bytes as a big-endian number, padded on the right with zeros. */
