@@ -14,6 +14,7 @@
 import { crc32 } from 'node:zlib';
 import { StoreCorruption, type Table } from '../../../include/kvstore.ts';
 import { hashKey } from '../map/slabs.ts';
+import { SHORT_CRC_BYTES_MAX, shortCrc32 } from './short-crc.ts';
 
 /** Size of a record checksum. */
 export const CHECKSUM_BYTES = 4;
@@ -24,7 +25,7 @@ const TABLE_FACTOR = 0x9e37_79b1;
 /** Returns the 32-bit checksum of a record. */
 export function checksumOf(table: Table, key: Uint8Array, value: Uint8Array): number {
   const seed = hashKey(key) ^ Math.imul(table + 1, TABLE_FACTOR);
-  return crc32(value, seed >>> 0);
+  return value.length <= SHORT_CRC_BYTES_MAX ? shortCrc32(value, seed) : crc32(value, seed >>> 0);
 }
 
 /** Tracks the corruption found in one map's file. */

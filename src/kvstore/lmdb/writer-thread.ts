@@ -7,7 +7,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
-import { copyInto, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
+import { compareBytes, copyInto, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
 import { SortedRecordReader } from '../map/sorted-records.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
 import { commitDurably } from './commit.ts';
@@ -58,7 +58,7 @@ const { path } = workerData as LmdbWriterData;
 /** Times commits for a metric. Nothing that is stored depends on it. */
 const clock = createSystemClock();
 const file = joinLmdbTrees(path);
-let scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES);
+let scratch = createScratch(SCRATCH_BYTES);
 const report = (what: LmdbWriteReply): void => parentPort?.postMessage(what);
 parentPort?.on('message', (request: LmdbWriteRequest) => {
   if (request === undefined) {
@@ -135,10 +135,16 @@ function checkFollowsLastCommit(root: LmdbTrees['root']): void {
 /** Prefixes a value with its checksum, in a reused buffer. LMDB copies it immediately. */
 function withChecksum(table: Table, key: Uint8Array, value: Uint8Array): Buffer {
   const sizeBytes = CHECKSUM_BYTES + value.length;
-  if (scratch.length < sizeBytes) scratch = Buffer.allocUnsafeSlow(2 * sizeBytes);
+  if (scratch.length < sizeBytes) scratch = createScratch(2 * sizeBytes);
   scratch.writeUInt32BE(checksumOf(table, key, value), 0);
   copyInto(scratch, CHECKSUM_BYTES, value);
-  return scratch.subarray(0, sizeBytes);
+  scratch.end = sizeBytes;
+  return scratch;
+}
+
+/** lmdb-js stores only the bytes from `start` to `end`, which saves a view per record. */
+function createScratch(sizeBytes: number): Buffer & { start: number; end: number } {
+  return Object.assign(Buffer.allocUnsafeSlow(sizeBytes), { start: 0, end: 0 });
 }
 
 function put(tree: Tree, key: Uint8Array, value: Uint8Array, append: boolean): void {
@@ -150,7 +156,7 @@ function put(tree: Tree, key: Uint8Array, value: Uint8Array, append: boolean): v
 class Appender {
   readonly #tree: Tree;
   /** An upper bound on the keys in the tree. */
-  #last: Uint8Array | undefined;
+  #last: Uint8Array = new Uint8Array(0);
 
   constructor(tree: Tree) {
     this.#tree = tree;
@@ -158,7 +164,7 @@ class Appender {
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    const isAfterLast = this.#last === undefined || Buffer.compare(key, this.#last) > 0;
+    const isAfterLast = compareBytes(key, 0, key.length, this.#last, 0, this.#last.length) > 0;
     put(this.#tree, key, value, isAfterLast);
     if (isAfterLast) this.#last = key;
   }
