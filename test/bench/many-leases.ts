@@ -11,8 +11,11 @@ import { type Effect, measureEffect } from './effect.ts';
 import { Operation } from './wire.ts';
 import { isKvorum } from './wires.ts';
 
-/** Polling interval for the number of keys. */
-const LOOK_MS = 500;
+/** The shortest polling interval for the number of keys. */
+const POLL_MS = 500;
+
+/** No system is faster. Polling is load too, so it pauses while the end cannot be near. */
+const EXPIRIES_PER_MS_MAX = 100;
 
 /** The TTL of bulk-loaded leases, in windows. It outlasts the measurement before the expiry. */
 const TTL_WINDOWS = 22;
@@ -30,7 +33,10 @@ export async function measureManyLeases(bench: Bench, cluster: Cluster): Promise
   progress(`${cluster.system.name}: ${keyCount} leases, each with a key`);
   const port = cluster.etcdPorts[await cluster.settled()]!;
   const untilAtMost = async (count: number): Promise<void> => {
-    while ((await keysHeld(port)) > count) await sleep(LOOK_MS);
+    for (let held = await keysHeld(port); held > count; held = await keysHeld(port)) {
+      const leftCount = Math.min(held - count, keyCount);
+      await sleep(Math.max(POLL_MS, leftCount / EXPIRIES_PER_MS_MAX));
+    }
   };
   let begunMs = 0;
   return await measureEffect(
