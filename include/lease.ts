@@ -22,8 +22,11 @@ export const LEASE_CHECKPOINT_SECONDS = 300;
  */
 export const LEASE_STALL_GRACE_MS = 250;
 
-/** Maximum leases and sessions per ExpireRequest, which then takes a few ms to apply. */
-export const EXPIRE_BATCH_MAX = 200;
+/**
+ * Maximum leases and sessions per ExpireRequest, which then takes a few ms to apply. The leader
+ * proposes one request per tick, so this also limits the rate of a mass expiry.
+ */
+export const EXPIRE_BATCH_MAX = 500;
 
 /**
  * Maximum expiries that are proposed but not applied. Client writes queue behind them, but with

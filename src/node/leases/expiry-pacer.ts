@@ -1,11 +1,14 @@
 /**
- * Limits expiries to half of the leader's time while it serves clients.
+ * Limits expiries to 40% of the leader's time while it serves clients.
  *
  * The followers and every member's writer thread repeat that work, so an unpaced mass expiry leaves
  * little for other writes. A few expiries take too little time to cause a pause.
  */
 
 import type { Clock } from '../../base/clock.ts';
+
+/** Milliseconds of pause per millisecond of work. */
+const PAUSE_FACTOR = 1.5;
 
 /** The longest pause in milliseconds, so that one slow step does not delay later expiries much. */
 export const PAUSE_MS_MAX = 200;
@@ -45,10 +48,10 @@ export class ExpiryPacer {
     this.#charge(tookMs);
   }
 
-  /** Adds a pause as long as the work. Work during a pause does not count as part of it. */
+  /** Adds the pause for some work. Work during a pause does not count as part of it. */
   #charge(tookMs: number): void {
     const nowMs = this.#clock.nowMs();
-    const pauseMs = Math.max(0, this.#resumeMs - nowMs + tookMs) + tookMs;
+    const pauseMs = Math.max(0, this.#resumeMs - nowMs + tookMs) + PAUSE_FACTOR * tookMs;
     this.#resumeMs = nowMs + Math.min(pauseMs, PAUSE_MS_MAX);
   }
 }

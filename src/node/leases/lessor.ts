@@ -189,7 +189,10 @@ export class Lessor {
   expiryApplied(request: ExpireRequest): void {
     if (this.#term === NO_TERM) return;
     const { store, clock } = this.#options;
-    for (const { id } of request.leases) this.leaseChanged(id);
+    for (const { id, grantIndex } of request.leases) {
+      const known = this.#leases.get(id);
+      if (known?.grantIndex === grantIndex) this.#forget(known);
+    }
     for (const { session: id } of request.sessions) {
       const known = this.#sessions.get(id);
       if (known === undefined) continue;

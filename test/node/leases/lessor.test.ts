@@ -357,7 +357,7 @@ t.test('a leader that keeps up expires leases in the order of their deadlines', 
 
 t.test('a leader that is behind expires the earliest lease, then in ID order', async (t) => {
   const stage = leading();
-  grantScattered(stage, 3_000);
+  grantScattered(stage, 15 * EXPIRE_BATCH_MAX);
   const byDeadline = [...stage.leases.keys()];
   stage.jump(9);
   const renewed = byDeadline.filter((id) => id % 3n === 0n);
@@ -382,7 +382,7 @@ t.test('a sweep examines a bounded number of leases per tick, live or ended', as
   for (const isEnded of [false, true]) {
     const stage = leading();
     for (let id = 1n; id <= 5_000n; id += 1n) stage.grant(id, 100);
-    for (let id = 5_001n; id <= 5_300n; id += 1n) stage.grant(id, 10);
+    for (let id = 5_001n; id <= 5_100 + EXPIRE_BATCH_MAX; id += 1n) stage.grant(id, 10);
     stage.lessor.setTerm(2);
     stage.pass(1);
     if (isEnded) for (let id = 1n; id <= 5_000n; id += 1n) stage.revoke(id);
