@@ -29,10 +29,10 @@ export const LEASE_STALL_GRACE_MS = 250;
 export const EXPIRE_BATCH_MAX = 500;
 
 /**
- * Maximum expiries that are proposed but not applied. Client writes queue behind them, but with
- * only one batch in flight, the commit latency would limit the rate.
+ * Maximum full batches of expiries that are proposed but not applied. Client writes queue behind
+ * them, but with only one batch in flight, the commit latency would limit the rate.
  */
-export const EXPIRING_MAX: number = 2 * EXPIRE_BATCH_MAX;
+export const EXPIRING_BATCHES_MAX = 2;
 
 /** Maximum leases per LeaseCheckpointRequest (etcd: 1,000). */
 export const CHECKPOINT_BATCH_MAX = 1_000;

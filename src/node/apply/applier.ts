@@ -66,8 +66,8 @@ export type ApplierOptions = {
   readonly header: (revision: number) => ReplyHeader;
   /** Returns the configuration in effect at a log index. */
   readonly configurationAt: (index: LogIndex) => Configuration;
-  /** Called with the milliseconds that an Expire entry took to apply. */
-  readonly onExpired: (tookMs: number) => void;
+  /** Receives the milliseconds that an Expire entry took to apply, and its number of expiries. */
+  readonly onExpired: (tookMs: number, count: number) => void;
   /** Called when a HashCheck entry is applied. The hash must start from the current state. */
   readonly onHashCheck: (index: LogIndex) => void;
   /** Called when a configuration entry is applied. */
@@ -160,7 +160,7 @@ export class Applier {
       this.#waiting.shift();
       const responded = this.#apply(entry, command);
       const nowMs = clock.nowMs();
-      this.#measure(nowMs - beganMs);
+      this.#measure(command, nowMs - beganMs);
       if (responded !== undefined) onResponded(responded, nowMs, this.#isRejected);
       if (nowMs - beganMs >= slowApplyMs) metrics.slowApplies += 1;
       if (nowMs >= untilMs) return;
@@ -188,9 +188,11 @@ export class Applier {
   }
 
   /** Records the apply time of the last entry, if it was a write. */
-  #measure(tookMs: number): void {
+  #measure(command: LoggedCommand | undefined, tookMs: number): void {
     if (this.#appliedType === undefined) return;
-    if (this.#appliedType === FrameType.Expire) this.#options.onExpired(tookMs);
+    if (command?.type === FrameType.Expire) {
+      this.#options.onExpired(tookMs, command.body.leases.length + command.body.sessions.length);
+    }
     const { applies } = this.#options.metrics;
     applies.observe(this.#appliedType, tookMs / 1_000);
     if (this.#isRejected) applies.rejected(this.#appliedType, tookMs / 1_000);

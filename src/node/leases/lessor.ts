@@ -25,14 +25,14 @@
  * earliest deadline, so no lease is passed over forever.
  *
  * Limits: one Expire per tick, with at most DELETE_AT_ONCE_KEYS_MAX keys in total. At most
- * EXPIRING_MAX expiries are proposed and unapplied, and expiry-pacer.ts leaves time for clients.
+ * EXPIRING_BATCHES_MAX full batches are proposed and unapplied. expiry-pacer.ts sizes the batches
+ * and leaves time for clients.
  */
 
 import {
   CHECKPOINT_BATCH_MAX,
   DELETE_AT_ONCE_KEYS_MAX,
-  EXPIRE_BATCH_MAX,
-  EXPIRING_MAX,
+  EXPIRING_BATCHES_MAX,
   type ExpireRequest,
   type Lease,
   type LeaseCheckpoint,
@@ -156,11 +156,11 @@ export class Lessor {
     const nowMs = clock.nowMs();
     const earliest = this.#timers.peek();
     if (earliest !== undefined && earliest.fireMs <= nowMs)
-      pacer.run(() => this.#proposeDue(nowMs));
+      pacer.run((countMax) => this.#proposeDue(countMax, nowMs));
   }
 
-  #proposeDue(nowMs: number): void {
-    const due = this.#takeDue(nowMs);
+  #proposeDue(countMax: number, nowMs: number): void {
+    const due = this.#takeDue(countMax, nowMs);
     this.#limitKeys(due.leases);
     if (due.leases.length + due.sessions.length > 0) this.#proposeExpiry(due, nowMs);
     if (due.checkpointed.length > 0) this.#proposeCheckpoint(due.checkpointed, nowMs);
@@ -324,9 +324,9 @@ export class Lessor {
   }
 
   /** Removes the due timers from the heap, and resets those that fired early. */
-  #takeDue(nowMs: number): Due {
+  #takeDue(countMax: number, nowMs: number): Due {
     const due: Due = { leases: [], sessions: [], checkpointed: [] };
-    let capacity = Math.min(EXPIRE_BATCH_MAX, EXPIRING_MAX - this.#expiringCount);
+    let capacity = Math.min(countMax, EXPIRING_BATCHES_MAX * countMax - this.#expiringCount);
     let hasSwept = false;
     for (let visited = 0; visited < CHECKPOINT_BATCH_MAX; visited += 1) {
       const timer = this.#timers.peek();

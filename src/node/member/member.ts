@@ -273,7 +273,7 @@ export class Member {
       lessor: this.expiry.lessor,
       header: (revision) => this.header(revision),
       configurationAt: (index) => core.configurationAt(raft, index),
-      onExpired: (tookMs) => this.expiry.pacer.applied(tookMs),
+      onExpired: (tookMs, count) => this.expiry.pacer.applied(tookMs, count),
       onHashCheck: (index) => this.maintenance.beginCheck(index),
       onConfiguration: (entry, configuration) => this.membership.applied(entry, configuration),
       onResponded: (proposal, nowMs, isRejected) =>

@@ -10,7 +10,7 @@ t.test('no expiry is proposed for a session that has ended', async (t) => {
   const proposed: InternalCommand[] = [];
   let nowMs = 0;
   const lessor = new Lessor({
-    pacer: { run: (propose) => propose() },
+    pacer: { run: (propose) => propose(1) },
     clock: { nowMs: () => nowMs },
     store: {
       lease: () => undefined,

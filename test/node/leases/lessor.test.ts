@@ -2,7 +2,7 @@ import t from 'tap';
 import {
   DELETE_AT_ONCE_KEYS_MAX,
   EXPIRE_BATCH_MAX,
-  EXPIRING_MAX,
+  EXPIRING_BATCHES_MAX,
   type ExpireRequest,
   LEASE_CHECKPOINT_SECONDS,
   type Lease,
@@ -35,6 +35,7 @@ class Stage {
   nowMs = 5_000;
   index = 0;
   isTaking = true;
+  batchCount = EXPIRE_BATCH_MAX;
   readonly leases: Map<bigint, Lease> = new Map();
   readonly sessions: Map<number, Session> = new Map();
   /** How many keys hang on a lease, if any do. */
@@ -48,7 +49,7 @@ class Stage {
 
   constructor() {
     this.lessor = new Lessor({
-      pacer: { run: (propose) => propose() },
+      pacer: { run: (propose) => propose(this.batchCount) },
       clock: { nowMs: () => this.nowMs },
       store: {
         lease: (id) => this.leases.get(id),
@@ -330,13 +331,27 @@ t.test('100,000 leases that are due at once expire in bounded batches', async (t
   stage.jump(10);
   t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'one batch a tick');
   stage.pass(1);
-  t.equal(stage.expiring().length, EXPIRING_MAX, 'no more while these are not applied');
+  t.equal(
+    stage.expiring().length,
+    EXPIRING_BATCHES_MAX * EXPIRE_BATCH_MAX,
+    'no more while these are not applied',
+  );
   for (let ticks = 0; ticks < 100_000 / EXPIRE_BATCH_MAX; ticks += 1) {
     stage.apply();
     stage.pass(TICK_MS / 1_000);
   }
   t.equal(stage.leases.size, 0);
   t.equal(stage.lessor.count, 0);
+});
+
+t.test('a smaller batch size also lowers the number of unapplied expiries', async (t) => {
+  const stage = leading();
+  stage.batchCount = 30;
+  for (let id = 1n; id <= 1_000n; id += 1n) stage.grant(id, 10);
+  stage.jump(10);
+  t.equal(stage.expiring().length, 30);
+  stage.pass(1);
+  t.equal(stage.expiring().length, EXPIRING_BATCHES_MAX * 30);
 });
 
 /** Grants leases 1 to `count` for ten seconds, with deadlines in scattered order. */
