@@ -1,5 +1,5 @@
 /**
- * Limits expiries to 40% of the leader's time while it serves clients.
+ * Limits expiries to a third of the leader's time while it serves clients.
  *
  * The followers and every member's writer thread repeat that work, so an unpaced mass expiry leaves
  * little for other writes. A few expiries take too little time to cause a pause.
@@ -12,7 +12,7 @@ import { EXPIRE_BATCH_MAX } from '../../../include/kvstore.ts';
 import type { Clock } from '../../base/clock.ts';
 
 /** Milliseconds of pause per millisecond of work. */
-const PAUSE_FACTOR = 1.5;
+const PAUSE_FACTOR = 2;
 
 /** The longest pause in milliseconds, so that one slow step does not delay later expiries much. */
 export const PAUSE_MS_MAX = 200;

@@ -38,13 +38,13 @@ function createLeader(proposeMs: number, applyMs: number) {
   return { runFor };
 }
 
-t.test('expiries take 40% of the time while there are clients, and else all of it', async (t) => {
+t.test('expiries take a third of the time with clients, and all of it without', async (t) => {
   const { runFor } = createLeader(2, 6);
-  t.equal(runFor(2_000, true), 100);
+  t.equal(runFor(2_400, true), 100);
   runFor(2 * IDLE_MS, false);
   t.equal(runFor(900, false), 100);
   runFor(2 * PAUSE_MS_MAX, true);
-  t.equal(runFor(2_000, true), 100);
+  t.equal(runFor(2_400, true), 100);
 });
 
 t.test('a few expiries cause no pause', async (t) => {
