@@ -1,5 +1,6 @@
 /** Log trimming during a downgrade and with little memory. */
 
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { DowngradeAction } from '../../../include/kvstore.ts';
 import { MEMORY_SHARE_BYTES_MIN } from '../../../include/memory.ts';
@@ -17,7 +18,11 @@ t.test('older members are refused until compacted data is physically removed', a
     type: FrameType.Downgrade,
     body: { action: DowngradeAction.Enable, version },
   });
-  const { options, store } = lone.member;
+  const { options, store, raft } = lone.member;
+  // Recorded incarnations also keep older members out, and a later entry removes them.
+  while (raft.configuration.incarnations ?? store.applied().configuration.incarnations) {
+    await setImmediate();
+  }
   let isSwept = false;
   let nowMs = 0;
   const trim = new LogTrim({
