@@ -3,16 +3,16 @@
  * flush, including deletions. Each overlay is committed as one transaction of the layer below.
  *
  * The pairs are records in slabs (slabs.ts), and each table tracks the newest record per key. A
- * table finds keys by hash, and sorts them only when a scan needs it (sorted-entries.ts). Apart
- * from compaction's deletions, the Revisions table is written in ascending order. Its writes are
- * appended to an array, which costs a fifth as much as a hash table and is already sorted:
+ * table finds keys by hash, and sorts them only when a scan needs it (sorted-entries.ts). New
+ * revisions, range deletions and mass expiries write in ascending order. Such writes are appended
+ * to an array (tail.ts), which costs a fifth as much as a hash table and is already sorted:
  *
- *   tail:   (7,0) (8,0) (8,1) (9,0)     ascending puts, found by binary search on numbers
+ *   tail:   (7,0) (8,0) (8,1) (9,0)     each was the table's greatest key when it was written
  *   hashed: (2,0) (5,0)                 all other writes
  *
  * An *entry* is a key that was written. Entries are numbered in the order of their first write.
  *
- * Invariant: if a key is in both, the tail's record is newer, because a write checks there first.
+ * Invariants: no key is in both. A tail that is not empty ends with the table's greatest key.
  */
 
 import type { ScanBounds, Table } from '../../../include/kvstore.ts';
@@ -23,9 +23,13 @@ import type { SlabPool } from './slab-pool.ts';
 import { hashKey, Records, type SharedRecords } from './slabs.ts';
 import type { EntryOrder } from './sort-entries.ts';
 import { type EntryWalk, NO_ENTRY, SortedEntries } from './sorted-entries.ts';
+import { Tail, type TailWalk } from './tail.ts';
 
-/** Length of the keys in the tail: main revision u64, sub revision u32. */
-const TAIL_KEY_BYTES = 12;
+/**
+ * Times that a table's greatest key must rise before it starts a tail, which every lookup then has
+ * to search. A million keys in random order raise it about 14 times.
+ */
+export const RISES_BEFORE_TAIL = 64;
 
 /** Initial capacity of a table, in entries. */
 const ENTRIES_MIN = 128;
@@ -42,7 +46,6 @@ export type EntryPairCursor = PairCursor & {
 export class OverlayTable {
   readonly #table: Table;
   readonly #records: Records;
-  readonly #hasTail: boolean;
   /** The address of each entry's newest record. */
   #addresses = new Int32Array(0);
   #count = 0;
@@ -52,17 +55,15 @@ export class OverlayTable {
   #inBaseFlags = new Int32Array(0);
   readonly #order: EntryOrder;
   readonly #sorted: SortedEntries;
-  /** The tail's entries, and the main revisions of their keys. */
-  #tail = new Int32Array(0);
-  #tailMains = new Float64Array(0);
-  #tailCount = 0;
+  readonly #tail: Tail;
+  /** The entry with the greatest key, and how many entries have had that role. */
+  #greatest = NO_ENTRY;
+  #riseCount = 0;
 
   /** @param records the overlay's record storage */
   constructor(table: Table, records: Records) {
     this.#table = table;
     this.#records = records;
-    // The keys of Revisions are mostly put in ascending order.
-    this.#hasTail = table === Tables.Revisions;
     const addressOf = (entry: number): number => this.#addresses[entry]!;
     this.#order = {
       compare: (entry, other) => records.compareKeys(addressOf(entry), addressOf(other)),
@@ -72,6 +73,7 @@ export class OverlayTable {
       keyBytes: (entry) => records.keyBytesAt(addressOf(entry)),
     };
     this.#sorted = new SortedEntries(this.#order, (entry) => this.keyOf(entry));
+    this.#tail = new Tail(this.#order);
     this.#index = new EntryIndex((entry, key) => records.hasKey(addressOf(entry), key));
   }
 
@@ -82,8 +84,9 @@ export class OverlayTable {
 
   /** Returns the entry of a key, or NO_ENTRY if the key was not written. */
   find(key: Buffer): number {
-    if (this.#tailCount > 0) {
-      const entry = this.#findInTail(key);
+    if (this.#tail.count > 0) {
+      if (this.#isAboveAll(key)) return NO_ENTRY;
+      const entry = this.#tail.find(key);
       if (entry !== NO_ENTRY) return entry;
     }
     return this.#index.count === 0 ? NO_ENTRY : this.#index.find(key, hashKey(key));
@@ -105,24 +108,20 @@ export class OverlayTable {
 
   /** Writes a pair, or a deletion if `value` is undefined. Both buffers are borrowed. */
   write(key: Buffer, value: Buffer | undefined): void {
-    if (this.#hasTail && key.length === TAIL_KEY_BYTES && this.#writeTail(key, value)) return;
-    const hash = hashKey(key);
-    const entry = this.#index.find(key, hash);
-    if (entry !== NO_ENTRY) {
-      this.#rewrite(entry, key, value);
+    if (this.#isAboveAll(key)) {
+      this.#addGreatest(key, value);
       return;
     }
-    const added = this.#addEntry(this.#records.add(this.#table, key, value));
-    this.#index.add(added, hash);
-    this.#sorted.add(added);
+    const hash = hashKey(key);
+    let entry = this.#index.find(key, hash);
+    if (entry === NO_ENTRY) entry = this.#tail.find(key);
+    if (entry === NO_ENTRY) this.#addToIndex(this.#addEntry(key, value), hash);
+    else this.#rewrite(entry, key, value);
   }
 
-  /** Appends cursors that together cover the entries within bounds, newest layer first. */
+  /** Appends cursors that together cover the entries within bounds. */
   pushCursors(bounds: ScanBounds, cursors: EntryPairCursor[]): void {
-    if (this.#tailCount > 0) {
-      const tail = this.#tail.subarray(0, this.#tailCount);
-      cursors.push(new OverlayCursor(this, new TailWalk(tail, this.#order, bounds)));
-    }
+    if (this.#tail.count > 0) cursors.push(new OverlayCursor(this, this.#tail.walk(bounds)));
     if (this.#index.count > 0) cursors.push(new OverlayCursor(this, this.#sorted.walk(bounds)));
   }
 
@@ -144,15 +143,34 @@ export class OverlayTable {
     if (this.#inBaseFlags.length > 0) this.#inBaseFlags.fill(0);
     this.#count = 0;
     this.#sorted.clear();
-    this.#tailCount = 0;
+    this.#tail.clear();
+    this.#greatest = NO_ENTRY;
+    this.#riseCount = 0;
   }
 
-  #addEntry(address: number): number {
+  #isAboveAll(key: Buffer): boolean {
+    return this.#greatest === NO_ENTRY || this.#order.compareKey(this.#greatest, key) < 0;
+  }
+
+  #addGreatest(key: Buffer, value: Buffer | undefined): void {
+    this.#greatest = this.#addEntry(key, value);
+    this.#riseCount += 1;
+    const isAscending = this.#table === Tables.Revisions || this.#riseCount > RISES_BEFORE_TAIL;
+    if (isAscending) this.#tail.push(this.#greatest, key);
+    else this.#addToIndex(this.#greatest, hashKey(key));
+  }
+
+  #addToIndex(entry: number, hash: number): void {
+    this.#index.add(entry, hash);
+    this.#sorted.add(entry);
+  }
+
+  #addEntry(key: Buffer, value: Buffer | undefined): number {
     const entry = this.#count;
     if (entry === this.#addresses.length) {
       this.#addresses = grown(this.#addresses, Math.max(ENTRIES_MIN, 2 * entry));
     }
-    this.#addresses[entry] = address;
+    this.#addresses[entry] = this.#records.add(this.#table, key, value);
     this.#count += 1;
     return entry;
   }
@@ -161,115 +179,12 @@ export class OverlayTable {
     this.#records.markStale(this.#addresses[entry]!);
     this.#addresses[entry] = this.#records.add(this.#table, key, value);
   }
-
-  /** Overwrites a key in the tail, or appends a put to it. Returns false if neither applies. */
-  #writeTail(key: Buffer, value: Buffer | undefined): boolean {
-    const main = readMain(key);
-    const last = this.#tailCount - 1;
-    if (last >= 0) {
-      const lastMain = this.#tailMains[last]!;
-      const isAfterLast =
-        main > lastMain ||
-        (main === lastMain && this.#order.compareKey(this.#tail[last]!, key) < 0);
-      if (!isAfterLast) {
-        const entry = this.#findInTail(key);
-        if (entry !== NO_ENTRY) this.#rewrite(entry, key, value);
-        return entry !== NO_ENTRY;
-      }
-    }
-    if (value === undefined || main > Number.MAX_SAFE_INTEGER) return false;
-    this.#addToTail(this.#addEntry(this.#records.add(this.#table, key, value)), main);
-    return true;
-  }
-
-  #addToTail(entry: number, main: number): void {
-    const slot = this.#tailCount;
-    if (slot === this.#tail.length) {
-      const length = Math.max(ENTRIES_MIN, 2 * slot);
-      this.#tail = grown(this.#tail, length);
-      const mains = new Float64Array(length);
-      mains.set(this.#tailMains);
-      this.#tailMains = mains;
-    }
-    this.#tail[slot] = entry;
-    this.#tailMains[slot] = main;
-    this.#tailCount += 1;
-  }
-
-  #findInTail(key: Buffer): number {
-    if (key.length !== TAIL_KEY_BYTES) return NO_ENTRY;
-    const mains = this.#tailMains;
-    const main = readMain(key);
-    if (main < mains[0]! || main > mains[this.#tailCount - 1]!) return NO_ENTRY;
-    let low = 0;
-    let high = this.#tailCount;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const found = mains[middle]!;
-      if (
-        found < main ||
-        (found === main && this.#order.compareKey(this.#tail[middle]!, key) < 0)
-      ) {
-        low = middle + 1;
-      } else {
-        high = middle;
-      }
-    }
-    if (mains[low] !== main) return NO_ENTRY;
-    const entry = this.#tail[low]!;
-    return this.#order.compareKey(entry, key) === 0 ? entry : NO_ENTRY;
-  }
-}
-
-function readMain(key: Buffer): number {
-  return key.readUInt32BE(0) * 0x1_0000_0000 + key.readUInt32BE(4);
 }
 
 function grown(numbers: Int32Array<ArrayBuffer>, length: number): Int32Array<ArrayBuffer> {
   const larger = new Int32Array(length);
   larger.set(numbers);
   return larger;
-}
-
-/** Iterates over a table's tail in either direction. */
-class TailWalk {
-  entry: number = NO_ENTRY;
-  readonly #tail: Int32Array;
-  readonly #step: number;
-  #slot: number;
-  /** The first slot that is out of bounds. */
-  readonly #endSlot: number;
-
-  constructor(tail: Int32Array, order: EntryOrder, bounds: ScanBounds) {
-    this.#tail = tail;
-    const from = slotOf(tail, order, bounds.from);
-    const to = bounds.to === undefined ? tail.length : slotOf(tail, order, bounds.to);
-    this.#step = bounds.reverse ? -1 : 1;
-    this.#slot = bounds.reverse ? to - 1 : from;
-    this.#endSlot = bounds.reverse ? Math.min(from, to) - 1 : Math.max(from, to);
-    this.#settle();
-  }
-
-  advance(): void {
-    this.#slot += this.#step;
-    this.#settle();
-  }
-
-  #settle(): void {
-    this.entry = this.#slot === this.#endSlot ? NO_ENTRY : this.#tail[this.#slot]!;
-  }
-}
-
-/** Returns the slot of the first entry whose key is not less than `key`. */
-function slotOf(tail: Int32Array, order: EntryOrder, key: Buffer): number {
-  let low = 0;
-  let high = tail.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (order.compareKey(tail[middle]!, key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Adapts an iterator over a table's entries to a cursor over pairs. */

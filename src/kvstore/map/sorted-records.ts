@@ -2,8 +2,7 @@
  * Reads the records of a flush table by table, in key order. A B+tree then finishes one page before
  * it begins the next, while the page and the path to it are in the CPU's cache.
  *
- * The Revisions table keeps its write order. That is nearly sorted already, and it matters, because
- * a key can have two records there (overlay.ts).
+ * The Revisions table keeps its write order, which is nearly sorted already.
  */
 
 import { TABLE_COUNT, Table } from '../../../include/kvstore.ts';

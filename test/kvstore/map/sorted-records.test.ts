@@ -38,12 +38,12 @@ t.test('returns the newest record of each key, by table and key', async (t) => {
 
 t.test('revisions keep their write order', async (t) => {
   const overlay = new Overlay();
-  const writes = [[9], [3], [9, Buffer.from('new')]].map(([main, value]) => {
+  const writes = [[9], [3], [9, Buffer.from('new')], [4]].map(([main, value]) => {
     const key = Buffer.from(encodeRevisionKey(main, 0));
     overlay.write(Table.Revisions, key, value);
     return [Table.Revisions, hex(key), hex(value)];
   });
-  t.strictSame(readAll(overlay, 2), writes);
+  t.strictSame(readAll(overlay, 2), writes.slice(1), 'the put replaces the deletion');
 });
 
 t.test('a step visits at most the given number of records', async (t) => {
