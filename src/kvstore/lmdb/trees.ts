@@ -83,11 +83,26 @@ const ENCODING = {
   encoder: { encode: (value: Buffer): Buffer => value },
 } as const;
 
+const EMPTY = Buffer.alloc(0);
+
+/**
+ * Makes a tree's iterators copy keys into pooled memory too. The option `keyEncoder` cannot be used
+ * for this: with it, a scan without a start skips the keys that begin with a byte below 5.
+ */
+function withPooledKeys(tree: Database<Buffer, Buffer>): Tree {
+  return Object.assign(tree as Database & Tree, { readKey });
+}
+
+function readKey(bytes: Uint8Array, start: number, end: number): Buffer {
+  return copyFrom(bytes, start, Buffer.allocUnsafe(end - start));
+}
+
 /** Returns an encoding that strips each value's checksum and saves it in `kept`. */
 function checksummedEncoding(kept: { checksum: number }, reserve: (sizeBytes: number) => Buffer) {
   const decode = (bytes: Uint8Array, sizeBytes = bytes.length): Buffer => {
     kept.checksum = storedChecksum(bytes, sizeBytes);
-    return copyFrom(bytes, CHECKSUM_BYTES, reserve(Math.max(0, sizeBytes - CHECKSUM_BYTES)));
+    if (sizeBytes <= CHECKSUM_BYTES) return EMPTY;
+    return copyFrom(bytes, CHECKSUM_BYTES, reserve(sizeBytes - CHECKSUM_BYTES));
   };
   return { ...ENCODING, encoder: { ...ENCODING.encoder, decode } } as const;
 }
@@ -148,9 +163,9 @@ function openTrees(path: string, mapBytes: number): LmdbTrees {
     const lending: Tree[] = [];
     for (const [table, name] of TREE_NAMES) {
       const own = { name, cache: false, ...copyingEncoding } as const;
-      trees[table] = root.openDB<Buffer, Buffer>(own) as Database & Tree;
+      trees[table] = withPooledKeys(root.openDB<Buffer, Buffer>(own));
       const lent = { name, cache: false, ...lendingEncoding } as const;
-      lending[table] = root.openDB<Buffer, Buffer>(lent) as Database & Tree;
+      lending[table] = withPooledKeys(root.openDB<Buffer, Buffer>(lent));
     }
     return {
       root,

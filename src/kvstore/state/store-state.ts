@@ -169,7 +169,7 @@ export function loadState(
   if (oversized === undefined) throw malformed(path, 'counts of oversized records');
   return {
     map,
-    arena: new Arena({ keepsLarge: true }),
+    arena: new Arena({ keepsLarge: true, reusesShort: true }),
     valueCache: new ValueCache(),
     counts: new CountCache(),
     revision: 1,

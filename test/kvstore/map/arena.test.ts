@@ -1,7 +1,7 @@
 /** The scratch buffer for encoding records: how long a piece is valid, and what is reused. */
 
 import t from 'tap';
-import { Arena } from '../../../src/kvstore/map/arena.ts';
+import { Arena, SHORT_SLOTS } from '../../../src/kvstore/map/arena.ts';
 
 const ROOM = { capacityBytes: 1_000 };
 
@@ -36,4 +36,17 @@ t.test('with keepsLarge, large pieces reuse one allocation', async (t) => {
     memories.add(piece.buffer);
   }
   t.equal(memories.size, 1);
+});
+
+t.test('with reusesShort, recent pieces of any size stay intact', async (t) => {
+  const arena = new Arena({ capacityBytes: 2_000, reusesShort: true });
+  const taken = [];
+  for (let count = 0; count < 3_000; count += 1) {
+    const expected = Buffer.alloc((count * 7) % 200, count);
+    expected.copy(arena.bytes, arena.reserve(expected.length));
+    taken.push([arena.piece(), expected]);
+    if (!taken.slice(-SHORT_SLOTS).every(([a, b]) => a.equals(b))) t.fail(`piece ${count}`);
+  }
+  const reused = new Set(Array.from({ length: 100 }, () => take(arena, 8, 0)));
+  t.equal(reused.size, SHORT_SLOTS);
 });
