@@ -334,14 +334,8 @@ export type Store = {
   /**
    * Visits leases in unsigned id order, starting at `from` (default: the first), until `visit`
    * returns false. A thousand leases take 1 to 2 ms.
-   *
-   * @param visitEnded called for leases that ended since the last flush, which take as long to skip
    */
-  readonly visitLeases: (
-    visit: (lease: Lease) => unknown,
-    from?: bigint,
-    visitEnded?: (id: bigint) => boolean,
-  ) => void;
+  readonly visitLeases: (visit: (lease: Lease) => unknown, from?: bigint) => void;
   /** Returns how many of the first leases have at most `keysMax` keys in total. */
   readonly countLeasesWithin: (ids: readonly bigint[], keysMax: number) => number;
   /** Returns the keys attached to a lease, in key order, up to the one that exceeds `bytesMax`. */

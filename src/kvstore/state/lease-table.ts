@@ -20,7 +20,6 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import type { Arena } from '../map/arena.ts';
-import { copyFrom } from '../map/copy-from.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, readCounter, readLease, writeCounter, writeLease } from '../records/key.ts';
 import { NO_VALUE } from '../records/revision.ts';
@@ -80,14 +79,12 @@ export function visitLeases(
   state: StoreState,
   visit: (lease: Lease) => unknown,
   from: bigint = 0n,
-  visitEnded?: (id: bigint) => boolean,
 ): void {
   const bounds = { from: Buffer.from(leaseKey(state, from)), to: undefined, reverse: false };
   state.map.scan(
     Table.Leases,
     bounds,
     (key, record) => visit(decodeLease(readLease(key, 0), record)) !== false,
-    visitEnded && ((key) => visitEnded(readLease(key, 0))),
   );
 }
 
@@ -178,12 +175,9 @@ export function decodeLease(id: bigint, record: Buffer): Lease {
   };
 }
 
-/**
- * Returns the key in a key of LeaseKeys. A view would cost more than this copy: lmdb-js puts a
- * short key on V8's heap, and its first view moves it to an allocation of its own.
- */
+/** Returns the key in a key of LeaseKeys, as a view. */
 function attachedKey(pair: Buffer): Buffer {
-  return copyFrom(pair, LEASE_BYTES, Buffer.allocUnsafe(pair.length - LEASE_BYTES));
+  return pair.subarray(LEASE_BYTES);
 }
 
 function leaseKey(state: Pick<StoreState, 'arena'>, id: bigint): Buffer {

@@ -20,9 +20,8 @@
  * whether the session was used, and if so its full TTL restarts.
  *
  * Leases expire in the order of their deadlines while the leader keeps up. Once it is behind, it
- * also sweeps the store for overdue leases in ID order. Neighbours share their scans and their
- * pages, which makes them several times cheaper to revoke. Every batch still begins with the
- * earliest deadline, so no lease is passed over forever.
+ * takes overdue leases in ID order first (overdue-sweep.ts). Neighbours share their scans and their
+ * pages, which makes them several times cheaper to revoke.
  *
  * Limits: one Expire per tick, with at most DELETE_AT_ONCE_KEYS_MAX keys in total. At most
  * EXPIRING_BATCHES_MAX full batches are proposed and unapplied. expiry-pacer.ts sizes the batches
@@ -44,6 +43,7 @@ import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { ExpiryPacer } from './expiry-pacer.ts';
+import { LeaseIndex } from './lease-index.ts';
 import {
   checkpointAfter,
   type ExpiryTimer,
@@ -53,7 +53,8 @@ import {
   startLease,
   startSession,
 } from './lease-timer.ts';
-import { NO_SLOT, TimerHeap } from './timer-heap.ts';
+import { OverdueSweep } from './overdue-sweep.ts';
+import { TimerHeap } from './timer-heap.ts';
 
 /** The lessor's term while its member is not the leader. */
 export const NO_TERM: Term = 0;
@@ -63,9 +64,6 @@ const LOAD_SLICE = 1_000;
 
 /** A lease that is overdue by this many milliseconds shows that the leader is behind. */
 const BEHIND_MS = 500;
-
-/** Leases that a sweep examines per tick, whether or not they are overdue. */
-const SWEEP_SLICE = 1_000;
 
 /** Milliseconds before a rejected proposal is retried. */
 const PROPOSE_RETRY_MS = 100;
@@ -101,14 +99,13 @@ type Due = {
 /** The leases and sessions of a member, with their deadlines. */
 export class Lessor {
   readonly #options: LessorOptions;
-  readonly #leases: Map<bigint, LeaseTimer> = new Map();
+  readonly #leases: LeaseIndex<LeaseTimer> = new LeaseIndex();
+  readonly #sweep: OverdueSweep = new OverdueSweep(this.#leases);
   readonly #sessions: Map<number, SessionTimer> = new Map();
   readonly #timers: TimerHeap<ExpiryTimer> = new TimerHeap();
   #unloaded: Unloaded | undefined;
   #term: Term = NO_TERM;
   #expiringCount = 0;
-  /** The ID at which the sweep continues. */
-  #sweepFrom = 0n;
 
   constructor(options: LessorOptions) {
     this.#options = options;
@@ -121,7 +118,7 @@ export class Lessor {
 
   /** The number of tracked leases and sessions. On a new leader it grows as they are loaded. */
   get count(): number {
-    return this.#leases.size + this.#sessions.size;
+    return this.#leases.count + this.#sessions.size;
   }
 
   /** Sets the term in which this member leads, or NO_TERM. A new term restarts all deadlines. */
@@ -281,7 +278,7 @@ export class Lessor {
           return false;
         }
         left -= 1;
-        if (!this.#leases.has(lease.id)) this.#trackLease(lease);
+        if (this.#leases.get(lease.id) === undefined) this.#trackLease(lease);
         return true;
       }, unloaded.nextLease);
     }
@@ -290,7 +287,7 @@ export class Lessor {
 
   #trackLease(lease: Lease): LeaseTimer {
     const timer = startLease(lease, this.#options.clock.nowMs());
-    this.#leases.set(timer.id, timer);
+    this.#leases.add(timer);
     this.#timers.add(timer);
     return timer;
   }
@@ -304,7 +301,7 @@ export class Lessor {
   #forget(timer: ExpiryTimer): void {
     if (timer.isExpiring) this.#expiringCount -= 1;
     this.#timers.remove(timer);
-    if (timer.kind === 'lease') this.#leases.delete(timer.id);
+    if (timer.kind === 'lease') this.#leases.delete(timer);
     else this.#sessions.delete(timer.id);
   }
 
@@ -334,18 +331,18 @@ export class Lessor {
       if (timer.kind === 'session' && this.#isSettled(timer, nowMs)) continue;
       if (timer.deadlineMs <= nowMs) {
         if (capacity <= 0) break;
-        capacity -= 1;
-        this.#timers.remove(timer);
-        if (timer.kind === 'session') {
-          due.sessions.push(timer);
+        if (timer.kind === 'lease' && !hasSwept && nowMs - timer.deadlineMs >= BEHIND_MS) {
+          hasSwept = true;
+          const swept = this.#sweep.step(capacity, nowMs);
+          for (const lease of swept) this.#timers.remove(lease);
+          due.leases.push(...swept);
+          capacity -= swept.length;
           continue;
         }
-        due.leases.push(timer);
-        if (hasSwept || capacity === 0 || nowMs - timer.deadlineMs < BEHIND_MS) continue;
-        hasSwept = true;
-        const swept = this.#sweep(capacity, nowMs);
-        due.leases.push(...swept);
-        capacity -= swept.length;
+        capacity -= 1;
+        this.#timers.remove(timer);
+        if (timer.kind === 'session') due.sessions.push(timer);
+        else due.leases.push(timer);
       } else if (timer.kind === 'lease' && timer.checkpointMs <= nowMs) {
         due.checkpointed.push(timer);
         this.#timers.remove(timer);
@@ -354,30 +351,6 @@ export class Lessor {
       }
     }
     return due;
-  }
-
-  /** Removes up to `countMax` overdue leases from the heap, in ID order. */
-  #sweep(countMax: number, nowMs: number): LeaseTimer[] {
-    const swept: LeaseTimer[] = [];
-    const from = this.#sweepFrom;
-    let left = SWEEP_SLICE;
-    const visit = (id: bigint): boolean => {
-      if (left === 0 || swept.length === countMax) {
-        this.#sweepFrom = id;
-        return false;
-      }
-      left -= 1;
-      const timer = this.#leases.get(id);
-      if (timer === undefined || timer.slot === NO_SLOT) return true;
-      if (timer.deadlineMs > nowMs || timer.fireMs > nowMs) return true;
-      this.#timers.remove(timer);
-      swept.push(timer);
-      return true;
-    };
-    // After the last lease, the sweep starts again.
-    this.#sweepFrom = 0n;
-    this.#options.store.visitLeases(({ id }) => visit(id), from, visit);
-    return swept;
   }
 
   /**

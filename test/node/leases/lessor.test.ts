@@ -11,6 +11,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { FrameType, type InternalCommand } from '../../../include/rpc.ts';
 import { Lessor, NO_TERM } from '../../../src/node/leases/lessor.ts';
+import { SWEEP_SLICE } from '../../../src/node/leases/overdue-sweep.ts';
 
 const TICK_MS = 10;
 
@@ -41,8 +42,6 @@ class Stage {
   /** How many keys hang on a lease, if any do. */
   readonly keyCounts: Map<bigint, number> = new Map();
   proposed: InternalCommand[] = [];
-  /** The leases that scans have visited, including ended ones. */
-  visitedCount = 0;
   readonly lessor: Lessor;
   /** The IDs in store order. Ended leases stay until the next grant, as if they were unflushed. */
   #ordered: bigint[] | undefined;
@@ -61,13 +60,12 @@ class Stage {
             return keysLeft >= 0;
           }).length;
         },
-        visitLeases: (visit, from = 0n, visitEnded) => {
+        visitLeases: (visit, from = 0n) => {
           this.#ordered ??= [...this.leases.keys()].sort(byUnsigned);
           for (let slot = slotOf(this.#ordered, from); slot < this.#ordered.length; slot += 1) {
             const id = this.#ordered[slot]!;
             const lease = this.leases.get(id);
-            this.visitedCount += 1;
-            if ((lease === undefined ? visitEnded?.(id) : visit(lease)) === false) return;
+            if (lease !== undefined && visit(lease) === false) return;
           }
         },
         visitSessions: (visit) => this.sessions.forEach(visit),
@@ -367,10 +365,9 @@ t.test('a leader that keeps up expires leases in the order of their deadlines', 
   grantScattered(stage, 100);
   stage.pass(10.1);
   t.strictSame(stage.expiring(), [...stage.leases.keys()]);
-  t.equal(stage.visitedCount, 0);
 });
 
-t.test('a leader that is behind expires the earliest lease, then in ID order', async (t) => {
+t.test('a leader that is behind expires leases in ID order', async (t) => {
   const stage = leading();
   grantScattered(stage, 15 * EXPIRE_BATCH_MAX);
   const byDeadline = [...stage.leases.keys()];
@@ -380,9 +377,8 @@ t.test('a leader that is behind expires the earliest lease, then in ID order', a
   stage.jump(2);
   for (let batch = 0; batch < 5; batch += 1) {
     const overdue = byDeadline.filter((id) => stage.leases.has(id) && id % 3n !== 0n);
-    const [earliest, ...others] = overdue;
-    const lowest = others.sort(byUnsigned).slice(0, EXPIRE_BATCH_MAX - 1);
-    t.equal(stage.expiring().join(), [earliest, ...lowest].join());
+    const lowest = overdue.sort(byUnsigned).slice(0, EXPIRE_BATCH_MAX);
+    t.equal(stage.expiring().join(), lowest.join());
     stage.apply();
     stage.pass(TICK_MS / 1_000);
   }
@@ -393,19 +389,32 @@ t.test('a leader that is behind expires the earliest lease, then in ID order', a
   t.equal([...stage.leases.keys()].join(), renewed.join(), 'exactly the renewed leases remain');
 });
 
-t.test('a sweep examines a bounded number of leases per tick, live or ended', async (t) => {
-  for (const isEnded of [false, true]) {
-    const stage = leading();
-    for (let id = 1n; id <= 5_000n; id += 1n) stage.grant(id, 100);
-    for (let id = 5_001n; id <= 5_100 + EXPIRE_BATCH_MAX; id += 1n) stage.grant(id, 10);
-    stage.lessor.setTerm(2);
-    stage.pass(1);
-    if (isEnded) for (let id = 1n; id <= 5_000n; id += 1n) stage.revoke(id);
-    stage.visitedCount = 0;
-    stage.jump(11);
-    t.ok(stage.visitedCount > 0 && stage.visitedCount < 2_000);
-    t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'the deadlines fill the batch');
+t.test('a sweep examines a bounded number of leases, and deadlines fill the batch', async (t) => {
+  const stage = leading();
+  for (let id = 1n; id < SWEEP_SLICE; id += 1n) stage.grant(id, 100);
+  for (const id of [9_004n, 9_003n, 9_002n, 9_001n]) {
+    stage.grant(id, 10);
+    stage.nowMs += 1;
   }
+  stage.jump(11);
+  t.strictSame(stage.expiring(), [9_001n, 9_004n, 9_003n, 9_002n]);
+});
+
+t.test('a leader that stays behind passes no lease over', async (t) => {
+  const stage = leading();
+  stage.batchCount = 10;
+  // Lease 1 is due only after the sweep has passed it, and lease 5 fits into no shared batch.
+  stage.grant(1n, 5);
+  stage.keyCounts.set(5n, 2 * DELETE_AT_ONCE_KEYS_MAX);
+  let id = 2n;
+  for (let round = 1; round <= 8; round += 1) {
+    for (const end = id + 40n; id < end; id += 1n) stage.grant(id, 1);
+    stage.jump(2);
+    stage.apply();
+    if (round === 2) t.notOk(stage.leases.has(5n));
+  }
+  t.notOk(stage.leases.has(1n));
+  t.ok(stage.leases.size > 200, 'the leader is still behind');
 });
 
 t.test('an expiry batch has a key limit, and a larger lease expires alone', async (t) => {
