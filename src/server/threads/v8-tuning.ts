@@ -23,6 +23,7 @@
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
 
 const MIB = 1024 * 1024;
@@ -50,6 +51,12 @@ const COMPILER_FLAGS = [
   '--minimum-invocations-after-ic-update=100',
 ];
 
+/**
+ * Milliseconds from the first load until COMPILER_FLAGS apply. That load is often a burst of
+ * clients that connect, and compiling all code at once would compete with their TLS handshakes.
+ */
+const COMPILER_DELAY_MS = 3_000;
+
 /** A worker's young generation size, in case Node lacks NODE_FLAGS. V8 uses 1.5 times this. */
 export const WORKER_LIMITS = { maxYoungGenerationSizeMb: 24 } as const;
 
@@ -71,7 +78,7 @@ const kept: { ballast?: ArrayBuffer } = {};
  * Setting them earlier would invalidate the cached compiled code of Node.js and of the binary,
  * which is only valid for the flags it was compiled with. Threads started later would recompile.
  */
-export function tuneV8(ballast: Ballast): void {
+export function tuneV8(ballast: Ballast, clock: Pick<Clock, 'after'> = createSystemClock()): void {
   inlineGlobalGetters();
   if (!HAS_EXTERNAL_MEMORY_FLAG) return;
   let collectionCount = 0;
@@ -84,7 +91,9 @@ export function tuneV8(ballast: Ballast): void {
     setFlagsFromString('--no-allocation-site-pretenuring');
     setFlagsFromString('--external-memory-accounted-in-global-limit');
     setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
-    for (const flag of COMPILER_FLAGS) setFlagsFromString(flag);
+    clock.after(COMPILER_DELAY_MS, () => {
+      for (const flag of COMPILER_FLAGS) setFlagsFromString(flag);
+    });
     kept.ballast = new ArrayBuffer(Math.min(ballast, memoryBudget(undefined).responseBytesMax));
   });
   observer.observe({ entryTypes: ['gc'] });

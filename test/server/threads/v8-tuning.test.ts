@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { setFlagsFromString } from 'node:v8';
+import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import t from 'tap';
 import { Ballast, tuneV8, YOUNG_BYTES_MAX } from '../../../src/server/threads/v8-tuning.ts';
@@ -25,8 +25,16 @@ async function inWorker(body: string, options: WorkerOptions): Promise<number> {
   return result;
 }
 
-tuneV8(Ballast.Node);
+const timers = [];
+tuneV8(Ballast.Node, { after: (_delayMs, run) => timers.push(run) });
 t.before(work);
+
+t.test('the compiler flags change only some time after the first load', async (t) => {
+  const flagsTag = cachedDataVersionTag();
+  t.equal(timers.length, 1);
+  timers[0]();
+  t.not(cachedDataVersionTag(), flagsTag);
+});
 
 /**
  * Tells the most memory that its young generation had behind a collection. One look says little:
