@@ -10,7 +10,7 @@ import type { LeaseTimer } from './lease-timer.ts';
 import { NO_SLOT } from './timer-heap.ts';
 
 /** Leases that one step examines, whether or not they are overdue. */
-export const SWEEP_SLICE = 1_000;
+const SWEEP_SLICE = 1_000;
 
 /** The position of the sweep over one member's leases. */
 export class OverdueSweep {

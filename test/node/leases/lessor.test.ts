@@ -11,7 +11,6 @@ import {
 } from '../../../include/kvstore.ts';
 import { FrameType, type InternalCommand } from '../../../include/rpc.ts';
 import { Lessor, NO_TERM } from '../../../src/node/leases/lessor.ts';
-import { SWEEP_SLICE } from '../../../src/node/leases/overdue-sweep.ts';
 
 const TICK_MS = 10;
 
@@ -391,7 +390,7 @@ t.test('a leader that is behind expires leases in ID order', async (t) => {
 
 t.test('a sweep examines a bounded number of leases, and deadlines fill the batch', async (t) => {
   const stage = leading();
-  for (let id = 1n; id < SWEEP_SLICE; id += 1n) stage.grant(id, 100);
+  for (let id = 1n; id < 1_000n; id += 1n) stage.grant(id, 100);
   for (const id of [9_004n, 9_003n, 9_002n, 9_001n]) {
     stage.grant(id, 10);
     stage.nowMs += 1;
