@@ -28,7 +28,7 @@ import { generateIncarnation } from './own-incarnation.ts';
 /** What an Admission needs from its member. */
 export type AdmissionOptions = {
   readonly raft: core.Raft;
-  readonly store: Pick<Store, 'isDowngrading'>;
+  readonly store: Pick<Store, 'clusterVersion' | 'isDowngrading'>;
   readonly transport: Pick<Transport, 'peers'>;
   readonly versions: Pick<Versions, 'admitsVersion'>;
   readonly incarnationGuard: Pick<IncarnationGuard, 'hasUpgradedDirectory'>;
@@ -62,7 +62,9 @@ export class Admission {
     if (raft.role !== Role.Leader) return false;
 
     const current = raft.configuration.incarnations;
-    if (store.isDowngrading()) return current !== undefined && this.#change(undefined);
+    if (store.isDowngrading() && store.clusterVersion() < INCARNATIONS_VERSION) {
+      return current !== undefined && this.#change(undefined);
+    }
     const changed = this.#changedRecords();
     if (changed.length === 0 || !versions.admitsVersion(INCARNATIONS_VERSION)) return false;
     const kept = current?.members.filter(({ id }) => !changed.some((each) => each.id === id));

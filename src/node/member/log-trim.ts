@@ -9,6 +9,7 @@
 
 import type { Limits } from '../../../include/limits.ts';
 import {
+  INCARNATIONS_VERSION,
   LOG_KEPT_BYTES_MAX,
   LOG_KEPT_ENTRIES_MAX,
   type LogIndex,
@@ -121,6 +122,7 @@ export class LogTrim {
 /** Returns whether an older release can read the store and every entry that is not applied yet. */
 function isReadableLater(raft: core.Raft, store: Store): boolean {
   const { configuration } = store.applied();
-  if (configuration.incarnations ?? raft.configuration.incarnations) return false;
+  const incarnations = configuration.incarnations ?? raft.configuration.incarnations;
+  if (incarnations !== undefined && store.clusterVersion() < INCARNATIONS_VERSION) return false;
   return store.compactedPhysically() === store.compactRevision();
 }

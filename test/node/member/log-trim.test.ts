@@ -5,7 +5,7 @@ import t from 'tap';
 import { DowngradeAction } from '../../../include/kvstore.ts';
 import { MEMORY_SHARE_BYTES_MIN } from '../../../include/memory.ts';
 import { TRIM_INTERVAL_MS } from '../../../include/node.ts';
-import { previousRelease } from '../../../include/release.ts';
+import { protocolVersionOf } from '../../../include/release.ts';
 import { FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { LogTrim } from '../../../src/node/member/log-trim.ts';
 import { putOf } from '../../kvstore/store-requests.ts';
@@ -13,7 +13,7 @@ import { LoneMember } from '../lone-member.ts';
 
 t.test('older members are refused until compacted data is physically removed', async (t) => {
   const lone = await LoneMember.start(t);
-  const version = previousRelease(PROTOCOL_VERSION)?.protocolVersion ?? 0;
+  const version = protocolVersionOf('0.2');
   await lone.write({
     type: FrameType.Downgrade,
     body: { action: DowngradeAction.Enable, version },
