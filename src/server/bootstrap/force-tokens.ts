@@ -1,22 +1,24 @@
-/** The `forced` file of a data directory: each `--force-token` that was used, one per line. */
+/**
+ * The `forced` file of a data directory: a format line, and then each `--force-token` that was
+ * used, as one JSON string per line. Release 0.3 keeps the format line, and matches no token to it.
+ */
 
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { writeFileAtomically } from '../../node/start/directory-files.ts';
+import { formatLine, readVersionedFile, type VersionedFile } from './versioned-file.ts';
 
-const NAME = 'forced';
+const FILE: VersionedFile = { name: 'forced', version: 1 };
 
-/** Returns whether a start with this token has already forced a new cluster. */
+/** Returns whether this token has already forced a new cluster. @throws NodeFault DirectoryNewer */
 export function isForceTokenUsed(dataDir: string, token: string): boolean {
   return readTokens(dataDir).split('\n').includes(JSON.stringify(token));
 }
 
-/** Adds a token to the file. @throws NodeFault DirectoryUnusable */
+/** Adds a token to the file. @throws NodeFault DirectoryUnusable, DirectoryNewer */
 export function recordForceToken(dataDir: string, token: string): void {
-  writeFileAtomically(dataDir, NAME, `${readTokens(dataDir)}${JSON.stringify(token)}\n`);
+  const text = `${formatLine(FILE)}${readTokens(dataDir)}${JSON.stringify(token)}\n`;
+  writeFileAtomically(dataDir, FILE.name, text);
 }
 
 function readTokens(dataDir: string): string {
-  const path = join(dataDir, NAME);
-  return existsSync(path) ? readFileSync(path, 'utf8') : '';
+  return readVersionedFile(dataDir, FILE) ?? '';
 }

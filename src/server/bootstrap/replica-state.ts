@@ -5,9 +5,12 @@
  *   removed   its member was removed; the data stays until the replica is a member again
  *
  * While that data is being moved aside, a second line names the target: `moving set-aside-TIME`.
+ *
+ * `member` follows a format line. `removed` has none, which also means format 1, because release
+ * 0.3 reads any other text as `member`.
  */
 
-import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
 import { createSystemClock } from '../../base/clock.ts';
@@ -19,17 +22,20 @@ import {
   writeFileAtomically,
 } from '../../node/start/directory-files.ts';
 import { asideName } from '../../node/start/incarnation-file.ts';
+import { formatLine, readVersionedFile, type VersionedFile } from './versioned-file.ts';
 
 /** The content of the file. */
 export type ReplicaState = 'member' | 'removed';
 
-const NAME = 'replica';
+const FILE: VersionedFile = { name: 'replica', version: 1 };
 const REMOVED_PATTERN = /^removed\n(?:moving (set-aside-[0-9TZ-]+)\n)?$/;
 
 /** What a member leaves in its directory. Anything else there is not moved. */
-const MEMBER_FILES = [
+export const MEMBER_FILES: readonly string[] = [
   'identity',
   'incarnation',
+  'conflict',
+  'ancestors',
   'promise',
   'origin',
   'timeline',
@@ -39,11 +45,15 @@ const MEMBER_FILES = [
   'store.incoming',
 ];
 
-/** Returns undefined if there is no file. Data is never moved because of a corrupt one. */
+/**
+ * Returns undefined if there is no file. Data is never moved because of a corrupt one.
+ *
+ * @throws NodeFault DirectoryNewer
+ */
 export function readReplicaState(dataDir: string): ReplicaState | undefined {
-  const path = join(dataDir, NAME);
-  if (!existsSync(path)) return undefined;
-  return REMOVED_PATTERN.test(readFileSync(path, 'utf8')) ? 'removed' : 'member';
+  const text = readVersionedFile(dataDir, FILE);
+  if (text === undefined) return undefined;
+  return REMOVED_PATTERN.test(text) ? 'removed' : 'member';
 }
 
 /** Writes the file. @throws NodeFault DirectoryUnusable */
@@ -53,7 +63,8 @@ export function writeReplicaState(dataDir: string, state: ReplicaState): void {
   } catch (cause) {
     throw unusableFault(dataDir, cause);
   }
-  writeFileAtomically(dataDir, NAME, `${state}\n`);
+  const header = state === 'member' ? formatLine(FILE) : '';
+  writeFileAtomically(dataDir, FILE.name, `${header}${state}\n`);
 }
 
 /** Records the removal if that is why the node stopped or did not start. @throws NodeFault */
@@ -75,7 +86,7 @@ export async function resetReplica(dataDir: string): Promise<string | undefined>
   const lock = await lockDirectory(dataDir);
   try {
     const target = state === 'removed' ? moveMemberAside(dataDir) : undefined;
-    rmSync(join(dataDir, NAME));
+    rmSync(join(dataDir, FILE.name));
     syncDirectory(dataDir);
     return target;
   } catch (cause) {
@@ -86,9 +97,9 @@ export async function resetReplica(dataDir: string): Promise<string | undefined>
 }
 
 function moveMemberAside(dataDir: string): string {
-  const begun = REMOVED_PATTERN.exec(readFileSync(join(dataDir, NAME), 'utf8'))?.[1];
+  const begun = REMOVED_PATTERN.exec(readVersionedFile(dataDir, FILE) ?? '')?.[1];
   const name = begun ?? asideName(createSystemClock().wallMs());
-  writeFileAtomically(dataDir, NAME, `removed\nmoving ${name}\n`);
+  writeFileAtomically(dataDir, FILE.name, `removed\nmoving ${name}\n`);
   const target = join(dataDir, name);
   makeDirectory(target);
   for (const file of MEMBER_FILES) {
