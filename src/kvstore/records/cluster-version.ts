@@ -6,13 +6,19 @@
  * The downgrade marker exists while the cluster is being downgraded. Only the leader acts on it. It
  * must not affect how entries are applied, because older members do not know the record and
  * snapshots omit it.
+ *
+ * The marker has two keys. A leader of release 0.3 drops the recorded incarnations and pauses
+ * backups while it finds `downgrade`, so a downgrade that keeps incarnations uses `version-held`.
  */
 
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
+import { INCARNATIONS_VERSION } from '../../../include/node.ts';
 import { PROTOCOL_VERSION_MIN } from '../../../include/rpc.ts';
 
 const VERSION_KEY = Buffer.from('version');
 const DOWNGRADE_KEY = Buffer.from('downgrade');
+const VERSION_HELD_KEY = Buffer.from('version-held');
+const MARKER_KEYS = [DOWNGRADE_KEY, VERSION_HELD_KEY];
 
 /** Reads the cluster version from a map. */
 export function loadClusterVersion(map: ByteMap): number {
@@ -34,17 +40,19 @@ export function encodeClusterVersion(version: number): Buffer {
 
 /** Returns whether the downgrade marker is set. */
 export function loadDowngrade(map: ByteMap): boolean {
-  return map.get(Table.Meta, DOWNGRADE_KEY) !== undefined;
+  return MARKER_KEYS.some((key) => map.get(Table.Meta, key) !== undefined);
 }
 
-/** Sets or clears the downgrade marker. */
+/** Sets or clears the downgrade marker, for the cluster version that the map holds. */
 export function saveDowngrade(map: ByteMap, isDowngrading: boolean): void {
-  const key = Buffer.from(DOWNGRADE_KEY);
-  if (isDowngrading) map.put(Table.Meta, key, Buffer.of(1));
-  else map.delete(Table.Meta, key);
+  const used = loadClusterVersion(map) < INCARNATIONS_VERSION ? DOWNGRADE_KEY : VERSION_HELD_KEY;
+  for (const key of MARKER_KEYS) {
+    if (isDowngrading && key === used) map.put(Table.Meta, Buffer.from(key), Buffer.of(1));
+    else map.delete(Table.Meta, Buffer.from(key));
+  }
 }
 
 /** Returns whether a table and key identify the downgrade marker. */
 export function isDowngradePair(table: Table, key: Buffer): boolean {
-  return table === Table.Meta && key.equals(DOWNGRADE_KEY);
+  return table === Table.Meta && MARKER_KEYS.some((each) => key.equals(each));
 }

@@ -56,7 +56,7 @@ export function downgrade(
 
 /** Sets or clears the downgrade marker, in memory and in the map. */
 export function markDowngrading(state: StoreState, isDowngrading: boolean): void {
-  if (state.isDowngrading === isDowngrading) return;
+  if (!state.isDowngrading && !isDowngrading) return;
   state.isDowngrading = isDowngrading;
   saveDowngrade(state.map, isDowngrading);
 }

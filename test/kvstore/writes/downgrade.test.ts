@@ -90,6 +90,21 @@ t.test('a downgrade to 0.2 keeps users and v2 keys', async (t) => {
   t.strictSame(await pairsOf(store), before);
 });
 
+t.test('a downgrade to 0.3 is remembered until it is cancelled', async (t) => {
+  const home = createMemoryLocation();
+  const store = await openStore(home);
+  apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
+  const before = await pairsOf(store);
+  ask(store, DowngradeAction.Enable, protocolVersionOf('0.3'));
+  t.strictSame(await pairsOf(store), before);
+  await store.close();
+  const again = await openStore(home);
+  t.ok(again.isDowngrading(), 'it survives a restart');
+  ask(again, DowngradeAction.Cancel, 0);
+  await again.close();
+  t.notOk((await openStore(home)).isDowngrading());
+});
+
 async function installSnapshotOf(source: Store, target: Store): Promise<void> {
   const reader = await source.exportSnapshot();
   const writer = await target.importSnapshot();

@@ -1,0 +1,71 @@
+/** A cluster of the real 0.3 is upgraded, downgraded and upgraded again, while a client writes. */
+
+import { readdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { DowngradeAction } from '../../include/kvstore.ts';
+import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { findLost, startLoad } from '../cluster/load.ts';
+import { createCluster, nextPoll, runCommand } from '../cluster/processes.ts';
+import { RELEASES } from '../released/releases.ts';
+import { needsHistory, unpackRelease } from './releases.ts';
+
+const IDS = [0, 1, 2];
+
+/** Not a limit on speed, only an end to waiting. */
+const REQUEST_MS = 120_000;
+
+t.setTimeout(900_000);
+
+t.test('a round trip from 0.3 keeps every write and the history', needsHistory(), async (t) => {
+  const { program: older } = await unpackRelease('0.3');
+  const { protocolVersion } = RELEASES['0.3'];
+  const cluster = await createCluster(t, { flags: ['--backup-target', 'backups'] });
+  await Promise.all(IDS.map((id) => cluster.start(id, [], {}, older)));
+  await cluster.untilVersion(IDS, protocolVersion);
+  const client = cluster.client(undefined, REQUEST_MS);
+  const load = startLoad([client], 2);
+
+  const restartAll = async (program?: string): Promise<void> => {
+    for (const id of IDS) {
+      t.match(await cluster.stop(id), { code: 0 });
+      await cluster.start(id, [], {}, program);
+      // Each release gets to lead members of the other.
+      while ((await cluster.leader()).nodeId !== id) await client.moveLeader(id).catch(nextPoll);
+      await load.nextAcknowledgement();
+    }
+  };
+  // A timeline is named after the history, and backups pause while the cluster has none.
+  const backedUpHistories = async (program?: string): Promise<Set<string>> => {
+    const args = ['--endpoints', cluster.endpoints.join(), 'backup', 'wait'];
+    const outcome = await runCommand(args, program === undefined ? {} : { program });
+    t.equal(outcome.code, 0, outcome.errorOutput);
+    const timelines = readdirSync(join(cluster.directory, 'backups'));
+    return new Set(timelines.map((name) => name.split('-')[0]!));
+  };
+  const histories = await backedUpHistories(older);
+
+  await restartAll();
+  await cluster.untilVersion(IDS, PROTOCOL_VERSION);
+  t.strictSame(await backedUpHistories(), histories, 'after the upgrade');
+
+  await client.downgrade({ action: DowngradeAction.Enable, version: protocolVersion });
+  await cluster.untilVersion(IDS, protocolVersion);
+  await restartAll(older);
+  t.strictSame(await backedUpHistories(older), histories, 'after the downgrade');
+
+  // Member 2 leads. It still tells a new directory from the one that it recorded.
+  await cluster.kill(0);
+  renameSync(join(cluster.directory, 'node-0'), join(cluster.directory, 'lost'));
+  await cluster.start(0, [], {}, older);
+  const isReadmission = ({ event }: { event: string }): boolean => event === 'readmitting member';
+  await Promise.any([1, 2].map((id) => cluster.node(id).waitFor(isReadmission)));
+
+  await restartAll();
+  await client.downgrade({ action: DowngradeAction.Cancel, version: 0 });
+  await cluster.untilVersion(IDS, PROTOCOL_VERSION);
+  t.strictSame(await backedUpHistories(), histories, 'after the second upgrade');
+  await load.stop();
+  t.strictSame(load.failures, [], 'no write failed');
+  for (const id of IDS) t.strictSame(await findLost(cluster.client([id], REQUEST_MS), load), []);
+});
