@@ -20,6 +20,12 @@ export async function createProject(t: Test, example: string): Promise<string> {
   t.teardown(() => rm(project, { recursive: true, force: true }));
   const isOurs = (path: string): boolean => !path.includes('node_modules');
   await cp(join(root, 'examples', example), project, { recursive: true, filter: isOurs });
+  await linkPackages(project);
+  return project;
+}
+
+/** Makes the packages resolve to the source for the programs below a directory. */
+export async function linkPackages(project: string): Promise<void> {
   for (const [name, entries] of Object.entries(PACKAGES)) {
     const library = join(project, 'node_modules', name);
     await mkdir(library, { recursive: true });
@@ -35,5 +41,4 @@ export async function createProject(t: Test, example: string): Promise<string> {
   for (const name of ['zod', '@types']) {
     await symlink(join(root, 'node_modules', name), join(project, 'node_modules', name));
   }
-  return project;
 }

@@ -19,3 +19,8 @@ export const RELEASE_NAMES = Object.keys(RELEASES) as ReleaseName[];
 export function recordPath(name: ReleaseName, ...file: readonly string[]): string {
   return join(import.meta.dirname, name, ...file);
 }
+
+/** Returns a release and all later ones, for a record that earlier releases do not have. */
+export function releasesSince(first: ReleaseName): ReleaseName[] {
+  return RELEASE_NAMES.slice(RELEASE_NAMES.indexOf(first));
+}

@@ -1,9 +1,7 @@
 /** Data directories, backups and exports that earlier releases wrote open whole. */
 
-import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import { NO_LOG } from '../../include/log.ts';
@@ -18,7 +16,8 @@ import { nextTick } from '../cluster/processes.ts';
 import { runCommand } from '../commands/fake-terminal.ts';
 import { startOneNode } from '../commands/one-node.ts';
 import { type Contents, READER_LOGIN, ROOT_LOGIN, readContents, toJson } from './contents.ts';
-import { RELEASE_NAMES, type ReleaseName, recordPath } from './releases.ts';
+import { unpackRecord } from './recorded-files.ts';
+import { RELEASE_NAMES, type ReleaseName, releasesSince } from './releases.ts';
 
 /** A copy of a release's files, and what that release read from them. */
 type Copy = {
@@ -31,13 +30,7 @@ type Copy = {
 };
 
 function copyFiles(t: Test, release: ReleaseName): Copy {
-  const home = mkdtempSync(join(tmpdir(), 'kvorum-released-'));
-  t.teardown(() => rmSync(home, { recursive: true, force: true }));
-  for (const name of globSync('**/*.gz', { cwd: recordPath(release, 'files') })) {
-    const path = join(home, name.slice(0, -'.gz'.length));
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, gunzipSync(readFileSync(recordPath(release, 'files', name))));
-  }
+  const home = unpackRecord(t, release, 'files');
   return { release, home, ...JSON.parse(readFileSync(join(home, 'contents.json'), 'utf8')) };
 }
 
@@ -97,9 +90,9 @@ async function checkDirectory(
   });
 }
 
-async function restore(t: Test, { home }: Copy, file: string): Promise<string> {
+async function restore(t: Test, { home }: Copy, file: string, kind = 'snapshot'): Promise<string> {
   const flags = ['--id=0', `--conf=${join(home, 'nodes.conf')}`, `--data-dir=${join(home, 'new')}`];
-  const outcome = await runCommand(['snapshot', 'restore', join(home, file), ...flags]);
+  const outcome = await runCommand([kind, 'restore', join(home, file), ...flags]);
   t.equal(outcome.exitCode, 0, outcome.err);
   return 'new';
 }
@@ -130,13 +123,26 @@ for (const release of RELEASE_NAMES) {
   });
 }
 
-t.test("a backup of 0.2 in etcd's format is restored, with all that etcd stores", async (t) => {
-  const copy = copyFiles(t, '0.2');
-  await withNode(copy, await restore(t, copy, 'backup-etcd'), async (client) => {
-    const contents = await readContents(client, '0.2');
-    for (const part of ['revision', 'keys', 'history', 'leases']) {
-      t.strictSame(contents[part], copy.saved[part], part);
-    }
-    t.strictSame((await client.users()).names, [READER_LOGIN.user, ROOT_LOGIN.user]);
+for (const release of releasesSince('0.2')) {
+  t.test(
+    `a backup of ${release} in etcd's format is restored, with all that etcd stores`,
+    async (t) => {
+      const copy = copyFiles(t, release);
+      await withNode(copy, await restore(t, copy, 'backup-etcd'), async (client) => {
+        const contents = await readContents(client, release);
+        for (const part of ['revision', 'keys', 'history', 'leases']) {
+          t.strictSame(contents[part], copy.saved[part], part);
+        }
+        t.strictSame((await client.users()).names, [READER_LOGIN.user, ROOT_LOGIN.user]);
+      });
+    },
+  );
+}
+
+for (const release of releasesSince('0.3')) {
+  t.test(`a continuous backup of ${release} is verified and restored`, async (t) => {
+    const copy = copyFiles(t, release);
+    t.match(await runCommand(['backup', 'verify', join(copy.home, 'target')]), { exitCode: 0 });
+    await checkDirectory(t, copy, await restore(t, copy, 'target', 'backup'), copy.saved);
   });
-});
+}

@@ -30,7 +30,13 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'ui/raft/live-raft',
     'examples/voting',
   ],
-  docs: ['cluster/operations', 'conformance/tutorials', 'examples/*', 'reference-pages'],
+  docs: [
+    'cluster/operations',
+    'conformance/tutorials',
+    'examples/*',
+    'reference-pages',
+    'released/programs',
+  ],
   etcd: [
     'conformance/*',
     'differential/**/*',

@@ -2,15 +2,13 @@
 
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { join, relative } from 'node:path';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { type ProcessCluster, runCommand, startCluster } from '../cluster/processes.ts';
 import { exportedNames } from '../released/exported-names.ts';
-import { RELEASE_NAMES } from '../released/releases.ts';
-import { needsHistory, type Unpacked, unpackRelease } from './releases.ts';
-
-const ROOT = resolve(import.meta.dirname, '../..');
+import { RELEASE_NAMES, type ReleaseName, releasesSince } from '../released/releases.ts';
+import { needsHistory, ROOT, type Unpacked, unpackRelease } from './releases.ts';
 
 /** Objects that only kvorum creates. They gain members, so a program's own copy is not checked. */
 const HANDLES = ['Client', 'EmbeddedNode', 'Raft'];
@@ -47,7 +45,12 @@ async function useLibrary(t: Test, { library }: Unpacked, follower: string): Pro
   await t.rejects(client.revokeLease(1n), { code: old.ErrorCode.LeaseNotFound });
 }
 
-async function useCommands(t: Test, { program }: Unpacked, cluster: ProcessCluster): Promise<void> {
+async function useCommands(
+  t: Test,
+  { program }: Unpacked,
+  cluster: ProcessCluster,
+  release: ReleaseName,
+): Promise<void> {
   const how = { cwd: cluster.directory, program };
   const old = (line: string, input = '') =>
     runCommand(['--endpoints', cluster.endpoints[0]!, ...line.split(' ')], { ...how, input });
@@ -63,6 +66,10 @@ async function useCommands(t: Test, { program }: Unpacked, cluster: ProcessClust
     cwd: how.cwd,
   });
   const { code, errorOutput } = await old('snapshot status new.backup');
+  if (releasesSince('0.3').includes(release)) {
+    t.equal(code, 0, `it reads today's backup: ${errorOutput}`);
+    return;
+  }
   t.not(code, 0);
   t.match(errorOutput, /it has format 2, this kvorum knows 1/, "it names a newer backup's format");
 }
@@ -180,7 +187,7 @@ for (const release of RELEASE_NAMES) {
     await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);
     const follower = cluster.endpoints[((await cluster.leader()).nodeId + 1) % 3]!;
     await t.test('its library works through a follower', (t) => useLibrary(t, unpacked, follower));
-    await t.test('its command line works', (t) => useCommands(t, unpacked, cluster));
+    await t.test('its command line works', (t) => useCommands(t, unpacked, cluster, release));
     await t.test('code written for its types compiles', (t) => checkTypes(t, unpacked));
   });
 }

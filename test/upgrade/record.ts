@@ -6,8 +6,8 @@
  * Run it once for each release. Everything recorded is produced by that release's own code.
  */
 
-import { execFile } from 'node:child_process';
-import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { execFile, execFileSync } from 'node:child_process';
+import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
@@ -21,9 +21,9 @@ import {
   ROOT_LOGIN,
   readContents,
 } from '../released/contents.ts';
-import { RELEASE_NAMES, recordPath } from '../released/releases.ts';
+import { RELEASE_NAMES, RELEASES, recordPath, releasesSince } from '../released/releases.ts';
 import { runningSurface } from '../released/running-surface.ts';
-import { unpackRelease } from './releases.ts';
+import { ROOT, unpackRelease } from './releases.ts';
 
 /** Long enough that no recorded lease expires during a test. */
 const LEASE_SECONDS = 1_000_000;
@@ -31,6 +31,7 @@ const LEASE_SECONDS = 1_000_000;
 const release = RELEASE_NAMES.find((name) => name === process.argv[2]);
 if (release === undefined) throw new Error(`give one of ${RELEASE_NAMES.join(', ')}`);
 const hasAuth = release !== '0.1';
+const hasBackups = releasesSince('0.3').includes(release);
 const { directory, program, library } = await unpackRelease(release);
 const { connect }: typeof import('../../src/kvorum.ts') = await import(library);
 
@@ -45,11 +46,11 @@ function save(name: string, content: string | Buffer): void {
 }
 
 /** Data files are mostly zeros. */
-function saveCompressed(cwd: string, pattern: string): void {
+function saveCompressed(folder: string, cwd: string, pattern: string): void {
   for (const name of globSync(pattern, { cwd })) {
     const path = join(cwd, name);
     const isKept = statSync(path).isFile() && !name.endsWith('events');
-    if (isKept) save(join('files', `${name}.gz`), gzipSync(readFileSync(path), { level: 9 }));
+    if (isKept) save(join(folder, `${name}.gz`), gzipSync(readFileSync(path), { level: 9 }));
   }
 }
 
@@ -96,12 +97,14 @@ t.test('the surface', async (t) => {
 t.test('data directories, backups and an export', async (t) => {
   const cluster = await createCluster(t, { size: 1 });
   const { directory: cwd, endpoints } = cluster;
-  await cluster.start(0, [], {}, program);
+  await cluster.start(0, hasBackups ? ['--backup-target', join(cwd, 'live')] : [], {}, program);
   const login = hasAuth ? ROOT_LOGIN : {};
   const flags = ['--endpoints', endpoints.join()];
   if (hasAuth) flags.push('--user', `${ROOT_LOGIN.user}:${ROOT_LOGIN.password}`);
   const client = connect({ endpoints, ...login });
   t.teardown(() => client.close());
+  // The first snapshot is of the empty store, so a restore replays every kind of change.
+  if (hasBackups) await run(['--endpoints', endpoints.join(), 'backup', 'wait'], cwd);
   await writeKeys(client);
   if (hasAuth) await writeNewerParts(client);
 
@@ -110,12 +113,24 @@ t.test('data directories, backups and an export', async (t) => {
   await run(['snapshot', 'restore', 'backup', '--id', '0', '--data-dir', 'restored'], cwd);
   writeFileSync(join(cwd, 'export'), await run([...flags, 'export'], cwd));
   const saved = await readContents(client, release);
+  if (hasBackups) {
+    await run([...flags, 'backup', 'wait'], cwd);
+    cpSync(join(cwd, 'live'), join(cwd, 'target'), { recursive: true });
+  }
 
   // The node is killed before it flushes its store, so this write is only in the WAL.
   await client.put('only in the WAL', 'last');
   const crashed = await readContents(client, release);
   await cluster.kill(0);
 
-  saveCompressed(cwd, '{nodes.conf,backup*,export,node-0/**/*,restored/**/*}');
+  saveCompressed('files', cwd, '{nodes.conf,backup*,export,{node-0,restored,target}/**/*}');
   save('files/contents.json.gz', gzipSync(JSON.stringify({ saved, crashed })));
+});
+
+t.test('sample programs', async () => {
+  const input = execFileSync('git', ['archive', RELEASES[release].commit, 'examples'], {
+    cwd: ROOT,
+  });
+  execFileSync('tar', ['-x', '-C', directory], { input });
+  saveCompressed('programs', join(directory, 'examples'), '**/*.{js,json,html,css}');
 });

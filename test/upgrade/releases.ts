@@ -8,7 +8,8 @@ import { RELEASES, type ReleaseName } from '../released/releases.ts';
 import { needsAll, type SkipOptions } from '../requirements.ts';
 import { bundleProgram } from '../runner/bundle.ts';
 
-const ROOT = resolve(import.meta.dirname, '../..');
+/** The root of the repository. */
+export const ROOT = resolve(import.meta.dirname, '../..');
 
 /** Only 0.1 loads this package, and uses it only on a terminal. */
 const UNUSED_PACKAGE = 'pino-pretty';

@@ -21,7 +21,7 @@ const CA_FILE = 'certs/ca.crt';
 
 t.setTimeout(900_000);
 
-/** 0.2 is upgraded with mutual TLS and authentication, which 0.1 does not have. */
+/** Releases are upgraded with mutual TLS and authentication, which 0.1 does not have. */
 async function secure(cluster: ProcessCluster, program: string) {
   for (const line of ['init', 'issue', 'issue --client admin']) {
     await runCommand(['cert', ...line.split(' ')], { cwd: cluster.directory, program });
