@@ -10,7 +10,7 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { SnapshotChanges } from '../../../include/kvstore.ts';
+import type { SnapshotChanges, StoreLocation } from '../../../include/kvstore.ts';
 import {
   type ClusterConfig,
   type Configuration,
@@ -19,15 +19,15 @@ import {
   NodeFault,
   type NodeId,
 } from '../../../include/node.ts';
-import { createSystemClock } from '../../base/clock.ts';
-import { createRandom, generateSeed } from '../../base/random.ts';
+import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { createRandom, generateSeed, type Random } from '../../base/random.ts';
 import { createLmdbLocation } from '../../kvstore/lmdb/store-directory.ts';
 import {
   type FillStore,
   type RestoredStore,
   restoreStore,
 } from '../../kvstore/snapshots/restore.ts';
-import { createSystemDisk } from '../disk/disk.ts';
+import { createSystemDisk, type Disk } from '../disk/disk.ts';
 import { generateIncarnation, generateReplacement } from '../incarnation/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';
 import {
@@ -70,6 +70,27 @@ export type RestoreOptions = {
   readonly timeline?: string;
 } & Pick<SnapshotChanges, 'bumpRevision' | 'marksCompacted'>;
 
+/** The machine resources that a restore uses. A simulator replaces them. */
+export type RestoreMachine = {
+  readonly random: Random;
+  readonly openDirectory: typeof openDataDirectory;
+  readonly disk: Disk;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly createLocation: (path: string) => StoreLocation;
+  readonly rewriteIdentity: typeof rewriteIdentity;
+};
+
+function createRestoreMachine(): RestoreMachine {
+  return {
+    random: createRandom(generateSeed()),
+    openDirectory: openDataDirectory,
+    disk: createSystemDisk(),
+    clock: createSystemClock(),
+    createLocation: createLmdbLocation,
+    rewriteIdentity,
+  };
+}
+
 /**
  * Returns the id of a restored cluster. It is the same for all members that restore with the same
  * inputs, and differs from that of any other cluster.
@@ -102,15 +123,13 @@ export async function adoptRestoredCluster(
   nodeId: NodeId,
   bornId: bigint,
   clusterId: bigint,
+  machine: RestoreMachine = createRestoreMachine(),
 ): Promise<void> {
-  const directory = await openDataDirectory({ path, nodeId, clusterId: bornId });
+  const directory = await machine.openDirectory({ path, nodeId, clusterId: bornId });
   try {
     // The log's segments carry the cluster id, so the log must start again.
-    directory.setAside(
-      generateReplacement(createRandom(generateSeed())),
-      createSystemClock().wallMs(),
-    );
-    rewriteIdentity(directory, { nodeId, clusterId, bornId });
+    directory.setAside(generateReplacement(machine.random), machine.clock.wallMs());
+    machine.rewriteIdentity(directory, { nodeId, clusterId, bornId });
   } finally {
     await directory.close();
   }
@@ -128,7 +147,7 @@ export async function restoreDirectory(options: RestoreOptions): Promise<Restore
   const draft = exists ? join(path, DRAFT_NAME) : `${path}${DRAFT_NAME}`;
   try {
     fs.rmSync(draft, { recursive: true, force: true });
-    const restored = await fill(options.createLayout?.(draft) ?? draft, options);
+    const restored = await fillDirectory(options.createLayout?.(draft) ?? draft, options);
     if (exists) moveContent(draft, path);
     else fs.renameSync(draft, path);
     syncDirectory(exists ? path : dirname(path));
@@ -159,19 +178,23 @@ function moveContent(draft: string, path: string): void {
 }
 
 /** Creates the store, the WAL and the identity in the temporary directory. */
-async function fill(path: string, options: RestoreOptions): Promise<RestoredStore> {
+export async function fillDirectory(
+  path: string,
+  options: RestoreOptions,
+  machine: RestoreMachine = createRestoreMachine(),
+): Promise<RestoredStore> {
   const { clusterId, nodeId, bornId } = options;
-  const directory = await openDataDirectory({ path, clusterId, nodeId, bornId });
+  const directory = await machine.openDirectory({ path, clusterId, nodeId, bornId });
   try {
-    const restored = await restoreStore(createLmdbLocation(path), options.fill, options);
-    await beginLog(directory, options, restored);
+    const restored = await restoreStore(machine.createLocation(path), options.fill, options);
+    await beginLog(directory, options, restored, machine);
     if (options.origin !== undefined) {
       fs.writeFileSync(join(path, ORIGIN_NAME), options.origin, { mode: 0o600, flush: true });
     }
     if (options.timeline !== undefined) {
       fs.writeFileSync(join(path, TIMELINE_NAME), options.timeline, { mode: 0o600, flush: true });
     }
-    const incarnation = generateIncarnation(createRandom(generateSeed()));
+    const incarnation = generateIncarnation(machine.random);
     directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: false });
     directory.confirm();
     return restored;
@@ -185,16 +208,17 @@ async function beginLog(
   { walPath: directory }: DataDirectory,
   { clusterId, nodeId }: RestoreOptions,
   { applied }: RestoredStore,
+  { disk, random }: RestoreMachine,
 ): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const { wal } = openWal({
       clusterId,
       nodeId,
       directory,
-      disk: createSystemDisk(),
+      disk,
       mayCreate: true,
       initial: applied,
-      randomBelow: createRandom(generateSeed()).below,
+      randomBelow: random.below,
       onSynced: () => {},
       onFatal: reject,
     });

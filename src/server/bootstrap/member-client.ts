@@ -17,7 +17,7 @@ import type { TlsNodeSettings } from '../../../include/tls.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { parseMemberUrls } from '../../base/member-urls.ts';
 import { createRandom, generateSeed } from '../../base/random.ts';
-import { connect } from '../../client/connect.ts';
+import { type ClientEnvironment, connect } from '../../client/connect.ts';
 import { authRequests } from '../../client/operations/auth.ts';
 import { memberRequests } from '../../client/operations/members.ts';
 import {
@@ -44,6 +44,8 @@ export type MemberCredentials = {
   readonly tls?: TlsNodeSettings | undefined;
   /** Whether an endpoint's scheme decides if it is dialled with TLS. Default: `tls` decides. */
   readonly usesSchemes?: boolean;
+  /** Replaces the real clock, randomness and TCP. A simulator sets it. */
+  readonly environment?: ClientEnvironment;
 };
 
 /** The node that runs in this process. */
@@ -112,9 +114,9 @@ export function connectToOwnNode(own: OwnNode): MembershipClient {
 function connectWith(
   credentials: Credentials | undefined,
   names: readonly string[],
-  { tls, openOwn, usesSchemes = false }: Partial<OwnNode>,
+  { tls, openOwn, usesSchemes = false, environment }: Partial<OwnNode>,
 ): MembershipClient {
-  const clock = createSystemClock();
+  const clock = environment?.clock ?? createSystemClock();
   const endpoints = names.map(parseEndpoint);
   const urls = usesSchemes ? parseMemberUrls(names) : [];
   const isSecureAt = (address: string, port: number): boolean | undefined =>
@@ -123,6 +125,7 @@ function connectWith(
     tls,
     openOwn,
     isSecureAt,
+    ...(environment && { openStream: environment.openStream }),
     clock,
     log: NO_LOG,
   });
@@ -132,7 +135,7 @@ function connectWith(
     dialTimeoutMs: DIAL_TIMEOUT_MS,
     hasSessions: false,
     clock,
-    random: createRandom(generateSeed()),
+    random: environment?.random ?? createRandom(generateSeed()),
     openStream: dialer.open,
     memberRole: dialer.memberRole,
     isLocal: openOwn !== undefined,
