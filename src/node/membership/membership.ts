@@ -40,7 +40,13 @@ import type { Transport } from '../peers/transport.ts';
 import * as core from '../raft/raft.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
 import type { LeaderTransfers } from './leader-transfers.ts';
-import { type Health, nextStep, type Plan, planChange, promotionBlockers } from './plan-change.ts';
+import { type Health, nextStep, offlineJoiners, type Plan, planChange } from './plan-change.ts';
+
+/**
+ * Milliseconds for which an offline new member delays the promotion of others. Members that are
+ * started together are promoted in one step, so one voter becomes three without ever being two.
+ */
+const JOINER_WAIT_MS = 5_000;
 
 /** What a Membership needs from its member. */
 export type MembershipOptions = {
@@ -83,8 +89,8 @@ export class Membership {
   #waiting: WaitingChange[] = [];
   /** The learners in the last applied configuration. */
   #learners: readonly NodeId[];
-  /** The members that were last logged as blocking a promotion, comma-separated. */
-  #loggedBlockers = '';
+  /** On the leader, since when each joining learner has been offline. */
+  #offlineSinceMs: ReadonlyMap<NodeId, number> = new Map();
 
   constructor(options: MembershipOptions) {
     this.#options = options;
@@ -178,23 +184,27 @@ export class Membership {
     for (const { responder, id } of this.#take(({ deadlineMs }) => deadlineMs <= nowMs)) {
       responder.reject(id, ErrorCode.TimedOut, undefined);
     }
-    const { raft, transfers } = this.#options;
+    const { raft, transfers, log } = this.#options;
+    if (raft.role !== Role.Leader && this.#offlineSinceMs.size > 0)
+      this.#offlineSinceMs = new Map();
     if (raft.role !== Role.Leader || !this.#isSettled) return;
     const health = this.#health();
-    const target = nextStep(this.#current, health);
-    if (target === undefined) return this.#logBlockers(promotionBlockers(this.#current, health));
+    const absent = this.#trackAbsent(offlineJoiners(this.#current, health), nowMs);
+    const target = nextStep(this.#current, health, absent);
+    if (target === undefined) return;
     const successor = this.#successorIn(target);
-    if (successor === undefined) core.changeConfiguration(raft, target);
-    else transfers.begin(NO_RESPONDER, 0, successor);
+    if (successor !== undefined) return transfers.begin(NO_RESPONDER, 0, successor);
+    const isBegun = core.changeConfiguration(raft, target) === ChangeResult.Accepted;
+    if (!isBegun || absent.length === 0) return;
+    const remedy = 'start them or remove them; until then, running members that are replaced stay';
+    log.warn('promotion skips offline members', { offline: absent, remedy });
   }
 
-  /** Explains once why a member that has caught up is not promoted. */
-  #logBlockers(offline: readonly NodeId[]): void {
-    if (offline.join() === this.#loggedBlockers) return;
-    this.#loggedBlockers = offline.join();
-    if (offline.length === 0) return;
-    const remedy = 'new voters are promoted together: start these members or remove them';
-    this.#options.log.warn('promotion waits for offline members', { offline, remedy });
+  /** Records which joining learners are offline, and returns those not worth waiting for. */
+  #trackAbsent(offline: readonly NodeId[], nowMs: number): NodeId[] {
+    const since = new Map(offline.map((id) => [id, this.#offlineSinceMs.get(id) ?? nowMs]));
+    this.#offlineSinceMs = since;
+    return offline.filter((id) => nowMs - since.get(id)! >= JOINER_WAIT_MS);
   }
 
   /** Fails the waiting requests with Stopped. */

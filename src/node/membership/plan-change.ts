@@ -5,6 +5,9 @@
  * marked Gone. `nextStep` promotes and removes them together once the learners have caught up (Raft
  * thesis 4.2.1). Removing the last of those learners clears the marks.
  *
+ * A learner that stays offline does not hold up the others. The configuration does not record which
+ * voter it replaces, so marked voters that are running stay until no learner is left waiting.
+ *
  * A change of voters is unsafe if it lowers fault tolerance while one of the resulting voters is
  * already down. `force` overrides that check. It cannot override the need for a healthy majority of
  * the resulting voters: without one, neither the change nor anything else would commit, and a
@@ -94,35 +97,42 @@ export function planChange(
 
 /**
  * Returns the configuration that the leader should propose by itself. Once all joining learners
- * have caught up, it promotes them and removes the voters marked Gone.
+ * that are not absent have caught up, it promotes them and removes the voters that they replace.
  *
  * @param configuration the current one, which must not be joint
+ * @param absent the joining learners that have been offline for too long to wait for
  * @returns undefined when there is nothing to do now
  */
 export function nextStep(
   configuration: Configuration & { readonly roster: Roster },
   health: Health,
+  absent: readonly NodeId[] = [],
 ): Configuration | undefined {
   const draft = draftOf(configuration);
-  const joining = joiningOf(draft);
-  if (joining.length === 0 || !joining.every(health.isInSync)) return undefined;
-  for (const id of joining) promote(draft, id);
-  for (const { id, goal } of configuration.roster.members) {
-    if (goal === MemberGoal.Removed) remove(draft, id);
-  }
+  const present = joiningOf(draft).filter((id) => !absent.includes(id));
+  if (present.length === 0 || !present.every(health.isInSync)) return undefined;
+  for (const id of present) promote(draft, id);
+  const marked = configuration.roster.members.flatMap(({ id, goal }) =>
+    goal === MemberGoal.Removed ? [id] : [],
+  );
+  // While a replacement may be missing, each new voter takes the place of at most one dead one.
+  const replaced =
+    joiningOf(draft).length === 0
+      ? marked
+      : marked.filter((id) => !health.isHealthy(id)).slice(0, present.length);
+  for (const id of replaced) remove(draft, id);
   const target = finish(draft);
   if (target.voters.length === 0) return undefined;
   return checkQuorumRisk(configuration, target, false, health) === undefined ? target : undefined;
 }
 
-/** Returns the joining learners that are offline while another one is ready to be promoted. */
-export function promotionBlockers(
+/** Returns the joining learners that are offline. */
+export function offlineJoiners(
   configuration: Configuration & { readonly roster: Roster },
-  { isHealthy, isInSync }: Health,
+  { isHealthy }: Health,
 ): NodeId[] {
-  if (configuration.learners.length < 2) return [];
-  const joining = joiningOf(draftOf(configuration));
-  return joining.some(isInSync) ? joining.filter((id) => !isHealthy(id)) : [];
+  if (configuration.learners.length === 0) return [];
+  return joiningOf(draftOf(configuration)).filter((id) => !isHealthy(id));
 }
 
 function draftOf({ voters, learners, roster }: Configuration & { roster: Roster }): Draft {

@@ -297,10 +297,10 @@ t.test('a client that knows only the leader survives its removal or shutdown', a
   await client.put('after the stop', '1');
 });
 
-t.test('the leader logs that a member that never started blocks a promotion', async (t) => {
+t.test('a member that never started does not block a later promotion', async (t) => {
   const blockers = Promise.withResolvers<unknown>();
   const warn: Log['warn'] = (event, fields) => {
-    if (event === 'promotion waits for offline members') blockers.resolve(fields?.offline);
+    if (event === 'promotion skips offline members') blockers.resolve(fields?.offline);
   };
   const cluster = await GrowingCluster.start(t, { log: { ...NO_LOG, warn } });
   const client = cluster.client();
@@ -311,6 +311,7 @@ t.test('the leader logs that a member that never started blocks a promotion', as
   const [absent = 0] = added;
   await cluster.add(client);
   t.strictSame(await blockers.promise, [absent]);
-  await client.removeMember(absent);
-  await cluster.until(client, ({ members }) => members.every(({ isLearner }) => !isLearner));
+  await cluster.until(client, ({ members }) =>
+    members.every(({ id, isLearner }) => isLearner === (id === absent)),
+  );
 });

@@ -105,6 +105,30 @@ t.test('several joining learners are promoted together', async (t) => {
   t.match(nextStep(cluster, WELL), { voters: [0, 1, 2], learners: [] });
 });
 
+t.test('an absent learner does not hold up the others', async (t) => {
+  const cluster = clusterOf(3, [MemberGoal.Voter, MemberGoal.Voter, MemberGoal.Voter]);
+  const next = nextStep(cluster, down(3), [3]);
+  t.match(next, { voters: [0, 1, 2, 4, 5], learners: [3] });
+  t.equal(nextStep(next as Known, down(3), [3]), undefined);
+  t.match(nextStep(next as Known, WELL), { voters: [0, 1, 2, 3, 4, 5] }, 'it is promoted later');
+  t.equal(nextStep(cluster, down(3, 4), [3]), undefined, 'the others still go together');
+});
+
+t.test('a running voter stays while its replacement may be the absent one', async (t) => {
+  const replacing = planned(clusterOf(3), [add(1), remove(1)]).target as Known;
+  const next = nextStep(planned(replacing, [add(2)]).target as Known, down(3), [3]);
+  t.strictSame(next?.voters, [0, 1, 2, 4]);
+  t.strictSame(nextStep(next as Known, WELL)?.voters, [0, 2, 3, 4]);
+});
+
+t.test('despite an absent learner, each new voter replaces one dead voter', async (t) => {
+  const steps = [add(1), add(2), remove(1), remove(2)];
+  const { target } = planned(clusterOf(5), steps, down(1, 2));
+  const next = nextStep(target as Known, down(1, 2, 5), [5]);
+  t.strictSame(next?.voters, [0, 2, 3, 4, 6]);
+  t.strictSame(nextStep(next as Known, down(2))?.voters, [0, 3, 4, 5, 6]);
+});
+
 t.test('a replaced voter is removed when its replacement has caught up', async (t) => {
   const { target } = planned(clusterOf(3), [add(1), remove(1)]);
   t.match(target, { voters: [0, 1, 2], learners: [3] });
