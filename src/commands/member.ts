@@ -10,6 +10,7 @@ import { type CommandContext, openInvocation } from './line/context.ts';
 import { rejectArguments } from './line/errors.ts';
 import { readPort } from './line/flag-values.ts';
 import { findNodeId, parseMemberId } from './line/member-ids.ts';
+import { withRepeatableFlags } from './line/repeatable-flags.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
 import { type Scale, scaleMembers } from './operations/scale.ts';
@@ -266,7 +267,7 @@ function changeCommand(context: CommandContext): ChangeModule {
     command: 'change',
     describe: 'make several membership changes at once, such as replacing a member',
     builder: (yargs) =>
-      yargs
+      withRepeatableFlags(yargs, MEMBER_CHANGE_FLAGS)
         .usage('$0 member change [flags]\n\nIDs are hexadecimal, as printed by `member list`.')
         .options(MEMBER_CHANGE_FLAGS)
         .example('$0 member change --add http://127.0.0.1:7004 --remove 2 --wait', ''),

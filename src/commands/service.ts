@@ -10,6 +10,7 @@ import { type CommandContext, type Invocation, openInvocation } from './line/con
 import { CommandError, ExitCode, rejectArguments } from './line/errors.ts';
 import { durationFlag, integerFlag, readPort } from './line/flag-values.ts';
 import { untilInterrupted, whileChildRuns, withInterruptCleanup } from './line/interrupts.ts';
+import { withRepeatableFlags } from './line/repeatable-flags.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
 import { printLine } from './printers/printer.ts';
@@ -137,7 +138,7 @@ function registerCommand(context: CommandContext): CommandModule<object, Registe
     command: 'register',
     describe: 'keep a service instance registered while it is healthy',
     builder: (yargs) =>
-      yargs
+      withRepeatableFlags(yargs, SERVICE_REGISTER_FLAGS)
         .usage(REGISTER_USAGE)
         .options(SERVICE_REGISTER_FLAGS)
         .example('$0 service register web --port 8080 --check-http /health', '')
@@ -241,7 +242,7 @@ function resolveCommand(context: CommandContext): FindModule {
     command: 'resolve',
     describe: 'print the addresses of the instances of a service',
     builder: (yargs) =>
-      yargs
+      withRepeatableFlags(yargs, SERVICE_FIND_FLAGS)
         .usage('$0 service resolve [flags] <name>')
         .options(SERVICE_FIND_FLAGS)
         .example('$0 service resolve web', ''),
@@ -268,7 +269,7 @@ function watchCommand(context: CommandContext): FindModule {
     command: 'watch',
     describe: 'print the addresses of a service whenever they change',
     builder: (yargs) =>
-      yargs
+      withRepeatableFlags(yargs, SERVICE_FIND_FLAGS)
         .usage(WATCH_USAGE)
         .options(SERVICE_FIND_FLAGS)
         .example('$0 service watch web', '')

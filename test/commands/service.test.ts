@@ -108,6 +108,7 @@ t.test('service', async (t) => {
     t.match(await run('service resolve api --tag v2 -w json'), {
       out: '{"address":"10.0.0.1:80","metadata":{"tags":["v2"]}}\n',
     });
+    t.match(await run('service resolve api --tag v3 --tag v2'), { exitCode: 1 }, 'both tags count');
     t.match(await run('service list -w table'), { exitCode: 4 });
     t.match(await run('service register api --port 80 --interval 0s'), {
       err: 'Error: --interval 0s: expected 10ms to 24h\n',
