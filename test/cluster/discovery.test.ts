@@ -86,6 +86,16 @@ t.test('start-up fails if SRV records are missing or omit this node', async (t) 
   );
 });
 
+t.test('start-up fails if two SRV records lead to this node', async (t) => {
+  const { ports, refused } = await createNodes(t, 1);
+  const records = ['localhost', '127.1'].map((host) => ({ host, port: ports[0]! }));
+  const dns = await startDns(t, '_kvorum._tcp.example.test', records);
+  t.match(
+    await refused(0, '--discovery-srv', 'example.test', '--discovery-dns', dns),
+    /127.1:\d+ and localhost:\d+ lead to this node/,
+  );
+});
+
 /** Three members are collected at a URL; a fourth, a double and a wrong token are refused. */
 async function collect(t: Test, url: string, putSize: () => Promise<unknown>): Promise<void> {
   const { endpoints, start, refused } = await createNodes(t, 4);

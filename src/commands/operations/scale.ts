@@ -42,17 +42,21 @@ export function planScale(
  * @throws CommandError (as rejection)
  */
 export async function checkVoters(
-  client: { readonly status: (options: { endpoint: string }) => Promise<unknown> },
-  members: readonly Pick<Member, 'address' | 'port' | 'isLearner'>[],
+  client: {
+    readonly status: (options: { endpoint: string }) => Promise<{ readonly nodeId: number }>;
+  },
+  members: readonly Pick<Member, 'id' | 'address' | 'port' | 'isLearner'>[],
   { name, count }: Scale,
 ): Promise<void> {
   const probes = members
     .filter(({ address, isLearner }) => !isLearner && (ordinalIn(name, address) ?? 0) < count)
-    .map(async ({ address, port }) => {
+    .map(async ({ id, address, port }) => {
       const endpoint = formatEndpoint(address, port);
       try {
-        await client.status({ endpoint });
-        return [];
+        // A stale DNS record may lead to another member.
+        const { nodeId } = await client.status({ endpoint });
+        if (nodeId === id) return [];
+        return [`the voter at ${endpoint} does not respond (member ${nodeId} responds instead)`];
       } catch (cause) {
         if (!(cause instanceof KvorumError)) throw cause;
         return [`the voter at ${endpoint} does not respond (${cause.message})`];

@@ -4,27 +4,17 @@
  */
 
 import { type BackupConfig, BackupError, FIRST_START_BUMP } from '../../../include/backup.ts';
-import { NO_LOG } from '../../../include/log.ts';
-import { NO_NODE, type NodeConfig } from '../../../include/node.ts';
-import { ConnectionRole, ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import type { NodeConfig } from '../../../include/node.ts';
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import type { Reader } from '../../backup/format/stored-file.ts';
 import { chooseTimeline, planRestore, type RestorePlan } from '../../backup/restore/plan.ts';
 import { checkTarget, openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
-import { createSystemClock } from '../../base/clock.ts';
-import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import { openMemberTransport } from '../../client/routing/member-transport.ts';
+import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
-import { dial } from '../../rpc/connections/dial.ts';
-import { clientSideLimits } from '../../rpc/connections/limits.ts';
-import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import type { MemberIdentity } from '../bootstrap/join.ts';
 import type { StartObserver } from '../start-observer.ts';
-import { ownEndpoint } from '../urls.ts';
-
-/** Long, because a member that takes its busy peers for stopped restores as another cluster. */
-const PROBE_TIMEOUT_MS = 15_000;
+import { countRunning, createProbe, findOtherCluster } from './probe-peers.ts';
 
 /** Checks the keys and credentials without contacting the target. @throws ServerError */
 export async function checkBackupConfig(backup: BackupConfig): Promise<void> {
@@ -62,13 +52,16 @@ export async function restoreAtFirstStart(
     const plan = await planLatest(target);
     if (plan === undefined) return identity;
     const peers = cluster.nodes.filter(({ id }) => id !== nodeId);
+    const probe = createProbe(config);
     if (plan instanceof BackupError) {
-      const running = await probePeers(peers, 0n, config);
-      if (running.length > cluster.nodes.length / 2) return identity;
+      if ((await countRunning(peers, probe)) > cluster.nodes.length / 2) return identity;
       throw plan;
     }
     const clusterId = clusterIdOf(plan, member);
-    if ((await probePeers(peers, clusterId, config)).includes('other')) {
+    const ids = { listed: cluster.clusterId, restored: clusterId };
+    const other = await findOtherCluster(peers, ids, probe);
+    if (typeof other === 'object') throw unidentifiedError(other);
+    if (other === 'own') {
       observer.onNotice?.('Not restoring the backup: the cluster is running; joining it\n');
       return identity;
     }
@@ -83,6 +76,12 @@ export async function restoreAtFirstStart(
   } finally {
     target.close();
   }
+}
+
+function unidentifiedError({ id, address, port }: NodeConfig): BackupError {
+  const what = `${formatEndpoint(address, port)} leads to a running node that is not node ${id}`;
+  const remedy = 'correct the address, or start without this flag if the node is of this cluster';
+  return new BackupError(`${what}: ${remedy}`);
 }
 
 /** Returns undefined for an empty target, and the error for one that cannot be restored. */
@@ -110,52 +109,4 @@ async function openReader(
   if (identityFile === undefined) return { target, identities: [], onRead };
   const { readIdentities } = await import('../../backup/format/encryption.ts');
   return { target, identities: readIdentities(identityFile), onRead };
-}
-
-/**
- * Returns for each peer that runs whether it has this cluster id; 0n matches any. The handshake
- * needs no authentication, and a node does not reveal its id in it.
- */
-async function probePeers(peers: readonly NodeConfig[], clusterId: bigint, config: ServerConfig) {
-  const clock = createSystemClock();
-  const dialer = openMemberTransport(parseEndpoint(ownEndpoint(config)), {
-    tls: config.tls,
-    isSecureAt: (address, port) => {
-      const peer = peers.find((each) => each.address === address && each.port === port);
-      return peer?.peerUrls && /^(https|unixs):/.test(peer.peerUrls[0] ?? '');
-    },
-    clock,
-    log: NO_LOG,
-  });
-  const options = {
-    hello: {
-      version: PROTOCOL_VERSION,
-      role: ConnectionRole.Client,
-      clusterId,
-      nodeId: NO_NODE,
-      targetId: NO_NODE,
-    },
-    clock,
-    flushQueue: new FlushQueue(clock),
-    limits: clientSideLimits(),
-    timeoutMs: PROBE_TIMEOUT_MS,
-    openStream: dialer.open,
-  };
-  const probe = ({ address, port }: NodeConfig): Promise<'same' | 'other' | undefined> =>
-    new Promise((resolve) => {
-      dial(
-        { ...options, address, port },
-        {
-          onReady: (connection) => {
-            resolve('same');
-            connection.close();
-          },
-          onFailed: (_, { code }) =>
-            resolve(code === ErrorCode.ClusterMismatch ? 'other' : undefined),
-        },
-      );
-    });
-  const outcomes = await Promise.all(peers.map(probe));
-  dialer.close();
-  return outcomes.filter((outcome) => outcome !== undefined);
 }

@@ -55,11 +55,14 @@ async function findSelf(
   const named = samePort.find(({ address }) => address.toLowerCase() === own.address.toLowerCase());
   if (named !== undefined) return named;
   const addresses = await addressesOf(own.address);
+  const matches: NewMember[] = [];
   for (const member of samePort) {
     const others = await addressesOf(member.address);
-    if (others.some((address) => addresses.includes(address))) return member;
+    if (others.some((address) => addresses.includes(address))) matches.push(member);
   }
-  return undefined;
+  if (matches.length <= 1) return matches[0];
+  const what = `${matches.map(({ name }) => name).join(' and ')} lead to this node`;
+  throw discoveryError(`${what}: correct the DNS records, or advertise one of these names`);
 }
 
 async function addressesOf(host: string): Promise<string[]> {

@@ -29,15 +29,17 @@ t.test('members outside the set are left alone', async (t) => {
 
 t.test('each voter that stays must respond', async (t) => {
   const members = [0, 1, 2, 3].map((ordinal) => {
-    return { address: `kv-${ordinal}.peers`, port: 7001, isLearner: ordinal === 1 };
+    return { id: ordinal, address: `kv-${ordinal}.peers`, port: 7001, isLearner: ordinal === 1 };
   });
-  const check = (down: number): Promise<void> => {
-    const status = async ({ endpoint }: { endpoint: string }): Promise<void> => {
+  const check = (down: number, nodeIds = [0, 1, 2, 3]): Promise<void> => {
+    const status = async ({ endpoint }: { endpoint: string }) => {
       if (endpoint === `kv-${down}.peers:7001`) throw new KvorumError(ErrorCode.BadEndpoint);
+      return { nodeId: nodeIds[Number(endpoint['kv-'.length])]! };
     };
     return checkVoters({ status }, members, { name, port: 7001, count: 3 });
   };
   await t.rejects(check(0), /voter at kv-0.peers:7001 does not respond .*--no-hooks/);
+  await t.rejects(check(3, [0, 1, 0, 3]), /kv-2.peers:7001 does not .*member 0 responds instead/);
   await t.resolves(check(1), 'a learner may be down');
   await t.resolves(check(3), 'so may a voter that is to be removed');
 });
