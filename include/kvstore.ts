@@ -455,3 +455,7 @@ export type Store = {
   /** Flushes and closes. */
   readonly close: () => Promise<void>;
 };
+
+/** The advice for a store that cannot be opened. Its directory may be the last copy. */
+export const UNUSABLE_STORE_REMEDY: string =
+  'run kvorum diagnose, then move the data away and rejoin the cluster, or restore a backup';

@@ -10,7 +10,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { StoreError } from '../../../include/kvstore.ts';
+import { StoreError, UNUSABLE_STORE_REMEDY } from '../../../include/kvstore.ts';
 import { checkLmdbFile } from './check-file.ts';
 import { findCorruptPage } from './scrub.ts';
 
@@ -29,7 +29,7 @@ export function beginOpening(path: string): void {
     const fault = findCorruptPage(path);
     if (fault !== undefined) {
       const since = `the node crashed ${crashCount} times shortly after opening it`;
-      const remedy = 'restore a backup, or empty the data directory and add the member again';
+      const remedy = UNUSABLE_STORE_REMEDY;
       throw new StoreError(`the store ${path} is corrupt: ${fault}; ${since}; ${remedy}`, path);
     }
   }

@@ -4,7 +4,12 @@
  */
 
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb';
-import { BORROW_BUFFER_BYTES, StoreError, Table } from '../../../include/kvstore.ts';
+import {
+  BORROW_BUFFER_BYTES,
+  StoreError,
+  Table,
+  UNUSABLE_STORE_REMEDY,
+} from '../../../include/kvstore.ts';
 import { Arena } from '../map/arena.ts';
 import { copyFrom } from '../map/copy-from.ts';
 import { chooseMapBytes, mappableBytes } from './address-space.ts';
@@ -192,7 +197,7 @@ function checkNames(root: RootDatabase<Buffer, Buffer>, path: string): void {
     const name = key.toString('latin1', 0, key.length - 1);
     if (name === FORMAT_TREE || NAMES.has(name)) continue;
     void root.close();
-    const remedy = 'restore a backup, or empty the data directory and add the member again';
+    const remedy = UNUSABLE_STORE_REMEDY;
     const what = `it contains an unknown tree ${JSON.stringify(name)}`;
     throw new StoreError(`the store ${path} is corrupt: ${what}; ${remedy}`, path);
   }

@@ -15,6 +15,7 @@ import {
   StoreError,
   Table,
   TXN_COPIED_BYTES_MAX,
+  UNUSABLE_STORE_REMEDY,
   V2_HISTORY_BYTES_MAX,
   V2_HISTORY_EVENTS_MAX,
   WATCHES_BYTES_MAX,
@@ -293,7 +294,7 @@ export function decodeState(
 }
 
 function malformed(path: string, what: string): StoreError {
-  const remedy = 'restore a backup, or empty the data directory and add the member again';
+  const remedy = UNUSABLE_STORE_REMEDY;
   return new StoreError(
     `the state of the store ${path} has ${what} that cannot be decoded; ${remedy}`,
     path,
