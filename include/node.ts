@@ -9,6 +9,7 @@ import type { LogIndex, NodeId, Role, Term } from './raft.ts';
 export * from './audit.ts';
 export * from './raft.ts';
 export * from './raft-message.ts';
+export * from './standing.ts';
 
 /** One line of nodes.conf. */
 export type NodeConfig = {
@@ -252,6 +253,10 @@ export const FaultKind = {
   TermSpent: 'term-spent',
   /** Another process or thread uses the data directory. */
   DirectoryLocked: 'directory-locked',
+  /** The data directory was replaced, moved or unmounted under the running member. */
+  DirectoryReplaced: 'directory-replaced',
+  /** The data directory is empty or known to lack entries, so it was not forced. */
+  ForceRefused: 'force-refused',
 } as const;
 /** One of the values of FaultKind. */
 export type FaultKind = (typeof FaultKind)[keyof typeof FaultKind];

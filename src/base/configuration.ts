@@ -248,3 +248,8 @@ function isAscending(ids: readonly NodeId[]): boolean {
 export function isMember({ voters, outgoing, learners }: Configuration, nodeId: NodeId): boolean {
   return [voters, outgoing, learners].some((ids) => ids.includes(nodeId));
 }
+
+/** Returns true if there is no member other than this node. */
+export function isAlone({ voters, outgoing, learners }: Configuration, nodeId: NodeId): boolean {
+  return [...voters, ...outgoing, ...learners].every((id) => id === nodeId);
+}

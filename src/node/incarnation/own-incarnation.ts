@@ -1,15 +1,15 @@
 /** What a data directory stores about its own incarnation (include/incarnation.ts). */
 
-import type { DirectoryClaim, Incarnation } from '../../../include/node.ts';
+import type { Ancestor, Conflict, DirectoryClaim, Incarnation } from '../../../include/node.ts';
 import type { Random } from '../../base/random.ts';
 
 /** The content of a directory's `incarnation` file. */
 export type OwnIncarnation = DirectoryClaim & {
-  /** A release without incarnations created the directory. */
+  /** The directory has been used without incarnations: by an older release, or in a downgrade. */
   readonly isUpgraded: boolean;
 };
 
-/** The part of a data directory that keeps its incarnation. Writes are synchronous and durable. */
+/** The part of a data directory that keeps its standing. Writes are synchronous and durable. */
 export type IncarnationStorage = {
   /** Undefined until one is written, if the directory is new or an older release wrote it. */
   readonly incarnation: () => OwnIncarnation | undefined;
@@ -17,6 +17,16 @@ export type IncarnationStorage = {
   readonly saveIncarnation: (own: OwnIncarnation) => void;
   /** Sets whether the log or the store holds incarnations, which older releases cannot read. */
   readonly saveFormat: (holdsIncarnations: boolean) => void;
+  /** The conflict that keeps the member stopped, if any. */
+  readonly conflict: () => Conflict | undefined;
+  /** @throws NodeFault DirectoryUnusable */
+  readonly saveConflict: (conflict: Conflict | undefined) => void;
+  /** The histories from which the directory was forced, oldest first. */
+  readonly ancestors: () => readonly Ancestor[];
+  /** @throws NodeFault DirectoryUnusable */
+  readonly saveAncestors: (ancestors: readonly Ancestor[]) => void;
+  /** @throws NodeFault DirectoryReplaced if the path no longer leads to the opened directory */
+  readonly checkInPlace: () => void;
 };
 
 /** Returns a random incarnation, never NO_INCARNATION. */
@@ -27,4 +37,9 @@ export function generateIncarnation({ below }: Random): Incarnation {
 /** Returns the incarnation of a directory that replaces a lost or corrupt one. */
 export function generateReplacement(random: Random): OwnIncarnation {
   return { incarnation: generateIncarnation(random), isRejoining: true, isUpgraded: false };
+}
+
+/** Returns an incarnation or a history's number as it appears in files and messages. */
+export function formatIncarnation(incarnation: Incarnation): string {
+  return incarnation.toString(16).padStart(12, '0');
 }

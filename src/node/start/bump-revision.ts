@@ -11,8 +11,9 @@
  */
 
 import { FLUSH_BYTES } from '../../../include/kvstore.ts';
-import { type Configuration, EntryType, type NodeId } from '../../../include/node.ts';
+import { EntryType, type NodeId } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
+import { isAlone } from '../../base/configuration.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { configurationAsOf, createConfigurations } from '../raft/configurations.ts';
@@ -28,12 +29,8 @@ export function isBumped(id: NodeId, recovered: Recovered, store: Store, count: 
   const applied = store.applied();
   const unapplied = recovered.entries.filter(({ index }) => index > applied.index);
   const placed = createConfigurations(applied.index, applied.configuration, unapplied);
-  const wasAlone = placed.every(({ configuration }) => isAlone(id, configuration));
+  const wasAlone = placed.every(({ configuration }) => isAlone(configuration, id));
   return wasAlone && store.compactRevision() > count;
-}
-
-function isAlone(id: NodeId, { voters, outgoing, learners }: Configuration): boolean {
-  return [...voters, ...outgoing, ...learners].every((member) => member === id);
 }
 
 /**

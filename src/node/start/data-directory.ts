@@ -5,12 +5,13 @@
  *   identity   format version, cluster id and node id, as text; first written once WAL and store
  *              exist; a restored directory also has the cluster id derived from its member list
  *   incarnation  see incarnation-file.ts
+ *   conflict, ancestors  see standing-files.ts
  *   lock       see disk/directory-lock.ts
  *   promise    for how many milliseconds the member may have promised its leader not to elect
  *              another (read-lease-options.ts); absent if it makes no such promise
  *   wal/       the write-ahead log (docs/internals/storage.md#write-ahead-log)
  *   store/     the applied state
- *   set-aside-TIME/  a discarded WAL and store; kvorum never deletes them
+ *   set-aside-TIME/  a discarded WAL, with or without its store; kvorum never deletes them
  *   events     the server's recent log events (server/log/kept-events.ts)
  *
  * Invariant: an identity file or a store means that the member has run, so its WAL must exist,
@@ -28,6 +29,7 @@ import {
   PROMISE_MS_MAX,
 } from '../../../include/node.ts';
 import { type DirectoryLock, lockDirectory } from '../disk/directory-lock.ts';
+import { type DirectoryPin, pinDirectory } from '../disk/directory-pin.ts';
 import type { IncarnationStorage, OwnIncarnation } from '../incarnation/own-incarnation.ts';
 import {
   DIRECTORY_MODE,
@@ -42,6 +44,7 @@ import {
   readIncarnationFile,
   writeIncarnationFile,
 } from './incarnation-file.ts';
+import { openStandingFiles } from './standing-files.ts';
 
 /** The path of a data directory, and the identity of the member that opens it. */
 export type DataDirectoryOptions = {
@@ -78,6 +81,14 @@ export type DataDirectory = IncarnationStorage & {
    * @throws NodeFault DirectoryUnusable
    */
   readonly setAside: (replacement: OwnIncarnation, wallMs: number) => string;
+  /**
+   * Moves the WAL aside, which must not be open, and keeps the store. A new WAL may then be
+   * created.
+   *
+   * @returns where the WAL is now, or undefined if it had no files
+   * @throws NodeFault DirectoryUnusable
+   */
+  readonly setLogAside: (replacement: OwnIncarnation, wallMs: number) => string | undefined;
   /** Unlocks the directory. */
   readonly close: () => Promise<void>;
 };
@@ -100,13 +111,17 @@ const FORMAT_PATTERN = /^format (\d{1,9})$/m;
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const path = resolve(options.path);
+  let pin: DirectoryPin | undefined;
   let lock: DirectoryLock | undefined;
   try {
     makeDirectory(path);
+    pin = pinDirectory(path);
     const isOpenToOthers = !restrictToOwner(path);
     lock = await lockDirectory(path);
-    return { ...openLocked(path, options, lock), isOpenToOthers };
+    pin.check();
+    return { ...openLocked(path, options, lock, pin), isOpenToOthers };
   } catch (error) {
+    pin?.release();
     await lock?.release();
     if (error instanceof NodeFault) throw error;
     throw unusableFault(path, error);
@@ -117,6 +132,7 @@ function openLocked(
   path: string,
   options: DataDirectoryOptions,
   lock: DirectoryLock,
+  pin: DirectoryPin,
 ): Omit<DataDirectory, 'isOpenToOthers'> {
   const walPath = join(path, 'wal');
   const storePath = join(path, 'store');
@@ -125,38 +141,46 @@ function openLocked(
   let holdsIncarnations = written?.startsWith('format 3') ?? false;
   let file = readIncarnationFile(path);
   if (file?.moving !== undefined) moveAside(path, file.moving);
-  makeDirectory(walPath);
   let isUnlocked = false;
+  /** Changes the directory's files, unless this member no longer holds it. */
+  const change = (write: () => void): void => {
+    if (isUnlocked) return;
+    pin.check();
+    write();
+  };
+  const standing = openStandingFiles(path, change);
+  const promisedMs = readPromise(path);
+  makeDirectory(walPath);
+  let walPin = pinDirectory(walPath);
   const writeIdentity = (): void => {
     const text = identityText(known ?? options, holdsIncarnations);
-    if (text !== written) writeFileAtomically(path, IDENTITY_NAME, text);
+    if (text !== written) change(() => writeFileAtomically(path, IDENTITY_NAME, text));
     written = text;
   };
   const save = (own: OwnIncarnation, moving: string | undefined): void => {
-    if (!isUnlocked) writeIncarnationFile(path, { own, moving });
+    change(() => writeIncarnationFile(path, { own, moving }));
     file = { own, moving };
   };
   return {
+    ...standing,
     path,
     bornId: (known ?? options).bornId,
     walPath,
     storePath,
     isNew: file?.moving !== undefined || (known === undefined && !hasFiles(storePath)),
     holdsIncarnations,
-    promisedMs: readPromise(path),
-    savePromise: (promisedMs) => {
-      if (!isUnlocked) writePromise(path, promisedMs);
+    promisedMs,
+    savePromise: (ms) => {
+      if (ms > 0) change(() => writeFileAtomically(path, PROMISE_NAME, `${ms}\n`));
+      else tryTo(() => change(() => fs.rmSync(join(path, PROMISE_NAME), { force: true })));
     },
     incarnation: () => file?.own,
     saveIncarnation: (own) => save(own, file?.moving),
     saveFormat: (holds) => {
       holdsIncarnations = holds;
-      try {
-        if (!isUnlocked && written !== undefined) writeIdentity();
-      } catch {
-        // The next call tries again. Until then an older release refuses with a vaguer message.
-      }
+      if (written !== undefined) tryTo(writeIdentity);
     },
+    checkInPlace: () => change(walPin.check),
     confirm: () => {
       writeIdentity();
       if (file?.moving !== undefined) save(file.own, undefined);
@@ -167,11 +191,35 @@ function openLocked(
       moveAside(path, name);
       return join(path, name);
     },
+    setLogAside: (replacement, wallMs) => {
+      // The incarnation changes first, so a crash leaves a lost WAL, and the next start repeats this.
+      save(replacement, undefined);
+      if (!hasFiles(walPath)) return undefined;
+      const name = asideName(wallMs);
+      moveAside(path, name, ['wal']);
+      makeDirectory(walPath);
+      walPin.release();
+      walPin = pinDirectory(walPath);
+      return join(path, name);
+    },
     close: () => {
       isUnlocked = true;
+      for (const held of [pin, walPin]) held.release();
       return lock.release();
     },
   };
+}
+
+/**
+ * Makes a change whose failure is harmless: a promise that remains only delays the next start, and
+ * the next saveFormat writes the identity again.
+ */
+function tryTo(write: () => void): void {
+  try {
+    write();
+  } catch {
+    // See above.
+  }
 }
 
 /** Replaces the identity of a directory that the caller holds. @throws NodeFault */
@@ -255,20 +303,6 @@ function readPromise(path: string): number {
   if (!fs.existsSync(promisePath)) return 0;
   const text = fs.readFileSync(promisePath, 'utf8');
   return /^\d{1,6}\n$/.test(text) ? Number(text) : PROMISE_MS_MAX;
-}
-
-function writePromise(path: string, promisedMs: number): void {
-  if (promisedMs > 0) writeFileAtomically(path, PROMISE_NAME, `${promisedMs}\n`);
-  else removePromise(path);
-}
-
-/** Removes the promise file. A failure only makes the next start wait out the promise again. */
-function removePromise(path: string): void {
-  try {
-    fs.rmSync(join(path, PROMISE_NAME), { force: true });
-  } catch {
-    // Harmless: see above.
-  }
 }
 
 /** Names the oldest format that fits, so that older releases refuse only what they cannot read. */

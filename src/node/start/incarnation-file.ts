@@ -13,8 +13,9 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
-import type { OwnIncarnation } from '../incarnation/own-incarnation.ts';
+import { formatIncarnation, type OwnIncarnation } from '../incarnation/own-incarnation.ts';
 import { hasFiles, makeDirectory, syncDirectory, writeFileAtomically } from './directory-files.ts';
+import { ANCESTORS_NAME, CONFLICT_NAME } from './standing-files.ts';
 
 /** The content of the file. */
 export type IncarnationFile = {
@@ -24,6 +25,10 @@ export type IncarnationFile = {
 };
 
 const NAME = 'incarnation';
+
+/** The data of a directory, with the files that describe its history. */
+const DATA_NAMES: readonly string[] = ['store', 'wal', ANCESTORS_NAME, CONFLICT_NAME];
+
 const PATTERN = new RegExp(
   '^incarnation ([0-9a-f]{12})\nrejoining (yes|no)\nupgraded (yes|no)\n' +
     '(?:moving (set-aside-[0-9TZ-]+)\n)?$',
@@ -43,7 +48,7 @@ export function readIncarnationFile(path: string): IncarnationFile | undefined {
 /** Writes the file. @throws NodeFault DirectoryUnusable */
 export function writeIncarnationFile(path: string, { own, moving }: IncarnationFile): void {
   const lines = [
-    `incarnation ${own.incarnation.toString(16).padStart(12, '0')}`,
+    `incarnation ${formatIncarnation(own.incarnation)}`,
     `rejoining ${own.isRejoining ? 'yes' : 'no'}`,
     `upgraded ${own.isUpgraded ? 'yes' : 'no'}`,
     ...(moving === undefined ? [] : [`moving ${moving}`]),
@@ -60,9 +65,10 @@ export function asideName(wallMs: number): string {
  * Moves the log and the store into a subdirectory and copies the identity there, so that it is a
  * data directory itself. Skips what has been moved already.
  *
+ * @param parts what to move, if not everything
  * @throws NodeFault DirectoryUnusable
  */
-export function moveAside(path: string, name: string): void {
+export function moveAside(path: string, name: string, parts = DATA_NAMES): void {
   const target = join(path, name);
   try {
     makeDirectory(target);
@@ -70,9 +76,10 @@ export function moveAside(path: string, name: string): void {
     if (fs.existsSync(identity) && !fs.existsSync(join(target, 'identity'))) {
       writeFileAtomically(target, 'identity', fs.readFileSync(identity, 'utf8'));
     }
-    for (const part of ['store', 'wal']) {
-      const isDue = hasFiles(join(path, part)) && !fs.existsSync(join(target, part));
-      if (isDue) fs.renameSync(join(path, part), join(target, part));
+    for (const part of parts) {
+      const from = join(path, part);
+      const hasContent = fs.statSync(from, { throwIfNoEntry: false })?.isFile() || hasFiles(from);
+      if (hasContent && !fs.existsSync(join(target, part))) fs.renameSync(from, join(target, part));
     }
     syncDirectory(target);
     syncDirectory(path);

@@ -1,12 +1,18 @@
 /** An in-memory data directory: the WAL, the store and the metadata files. It survives restarts. */
 
-import type { NodeId } from '../../../include/node.ts';
+import type { Ancestor, Conflict, NodeId } from '../../../include/node.ts';
 import type { OwnIncarnation } from '../../node/incarnation/own-incarnation.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { FaultDisk } from './fault-disk.ts';
 import type { MemoryLocation } from './memory-base.ts';
 
-type MetadataFiles = { hasIdentity: boolean; promisedMs: number; own: OwnIncarnation | undefined };
+type MetadataFiles = {
+  hasIdentity: boolean;
+  promisedMs: number;
+  own: OwnIncarnation | undefined;
+  conflict?: Conflict | undefined;
+  ancestors?: readonly Ancestor[];
+};
 
 /** A copy of a whole directory. */
 export type DirectoryImage = {
@@ -77,11 +83,29 @@ export class SimDirectory {
         metadata.own = own;
       },
       saveFormat: () => {},
+      conflict: () => metadata.conflict,
+      saveConflict: (conflict) => {
+        metadata.conflict = conflict;
+      },
+      ancestors: () => metadata.ancestors ?? [],
+      saveAncestors: (ancestors) => {
+        metadata.ancestors = ancestors;
+      },
+      checkInPlace: () => {},
+      setLogAside: (own) => {
+        metadata.own = own;
+        for (const file of this.#disk.paths()) this.#disk.lose(file);
+        this.onSetAside();
+        return `${path}/set-aside`;
+      },
       confirm: () => {
         metadata.hasIdentity = true;
       },
       setAside: (own) => {
-        this.load({ ...EMPTY_IMAGE, metadata: { ...metadata, hasIdentity: false, own } });
+        this.load({
+          ...EMPTY_IMAGE,
+          metadata: { promisedMs: metadata.promisedMs, hasIdentity: false, own },
+        });
         this.onSetAside();
         return `${path}/set-aside`;
       },

@@ -1,0 +1,79 @@
+/**
+ * A member's standing: the evidence that it exchanges with its peers, and the conflicts that stop
+ * it. The rules are in docs/internals/recovery.md. Exported by include/node.ts.
+ *
+ * A history is identified by Incarnations.cluster, together with the cluster id.
+ */
+
+import type { NodeId } from './configuration.ts';
+
+/** The protocol version from which an introduction carries Evidence. */
+export const STANDING_VERSION = 7;
+
+/**
+ * Milliseconds for which an empty or forced member waits for peers to dial it before it takes part
+ * in an election. It exceeds RECONNECT_MAX_MS by the time for a handshake.
+ */
+export const FOUNDING_WAIT_MS = 1_250;
+
+/** Milliseconds between checks that the data directory is still at its path. */
+export const DIRECTORY_CHECK_MS = 500;
+
+/** Maximum ancestors that a directory remembers. The oldest are forgotten. */
+export const ANCESTORS_MAX = 16;
+
+/** Why a member has stopped. The values are stored in the `conflict` file. */
+export const ConflictKind = {
+  /** Another history with the same cluster id lists this member. */
+  Rival: 'rival',
+  /** A history with a working majority was forced from this one. */
+  Superseded: 'superseded',
+  /** A peer has committed entries that this member's log cannot lead to. */
+  RolledBack: 'rolled-back',
+  /** The leader lacks entries that this member has committed. */
+  Diverged: 'diverged',
+} as const;
+/** One of the values of ConflictKind. */
+export type ConflictKind = (typeof ConflictKind)[keyof typeof ConflictKind];
+
+/** A contradiction that only an operator can resolve. */
+export type Conflict = {
+  readonly kind: ConflictKind;
+  /** The member that showed the evidence. */
+  readonly peer: NodeId;
+  /** The other history, or this member's own if the conflict is within it. 0 if unknown. */
+  readonly history: number;
+};
+
+/** A history from which a directory was forced. */
+export type Ancestor = {
+  readonly history: number;
+  /** The last entry that the forced history took over. */
+  readonly index: number;
+};
+
+/** What a member's configuration says about a peer. The values are used on the wire. */
+export const Relation = { Unknown: 0, Listed: 1, Removed: 2 } as const;
+/** One of the values of Relation. */
+export type Relation = (typeof Relation)[keyof typeof Relation];
+
+/** The part of an introduction from which a peer judges its own standing. */
+export type Evidence = {
+  /** The position of the sender's last committed entry. */
+  readonly commitIndex: number;
+  readonly commitTerm: number;
+  /** Grows with every member that the sender's committed configuration adds, promotes or removes. */
+  readonly generation: number;
+  /** What the sender knows of the receiver. */
+  readonly relation: Relation;
+  /** The sender has a leader, and reaches a majority of the voters. */
+  readonly hasMajority: boolean;
+  /** No client has stored anything in the sender's log or store. */
+  readonly isBlank: boolean;
+  /** The sender has a conflict. */
+  readonly isStopped: boolean;
+  /** The sender has met a rival history itself since it started, and names it here; else 0. */
+  readonly rival: number;
+  /** Oldest first. */
+  readonly ancestors: readonly Ancestor[];
+};

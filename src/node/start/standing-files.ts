@@ -1,0 +1,125 @@
+/**
+ * A data directory's `conflict` and `ancestors` files (include/standing.ts). Each begins with its
+ * format version, and is absent while it has nothing to record.
+ *
+ *   format 1                      format 1
+ *   kind rival                    history 00000a1b2c3d index 4711     one line per ancestor
+ *   peer 2
+ *   history 00000a1b2c3d
+ */
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import {
+  type Ancestor,
+  type Conflict,
+  ConflictKind,
+  FaultKind,
+  NodeFault,
+} from '../../../include/node.ts';
+import { formatIncarnation, type IncarnationStorage } from '../incarnation/own-incarnation.ts';
+import { syncDirectory, writeFileAtomically } from './directory-files.ts';
+
+/** The file that keeps a member with a conflict stopped. */
+export const CONFLICT_NAME = 'conflict';
+
+/** The file that lists the histories from which a directory was forced. */
+export const ANCESTORS_NAME = 'ancestors';
+
+const FORMAT_VERSION = 1;
+const FORMAT_PATTERN = /^format (\d{1,9})\n/;
+const CONFLICT_PATTERN = /^kind ([a-z-]+)\npeer (\d{1,10})\nhistory ([0-9a-f]{12})\n$/;
+const ANCESTOR_PATTERN = /^history ([0-9a-f]{12}) index (\d{1,15})$/;
+
+/**
+ * Reads both files of a directory that the caller holds.
+ *
+ * @param change runs a write, or skips it if the directory is no longer held
+ * @throws NodeFault DirectoryCorrupt, DirectoryNewer
+ */
+export function openStandingFiles(
+  path: string,
+  change: (write: () => void) => void,
+): Pick<IncarnationStorage, 'conflict' | 'saveConflict' | 'ancestors' | 'saveAncestors'> {
+  let conflict = readConflictFile(path);
+  let ancestors = readAncestorsFile(path);
+  return {
+    conflict: () => conflict,
+    saveConflict: (next) => {
+      change(() => writeConflictFile(path, next));
+      conflict = next;
+    },
+    ancestors: () => ancestors,
+    saveAncestors: (next) => {
+      change(() => writeAncestorsFile(path, next));
+      ancestors = next;
+    },
+  };
+}
+
+/** Reads the `conflict` file, if any. @throws NodeFault DirectoryCorrupt, DirectoryNewer */
+export function readConflictFile(path: string): Conflict | undefined {
+  const body = readBody(path, CONFLICT_NAME);
+  if (body === undefined) return undefined;
+  const [, name, peer, history = ''] = CONFLICT_PATTERN.exec(body) ?? [];
+  const kind = Object.values(ConflictKind).find((each) => each === name);
+  if (kind === undefined) throw corruptFault(path, CONFLICT_NAME);
+  return { kind, peer: Number(peer), history: Number.parseInt(history, 16) };
+}
+
+/** Writes the `conflict` file, or removes it. @throws NodeFault DirectoryUnusable */
+function writeConflictFile(path: string, conflict: Conflict | undefined): void {
+  const lines = conflict && [
+    `kind ${conflict.kind}`,
+    `peer ${conflict.peer}`,
+    `history ${formatIncarnation(conflict.history)}`,
+  ];
+  writeLines(path, CONFLICT_NAME, lines ?? []);
+}
+
+/** Reads the `ancestors` file, oldest first. @throws NodeFault DirectoryCorrupt, DirectoryNewer */
+export function readAncestorsFile(path: string): readonly Ancestor[] {
+  const lines = readBody(path, ANCESTORS_NAME)?.trimEnd().split('\n') ?? [];
+  return lines.map((line) => {
+    const [, history, index] = ANCESTOR_PATTERN.exec(line) ?? [];
+    if (history === undefined) throw corruptFault(path, ANCESTORS_NAME);
+    return { history: Number.parseInt(history, 16), index: Number(index) };
+  });
+}
+
+/** Writes the `ancestors` file, or removes it. @throws NodeFault DirectoryUnusable */
+function writeAncestorsFile(path: string, ancestors: readonly Ancestor[]): void {
+  const lines = ancestors.map(
+    ({ history, index }) => `history ${formatIncarnation(history)} index ${index}`,
+  );
+  writeLines(path, ANCESTORS_NAME, lines);
+}
+
+/** Returns the text after the format line, or undefined if there is no such file. */
+function readBody(path: string, name: string): string | undefined {
+  const file = join(path, name);
+  if (!fs.existsSync(file)) return undefined;
+  const text = fs.readFileSync(file, 'utf8');
+  const [line, format] = FORMAT_PATTERN.exec(text) ?? [];
+  if (line === undefined) throw corruptFault(path, name);
+  if (Number(format) <= FORMAT_VERSION) return text.slice(line.length);
+  const what = `the file has format ${format}, but this release supports format ${FORMAT_VERSION}`;
+  const remedy = 'run the release that wrote it, or a newer one';
+  throw new NodeFault(FaultKind.DirectoryNewer, what, { path: file, remedy });
+}
+
+function writeLines(path: string, name: string, lines: readonly string[]): void {
+  if (lines.length > 0) {
+    writeFileAtomically(path, name, `format ${FORMAT_VERSION}\n${lines.join('\n')}\n`);
+  } else if (fs.existsSync(join(path, name))) {
+    fs.rmSync(join(path, name));
+    syncDirectory(path);
+  }
+}
+
+function corruptFault(path: string, name: string): NodeFault {
+  return new NodeFault(FaultKind.DirectoryCorrupt, 'the file cannot be parsed', {
+    path: join(path, name),
+    remedy: 'compare the members with kvorum diagnose, then move this file away',
+  });
+}
