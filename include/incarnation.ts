@@ -14,9 +14,11 @@
  * commits it. The second follows when the new directory has caught up. Every majority of one
  * configuration overlaps every majority of the next, so no joint configuration is needed.
  *
- * A member without a record has not been seen before. It counts at once, so that two of three
- * members can form a cluster and the third can follow later.
+ * A member without a record counts at once, so that a new cluster can elect its first leader. If it
+ * is empty and a peer has data, it declares itself as rejoining, and takes the same two steps.
  */
+
+import type { Evidence } from './standing.ts';
 
 /** A random 48-bit number that identifies one data directory, or one cluster. */
 export type Incarnation = number;
@@ -64,4 +66,6 @@ export type Introduction = DirectoryClaim & {
   readonly isUpgraded: boolean;
   /** The incarnation that the sender has recorded for the receiver, or NO_INCARNATION. */
   readonly recorded: Incarnation;
+  /** Only between members of STANDING_VERSION or later. */
+  readonly evidence?: Evidence;
 };

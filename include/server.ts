@@ -49,11 +49,17 @@ export type ServerConfig = ServerTuning &
     readonly followsRestore: boolean;
     /**
      * If set, the member continues alone, and adds `bumpRevision` to its revision. A replica does
-     * so only once per `token`.
+     * so only once per `token`. A directory that is known to lack entries needs `acceptsDataLoss`.
      */
     readonly forceNewCluster?:
-      | { readonly bumpRevision: number; readonly token?: string }
+      | {
+          readonly bumpRevision: number;
+          readonly acceptsDataLoss?: boolean;
+          readonly token?: string;
+        }
       | undefined;
+    /** Milliseconds that an empty or forced member waits for peers. Default: FOUNDING_WAIT_MS. */
+    readonly foundingWaitMs?: number;
     /** If true, writes are acknowledged without fsync, and a power failure loses them. */
     readonly skipsFsync?: boolean;
     /** If set, the server enables authentication, with the password in this file for root. */

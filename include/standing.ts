@@ -5,8 +5,6 @@
  * A history is identified by Incarnations.cluster, together with the cluster id.
  */
 
-import type { NodeId } from './configuration.ts';
-
 /** The protocol version from which an introduction carries Evidence. */
 export const STANDING_VERSION = 7;
 
@@ -39,8 +37,8 @@ export type ConflictKind = (typeof ConflictKind)[keyof typeof ConflictKind];
 /** A contradiction that only an operator can resolve. */
 export type Conflict = {
   readonly kind: ConflictKind;
-  /** The member that showed the evidence. */
-  readonly peer: NodeId;
+  /** The id of the member that showed the evidence. */
+  readonly peer: number;
   /** The other history, or this member's own if the conflict is within it. 0 if unknown. */
   readonly history: number;
 };
@@ -62,7 +60,7 @@ export type Evidence = {
   /** The position of the sender's last committed entry. */
   readonly commitIndex: number;
   readonly commitTerm: number;
-  /** Grows with every member that the sender's committed configuration adds, promotes or removes. */
+  /** Grows whenever the sender's committed configuration adds, promotes or removes a member. */
   readonly generation: number;
   /** What the sender knows of the receiver. */
   readonly relation: Relation;

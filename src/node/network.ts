@@ -21,6 +21,7 @@ import {
   type NodeId,
   type PeerStatus,
   Role,
+  STANDING_VERSION,
 } from '../../include/node.ts';
 import {
   CloseReason,
@@ -39,6 +40,7 @@ import { memoryBudget } from '../base/memory.ts';
 import { counter } from '../base/metrics.ts';
 import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
+import { introductionFor } from '../rpc/codecs/introduction.ts';
 import type { Connection } from '../rpc/connections/connection.ts';
 import { type DialCallbacks, dial, type OpenStream } from '../rpc/connections/dial.ts';
 import type { Introducer } from '../rpc/connections/handshake.ts';
@@ -407,9 +409,11 @@ export class Network {
 
   /** Links are created before the member is attached, and dial only afterwards. */
   #introducer(): Introducer | undefined {
-    if (this.#options.protocolVersion < INCARNATIONS_VERSION) return undefined;
+    const { protocolVersion } = this.#options;
+    if (protocolVersion < INCARNATIONS_VERSION) return undefined;
     return {
-      introduce: (id) => this.#member!.incarnationGuard.introduce(id),
+      introduce: (id) =>
+        introductionFor(protocolVersion, this.#member!.incarnationGuard.introduce(id)),
       receiveIntroduction: (id, introduction, isDialled) => {
         this.#member!.incarnationGuard.handleIntroduction(id, introduction, isDialled);
       },
@@ -430,8 +434,13 @@ export class Network {
     this.#member?.receive(message);
   };
 
+  /**
+   * An error names no history, so it proves a removal only in a cluster whose members may be too
+   * old to show evidence. Otherwise the link dials again, and the introductions decide.
+   */
   #handleRejection(error: KvorumError | undefined): void {
-    if (error?.code === ErrorCode.MemberRemoved) this.#member?.options.onRemoved();
+    if (error?.code !== ErrorCode.MemberRemoved) return;
+    if (this.#options.store.clusterVersion() < STANDING_VERSION) this.#member?.options.onRemoved();
   }
 
   #statuses(): PeerStatus[] {

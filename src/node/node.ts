@@ -12,6 +12,7 @@ import {
   APPEND_BYTES_MAX,
   type Configuration,
   ELECTION_MS,
+  FOUNDING_WAIT_MS,
   HEARTBEAT_MS,
   INFLIGHT_BYTES_MAX,
   INFLIGHT_MESSAGES_MAX,
@@ -22,6 +23,7 @@ import {
   UNCOMMITTED_BYTES_MAX,
 } from '../../include/node.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { isMember } from '../base/configuration.ts';
 import { memoryBudget } from '../base/memory.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import { createLmdbLocation, storeFileOf } from '../kvstore/lmdb/store-directory.ts';
@@ -47,7 +49,7 @@ import {
 } from './options.ts';
 import { nodeOf } from './peers/nodes-conf.ts';
 import { recordOf, rosterOfNodes } from './peers/roster.ts';
-import { createRaft, type Raft } from './raft/raft.ts';
+import { createRaft, lastIndex, type Raft } from './raft/raft.ts';
 import { type Node, type StartRun, type StopOptions, startRestartable } from './restarts.ts';
 import { type DataDirectory, openDataDirectory } from './start/data-directory.ts';
 import { planRollback } from './start/incarnation.ts';
@@ -120,10 +122,11 @@ async function startRun(
     ],
     isDiskFull: () => diskRetry.isFull,
     space: new DiskSpace({ raft, store, clock, log, measure: spaceMeterOf(disk, directory) }),
-    onRemoved: () => {
+    peerWaitMs: peerWaitOf(options, raft),
+    onRemoved: (reason) => {
       if (stopped !== undefined) return;
       log.error('removed from the cluster', { dataDir: directory.path });
-      stop({ handsOver: false }).then(() => onFatal(removedFault(options)), onFatal);
+      stop({ handsOver: false }).then(() => onFatal(removedFault(options, reason)), onFatal);
     },
     onDiscard: (reason) => restart(() => discard(reason)),
     onFatal,
@@ -147,6 +150,13 @@ async function startRun(
     adoptLocal: (stream, client) => network.adoptLocal(stream, client),
     stop,
   };
+}
+
+/** Returns how long a member waits for its peers, if it is about to found a history. */
+function peerWaitOf(options: NodeOptions, raft: Raft): number | undefined {
+  const isEmpty = lastIndex(raft) === 0 && isMember(raft.configuration, raft.id);
+  if (!hasIncarnations(options) || !(isEmpty || options.forcesNewCluster)) return undefined;
+  return options.foundingWaitMs ?? FOUNDING_WAIT_MS;
 }
 
 /** Opens the port if the node may start from this directory. Closes everything on failure. */

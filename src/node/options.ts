@@ -40,6 +40,10 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly forcesNewCluster?: boolean;
   /** With `forcesNewCluster`: adds this to the revision and compacts up to it; 0 if left out. */
   readonly bumpRevision?: number;
+  /** With `forcesNewCluster`: also forces a directory that is known to lack entries. */
+  readonly acceptsDataLoss?: boolean;
+  /** Milliseconds that an empty or forced member waits for peers. Default: FOUNDING_WAIT_MS. */
+  readonly foundingWaitMs?: number | undefined;
   /** The cluster reports that this member has run, so an empty directory is a replacement. */
   readonly hasRunBefore?: boolean;
   /**

@@ -2,18 +2,19 @@
 
 import { LOG_START_READ_SHARE } from '../../include/node.ts';
 import type { Store } from '../kvstore/store.ts';
+import { withPlaceCheck } from './disk/directory-pin.ts';
 import { DiskFullRetry, withDiskFullRetry } from './disk/disk-full-retry.ts';
-import { generateReplacement } from './incarnation/own-incarnation.ts';
 import { LOG_RETENTION } from './member/log-trim.ts';
 import { hasIncarnations, type NodeMachine, type NodeOptions } from './options.ts';
 import { firstConfiguration } from './peers/roster.ts';
+import { generateReplacement } from './standing/own-incarnation.ts';
 import type { DataDirectory } from './start/data-directory.ts';
 import { startForced } from './start/forced-start.ts';
-import { ensureIncarnation, forgetEmptyUpgrade, isReplaceable } from './start/incarnation.ts';
+import { ensureIncarnation, isLostLog, isReplaceable, renewIfEmpty } from './start/incarnation.ts';
 import { reconcile } from './start/reconcile.ts';
 import { checkTermUsable } from './start/start-checks.ts';
 import type { Recovered } from './wal/recover.ts';
-import { openWal, type Wal } from './wal/wal.ts';
+import { openWal, type Wal, type WalOptions } from './wal/wal.ts';
 
 /** The open files of a node, and what was recovered from them. */
 export type NodeStorage = {
@@ -31,56 +32,106 @@ export async function openStorage(
   onSynced: (ticket: number) => void,
   onFatal: (cause: unknown) => void,
 ): Promise<NodeStorage> {
-  const { id: nodeId, cluster, logKept = LOG_RETENTION } = options;
+  const { id: nodeId, cluster, hasRunBefore = false } = options;
   const { clusterId } = cluster;
-  const { random, disk, segmentBytes } = machine;
+  const { random } = machine;
   const directory = await machine.openDirectory({ path: options.dataDir, clusterId, nodeId });
   const diskRetry = new DiskFullRetry(options.clock, options.log);
-  const isForced = options.forcesNewCluster === true;
   let store: Store | undefined;
-  let corruption: string | undefined;
   try {
-    if (hasIncarnations(options)) ensureIncarnation(directory, random, options);
-    store = await machine.openStore(directory.path, diskRetry);
-    const { wal, recovered } = openWal({
-      clusterId,
-      nodeId,
-      disk: withDiskFullRetry(disk, diskRetry),
-      directory: directory.walPath,
-      mayCreate: directory.isNew,
-      applied: store.applied(),
-      readBytesMin: logKept.bytesMax * LOG_START_READ_SHARE,
-      initial: { index: 0, term: 0, configuration: firstConfiguration(cluster.nodes) },
-      randomBelow: random.below,
-      onSynced,
-      onFatal,
-      ...(segmentBytes === undefined ? {} : { segmentBytes }),
-    });
-    const reconciled = reconcile(wal, recovered, store, directory);
-    forgetEmptyUpgrade(directory, wal);
-    if (!isForced) {
-      checkTermUsable(reconciled, directory.walPath);
-      return { directory, diskRetry, wal, recovered: reconciled, store };
+    if (hasIncarnations(options)) ensureIncarnation(directory, random, hasRunBefore);
+    store = withStoreCheck(await machine.openStore(directory.path, diskRetry), directory, onFatal);
+    directory.checkInPlace();
+    const disk = withDiskFullRetry(withPlaceCheck(machine.disk, directory.checkInPlace), diskRetry);
+    const files = { directory, store };
+    const opened = openOrReplaceWal(options, { ...machine, disk }, files, { onSynced, onFatal });
+    const { wal } = opened;
+    const recovered = reconcile(wal, opened.recovered, store, directory);
+    renewIfEmpty(directory, random, wal);
+    const storage = { directory, diskRetry, wal, recovered, store };
+    if (options.forcesNewCluster !== true) {
+      checkTermUsable(recovered, directory.walPath);
+      return storage;
     }
-    const forced = await startForced(options, reconciled, wal, store);
-    if (forced !== undefined) return { directory, diskRetry, wal, recovered: forced, store };
+    const forced = await startForced(options, storage, random);
+    if (forced !== undefined) return { ...storage, recovered: forced };
   } catch (cause) {
-    if (store === undefined || isForced || !isReplaceable(cause, options, directory, store)) {
-      await store?.close();
-      await directory.close();
-      throw cause;
-    }
-    corruption = cause.message;
+    await store?.close();
+    await directory.close();
+    throw cause;
   }
-  // The revision was bumped or the WAL is corrupt. Close everything and reopen from disk.
+  // The revision was bumped. Close everything and reopen from disk.
   try {
     diskRetry.close();
     await store.close();
-    if (corruption !== undefined) setAside(options, machine, directory, corruption);
   } finally {
     await directory.close();
   }
   return openStorage({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
+}
+
+/**
+ * Opens the WAL. A lost one is replaced by an empty one under a new incarnation, if the other
+ * members can readmit this one or the operator accepts the loss. The store stays, because it is a
+ * committed prefix of the history.
+ *
+ * @throws NodeFault
+ */
+function openOrReplaceWal(
+  options: NodeOptions,
+  { disk, random, segmentBytes }: NodeMachine,
+  { directory, store }: Pick<NodeStorage, 'directory' | 'store'>,
+  callbacks: Pick<WalOptions, 'onSynced' | 'onFatal'>,
+): ReturnType<typeof openWal> {
+  const { id: nodeId, cluster, logKept = LOG_RETENTION, clock, log } = options;
+  const walOptions: WalOptions = {
+    ...callbacks,
+    clusterId: cluster.clusterId,
+    nodeId,
+    disk,
+    directory: directory.walPath,
+    mayCreate: directory.isNew,
+    applied: store.applied(),
+    readBytesMin: logKept.bytesMax * LOG_START_READ_SHARE,
+    initial: { index: 0, term: 0, configuration: firstConfiguration(cluster.nodes) },
+    randomBelow: random.below,
+    ...(segmentBytes === undefined ? {} : { segmentBytes }),
+  };
+  try {
+    return openWal(walOptions);
+  } catch (cause) {
+    const isAllowed = options.forcesNewCluster
+      ? options.acceptsDataLoss === true && store.applied().index > 0
+      : isReplaceable(options, directory, store);
+    if (!isLostLog(cause) || !isAllowed) throw cause;
+    const path = directory.setLogAside(generateReplacement(random), clock.wallMs());
+    const { index: appliedIndex } = store.applied();
+    log.error('WAL lost, continuing from the store', { reason: cause.message, appliedIndex });
+    if (path !== undefined) logSetAside(log, 'the WAL is corrupt', path);
+    return openWal({ ...walOptions, mayCreate: true });
+  }
+}
+
+/** Keeps a store from building a replacement of its file in a directory that has changed. */
+function withStoreCheck(
+  store: Store,
+  directory: DataDirectory,
+  onFatal: (cause: unknown) => void,
+): Store {
+  const ifInPlace = async <T>(run: () => Promise<T>): Promise<T> => {
+    try {
+      directory.checkInPlace();
+    } catch (cause) {
+      onFatal(cause);
+      throw cause;
+    }
+    return run();
+  };
+  return {
+    ...store,
+    importSnapshot: () => ifInPlace(() => store.importSnapshot()),
+    defragment: (control) => ifInPlace(() => store.defragment(control)),
+  };
 }
 
 /** Moves the closed WAL and store aside, so that the next start rejoins the cluster. */
@@ -90,8 +141,12 @@ export function setAside(
   directory: DataDirectory,
   reason: string,
 ): void {
-  const path = directory.setAside(generateReplacement(random), clock.wallMs());
-  log.error('data moved aside', { reason, path, remedy: 'delete it when it is no longer needed' });
+  logSetAside(log, reason, directory.setAside(generateReplacement(random), clock.wallMs()));
+}
+
+function logSetAside(log: NodeOptions['log'], reason: string, path: string): void {
+  const remedy = 'keep it until kvorum diagnose shows that the cluster has all of its data';
+  log.error('data moved aside', { reason, path, remedy });
 }
 
 /**

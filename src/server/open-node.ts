@@ -85,6 +85,7 @@ export async function openNode(
 function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
   const { config, identity } = start;
   const listeners = peerListeners(config);
+  const listens = listeners !== undefined || config.listenPeerUrls === 'advertised';
   return {
     id: identity.id,
     cluster: identity.cluster,
@@ -92,9 +93,12 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     dataDir: config.dataDir,
     place: memberAddress(config.advertisePeerUrls[0]),
     listeners,
-    listens: listeners !== undefined || config.listenPeerUrls === 'advertised',
+    listens,
     forcesNewCluster: config.forceNewCluster !== undefined,
     bumpRevision: config.forceNewCluster?.bumpRevision ?? 0,
+    acceptsDataLoss: config.forceNewCluster?.acceptsDataLoss ?? false,
+    // Without a port, no peer could dial it.
+    foundingWaitMs: listens ? config.foundingWaitMs : 0,
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
     reads: config.reads,

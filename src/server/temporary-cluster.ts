@@ -113,7 +113,8 @@ class Cluster implements TestCluster {
       await this.#stopNode(id);
       const cluster = this.#ports.map((port, slot) => ({ id: slot, address: '127.0.0.1', port }));
       const dataDir = join(this.#directory, `node-${id}`);
-      const config = embeddedConfig({ ...TIMING, cluster, id, dataDir });
+      // The ports were free, so no member of an earlier cluster can dial them.
+      const config = { ...embeddedConfig({ ...TIMING, cluster, id, dataDir }), foundingWaitMs: 0 };
       const host = { log: this.#log, isEmbedded: true, onFatal: throwUncaught };
       this.#servers.set(id, await startServer(config, host));
     });

@@ -17,7 +17,7 @@ import {
 } from '../../include/rpc.ts';
 import { packMessage, unpackMessage } from '../../src/base/raft-message.ts';
 import type { Random } from '../../src/base/random.ts';
-import { generateIncarnation } from '../../src/node/incarnation/own-incarnation.ts';
+import { generateIncarnation } from '../../src/node/standing/own-incarnation.ts';
 import { decodeCommand, encodeCommand } from '../../src/rpc/codecs/command.ts';
 import {
   decodeCancel,

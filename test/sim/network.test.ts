@@ -5,7 +5,7 @@ import { MessageType } from '../../include/node.ts';
 import { ConnectionRole, FrameType, PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { unpackMessage } from '../../src/base/raft-message.ts';
 import { createRandom } from '../../src/base/random.ts';
-import { NOT_INTRODUCED } from '../../src/node/incarnation/introductions.ts';
+import { NOT_INTRODUCED } from '../../src/node/standing/introductions.ts';
 import { writeHello } from '../../src/rpc/codecs/connection.ts';
 import { writeIntroduction } from '../../src/rpc/codecs/introduction.ts';
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';

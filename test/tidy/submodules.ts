@@ -33,7 +33,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'metrics-export',
     'start',
     'member',
-    'incarnation',
+    'standing',
     'membership',
     'snapshots',
     'apply',

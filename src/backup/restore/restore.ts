@@ -38,8 +38,9 @@ export type RestoredMember = {
 };
 
 /** Returns the id of the cluster that a plan creates. Members of other plans reject each other. */
-export function clusterIdOf(plan: RestorePlan, { cluster, token }: RestoredMember): bigint {
-  return restoredClusterId(cluster.clusterId, Buffer.from(plan.identity), token);
+export function clusterIdOf(plan: RestorePlan, member: RestoredMember): bigint {
+  const { cluster, token, bumpRevision } = member;
+  return restoredClusterId(cluster.clusterId, Buffer.from(plan.identity), token, bumpRevision);
 }
 
 /**

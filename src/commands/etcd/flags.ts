@@ -86,6 +86,7 @@ export const SHARED_SETTINGS: readonly SettingName[] = [
   'backup-recipients',
   'backup-identity-file',
   'backup-auto-restore',
+  'accept-data-loss',
   'bump-revision',
   'mark-compacted',
   'listen-dns',

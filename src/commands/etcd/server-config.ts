@@ -8,7 +8,7 @@ import { checkElectionTimeout, readTuning } from '../../server/settings/tuning.t
 import { secureIf } from '../../server/urls.ts';
 import { CommandError } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
-import { readForcedBump } from '../server/forced-bump.ts';
+import { readForceFlags } from '../server/force-flags.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { readDiscovery } from './discovery-flags.ts';
 import { featureGateWarnings, readFeatureGates } from './feature-gates.ts';
@@ -44,8 +44,7 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
   const ui = settings.get('listen-ui');
   const uiScheme = secureIf(listenClients[0]?.isSecure === true);
   const skipsFsync = parseBoolean(option('unsafe-no-fsync'));
-  const isForced = parseBoolean(option('force-new-cluster'));
-  const bumpRevision = readForcedBump(settings, isForced);
+  const forceNewCluster = readForceFlags(settings, parseBoolean(option('force-new-cluster')));
   return {
     ...tuning,
     name: initial.name,
@@ -62,7 +61,7 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
     log: { ...readEtcdLog(given, terminal), hasEtcdMessages: true },
     etcdImport: { token: initial.token, walDir: option('wal-dir') || undefined },
     followsRestore: true,
-    forceNewCluster: isForced ? { bumpRevision } : undefined,
+    forceNewCluster,
     skipsFsync,
     warnings: [
       ...warnings,

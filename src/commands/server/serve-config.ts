@@ -19,7 +19,7 @@ import { formatUrl, memberAddress } from '../../server/urls.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import { readCluster, readNodeId, singleNode } from './conf-file.ts';
-import { readForcedBump } from './forced-bump.ts';
+import { readForceFlags } from './force-flags.ts';
 import { checkVariables } from './variables.ts';
 
 /** How a server finds its cluster, and its own address there. */
@@ -90,15 +90,14 @@ function checkUnused(settings: ServerSettings, { kind }: Bootstrap): string[] {
 /** Reads the settings that make the last survivor continue alone. @throws CommandError */
 export function readForceNewCluster(settings: ServerSettings): ServerConfig['forceNewCluster'] {
   const { get, label } = settings;
-  const isForced = get('force-new-cluster');
-  const bumpRevision = readForcedBump(settings, isForced);
+  const force = readForceFlags(settings, get('force-new-cluster'));
   const token = get('force-token');
-  if (token === undefined) return isForced ? { bumpRevision } : undefined;
-  if (!isForced || get('replicas') === undefined) {
+  if (token === undefined) return force;
+  if (force === undefined || get('replicas') === undefined) {
     const needed = `${label('force-new-cluster')} and ${label('replicas')}`;
-    rejectArguments(`${label('force-token')} requires ${needed}`);
+    return rejectArguments(`${label('force-token')} requires ${needed}`);
   }
-  return { bumpRevision, token };
+  return { ...force, token };
 }
 
 function readLog({ get }: ServerSettings, terminal: Terminal): LogConfig {

@@ -53,7 +53,7 @@ export async function restoreSnapshot(
       (done, size) => show('checking', done, size),
       argv['skip-hash-check'] === true,
     );
-    const clusterId = restoredClusterId(cluster.clusterId, sha256, member.token);
+    const clusterId = restoredClusterId(cluster.clusterId, sha256, member.token, bumpRevision);
     const { revision } = await restoreDirectory({
       dataDir,
       createLayout: member.createLayout,

@@ -80,6 +80,18 @@ const REDIRECTED_TYPES: ReadonlySet<number> = new Set([
   FrameType.MoveLeader,
 ]);
 
+/** The requests other than reads that are answered from this member's own state. */
+const LOCAL_TYPES: ReadonlySet<number> = new Set([
+  FrameType.AuthAsk,
+  FrameType.WatchCreate,
+  FrameType.WatchProgress,
+  FrameType.V2Wait,
+  FrameType.LeaseList,
+  FrameType.SessionList,
+  FrameType.HashKv,
+  FrameType.SnapshotSave,
+]);
+
 /** Starts serving a client connection. Without a forwarder, the client is always redirected. */
 export function serveClient(
   member: Member,
@@ -265,6 +277,9 @@ function serveFrame(
 /** Serves a request that is not a write. */
 function serveRequest(client: Client, responder: Responder, id: number, request: Request): void {
   const { member, watches, v2Waits } = client;
+  if (member.standing.isBehind && needsCurrentState(client, request)) {
+    return member.standing.hold(responder, id, () => serveRequest(client, responder, id, request));
+  }
   const { joiner } = client.responder;
   if (
     joiner !== undefined &&
@@ -328,6 +343,14 @@ function serveRequest(client: Client, responder: Responder, id: number, request:
     default:
       assert(false, 'a write never reaches the read path', request.type);
   }
+}
+
+/** Returns whether a request must wait while the member is behind. */
+function needsCurrentState({ watches, v2Waits }: Client, request: Request): boolean {
+  if (request.type !== FrameType.WatchCancel) return LOCAL_TYPES.has(request.type);
+  // The request that creates an unknown watch may be waiting, and must not be overtaken.
+  const { watchId } = request.body;
+  return !watches.has(watchId) && !v2Waits.has(watchId);
 }
 
 /** Streams a snapshot as frames with the request's id, followed by the reply. */

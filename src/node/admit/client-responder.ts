@@ -35,6 +35,7 @@ import type { Member } from '../member/member.ts';
 import { commitIndex } from '../raft/raft.ts';
 import { announceCommit } from '../raft/replicate.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
+import { describeRejection } from '../standing/conflicts.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
@@ -200,7 +201,7 @@ export class ClientResponder implements Responder {
   #writeError(id: number, code: ErrorCode, detail: string | undefined): void {
     this.begin(id);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
-    const text = detail ?? new KvorumError(code).message;
+    const text = detail ?? describeRejection(code, this.#member.standing.conflict);
     writeError(this.connection.writer, id, code, text);
   }
 

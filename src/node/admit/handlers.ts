@@ -26,6 +26,7 @@ import {
   type Request,
 } from '../../../include/rpc.ts';
 import { reportAlarms } from '../../base/alarms.ts';
+import { isHealthProbe } from '../../base/health-probe.ts';
 import { authorize } from '../../kvstore/auth/check-access.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import type { Member } from '../member/member.ts';
@@ -132,6 +133,8 @@ export function handleRead(
     const receivedMs = member.options.clock.nowMs();
     member.reads.add({ responder, id, request, term: raft.term, receivedMs });
     member.schedulePump();
+  } else if (member.standing.isBehind && readsClientData(request)) {
+    member.standing.hold(responder, id, () => handleRead(member, responder, id, request));
   } else if (member.isInstalling) {
     rejectWhileInstalling(responder, id);
   } else {
@@ -150,6 +153,15 @@ function isLocal(request: ReadRequest): boolean {
   const isStaleAllowed = (op: TxnOp): boolean =>
     op.kind === OpKind.Range && op.request.serializable;
   return ops.length > 0 && ops.every(isStaleAllowed);
+}
+
+/**
+ * Returns whether a local read could mislead a client if this member is behind. The member list and
+ * the liveness probe must work then too, because a restart would not help it to catch up.
+ */
+function readsClientData(request: ReadRequest): boolean {
+  if (request.type === FrameType.MemberList) return false;
+  return request.type !== FrameType.Range || !isHealthProbe(request.body);
 }
 
 /** Lists all leases from local state, without a ReadIndex round. */

@@ -60,6 +60,11 @@ export class ClientV2Waits {
     responder.respond(id, { type: FrameType.V2Wait, body });
   }
 
+  /** Returns whether the client has a wait with this id. */
+  has(watchId: number): boolean {
+    return this.#waiting.has(watchId);
+  }
+
   /** Cancels the wait with this id, if there is one. */
   cancel(watchId: number): void {
     const waiting = this.#waiting.get(watchId);

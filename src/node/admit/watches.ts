@@ -82,6 +82,11 @@ export class ClientWatches {
     }
   }
 
+  /** Returns whether the client has a watch with this id. */
+  has(watchId: number): boolean {
+    return this.#stream?.keysOf(watchId) !== undefined;
+  }
+
   /** Resumes delivery after the client has read its output. */
   drained(): void {
     if (this.#stream === undefined) return;

@@ -15,6 +15,7 @@ import {
 import type { Log, LogFields } from '../../../include/log.ts';
 import { DEADLINE_CHECK_MS, type LogIndex, NO_NODE, Role } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { isMember } from '../../base/configuration.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -126,10 +127,16 @@ export class Alarms {
 
   /** On the leader, disarms the alarms of removed members, which nothing else would do. */
   #disarmRemoved(): void {
-    const { store, raft, proposer } = this.#options;
+    const { raft } = this.#options;
     if (raft.role !== Role.Leader) return;
-    for (const alarm of store.alarms()) {
-      if (isMember(raft.configuration, alarm.nodeId)) continue;
+    this.disarmWhere(({ nodeId }) => !isMember(raft.configuration, nodeId));
+  }
+
+  /** Proposes to disarm the chosen alarms. */
+  disarmWhere(isChosen: (alarm: Alarm) => boolean): void {
+    const { store, raft, proposer } = this.#options;
+    assert(raft.role === Role.Leader, 'only a leader disarms alarms by itself', raft.role);
+    for (const alarm of store.alarms().filter(isChosen)) {
       const body = { ...alarm, action: AlarmAction.Disarm };
       proposer.propose({ type: FrameType.AlarmSet, body });
     }

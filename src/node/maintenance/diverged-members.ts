@@ -3,7 +3,9 @@
  * the voters. If no hash can still reach a majority, the correct one is unknown, and all compared
  * members count as diverged.
  *
- * Only hashes with the same compact revision are compared. Other members count as not reported.
+ * All reports describe one log index, so a different revision or compact revision is a difference
+ * like any other. The exception is a check that a compaction overtook, because hashing then starts
+ * again from the new compact revision.
  */
 
 import type { HashResult } from '../../../include/kvstore.ts';
@@ -12,30 +14,42 @@ import { majorityOf } from '../raft/quorum.ts';
 
 /**
  * Returns the diverged members, given the reports received so far.
- * @param reports hashes of the same revision
+ * @param reports the members' states at one log index
+ * @param isOvertaken compare hashes only between members with the same compact revision
  */
 export function divergedMembers(
   { voters }: Pick<Configuration, 'voters'>,
   reports: ReadonlyMap<NodeId, HashResult>,
+  isOvertaken = false,
 ): readonly NodeId[] {
-  const majority = majorityOf(voters.length);
-  const compacted = new Set([...reports.values()].map(({ compactRevision }) => compactRevision));
-  return [...compacted].flatMap((compactRevision) => {
-    const matching = [...reports].filter(
-      ([, report]) => report.compactRevision === compactRevision,
-    );
-    const votes = new Map<number, number>();
-    for (const [id, { hash }] of matching) {
-      votes.set(hash, (votes.get(hash) ?? 0) + (voters.includes(id) ? 1 : 0));
-    }
-    if (votes.size < 2) return [];
-    const [leading, most] = [...votes].reduce((best, each) => (each[1] > best[1] ? each : best));
-    if (most >= majority)
-      return matching.filter(([, { hash }]) => hash !== leading).map(([id]) => id);
-    const compared = new Set(matching.map(([id]) => id));
-    const missing = voters.filter((id) => !compared.has(id)).length;
-    return most + missing < majority ? matching.map(([id]) => id) : [];
+  const all = [...reports];
+  if (!isOvertaken) return outliers(voters, all, stateOf);
+  const compacted = new Set(all.map(([, { compactRevision }]) => compactRevision));
+  const byHash = [...compacted].flatMap((each) => {
+    const comparable = all.filter(([, { compactRevision }]) => compactRevision === each);
+    return outliers(voters, comparable, stateOf);
   });
+  return [...new Set([...byHash, ...outliers(voters, all, ({ revision }) => `${revision}`)])];
+}
+
+/** Returns the members whose value differs from a majority's, or all if no value can reach one. */
+function outliers(
+  voters: readonly NodeId[],
+  reports: readonly (readonly [NodeId, HashResult])[],
+  describe: (report: HashResult) => string,
+): NodeId[] {
+  const majority = majorityOf(voters.length);
+  const votes = new Map<string, number>();
+  for (const [id, report] of reports) {
+    const value = describe(report);
+    votes.set(value, (votes.get(value) ?? 0) + Number(voters.includes(id)));
+  }
+  if (votes.size < 2) return [];
+  const [leading, most] = [...votes].reduce((best, each) => (each[1] > best[1] ? each : best));
+  const ids = reports.map(([id]) => id);
+  if (most >= majority) return ids.filter((_, slot) => describe(reports[slot]![1]) !== leading);
+  const missing = voters.filter((id) => !ids.includes(id)).length;
+  return most + missing < majority ? ids : [];
 }
 
 /**
@@ -53,11 +67,11 @@ export function hasMajorityHash(
   if (own === undefined) return false;
   const matching = voters.filter((other) => {
     const report = reports.get(other);
-    return other !== without && report?.hash === own.hash && isSameRevision(report, own);
+    return other !== without && report !== undefined && stateOf(report) === stateOf(own);
   });
   return matching.length >= majorityOf(voters.length);
 }
 
-function isSameRevision(one: HashResult, other: HashResult): boolean {
-  return one.revision === other.revision && one.compactRevision === other.compactRevision;
+function stateOf({ revision, compactRevision, hash }: HashResult): string {
+  return `${revision} ${compactRevision} ${hash}`;
 }

@@ -25,7 +25,6 @@
 import { AlarmKind, type ReportedAlarm, STALLED, type Store } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
-  type Configuration,
   DEADLINE_CHECK_MS,
   DISK_STALL_MS_MIN,
   type LogIndex,
@@ -46,7 +45,7 @@ import type { Clock } from '../../base/clock.ts';
 import { type DiskSpace, LOW_SETTLED_MS } from '../disk/disk-space.ts';
 import { chooseSuccessor } from '../peers/successor.ts';
 import type { Transport } from '../peers/transport.ts';
-import { majorityOf } from '../raft/quorum.ts';
+import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import { growsStore } from '../state-machine/no-space.ts';
 import { StallMeter } from './stall-meter.ts';
@@ -250,8 +249,9 @@ export class Fitness {
     const isAbstaining = isBarred || (hasFitter && this.#leaderlessMs < waitMsMax);
     if (isAbstaining !== raft.isAbstaining) core.setCampaignDisabled(raft, isAbstaining);
 
-    const isWaiting =
-      isBarred && raft.leader === NO_NODE && raft.silentTicks * TICK_MS >= waitMsMax;
+    // A member with a conflict has logged its own cause and remedy.
+    const isLeaderless = raft.leader === NO_NODE && raft.silentTicks * TICK_MS >= waitMsMax;
+    const isWaiting = isBarred && isLeaderless && !raft.isDiverged;
     if (isWaiting && !this.#isCorruptWaitLogged) {
       log.error('corrupt member cannot lead', { remedy: CORRUPT_WAIT_REMEDY });
     }
@@ -442,14 +442,4 @@ function hasVote({ progress }: core.Raft, id: NodeId): boolean {
 /** Returns whether the members that count and have a vote are a majority. */
 function isMajority(raft: core.Raft, counts: (id: NodeId) => boolean): boolean {
   return isMajorityIn(raft.configuration, (id) => hasVote(raft, id) && counts(id));
-}
-
-/** Returns whether the members that count are a majority, in both halves if joint. */
-function isMajorityIn(
-  { voters, outgoing }: Configuration,
-  counts: (id: NodeId) => boolean,
-): boolean {
-  return [voters, outgoing].every(
-    (ids) => ids.length === 0 || ids.filter(counts).length >= majorityOf(ids.length),
-  );
 }

@@ -37,8 +37,8 @@ const REQUESTED_GAP_FACTOR = 10;
 
 /** What a HashCheck needs from its member. */
 export type HashCheckOptions = {
-  readonly raft: Pick<Raft, 'id' | 'role' | 'leader'>;
-  readonly store: Pick<Store, 'applied'>;
+  readonly raft: Pick<Raft, 'id' | 'role' | 'leader' | 'log'>;
+  readonly store: Pick<Store, 'applied' | 'compactRevision'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   readonly proposer: Pick<Proposer, 'propose'>;
@@ -58,7 +58,12 @@ export type HashCheckOptions = {
 };
 
 /** The newest check and its reports. */
-type Round = { readonly index: LogIndex; readonly reports: Map<NodeId, HashResult> };
+type Round = {
+  readonly index: LogIndex;
+  /** This member's, at that index. */
+  readonly compactRevision: number;
+  readonly reports: Map<NodeId, HashResult>;
+};
 
 /** Runs hash checks on one member. */
 export class HashCheck {
@@ -109,9 +114,9 @@ export class HashCheck {
 
   /** Starts hashing the store when a HashCheck entry is applied. */
   begin(index: LogIndex): void {
-    const { hash, raft, clock, metrics, schedulePump } = this.#options;
+    const { hash, raft, store, clock, metrics, schedulePump } = this.#options;
     const beganMs = clock.nowMs();
-    this.#round = { index, reports: new Map() };
+    this.#round = { index, compactRevision: store.compactRevision(), reports: new Map() };
     hash.begin((result, busyMs) => {
       this.#tookMs = busyMs;
       metrics.hashes.observe((clock.nowMs() - beganMs) / 1_000);
@@ -127,7 +132,15 @@ export class HashCheck {
     const round = this.#round;
     if (raft.role !== Role.Leader || round === undefined || round.index !== index) return;
     round.reports.set(from, result);
-    const diverged = divergedMembers(store.applied().configuration, round.reports);
+    const { index: applied, configuration } = store.applied();
+    const compacted = [...round.reports.values()].map(({ compactRevision }) => compactRevision);
+    // A follower may have applied a compaction that this member has only committed.
+    const mayBePending =
+      applied < raft.log.commitIndex && Math.max(...compacted) > round.compactRevision;
+    const isOvertaken = mayBePending || store.compactRevision() !== round.compactRevision;
+    // Members that could not be compared have not passed.
+    if (isOvertaken && new Set(compacted).size > 1) this.#isEarly = true;
+    const diverged = divergedMembers(configuration, round.reports, isOvertaken);
     for (const nodeId of diverged) {
       const { revision, compactRevision, hash } = round.reports.get(nodeId)!;
       log.error('store differs from the others', { nodeId, revision, compactRevision, hash });

@@ -131,6 +131,16 @@ export class MemberMaintenance {
     this.#check.begin(index);
   }
 
+  /** On the leader, disarms the alarms of a member whose store no longer exists. */
+  disarmAlarmsOf(id: NodeId): void {
+    this.#alarms.disarmWhere(({ nodeId }) => nodeId === id);
+  }
+
+  /** On the leader, compares the members' stores soon. */
+  requestCheck(): void {
+    this.#check.request();
+  }
+
   /** Handles a peer that is reachable again. */
   peerReconnected(): void {
     this.#check.peerReconnected();

@@ -37,7 +37,7 @@ import type { Store } from '../../kvstore/store.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Proposer } from '../propose/proposer.ts';
-import { majorityOf } from '../raft/quorum.ts';
+import { isMajorityIn } from '../raft/quorum.ts';
 import type * as core from '../raft/raft.ts';
 import { hasMajorityHash } from './diverged-members.ts';
 import type { HashCheck } from './hash-check.ts';
@@ -202,12 +202,8 @@ export class Repair {
   /** Returns whether healthy online voters form a majority, in both halves if joint. */
   #hasMajorityWithout(corrupt: ReadonlySet<NodeId>): boolean {
     const { raft } = this.#options;
-    const { voters, outgoing } = raft.configuration;
-    return [voters, outgoing].every((ids) => {
-      const healthy = ids.filter(
-        (id) => !corrupt.has(id) && (id === raft.id || this.#isOnline(id)),
-      );
-      return ids.length === 0 || healthy.length >= majorityOf(ids.length);
-    });
+    const isHealthy = (id: NodeId): boolean =>
+      !corrupt.has(id) && (id === raft.id || this.#isOnline(id));
+    return isMajorityIn(raft.configuration, isHealthy);
   }
 }

@@ -2,6 +2,7 @@
 
 import type { Log } from '../../../include/log.ts';
 import { NO_NODE, type RaftEvent, Role } from '../../../include/node.ts';
+import { CONFLICT_REMEDY } from '../standing/conflicts.ts';
 
 /** The name of each role in logs and in `kvorum status`. */
 export const ROLE_NAMES: Readonly<Record<Role, string>> = {
@@ -45,13 +46,13 @@ export function logRaftEvent(log: Log, event: RaftEvent): void {
       return log.info('configuration', { index: event.index, ...lists });
     }
     case 'rolled-back':
-      return; // incarnation/incarnation-guard.ts logs it, once per incarnation.
+      return; // standing/incarnation-guard.ts logs it, once per incarnation.
     case 'committed-conflict': {
       return log.error('committed entries contradicted', {
         from: event.from,
         index: event.index,
         reason: 'another member lost acknowledged writes and helped to elect this leader',
-        remedy: 'this member stops serving and rejoins; recover the writes from its old data',
+        remedy: CONFLICT_REMEDY,
       });
     }
   }

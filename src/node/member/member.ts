@@ -41,8 +41,6 @@ import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { Applier } from '../apply/applier.ts';
 import { BackgroundRemoval } from '../apply/background-removal.ts';
 import { FlushPacer } from '../apply/flush-pacer.ts';
-import { Admission } from '../incarnation/admission.ts';
-import { IncarnationGuard } from '../incarnation/incarnation-guard.ts';
 import { Expiry } from '../leases/expiry.ts';
 import { V2Clock } from '../leases/v2-clock.ts';
 import { Defragmenter } from '../maintenance/defragmenter.ts';
@@ -67,6 +65,9 @@ import { describeWithUnreachable, redirect } from '../respond/redirect.ts';
 import type { Responder } from '../respond/responder.ts';
 import { WatchNotifier } from '../respond/watch-notifier.ts';
 import { SnapshotExports } from '../snapshots/snapshot-exports.ts';
+import { Admission } from '../standing/admission.ts';
+import { IncarnationGuard } from '../standing/incarnation-guard.ts';
+import { Standing } from '../standing/standing.ts';
 import { DurableWrites } from './durable-writes.ts';
 import { logRaftEvent } from './event-log.ts';
 import { LogTrim } from './log-trim.ts';
@@ -105,6 +106,7 @@ export class Member {
   // Membership and leadership.
   readonly transfers: LeaderTransfers;
   readonly membership: Membership;
+  readonly standing: Standing;
   readonly incarnationGuard: IncarnationGuard;
   readonly #admission: Admission;
   readonly #firstElection: FirstElection;
@@ -149,7 +151,7 @@ export class Member {
     this.transfers = this.#createTransfers();
     this.#writes = new DurableWrites(transport.send);
     this.logTrim = new LogTrim(options);
-    this.#firstElection = new FirstElection(raft, transport);
+    this.#firstElection = new FirstElection({ ...options, schedulePump });
     this.membership = this.#createMembership();
 
     const memory = memoryBudget(limits);
@@ -188,15 +190,19 @@ export class Member {
       onStoreReplaced: (index) => this.#onStoreReplaced(index),
       schedulePump,
     });
-    this.incarnationGuard = new IncarnationGuard({
-      ...options,
-      onChanged: () => this.#scheduleAdmission(),
-    });
-    this.#admission = new Admission({
-      ...options,
-      versions: this.versions,
-      incarnationGuard: this.incarnationGuard,
-    });
+    this.standing = new Standing(options);
+    this.incarnationGuard = this.#createGuard();
+    this.#admission = this.#createAdmission();
+  }
+
+  #createGuard(): IncarnationGuard {
+    const onChanged = (): void => this.#scheduleAdmission();
+    return new IncarnationGuard({ ...this.options, standing: this.standing, onChanged });
+  }
+
+  #createAdmission(): Admission {
+    const { versions, incarnationGuard, maintenance } = this;
+    return new Admission({ ...this.options, versions, incarnationGuard, health: maintenance });
   }
 
   #createTicker(): Ticker {
@@ -330,11 +336,6 @@ export class Member {
     this.schedulePump();
   }
 
-  #triggerFirstElection(): void {
-    this.incarnationGuard.checkPeers();
-    this.#firstElection.trigger();
-  }
-
   /** Starts the member's timers. */
   start(): void {
     assert(this.#progressTimer === undefined, 'a member starts once');
@@ -343,7 +344,7 @@ export class Member {
       if (this.#isStoreOpen) this.store.watches.notifyProgress();
       this.schedulePump();
     });
-    this.#triggerFirstElection();
+    this.#firstElection.start();
     this.ticker.start();
     this.schedulePump();
   }
@@ -353,6 +354,8 @@ export class Member {
     this.#isStopped = true;
     this.ticker.stop();
     this.#progressTimer?.cancel();
+    this.#firstElection.stop();
+    this.standing.rejectHeld(Number.POSITIVE_INFINITY, ErrorCode.Stopped, undefined);
     this.writeQueue.drain((responder, id) => responder.reject(id, ErrorCode.Stopped, undefined));
     this.proposals.drain(({ responder, id }) => responder.reject(id, ErrorCode.Stopped, undefined));
     this.reads.expire(Number.POSITIVE_INFINITY, ({ responder, id }) =>
@@ -431,7 +434,7 @@ export class Member {
     this.ticker.catchUp();
     core.reportMessagesDropped(this.raft, id);
     this.maintenance.peerReconnected();
-    this.#triggerFirstElection();
+    this.#firstElection.trigger();
     this.schedulePump();
   }
 
@@ -517,6 +520,7 @@ export class Member {
     this.expiry.observeStalls();
     this.#invalidateCaches();
     this.v2Clock.follow();
+    this.standing.update(this.#hasCaughtUp);
     const isReauthorizing = this.watchNotifier.reauthorize();
     const hasReads = this.readServer.run();
     const hasUndelivered = this.watchNotifier.notify();
@@ -581,7 +585,9 @@ export class Member {
       if (event.kind === 'leader' && event.leader !== NO_NODE) this.metrics.leaderChanges += 1;
       this.transfers.settle(event);
       if (event.kind === 'configuration') this.membership.updatePeers();
-      if (event.kind === 'leader') this.#admission.schedule();
+      if (event.kind !== 'leader') continue;
+      this.#admission.schedule();
+      if (this.raft.isAwaitingPeers) this.#firstElection.trigger();
     }
   }
 
@@ -654,10 +660,13 @@ export class Member {
     });
     this.transfers.expire(nowMs);
     this.membership.tick(nowMs);
-    if (this.raft.isAwaitingPeers) this.#triggerFirstElection();
-    this.incarnationGuard.tick(nowMs);
+    if (this.raft.isAwaitingPeers) this.#firstElection.trigger();
+    this.standing.tick(nowMs);
+    this.incarnationGuard.tick();
     this.#admission.schedule();
   }
+
+  readonly #hasCaughtUp = (): boolean => this.incarnationGuard.hasCaughtUpUnrecorded();
 
   readonly #redirect = (responder: Responder, id: number): void => this.redirect(responder, id);
 

@@ -8,10 +8,10 @@ import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { StateVersion } from '../../rpc/connections/state-version.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
-import type { IncarnationGuardOptions } from '../incarnation/incarnation-guard.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
+import type { IncarnationGuardOptions } from '../standing/incarnation-guard.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { LevelledLog } from './levelled-log.ts';
 import type { LogRetention } from './log-trim.ts';
@@ -53,8 +53,10 @@ export type MemberOptions = {
   readonly logKept: LogRetention;
   /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number | undefined;
-  /** The member was removed from the cluster and must be stopped. May be called repeatedly. */
-  readonly onRemoved: () => void;
+  /** Milliseconds that an empty or forced member waits for its peers; undefined for any other. */
+  readonly peerWaitMs?: number | undefined;
+  /** The member was removed, or superseded for a reason, and must stop. May be repeated. */
+  readonly onRemoved: (reason?: string) => void;
   /** Its log and store must be moved aside, and the node restarted. May be called repeatedly. */
   readonly onDiscard: (reason: string) => void;
   /** The member cannot continue, because the disk failed or an invariant was violated. */

@@ -49,7 +49,8 @@ export class SnapshotInstaller {
     const { raft, health, log, metrics } = this.#options;
     const { isCorrupt } = health;
     core.stepSnapshot(raft, from, raft.term, meta);
-    if (!isCorrupt) return;
+    // A member with a conflict may hold the last copy of some writes.
+    if (!isCorrupt || raft.isDiverged) return;
     const replacesLog = raft.outbox.snapshot !== undefined;
     if (!replacesLog && !core.resetApplied(raft, meta)) {
       throw new KvorumError(

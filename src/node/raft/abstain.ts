@@ -19,7 +19,7 @@ export function setCampaignDisabled(raft: Raft, isAbstaining: boolean): void {
     becomeFollower(raft, raft.term, NO_NODE, 'it is unfit to lead');
 }
 
-/** Sets whether a member with an empty log still waits for its peers before its first campaign. */
+/** Sets whether a member still waits for its peers before it first campaigns or votes. */
 export function awaitPeers(raft: Raft, isAwaiting: boolean): void {
   raft.isAwaitingPeers = isAwaiting;
 }

@@ -8,8 +8,9 @@
  * them. This member may have applied them, and its store is then wrong for the rest of the cluster.
  */
 
-import { type LogIndex, NO_INCARNATION, type Term } from '../../../include/node.ts';
+import { type LogIndex, NO_INCARNATION, NO_NODE, type Term } from '../../../include/node.ts';
 import { lastIndexOf, TERM_UNKNOWN, termAt } from './log.ts';
+import { becomeFollower } from './role.ts';
 import type { Raft } from './state.ts';
 
 /**
@@ -39,9 +40,18 @@ export function checkAcknowledged(raft: Raft, index: LogIndex, term: Term): bool
   return false;
 }
 
-/** Marks this member as diverged, which excludes it from Raft until its data is replaced. */
+/** Marks this member as diverged from its leader, which excludes it from Raft. */
 export function markDiverged(raft: Raft, index: LogIndex): void {
   raft.isDiverged = true;
   raft.isContradicted = true;
   raft.outbox.events.push({ kind: 'committed-conflict', from: raft.leader, index });
+}
+
+/** Takes a member whose history conflicts with a peer's out of Raft, for the rest of its run. */
+export function withdraw(raft: Raft): void {
+  raft.isDiverged = true;
+  raft.isContradicted = true;
+  raft.outbox.messages = [];
+  raft.outbox.messagesAfterSync = [];
+  becomeFollower(raft, raft.term, NO_NODE, 'its history conflicts with that of a peer');
 }

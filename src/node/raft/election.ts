@@ -9,7 +9,7 @@
 import type { CoreMessage, NodeId } from '../../../include/node.ts';
 import { MessageType, NO_INCARNATION, NO_NODE, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
-import { lastIndexOf, lastTermOf } from './log.ts';
+import { endsBefore, lastIndexOf, lastTermOf } from './log.ts';
 import { createMessage, send } from './message.ts';
 import { tallyVotes, VoteResult } from './quorum.ts';
 import { isBoundByPromise } from './read-lease.ts';
@@ -66,8 +66,8 @@ export function handleVoteRequest(raft: Raft, message: CoreMessage): void {
   // Only a leadership transfer releases a member from its read-lease promise.
   const isTransfer = !isPreVote && message.context === CONTEXT_TRANSFER;
   const isLeaseRespected = isTransfer || !isBoundByPromise(raft);
-  const isGranted =
-    mayVote && isLeaseRespected && isUpToDate(raft, message) && !wouldMiscount(raft, message.from);
+  const isEntitled = !raft.isAwaitingPeers && !wouldMiscount(raft, message.from);
+  const isGranted = mayVote && isLeaseRespected && isUpToDate(raft, message) && isEntitled;
   if (isGranted && !isPreVote) castVote(raft, message.from);
 
   const type = isPreVote ? MessageType.PreVoteReply : MessageType.VoteReply;
@@ -131,11 +131,10 @@ function wouldMiscount(raft: Raft, candidate: NodeId): boolean {
   return (raft.progress.get(candidate)?.claim?.incarnation ?? NO_INCARNATION) === NO_INCARNATION;
 }
 
-/** Returns whether the candidate's log is up to date: by last term, then length (thesis 3.6.1). */
-function isUpToDate(raft: Raft, message: CoreMessage): boolean {
-  const lastTerm = lastTermOf(raft.log);
-  if (message.logTerm !== lastTerm) return message.logTerm > lastTerm;
-  return message.logIndex >= lastIndexOf(raft.log);
+/** Returns whether the candidate's log is as up to date as this member's, and reaches the floor. */
+function isUpToDate({ log, floor }: Raft, { logIndex, logTerm }: CoreMessage): boolean {
+  const own = { index: lastIndexOf(log), term: lastTermOf(log) };
+  return !endsBefore(logIndex, logTerm, own) && !endsBefore(logIndex, logTerm, floor);
 }
 
 function castVote(raft: Raft, candidate: NodeId): void {

@@ -29,7 +29,10 @@ export function isAdmitted(
   if (claim === undefined) return record?.isAdmitted ?? true;
   if (record?.incarnation === claim.incarnation) return record.isAdmitted;
   // A sole voter has no other member that could admit it, or that relies on its earlier votes.
-  const { voters, outgoing } = configuration;
-  const isSoleVoter = voters.length === 1 && voters[0] === id && outgoing.length === 0;
-  return (record === undefined || isSoleVoter) && !claim.isRejoining;
+  return (record === undefined || isSoleVoter(configuration, id)) && !claim.isRejoining;
+}
+
+/** Returns whether a member is a majority by itself. */
+export function isSoleVoter({ voters, outgoing }: Configuration, id: NodeId): boolean {
+  return voters.length === 1 && voters[0] === id && outgoing.length === 0;
 }

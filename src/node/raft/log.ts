@@ -298,3 +298,12 @@ export function checkLog(log: Log): void {
     log.handedOutIndex,
   );
 }
+
+/** Returns whether a log with this last entry is less up to date than a position (thesis 3.6.1). */
+export function endsBefore(
+  index: LogIndex,
+  term: Term,
+  position: { readonly index: LogIndex; readonly term: Term },
+): boolean {
+  return term === position.term ? index < position.index : term < position.term;
+}

@@ -6,6 +6,8 @@
  * everything, so a non-joint configuration needs no special case.
  */
 
+import type { Configuration, NodeId } from '../../../include/node.ts';
+
 /** The outcome of an election, given the votes counted so far. */
 export const VoteResult = { Pending: 0, Won: 1, Lost: 2 } as const;
 /** One of the values of Verdict. */
@@ -14,6 +16,16 @@ export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 /** Returns the size of a majority of `count` members. */
 export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1;
+}
+
+/** Returns whether the members that count are a majority, in both halves if joint. */
+export function isMajorityIn(
+  { voters, outgoing }: Pick<Configuration, 'voters' | 'outgoing'>,
+  counts: (id: NodeId) => boolean,
+): boolean {
+  return [voters, outgoing].every(
+    (ids) => ids.length === 0 || ids.filter(counts).length >= majorityOf(ids.length),
+  );
 }
 
 /**

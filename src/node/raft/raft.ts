@@ -13,7 +13,7 @@
  *   to reconfigure    changeConfiguration(raft, target)
  *   before any input  setTime(raft, nowMs)             if read leases are enabled
  *   on a connection   peerLost(raft, id), reportMessagesDropped(raft, id), once electSoon(raft)
- *   on a handshake    setDirectoryClaim(raft, id, claim)
+ *   on a handshake    setDirectoryClaim(raft, id, claim), raiseFloor(raft, index, term), withdraw
  *   after a snapshot  snapshotSent(raft, to, ok, index)
  *   then, once per event-loop iteration:
  *     while (hasReady(raft)) process ready(raft)       see Ready for the steps and their order
@@ -35,7 +35,9 @@
 
 export { awaitPeers, setCampaignDisabled } from './abstain.ts';
 export { type CompactionLimits, compact, compactTo } from './compact.ts';
+export { withdraw } from './data-loss.ts';
 export { setDirectoryClaim } from './directory-claim.ts';
+export { raiseFloor } from './floor.ts';
 export { electSoon, peerLost, reportMessagesDropped, snapshotSent } from './hints.ts';
 export { incarnationRecord, isAdmitted } from './incarnations.ts';
 export { checkRaft } from './invariants.ts';
@@ -55,6 +57,7 @@ export {
   campaignTimer,
   commitIndex,
   entryOf,
+  entryTerm,
   hasCommittedInTerm,
   isLeader,
   lastIndex,

@@ -26,7 +26,7 @@ import type { Configurations } from './configurations.ts';
 import { configurationAsOf, createConfigurations, latestConfiguration } from './configurations.ts';
 import { isAdmitted } from './incarnations.ts';
 import type { Log } from './log.ts';
-import { createLog, lastIndexOf, lastTermOf } from './log.ts';
+import { createLog, endsBefore, lastIndexOf, lastTermOf } from './log.ts';
 import type { Progress } from './progress.ts';
 import { createProgress, resetProgress } from './progress.ts';
 import type { Writes } from './writes.ts';
@@ -145,10 +145,12 @@ export type Raft = {
   isContradicted: boolean;
   /** This member does not campaign; see abstain.ts. */
   isAbstaining: boolean;
-  /** It does not campaign yet, because a peer may know that its directory is a replacement. */
+  /** It neither campaigns nor votes yet, because a peer may still contradict its directory. */
   isAwaitingPeers: boolean;
-  /** A leader has contradicted entries committed here (data-loss.ts). Never reset. */
+  /** Its history conflicts with a peer's, so it sends nothing (data-loss.ts). Never reset. */
   isDiverged: boolean;
+  /** The latest position that a peer has reported as committed (floor.ts). */
+  floor: { readonly index: LogIndex; readonly term: Term };
 
   /** On a leader: the index of its first entry; reads wait until that is committed (thesis 6.4). */
   termStartIndex: LogIndex;
@@ -207,6 +209,7 @@ export function createRaft(options: RaftOptions): Raft {
     isAbstaining: false,
     isAwaitingPeers: false,
     isDiverged: false,
+    floor: { index: 0, term: 0 },
     termStartIndex: 0,
     uncommittedBytes: 0,
     areAppendsDue: false,
@@ -226,6 +229,11 @@ export function isSelfAdmitted({ configuration, id, claim }: Raft): boolean {
   return isAdmitted(configuration, id, claim);
 }
 
+/** Returns whether this member's log lacks an entry that a peer has committed (floor.ts). */
+export function isBelowFloor({ log, floor }: Raft): boolean {
+  return endsBefore(lastIndexOf(log), lastTermOf(log), floor);
+}
+
 /** Returns whether the configuration lists this member as a voter. */
 export function isVoter(raft: Raft): boolean {
   const { voters, outgoing } = raft.configuration;
@@ -239,7 +247,7 @@ export function isVoter(raft: Raft): boolean {
  */
 export function mayCampaign(raft: Raft): boolean {
   if (raft.isAbstaining || raft.isAwaitingPeers || raft.isDiverged) return false;
-  if (!isSelfAdmitted(raft)) return false;
+  if (!isSelfAdmitted(raft) || isBelowFloor(raft)) return false;
   if (isVoter(raft)) return true;
   const { configurations, log, id } = raft;
   if (latestConfiguration(configurations).index <= log.commitIndex) return false;

@@ -10,7 +10,7 @@ import type {
 } from '../../../include/node.ts';
 import { Role } from '../../../include/node.ts';
 import { latestConfiguration } from './configurations.ts';
-import { entryAt, lastIndexOf, lastTermOf, sliceLog, termAt } from './log.ts';
+import { entryAt, lastIndexOf, lastTermOf, sliceLog, TERM_UNKNOWN, termAt } from './log.ts';
 import type { Raft } from './state.ts';
 import { campaignTicks, isSelfAdmitted, isVoter, mayCampaign } from './state.ts';
 
@@ -42,6 +42,12 @@ export function commitIndex(raft: Raft): LogIndex {
 /** Returns whether an entry of the current term is known to be committed. */
 export function hasCommittedInTerm({ log, term }: Raft): boolean {
   return termAt(log, log.commitIndex) === term;
+}
+
+/** Returns the term of the entry at `index`, or undefined if it is compacted or not appended. */
+export function entryTerm({ log }: Raft, index: LogIndex): Term | undefined {
+  const term = termAt(log, index);
+  return term === TERM_UNKNOWN ? undefined : term;
 }
 
 /** Returns the index before the first entry in memory. */

@@ -30,7 +30,7 @@ import {
 } from '../../../include/node.ts';
 import { type DirectoryLock, lockDirectory } from '../disk/directory-lock.ts';
 import { type DirectoryPin, pinDirectory } from '../disk/directory-pin.ts';
-import type { IncarnationStorage, OwnIncarnation } from '../incarnation/own-incarnation.ts';
+import type { IncarnationStorage, OwnIncarnation } from '../standing/own-incarnation.ts';
 import {
   DIRECTORY_MODE,
   hasFiles,
@@ -137,8 +137,6 @@ function openLocked(
   const walPath = join(path, 'wal');
   const storePath = join(path, 'store');
   const known = checkIdentity(path, options);
-  let written = known && fs.readFileSync(join(path, IDENTITY_NAME), 'utf8');
-  let holdsIncarnations = written?.startsWith('format 3') ?? false;
   let file = readIncarnationFile(path);
   if (file?.moving !== undefined) moveAside(path, file.moving);
   let isUnlocked = false;
@@ -149,37 +147,25 @@ function openLocked(
     write();
   };
   const standing = openStandingFiles(path, change);
-  const promisedMs = readPromise(path);
+  const { writeIdentity, ...format } = openIdentityFile(path, known, options, change);
   makeDirectory(walPath);
   let walPin = pinDirectory(walPath);
-  const writeIdentity = (): void => {
-    const text = identityText(known ?? options, holdsIncarnations);
-    if (text !== written) change(() => writeFileAtomically(path, IDENTITY_NAME, text));
-    written = text;
-  };
   const save = (own: OwnIncarnation, moving: string | undefined): void => {
     change(() => writeIncarnationFile(path, { own, moving }));
     file = { own, moving };
   };
   return {
     ...standing,
+    ...format,
     path,
     bornId: (known ?? options).bornId,
     walPath,
     storePath,
     isNew: file?.moving !== undefined || (known === undefined && !hasFiles(storePath)),
-    holdsIncarnations,
-    promisedMs,
-    savePromise: (ms) => {
-      if (ms > 0) change(() => writeFileAtomically(path, PROMISE_NAME, `${ms}\n`));
-      else tryTo(() => change(() => fs.rmSync(join(path, PROMISE_NAME), { force: true })));
-    },
+    promisedMs: readPromise(path),
+    savePromise: (ms) => writePromise(path, ms, change),
     incarnation: () => file?.own,
     saveIncarnation: (own) => save(own, file?.moving),
-    saveFormat: (holds) => {
-      holdsIncarnations = holds;
-      if (written !== undefined) tryTo(writeIdentity);
-    },
     checkInPlace: () => change(walPin.check),
     confirm: () => {
       writeIdentity();
@@ -192,7 +178,7 @@ function openLocked(
       return join(path, name);
     },
     setLogAside: (replacement, wallMs) => {
-      // The incarnation changes first, so a crash leaves a lost WAL, and the next start repeats this.
+      // The incarnation changes first, so after a crash the next start repeats the rest.
       save(replacement, undefined);
       if (!hasFiles(walPath)) return undefined;
       const name = asideName(wallMs);
@@ -208,6 +194,29 @@ function openLocked(
       return lock.release();
     },
   };
+}
+
+/** Keeps the identity file of a held directory in step with its format. */
+function openIdentityFile(
+  path: string,
+  known: Identity | undefined,
+  given: Identity,
+  change: (write: () => void) => void,
+): Pick<DataDirectory, 'holdsIncarnations' | 'saveFormat'> & {
+  readonly writeIdentity: () => void;
+} {
+  let written = known && fs.readFileSync(join(path, IDENTITY_NAME), 'utf8');
+  let holdsIncarnations = written?.startsWith('format 3') ?? false;
+  const writeIdentity = (): void => {
+    const text = identityText(known ?? given, holdsIncarnations);
+    if (text !== written) change(() => writeFileAtomically(path, IDENTITY_NAME, text));
+    written = text;
+  };
+  const saveFormat = (holds: boolean): void => {
+    holdsIncarnations = holds;
+    if (written !== undefined) tryTo(writeIdentity);
+  };
+  return { holdsIncarnations, saveFormat, writeIdentity };
 }
 
 /**
@@ -303,6 +312,11 @@ function readPromise(path: string): number {
   if (!fs.existsSync(promisePath)) return 0;
   const text = fs.readFileSync(promisePath, 'utf8');
   return /^\d{1,6}\n$/.test(text) ? Number(text) : PROMISE_MS_MAX;
+}
+
+function writePromise(path: string, promisedMs: number, change: (write: () => void) => void): void {
+  if (promisedMs > 0) change(() => writeFileAtomically(path, PROMISE_NAME, `${promisedMs}\n`));
+  else tryTo(() => change(() => fs.rmSync(join(path, PROMISE_NAME), { force: true })));
 }
 
 /** Names the oldest format that fits, so that older releases refuse only what they cannot read. */

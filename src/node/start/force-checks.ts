@@ -10,8 +10,8 @@ import {
   type NodeId,
 } from '../../../include/node.ts';
 import { isAlone } from '../../base/configuration.ts';
-import type { OwnIncarnation } from '../incarnation/own-incarnation.ts';
 import { incarnationRecord } from '../raft/raft.ts';
+import type { OwnIncarnation } from '../standing/own-incarnation.ts';
 
 /** What is known about a directory that is to be forced. */
 export type ForceFacts = {

@@ -5,7 +5,7 @@
  *
  * The whole log is kept, including entries not known to be committed, because they may include
  * acknowledged writes (etcd discards them). The other members count as removed: one that returns is
- * refused and stops. Entries that only they had are lost.
+ * refused and stops. Entries that only they had are missing from the new history.
  */
 
 import {
@@ -14,6 +14,8 @@ import {
   EntryType,
   FaultKind,
   type HardState,
+  type Incarnations,
+  type LogIndex,
   MemberGoal,
   NO_NODE,
   NodeFault,
@@ -35,6 +37,11 @@ export type Survivor = {
   readonly roster: Roster;
   /** Whether the configuration is written even if the member is alone already. */
   readonly isAlwaysWritten?: boolean;
+  /**
+   * Called before the entry is appended, with the old history's last configuration and index.
+   * Returns the identity of the new history, if the cluster has incarnations.
+   */
+  readonly beginHistory?: (old: Configuration, lastIndex: LogIndex) => Incarnations | undefined;
 };
 
 /**
@@ -44,7 +51,7 @@ export type Survivor = {
  * @throws NodeFault if the node is not a member, or its entries leave no usable term
  */
 export function forceNewCluster(
-  { id, roster: known, isAlwaysWritten = false }: Survivor,
+  { id, roster: known, isAlwaysWritten = false, beginHistory }: Survivor,
   recovered: Recovered,
   wal: Wal,
 ): Recovered {
@@ -66,18 +73,20 @@ export function forceNewCluster(
     learners: [],
     roster: { nextId: roster.nextId, members: [{ ...self, goal: MemberGoal.Voter }] },
   };
-  const data = encodeConfiguration(forOlderRelease(alone));
+  const plain = encodeConfiguration(forOlderRelease(alone));
   const isTermExhausted = recovered.hardState.term >= TERM_USABLE_MAX;
-  const isAlone = data.equals(encodeConfiguration(forOlderRelease(configuration)));
+  const isAlone = plain.equals(encodeConfiguration(forOlderRelease(configuration)));
   if (isAlone && !isTermExhausted && !isAlwaysWritten) return recovered;
 
-  const term = (isTermExhausted ? lastTermOf(recovered) : recovered.hardState.term) + 1;
+  const term = Math.max(lastTermOf(recovered), isTermExhausted ? 0 : recovered.hardState.term) + 1;
   if (term > TERM_USABLE_MAX) {
     const what = `the last entry has term ${term - 1}, which is too close to the maximum`;
     const remedy = 'create a new cluster from a backup with kvorum snapshot restore';
     throw new NodeFault(FaultKind.TermExhausted, what, { path: '', remedy });
   }
   const index = snapshot.index + entries.length + 1;
+  const incarnations = beginHistory?.(configuration, index - 1);
+  const data = incarnations === undefined ? plain : encodeConfiguration({ ...alone, incarnations });
   const entry: Entry = { index, term, type: EntryType.Configuration, data };
   const hardState: HardState = { ...recovered.hardState, term, vote: NO_NODE };
   wal.appendForced(hardState, [entry]);

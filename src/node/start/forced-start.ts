@@ -1,20 +1,43 @@
 /** The steps of a start with `--force-new-cluster`, with or without `--bump-revision`. */
 
 import type { Log } from '../../../include/log.ts';
-import { type ClusterConfig, FaultKind, NodeFault } from '../../../include/node.ts';
+import {
+  ANCESTORS_MAX,
+  type ClusterConfig,
+  type Configuration,
+  FaultKind,
+  type Incarnations,
+  type LogIndex,
+  NodeFault,
+  type NodeId,
+} from '../../../include/node.ts';
+import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { rosterOfNodes } from '../peers/roster.ts';
+import { createConfigurations, latestConfiguration } from '../raft/configurations.ts';
+import { generateIncarnation } from '../standing/own-incarnation.ts';
 import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
 import { bumpRevision, isBumped } from './bump-revision.ts';
-import { forceNewCluster } from './force-new-cluster.ts';
+import type { DataDirectory } from './data-directory.ts';
+import { checkForceable } from './force-checks.ts';
+import { forceNewCluster, type Survivor } from './force-new-cluster.ts';
 import { checkClusterVersion, checkNotRemoved, type StartingNode } from './start-checks.ts';
 
 /** The options of the node that a forced start uses. */
 export type ForcedStartOptions = StartingNode & {
   readonly cluster: ClusterConfig;
   readonly bumpRevision?: number;
+  readonly acceptsDataLoss?: boolean;
   readonly log: Log;
+};
+
+/** The open files of the directory that is forced. */
+export type ForcedFiles = {
+  readonly directory: DataDirectory;
+  readonly recovered: Recovered;
+  readonly wal: Wal;
+  readonly store: Store;
 };
 
 /**
@@ -26,20 +49,20 @@ export type ForcedStartOptions = StartingNode & {
  */
 export async function startForced(
   options: ForcedStartOptions,
-  recovered: Recovered,
-  wal: Wal,
-  store: Store,
+  files: ForcedFiles,
+  random: Random,
 ): Promise<Recovered | undefined> {
-  const { id, cluster, log, dataDir, bumpRevision: count = 0 } = options;
-  const survivor = { id, roster: rosterOfNodes(cluster.nodes) };
+  const { id, log, dataDir, bumpRevision: count = 0 } = options;
+  const { recovered, wal, store } = files;
+  checkNotRemoved(options, store);
+  checkClusterVersion(options, store);
+  const survivor = checkSurvivor(options, files, random);
   if (count === 0 || isBumped(id, recovered, store, count)) {
     const forced = forceNewCluster(survivor, recovered, wal);
     if (count > 0) warnOfSkippedBump(log, count, store.compactRevision());
     else if (forced !== recovered) warnOfReuse(log);
     return forced;
   }
-  checkNotRemoved(options, store);
-  checkClusterVersion(options, store);
   const forced = forceNewCluster({ ...survivor, isAlwaysWritten: true }, recovered, wal);
   // Uncommitted entries may be applied only once the forced configuration is synced.
   await new Promise<void>((resolve) => wal.close(resolve));
@@ -50,6 +73,50 @@ export async function startForced(
   await bumpRevision(forced, store, count);
   log.warn('new cluster forced, revision bumped', { by: count, revision: store.revision() });
   return undefined;
+}
+
+/** Returns the survivor to force. @throws NodeFault ForceRefused */
+function checkSurvivor(
+  { id, cluster, acceptsDataLoss = false }: ForcedStartOptions,
+  { directory, recovered: { snapshot, entries }, wal }: ForcedFiles,
+  random: Random,
+): Survivor {
+  const placed = createConfigurations(snapshot.index, snapshot.configuration, entries);
+  const { configuration } = latestConfiguration(placed);
+  const own = directory.incarnation();
+  const conflict = directory.conflict();
+  const facts = { id, lastIndex: wal.lastIndex, configuration, own, conflict };
+  checkForceable(facts, directory.path, acceptsDataLoss);
+  return {
+    id,
+    roster: rosterOfNodes(cluster.nodes),
+    isAlwaysWritten: own?.isRejoining === true || conflict !== undefined,
+    beginHistory: (old, lastIndex) => beginHistory(id, directory, random, old, lastIndex),
+  };
+}
+
+/**
+ * Records in the directory that it leaves its history, and returns the identity of the new one. If
+ * the forced entry is then lost in a crash, the directory is an unadmitted member of the old.
+ */
+function beginHistory(
+  id: NodeId,
+  directory: DataDirectory,
+  random: Random,
+  { incarnations: old }: Configuration,
+  index: LogIndex,
+): Incarnations | undefined {
+  const own = directory.incarnation();
+  if (own === undefined) return undefined;
+  const incarnation = generateIncarnation(random);
+  if (old !== undefined) {
+    const earlier = directory.ancestors().filter(({ history }) => history !== old.cluster);
+    directory.saveAncestors([...earlier, { history: old.cluster, index }].slice(-ANCESTORS_MAX));
+  }
+  directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: own.isUpgraded });
+  directory.saveConflict(undefined);
+  const members = [{ id, incarnation, isAdmitted: true }];
+  return old && { cluster: generateIncarnation(random), isUpgraded: old.isUpgraded, members };
 }
 
 function warnOfReuse(log: Log): void {

@@ -13,7 +13,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
-import { formatIncarnation, type OwnIncarnation } from '../incarnation/own-incarnation.ts';
+import { formatIncarnation, type OwnIncarnation } from '../standing/own-incarnation.ts';
 import { hasFiles, makeDirectory, syncDirectory, writeFileAtomically } from './directory-files.ts';
 import { ANCESTORS_NAME, CONFLICT_NAME } from './standing-files.ts';
 

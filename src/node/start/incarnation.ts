@@ -9,58 +9,60 @@ import {
 } from '../../../include/node.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
-import { generateIncarnation } from '../incarnation/own-incarnation.ts';
 import { firstConfiguration } from '../peers/roster.ts';
 import { majorityOf } from '../raft/quorum.ts';
 import type { Raft } from '../raft/raft.ts';
+import { generateIncarnation } from '../standing/own-incarnation.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { DataDirectory } from './data-directory.ts';
 
-/** Faults of the log from which a member recovers by rejoining without its data. */
+/** Faults of the log from which a member recovers by rejoining with only its store. */
 const LOST_LOG: readonly FaultKind[] = [FaultKind.LogCorrupt, FaultKind.LogMissing];
 
-/** The options of a node that affect its incarnation. */
-export type IncarnationOptions = {
-  readonly forcesNewCluster?: boolean;
-  readonly hasRunBefore?: boolean;
-};
-
 /**
- * Gives a directory an incarnation if it has none or has lost its data.
+ * Gives a directory an incarnation if it has none or has lost its data. An emptied directory also
+ * forgets what it knew about the history of that data.
  *
+ * @param hasRunBefore the cluster reports that this member has run
  * @throws NodeFault DirectoryUnusable
  */
 export function ensureIncarnation(
   directory: DataDirectory,
   random: Random,
-  { forcesNewCluster = false, hasRunBefore = false }: IncarnationOptions,
+  hasRunBefore: boolean,
 ): void {
   const own = directory.incarnation();
-  const isReplacement = own?.isRejoining === true || (directory.isNew && hasRunBefore);
-  const isRejoining = isReplacement && !forcesNewCluster;
-  if (own === undefined || directory.isNew) {
-    const incarnation = generateIncarnation(random);
-    directory.saveIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });
-  } else if (isRejoining !== own.isRejoining) {
-    directory.saveIncarnation({ ...own, isRejoining });
-  }
+  if (own !== undefined && !directory.isNew) return;
+  const isRejoining = own?.isRejoining === true || (directory.isNew && hasRunBefore);
+  const incarnation = generateIncarnation(random);
+  directory.saveIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });
+  if (!directory.isNew) return;
+  directory.saveConflict(undefined);
+  directory.saveAncestors([]);
 }
 
-/** An older release that created a directory but stored no entry has tied it to no cluster. */
-export function forgetEmptyUpgrade(directory: DataDirectory, wal: Wal): void {
+/**
+ * Gives a directory that was opened before, but stored no entry, a new incarnation. It belongs to
+ * no history, and may be an early copy of a directory that has since joined one.
+ */
+export function renewIfEmpty(directory: DataDirectory, random: Random, wal: Wal): void {
   const own = directory.incarnation();
-  if (own?.isUpgraded && wal.lastIndex === 0)
-    directory.saveIncarnation({ ...own, isUpgraded: false });
+  if (own === undefined || directory.isNew || wal.lastIndex > 0) return;
+  const incarnation = generateIncarnation(random);
+  directory.saveIncarnation({ incarnation, isRejoining: own.isRejoining, isUpgraded: false });
 }
 
-/** Returns whether a start failed on a corrupt or missing WAL that other members can replace. */
+/** Returns whether a start failed on a corrupt or missing WAL. */
+export function isLostLog(cause: unknown): cause is NodeFault {
+  return cause instanceof NodeFault && LOST_LOG.includes(cause.kind);
+}
+
+/** Returns whether the other members can readmit a member that has lost its WAL. */
 export function isReplaceable(
-  cause: unknown,
   { id, cluster }: { readonly id: NodeId; readonly cluster: ClusterConfig },
   directory: DataDirectory,
   store: Store,
-): cause is NodeFault {
-  if (!(cause instanceof NodeFault) || !LOST_LOG.includes(cause.kind)) return false;
+): boolean {
   // The store is flushed after the WAL, so in a young cluster it may not know the members yet.
   const { index, configuration } = store.applied();
   const { voters } = index > 0 ? configuration : firstConfiguration(cluster.nodes);

@@ -28,7 +28,7 @@ import {
   restoreStore,
 } from '../../kvstore/snapshots/restore.ts';
 import { createSystemDisk, type Disk } from '../disk/disk.ts';
-import { generateIncarnation, generateReplacement } from '../incarnation/own-incarnation.ts';
+import { generateIncarnation, generateReplacement } from '../standing/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';
 import {
   type DataDirectory,
@@ -98,9 +98,16 @@ function createRestoreMachine(): RestoreMachine {
  * @param bornId the id derived from the member list
  * @param sha256 the hash of the snapshot
  * @param token distinguishes clusters that are restored from the same snapshot and member list
+ * @param bumpRevision what the restore adds to the revision, which it then also compacts
  */
-export function restoredClusterId(bornId: bigint, sha256: Buffer, token: string): bigint {
+export function restoredClusterId(
+  bornId: bigint,
+  sha256: Buffer,
+  token: string,
+  bumpRevision = 0,
+): bigint {
   const hash = createHash('sha1').update(`${bornId} ${token} `).update(sha256);
+  if (bumpRevision > 0) hash.update(` bump ${bumpRevision}`);
   return hash.digest().readBigUInt64BE(0);
 }
 

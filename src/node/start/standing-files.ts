@@ -17,7 +17,7 @@ import {
   FaultKind,
   NodeFault,
 } from '../../../include/node.ts';
-import { formatIncarnation, type IncarnationStorage } from '../incarnation/own-incarnation.ts';
+import { formatIncarnation, type IncarnationStorage } from '../standing/own-incarnation.ts';
 import { syncDirectory, writeFileAtomically } from './directory-files.ts';
 
 /** The file that keeps a member with a conflict stopped. */

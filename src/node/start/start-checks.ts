@@ -38,11 +38,19 @@ export function checkClusterVersion(
   throw new NodeFault(FaultKind.DirectoryNewer, what, { path: dataDir, remedy });
 }
 
-/** Returns the fault for a removed member, used both at start-up and while it runs. */
-export function removedFault({ id, dataDir }: StartingNode): NodeFault {
-  return new NodeFault(FaultKind.MemberRemoved, `node ${id} was removed from the cluster`, {
+/**
+ * Returns the fault for a removed member, used both at start-up and while it runs.
+ *
+ * @param reason set if the member was not removed by its own history
+ */
+export function removedFault({ id, dataDir }: StartingNode, reason?: string): NodeFault {
+  const removed = `node ${id} was removed from the cluster`;
+  const what = reason === undefined ? removed : `${removed}: ${reason}`;
+  return new NodeFault(FaultKind.MemberRemoved, what, {
     path: dataDir,
-    remedy: 'delete the directory; to bring the machine back, join it as a new member',
+    remedy:
+      'keep the directory until kvorum diagnose shows that the cluster has its data; to bring ' +
+      'the machine back, move the directory away and join as a new member',
   });
 }
 

@@ -43,6 +43,7 @@ import {
 import { createReplay, type Replay, replayGroup } from './replay.ts';
 import {
   decodeSegmentHeader,
+  LOST_LOG_REMEDY,
   type LogOwner,
   logCorruptFault,
   SEGMENT_TEMP_NAME,
@@ -143,9 +144,7 @@ export function recoverLog(options: RecoverOptions): { recovered: Recovered; end
   }
   throw new NodeFault(FaultKind.LogMissing, 'this member has run before, but its WAL is missing', {
     path: directory,
-    remedy:
-      'restore the WAL. If a majority of the members is running without this one, move ' +
-      'its data directory away and start it with the same flags',
+    remedy: LOST_LOG_REMEDY,
   });
 }
 

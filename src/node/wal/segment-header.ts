@@ -135,14 +135,18 @@ export function decodeSegmentHeader(
   return head;
 }
 
+/** What an operator should do about a corrupt or missing WAL that the member cannot replace. */
+export const LOST_LOG_REMEDY =
+  'put the WAL back if it still exists. If a majority of the members is running without this ' +
+  'one, move its data directory away and start it with the same flags. If kvorum diagnose finds ' +
+  'no better copy, recover its store with --force-new-cluster --accept-data-loss';
+
 /** Creates the LogCorrupt fault, for a log state that no crash can explain. */
 export function logCorruptFault(path: string, offset: number | undefined, what: string): NodeFault {
   return new NodeFault(FaultKind.LogCorrupt, `the WAL is corrupt: ${what}`, {
     path,
     ...(offset === undefined ? {} : { offset }),
-    remedy:
-      'restore the file. If a majority of the members is running without this one, ' +
-      'move its data directory away and restart it',
+    remedy: LOST_LOG_REMEDY,
   });
 }
 

@@ -434,7 +434,8 @@ export class Wal {
     const path = this.#segments.at(-1)?.path ?? dirname(this.#options.directory);
     const remedy = 'free disk space or fix the disk, then restart the node';
     const where = { path, remedy, cause, ...(offset === undefined ? {} : { offset }) };
-    this.#options.onFatal(new NodeFault(FaultKind.DiskFailed, `${what}: ${cause.message}`, where));
+    const failure = new NodeFault(FaultKind.DiskFailed, `${what}: ${cause.message}`, where);
+    this.#options.onFatal(cause instanceof NodeFault ? cause : failure);
     if (wasClosing) this.#finishClosing();
   }
 

@@ -37,7 +37,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { Histogram } from '../../base/metrics.ts';
 import type { Random } from '../../base/random.ts';
 import { decodeStamp, writePing } from '../codecs/connection.ts';
-import { writeIntroduction } from '../codecs/introduction.ts';
+import { introductionFor, writeIntroduction } from '../codecs/introduction.ts';
 import { decodeMessageBetween, isMessageType, writeMessage } from '../codecs/raft.ts';
 import { writeReport } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
@@ -214,7 +214,8 @@ export class PeerLink {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined || !this.#isOnline) return;
     if (this.#peerVersion < sinceVersion(FrameType.Introduce)) return;
-    writeIntroduction(this.#connection!.writer, introducer.introduce(peerId));
+    const own = introductionFor(this.#peerVersion, introducer.introduce(peerId));
+    writeIntroduction(this.#connection!.writer, own);
   }
 
   /** Closes the connection, so that the link dials again and repeats the handshake. */
@@ -295,14 +296,16 @@ export class PeerLink {
     this.#connection = connection;
   }
 
-  #onHello(connection: Connection, { introduction }: Hello): void {
+  #onHello(connection: Connection, { introduction, version }: Hello): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined) return;
+    // Taken first, so that both sides judge each other from the same two introductions.
+    const own = introductionFor(version, introducer.introduce(peerId));
     try {
       introducer.receiveIntroduction(peerId, introduction, true);
     } catch (cause) {
       // The peer may not know this member's address, and would never learn why it is refused.
-      if (introduction) writeIntroduction(connection.writer, introducer.introduce(peerId));
+      if (introduction) writeIntroduction(connection.writer, own);
       throw cause;
     }
   }
@@ -329,7 +332,9 @@ export class PeerLink {
     this.#wasTried = true;
     this.#logFailure(reason, error);
     this.#options.route?.advance();
-    this.#waitAndDial();
+    // An empty peer waits only FOUNDING_WAIT_MS, so the time of a slow attempt counts as backoff.
+    const tookMs = this.#options.clock.nowMs() - this.#dialledMs;
+    this.#waitAndDial(Math.max(RECONNECT_MIN_MS, RECONNECT_MAX_MS - tookMs));
     const { peerId, onRejected } = this.#options;
     if (reason === CloseReason.Refused) onRejected(peerId, error);
   }
@@ -390,13 +395,14 @@ export class PeerLink {
   };
 
   /** Redials after a backoff that doubles with each failure, jittered to 50-100% of its value. */
-  #waitAndDial(): void {
+  #waitAndDial(waitMsMax: number = RECONNECT_MAX_MS): void {
     const { clock, random } = this.#options;
     const doublings = Math.min(this.#failedAttempts, 16);
     const backoffMs = Math.min(RECONNECT_MIN_MS * 2 ** doublings, RECONNECT_MAX_MS);
     this.#failedAttempts += 1;
     const half = backoffMs / 2;
-    this.#backoffTimer = clock.after(half + random.below(half + 1), () => this.#dial());
+    const waitMs = Math.min(half + random.below(half + 1), waitMsMax);
+    this.#backoffTimer = clock.after(waitMs, () => this.#dial());
   }
 
   #tick(): void {

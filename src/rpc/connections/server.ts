@@ -21,6 +21,7 @@ import {
   type Introduction,
   NO_NODE,
   type NodeId,
+  STANDING_VERSION,
 } from '../../../include/node.ts';
 import {
   CLIENTS_QUEUED_BYTES_MAX,
@@ -43,7 +44,7 @@ import {
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
 import { writeHello, writeRedirect } from '../codecs/connection.ts';
-import { decodeIntroduction } from '../codecs/introduction.ts';
+import { decodeIntroduction, introductionFor } from '../codecs/introduction.ts';
 import { decodeMessageBetween, writeMessage } from '../codecs/raft.ts';
 import { decodeReport, isReportType } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
@@ -324,7 +325,8 @@ export class Server {
     connection.onFrame = (_connection, type, _id, buffer, start, end) => {
       const hello = readHello(type, buffer, start, end);
       if (this.#isLostMember(hello)) return this.#sendClusterId(connection, hello);
-      const { clusterId, nodeId, wasRemoved } = this.#options;
+      const { clusterId, nodeId } = this.#options;
+      const wasRemoved = this.#comparesHistories(hello) ? () => false : this.#options.wasRemoved;
       checkIncomingHello(hello, clusterId, nodeId, wasRemoved, this.#options.clusterVersion?.());
       this.#checkRole(connection, hello);
       timer.cancel();
@@ -332,6 +334,13 @@ export class Server {
     };
     connection.onClose = () => timer.cancel();
     connection.onSocketClosed = this.#onSocketClosed;
+  }
+
+  /** Returns whether the introductions decide about a removal, once they show one history. */
+  #comparesHistories({ role, version }: Hello): boolean {
+    const { introducer, protocolVersion = PROTOCOL_VERSION } = this.#options;
+    if (role !== ConnectionRole.Peer || introducer === undefined) return false;
+    return Math.min(version, protocolVersion) >= STANDING_VERSION;
   }
 
   /** @throws KvorumError TlsExpected, CertificateRefused, RoleRefused */
@@ -394,7 +403,7 @@ export class Server {
       clusterId: hello.clusterId === 0n ? 0n : clusterId,
       nodeId,
       targetId: hello.nodeId,
-      ...(introduction === undefined ? {} : { introduction }),
+      ...(introduction && { introduction: introductionFor(hello.version, introduction) }),
     });
     switch (hello.role) {
       case ConnectionRole.Client:

@@ -201,6 +201,14 @@ export const SETTINGS = {
     isServeOnly: true,
     description: 'Continue as a single-member cluster after the other members are permanently lost',
   },
+  'accept-data-loss': {
+    group: SettingGroup.Recovery,
+    type: BOOLEAN,
+    default: false,
+    isServeOnly: true,
+    description:
+      'Force a new cluster from a directory that lost its WAL or is known to lack other writes',
+  },
   'force-token': {
     group: SettingGroup.Recovery,
     type: text('a token'),

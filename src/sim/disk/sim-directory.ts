@@ -1,7 +1,7 @@
 /** An in-memory data directory: the WAL, the store and the metadata files. It survives restarts. */
 
 import type { Ancestor, Conflict, NodeId } from '../../../include/node.ts';
-import type { OwnIncarnation } from '../../node/incarnation/own-incarnation.ts';
+import type { OwnIncarnation } from '../../node/standing/own-incarnation.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { FaultDisk } from './fault-disk.ts';
 import type { MemoryLocation } from './memory-base.ts';

@@ -169,7 +169,7 @@ export const CORRUPTION_TRIALS: readonly Trial[] = [
     mutationHooks: {
       started: ({ member: { raft, incarnationGuard } }) => {
         const tick = incarnationGuard.tick.bind(incarnationGuard);
-        incarnationGuard.tick = (nowMs) => (raft.isDiverged ? undefined : tick(nowMs));
+        incarnationGuard.tick = () => (raft.isDiverged ? undefined : tick());
       },
     },
   },

@@ -9,8 +9,8 @@
 import { type CoreMessage, MessageType, Role } from '../../../include/node.ts';
 import { ConnectionRole, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import type { Random } from '../../base/random.ts';
-import { committedConfiguration } from '../../node/incarnation/introductions.ts';
 import { lastIndex } from '../../node/raft/raft.ts';
+import { committedConfiguration } from '../../node/standing/evidence.ts';
 import { writeHello } from '../../rpc/codecs/connection.ts';
 import { writeIntroduction } from '../../rpc/codecs/introduction.ts';
 import { writeMessage } from '../../rpc/codecs/raft.ts';

@@ -3,8 +3,8 @@
 import t from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { IncarnationGuard } from '../../../src/node/incarnation/incarnation-guard.ts';
-import { NOT_INTRODUCED } from '../../../src/node/incarnation/introductions.ts';
+import { IncarnationGuard } from '../../../src/node/standing/incarnation-guard.ts';
+import { NOT_INTRODUCED } from '../../../src/node/standing/introductions.ts';
 
 const OLD_PEER = { ...NOT_INTRODUCED, incarnation: 5, cluster: 6, recorded: 7 };
 

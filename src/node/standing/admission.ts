@@ -1,26 +1,37 @@
 /**
  * The leader's part in incarnations: it gives the cluster its identity, records each member's data
  * directory, and replaces a record in the two steps that include/incarnation.ts describes.
+ *
+ * The first step also locks out the old directory, should it return. It is therefore taken only
+ * after a majority without that member has committed an empty entry, and so has shown that it can
+ * commit the step too.
  */
 
 import type { Log } from '../../../include/log.ts';
 import {
   ChangeResult,
+  EntryType,
   INCARNATIONS_VERSION,
+  type Incarnation,
   type IncarnationRecord,
   type Incarnations,
+  type LogIndex,
   NO_INCARNATION,
   type NodeId,
+  ProposeResult,
   Role,
   type Roster,
+  type Term,
 } from '../../../include/node.ts';
+import { assert } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
+import type { MemberMaintenance } from '../maintenance/maintenance.ts';
 import { hasCaughtUp } from '../peers/catch-up.ts';
 import { withInitialUrls } from '../peers/roster.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Versions } from '../peers/versions.ts';
-import { majorityOf } from '../raft/quorum.ts';
+import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import type { IncarnationGuard } from './incarnation-guard.ts';
 import { generateIncarnation } from './own-incarnation.ts';
@@ -31,16 +42,21 @@ export type AdmissionOptions = {
   readonly store: Pick<Store, 'clusterVersion' | 'isDowngrading'>;
   readonly transport: Pick<Transport, 'peers'>;
   readonly versions: Pick<Versions, 'admitsVersion'>;
-  readonly incarnationGuard: Pick<IncarnationGuard, 'hasUpgradedDirectory'>;
+  readonly incarnationGuard: Pick<IncarnationGuard, 'hasUpgradedDirectory' | 'hasStartedEmpty'>;
+  readonly health: Pick<MemberMaintenance, 'disarmAlarmsOf' | 'requestCheck'>;
   /** The members, if the configuration has no roster. */
   readonly roster: Roster;
   readonly random: Random;
   readonly log: Log;
 };
 
+/** The empty entry that the leader appended when it met a member's new directory. */
+type Probe = { readonly incarnation: Incarnation; readonly index: LogIndex; readonly term: Term };
+
 /** Keeps the recorded incarnations up to date while this member leads. */
 export class Admission {
   readonly #options: AdmissionOptions;
+  readonly #probes: Map<NodeId, Probe> = new Map();
   #isDue = false;
 
   constructor(options: AdmissionOptions) {
@@ -65,12 +81,17 @@ export class Admission {
     if (store.isDowngrading() && store.clusterVersion() < INCARNATIONS_VERSION) {
       return current !== undefined && this.#change(undefined);
     }
+    const lastIndex = core.lastIndex(raft);
     const changed = this.#changedRecords();
-    if (changed.length === 0 || !versions.admitsVersion(INCARNATIONS_VERSION)) return false;
+    if (changed.length === 0 || !versions.admitsVersion(INCARNATIONS_VERSION)) {
+      return core.lastIndex(raft) > lastIndex;
+    }
     const kept = current?.members.filter(({ id }) => !changed.some((each) => each.id === id));
     const members = [...(kept ?? []), ...changed].sort((a, b) => a.id - b.id);
-    this.#logChanges(changed);
-    return this.#change({ ...(current ?? this.#generateIdentity()), members });
+    const { configuration: before } = raft;
+    if (!this.#change({ ...(current ?? this.#generateIdentity()), members })) return false;
+    for (const record of changed) this.#follow(record, core.incarnationRecord(before, record.id));
+    return true;
   }
 
   #change(incarnations: Incarnations | undefined): boolean {
@@ -92,20 +113,43 @@ export class Admission {
     const { raft, transport } = this.#options;
     const online = [raft.id];
     for (const peer of transport.peers()) if (peer.isOnline) online.push(peer.id);
-    // An entry that cannot be committed would also lock out the old directory, should it return.
-    const { voters } = raft.configuration;
-    const counted = online.filter((id) => raft.progress.get(id)?.isLearner === false);
-    if (counted.length < majorityOf(voters.length)) return [];
-    return online.flatMap((id) => nextRecord(raft, id) ?? []);
+    for (const id of this.#probes.keys()) if (!online.includes(id)) this.#probes.delete(id);
+    const counts = (id: NodeId): boolean =>
+      online.includes(id) && raft.progress.get(id)?.isLearner === false;
+    if (!isMajorityIn(raft.configuration, counts)) return [];
+    return online.flatMap((id) => {
+      const record = nextRecord(raft, id);
+      if (record === undefined) this.#probes.delete(id);
+      return record !== undefined && this.#isSafe(record) ? [record] : [];
+    });
   }
 
-  #logChanges(changed: readonly IncarnationRecord[]): void {
-    const { raft, log } = this.#options;
-    for (const { id, isAdmitted } of changed) {
-      const before = core.incarnationRecord(raft.configuration, id);
-      if (!isAdmitted) log.warn('member has a new data directory, catching it up', { peer: id });
-      else if (before !== undefined) log.info('readmitting member', { peer: id });
+  /** Returns whether a record excludes no directory, or may do so. Otherwise it probes. */
+  #isSafe({ id, incarnation, isAdmitted }: IncarnationRecord): boolean {
+    const { raft } = this.#options;
+    const isExclusion = !isAdmitted && core.incarnationRecord(raft.configuration, id)?.isAdmitted;
+    if (!isExclusion) return true;
+    assert(raft.progress.get(id)?.isLearner === true, 'a new directory commits no probe', id);
+    const probe = this.#probes.get(id);
+    if (probe?.incarnation === incarnation && probe.term === raft.term) {
+      return probe.index <= core.commitIndex(raft);
     }
+    if (core.propose(raft, EntryType.Empty, Buffer.alloc(0)) === ProposeResult.Accepted) {
+      this.#probes.set(id, { incarnation, index: core.lastIndex(raft), term: raft.term });
+    }
+    return false;
+  }
+
+  /** Logs a member's new record, and ends or checks what the cluster knew of its old store. */
+  #follow(record: IncarnationRecord, before: IncarnationRecord | undefined): void {
+    const { log, incarnationGuard, health } = this.#options;
+    const { id: peer, incarnation, isAdmitted } = record;
+    if (before === undefined) return;
+    const hasNewStore = incarnationGuard.hasStartedEmpty(peer);
+    if (incarnation !== before.incarnation && hasNewStore) health.disarmAlarmsOf(peer);
+    if (!isAdmitted) return log.warn('member has a new data directory, catching it up', { peer });
+    log.info('readmitting member', { peer });
+    if (!hasNewStore) health.requestCheck();
   }
 }
 

@@ -1,0 +1,33 @@
+/** Reads the flags that accompany `--force-new-cluster`, for `kvorum serve` and `kvorum etcd`. */
+
+import { type ServerConfig, ServerError } from '../../../include/server.ts';
+import type { ServerSettings } from '../../server/settings/settings.ts';
+import { checkBump } from '../line/check-bump.ts';
+import { rejectArguments } from '../line/errors.ts';
+
+/** Returns how to force a new cluster, or undefined if none is forced. @throws CommandError */
+export function readForceFlags(
+  { get, label }: ServerSettings,
+  isForced: boolean,
+): ServerConfig['forceNewCluster'] {
+  const bumpRevision = readBump(get);
+  const acceptsDataLoss = get('accept-data-loss');
+  checkBump(bumpRevision, get('mark-compacted'));
+  if (isForced) return { bumpRevision, ...(acceptsDataLoss && { acceptsDataLoss }) };
+  const force = label('force-new-cluster');
+  if (acceptsDataLoss) rejectArguments(`${label('accept-data-loss')} requires ${force}`);
+  if (bumpRevision === 0) return undefined;
+  return rejectArguments(
+    `${label('bump-revision')} and ${label('mark-compacted')} require ${force}`,
+  );
+}
+
+/** An invalid bump has the exit code of wrong arguments, as it has in `snapshot restore`. */
+function readBump(get: ServerSettings['get']): number {
+  try {
+    return get('bump-revision');
+  } catch (cause) {
+    if (!(cause instanceof ServerError)) throw cause;
+    return rejectArguments(cause.message);
+  }
+}

@@ -1,0 +1,82 @@
+/** Derives from a member's state the evidence that it shows to its peers (include/standing.ts). */
+
+import type { Store } from '../../../include/kvstore.ts';
+import {
+  type Configuration,
+  EntryType,
+  type Incarnation,
+  NO_INCARNATION,
+  NO_NODE,
+  type NodeId,
+  type PeerStatus,
+  Relation,
+} from '../../../include/node.ts';
+import { FrameType } from '../../../include/rpc.ts';
+import { isAlone, isMember } from '../../base/configuration.ts';
+import { wasRemoved } from '../peers/roster.ts';
+import { isMajorityIn } from '../raft/quorum.ts';
+import * as core from '../raft/raft.ts';
+
+/** The commands that a leader proposes by itself in a cluster without clients. */
+const OWN_COMMANDS: readonly unknown[] = [FrameType.ClusterVersion, FrameType.HashCheck];
+
+/** Returns the newest configuration that is known to be committed. */
+export function committedConfiguration(raft: core.Raft): Configuration {
+  return core.configurationAt(raft, core.commitIndex(raft));
+}
+
+/**
+ * Returns the configuration that names this member's history. An uncommitted one may still be
+ * overwritten by another leader's, unless there is no other member, as after a force.
+ */
+export function settledConfiguration(raft: core.Raft): Configuration {
+  return isAlone(raft.configuration, raft.id) ? raft.configuration : committedConfiguration(raft);
+}
+
+/** Returns the number of this member's history, or NO_INCARNATION. */
+export function historyOf(raft: core.Raft): Incarnation {
+  return settledConfiguration(raft).incarnations?.cluster ?? NO_INCARNATION;
+}
+
+/**
+ * Returns a number that orders the configurations of one history. An id only moves forwards, from
+ * learner (1) to voter (2) to removed (3), and this is the sum over all ids that were handed out.
+ */
+export function generationOf({ voters, outgoing, learners, roster }: Configuration): number {
+  if (roster === undefined) return 0;
+  return 3 * roster.nextId - new Set([...voters, ...outgoing]).size - 2 * learners.length;
+}
+
+/** Returns what this member knows of a peer. */
+export function relationTo(raft: core.Raft, peer: NodeId): Relation {
+  const committed = committedConfiguration(raft);
+  if (wasRemoved(committed, peer)) return Relation.Removed;
+  const isListed = isMember(committed, peer) || isMember(raft.configuration, peer);
+  return isListed ? Relation.Listed : Relation.Unknown;
+}
+
+/** Returns whether this member has a leader, and reaches a majority of the voters. */
+export function hasMajority(raft: core.Raft, peers: readonly PeerStatus[]): boolean {
+  const isOnline = (id: NodeId): boolean =>
+    id === raft.id || peers.some((peer) => peer.id === id && peer.isOnline);
+  return raft.leader !== NO_NODE && isMajorityIn(raft.configuration, isOnline);
+}
+
+/** Returns whether no client has ever written a key, a v2 key, a user or a role to a store. */
+export function isStoreBlank(store: Pick<Store, 'revision' | 'auth' | 'v2'>): boolean {
+  return store.revision() <= 1 && store.auth.status().revision <= 1 && store.v2.index() === 0;
+}
+
+/** Returns whether the store is blank, and no entry that it has not applied could change that. */
+export function isBlank(
+  raft: core.Raft,
+  store: Pick<Store, 'revision' | 'auth' | 'v2' | 'applied'>,
+): boolean {
+  const { index: applied } = store.applied();
+  if (!isStoreBlank(store) || applied < core.startIndex(raft)) return false;
+  for (let index = applied + 1; index <= core.lastIndex(raft); index += 1) {
+    const { type, data } = core.entryOf(raft, index);
+    if (type === EntryType.Command && !OWN_COMMANDS.includes(data[0])) return false;
+  }
+  return true;
+}

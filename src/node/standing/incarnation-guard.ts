@@ -1,0 +1,368 @@
+/**
+ * Exchanges introductions with a member's peers, and acts on what they show: another history, a
+ * removal, an earlier directory of this member, or entries that it lacks
+ * (docs/internals/recovery.md).
+ *
+ * Invariant: all open connections to and from a peer lead to the one directory that the Raft core
+ * has recorded for that peer, in this member's history. A member with a conflict has none.
+ */
+
+import type { Log } from '../../../include/log.ts';
+import {
+  type Conflict,
+  ConflictKind,
+  FaultKind,
+  type Incarnation,
+  type Introduction,
+  NO_INCARNATION,
+  NodeFault,
+  type NodeId,
+  type RaftEvent,
+  Relation,
+} from '../../../include/node.ts';
+import { ErrorCode, KvorumError, PROTOCOL_VERSION_MIN } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
+import { isAlone, isMember } from '../../base/configuration.ts';
+import type { Random } from '../../base/random.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { Transport } from '../peers/transport.ts';
+import * as core from '../raft/raft.ts';
+import { describeConflict, describeSuccession, foreignError, stoppedError } from './conflicts.ts';
+import { committedConfiguration } from './evidence.ts';
+import {
+  areForeign,
+  type FullIntroduction,
+  introductionTo,
+  NOT_INTRODUCED,
+  revealsReplacement,
+  showsData,
+  withEvidence,
+} from './introductions.ts';
+import {
+  generateReplacement,
+  type IncarnationStorage,
+  type OwnIncarnation,
+} from './own-incarnation.ts';
+import { Position, positionOf } from './positions.ts';
+import type { Standing } from './standing.ts';
+import { judgeRival, Verdict } from './verdict.ts';
+
+/** Election timeouts without a leader after which a member that is not admitted logs why. */
+const WAIT_REPORT_TIMEOUTS = 3;
+
+/** Maximum number of introductions kept before those of non-members are dropped. */
+const INTRODUCTIONS_MAX = 256;
+
+/** What an IncarnationGuard needs from its member. */
+export type IncarnationGuardOptions = {
+  readonly raft: core.Raft;
+  readonly store: Pick<Store, 'clusterVersion'>;
+  readonly transport: Transport;
+  readonly directory: IncarnationStorage & { readonly path: string };
+  readonly standing: Standing;
+  readonly random: Random;
+  readonly log: Log;
+  /** Called after the Raft core has learned of a directory, because it may have work to do. */
+  readonly onChanged: () => void;
+  /** The log and the store must be moved aside, and the node restarted without them. */
+  readonly onDiscard: (reason: string) => void;
+  /** The member was removed, or its history was superseded for the given reason. */
+  readonly onRemoved: (reason?: string) => void;
+  readonly onFatal: (cause: unknown) => void;
+};
+
+/** A peer's last introduction, and whether its directory was empty at the first. */
+type KnownPeer = FullIntroduction & { readonly hasStartedEmpty: boolean };
+
+/** Guards one member's connections. Inactive if its protocol version has no incarnations. */
+export class IncarnationGuard {
+  readonly #options: IncarnationGuardOptions;
+  readonly #peers: Map<NodeId, KnownPeer> = new Map();
+  /** The history last announced to the peers. */
+  #history = NO_INCARNATION;
+  #isAdmitted = true;
+  /** The member rejoins only because it started late, and no peer knows of an earlier directory. */
+  #isLate = false;
+  #isWaitReported = false;
+
+  constructor(options: IncarnationGuardOptions) {
+    this.#options = options;
+    const { raft, standing } = options;
+    if (raft.claim === undefined) return;
+    this.#history = standing.history;
+    if (raft.configuration.incarnations !== undefined) options.directory.saveFormat(true);
+  }
+
+  /** Whether this release created the directory, and no leader has set a cluster version yet. */
+  get isClusterNew(): boolean {
+    const { raft, store } = this.#options;
+    if (raft.claim === undefined || this.hasUpgradedDirectory) return false;
+    return store.clusterVersion() === PROTOCOL_VERSION_MIN;
+  }
+
+  /** Whether this directory or that of a peer has been used without incarnations. */
+  get hasUpgradedDirectory(): boolean {
+    return this.#own.isUpgraded || [...this.#peers.values()].some((peer) => peer.isUpgraded);
+  }
+
+  /** Returns whether a peer's current directory had no data when this member first met it. */
+  hasStartedEmpty(peer: NodeId): boolean {
+    return this.#peers.get(peer)?.hasStartedEmpty ?? false;
+  }
+
+  /** Returns whether the log has caught up with a leader whose cluster admits no directories. */
+  hasCaughtUpUnrecorded(): boolean {
+    const { raft } = this.#options;
+    const isLeaderWithout = this.#peers.get(raft.leader)?.cluster === NO_INCARNATION;
+    return (core.isLeader(raft) || isLeaderWithout) && core.hasCommittedInTerm(raft);
+  }
+
+  /** Returns this member's introduction to a peer. */
+  introduce(peer: NodeId): FullIntroduction {
+    const { raft, standing } = this.#options;
+    return introductionTo(peer, raft, this.#own, standing.evidenceFor(peer));
+  }
+
+  /** Handles a peer's introduction (Introducer). @throws KvorumError to refuse the connection */
+  handleIntroduction(peer: NodeId, sent: Introduction | undefined, isDialled: boolean): void {
+    const { raft, standing, onChanged } = this.#options;
+    const theirs = withEvidence(sent ?? NOT_INTRODUCED, isDialled);
+    const own = this.introduce(peer);
+    const isReplacement = !own.isRejoining && revealsReplacement(own, theirs);
+    // A sole member that has campaigned is founding another cluster, and would readmit itself.
+    const isFounding = isReplacement && isAlone(raft.configuration, raft.id) && raft.term > 0;
+    if (isFounding || areForeign(own, theirs)) throw this.#meetRival(peer, own, theirs);
+
+    this.#checkRemoval(own, theirs);
+    this.#checkSameDirectory(peer, theirs, isDialled);
+    const isFirst = this.#remember(peer, theirs);
+    if (isReplacement || (isFirst && this.#isLateStarter(theirs))) {
+      this.#isLate = !isReplacement;
+      const error = this.#rejoinAs({ ...this.#own, isRejoining: true });
+      // The caller has this member's earlier introduction, and would count its vote.
+      if (!isDialled) throw error;
+    }
+    if (own.cluster !== NO_INCARNATION && own.cluster === theirs.cluster) {
+      this.#checkPosition(peer, theirs);
+    }
+    if (standing.conflict !== undefined) throw stoppedError(raft.id);
+    if (theirs.evidence.isStopped) throw stoppedError(peer);
+    core.setDirectoryClaim(raft, peer, theirs);
+    onChanged();
+  }
+
+  /**
+   * Handles a peer that belongs to a cluster restored from the same member list.
+   *
+   * @returns whether this member is empty, and so a lost member of that cluster
+   */
+  handleRestoredPeer(): boolean {
+    const { raft } = this.#options;
+    if (raft.claim === undefined || core.lastIndex(raft) > 0) return false;
+    if (!this.#own.isRejoining) this.#rejoinAs({ ...this.#own, isRejoining: true });
+    return true;
+  }
+
+  /** Handles a Raft event, before the Ready that contains it is processed. */
+  handleRaftEvent(event: RaftEvent): void {
+    const { raft, directory, standing } = this.#options;
+    if (event.kind === 'configuration') {
+      if (event.of.incarnations !== undefined) directory.saveFormat(true);
+      for (const [peer, known] of this.#peers) core.setDirectoryClaim(raft, peer, known);
+    } else if (event.kind === 'rolled-back') {
+      if (event.incarnation === (raft.claim?.incarnation ?? NO_INCARNATION)) this.#renew(event);
+    } else if (event.kind === 'committed-conflict') {
+      this.#stop({ kind: ConflictKind.Diverged, peer: event.from, history: standing.history });
+    }
+  }
+
+  /** Runs the periodic checks. */
+  tick(): void {
+    const { raft, standing, transport } = this.#options;
+    if (raft.claim === undefined || standing.conflict !== undefined) return;
+    if (this.#own.isRejoining && this.#hasRejoined()) {
+      this.#save({ ...this.#own, isRejoining: false });
+      transport.introduce();
+    }
+    this.#logAdmission();
+    if (this.#history !== standing.history) this.#announceHistory();
+  }
+
+  get #own(): OwnIncarnation {
+    return this.#options.standing.own;
+  }
+
+  /** Acts on a peer of another history. Returns the error with which to refuse it. */
+  #meetRival(peer: NodeId, own: FullIntroduction, theirs: FullIntroduction): KvorumError {
+    const { raft, onDiscard, onRemoved } = this.#options;
+    const verdict = judgeRival(own, theirs);
+    if (verdict === Verdict.Rejoin) {
+      assert(own.evidence.isBlank, 'only a history without client data is given up', peer);
+      // Nothing may be acknowledged between now and the restart.
+      core.withdraw(raft);
+      onDiscard(`node ${peer} belongs to an older cluster of which this node is a member`);
+    } else if (verdict !== Verdict.Continue) {
+      const conflict = { kind: verdict, peer, history: theirs.cluster };
+      this.#stop(conflict, verdict === Verdict.Rival ? theirs.cluster : NO_INCARNATION);
+      if (verdict === Verdict.Superseded) {
+        onRemoved(`${describeConflict(conflict)}${describeSuccession(own, theirs)}`);
+      }
+    }
+    return foreignError(peer, raft.id);
+  }
+
+  /** @throws KvorumError MemberRemoved if either side has committed the other's removal */
+  #checkRemoval(own: FullIntroduction, { cluster, evidence }: FullIntroduction): void {
+    // A peer that is no further than this member, or is in doubt itself, cannot know of a removal.
+    const isFurther = cluster === NO_INCARNATION || evidence.generation > own.evidence.generation;
+    const isRemoved = evidence.relation === Relation.Removed && isFurther && !evidence.isStopped;
+    if (isRemoved) this.#options.onRemoved();
+    const isPeerRemoved = own.evidence.relation === Relation.Removed && !own.evidence.isStopped;
+    if (isRemoved || isPeerRemoved) throw new KvorumError(ErrorCode.MemberRemoved);
+  }
+
+  /** Of two processes that claim one id, the member is the one that answers at its address. */
+  #checkSameDirectory(peer: NodeId, { incarnation }: Introduction, isDialled: boolean): void {
+    const { transport } = this.#options;
+    if ((this.#peers.get(peer)?.incarnation ?? incarnation) === incarnation) return;
+    const reason = `another process with a different data directory is running as node ${peer}`;
+    const error = new KvorumError(ErrorCode.AlreadyConnected, reason);
+    if (isDialled) transport.disconnect((id) => id === peer, error);
+    else if (transport.probe(peer)) throw error;
+  }
+
+  /** An initial member that is empty cannot prove that it never ran. One that joins has done so. */
+  #isLateStarter(theirs: FullIntroduction): boolean {
+    const { raft } = this.#options;
+    const { incarnation, isRejoining } = this.#own;
+    const isEmpty = core.lastIndex(raft) === 0 && isMember(raft.configuration, raft.id);
+    return isEmpty && !isRejoining && showsData(theirs) && theirs.recorded !== incarnation;
+  }
+
+  /** Acts on the evidence of a peer of this member's own history. */
+  #checkPosition(peer: NodeId, { cluster: history, evidence }: FullIntroduction): void {
+    const { raft, standing } = this.#options;
+    if (evidence.rival !== NO_INCARNATION) {
+      this.#stop({ kind: ConflictKind.Rival, peer, history: evidence.rival });
+    }
+    if (evidence.isStopped) return;
+    const position = positionOf(raft, evidence);
+    if (position === Position.Ahead) return;
+    if (position === Position.RolledBack) {
+      return this.#stop({ kind: ConflictKind.RolledBack, peer, history });
+    }
+    core.raiseFloor(raft, evidence.commitIndex, evidence.commitTerm);
+    if (position === Position.Behind) standing.awaitIndex(evidence.commitIndex);
+  }
+
+  #stop(conflict: Conflict, rival?: Incarnation): void {
+    const { raft, standing, transport, onChanged } = this.#options;
+    standing.stop(conflict, rival);
+    transport.disconnect(() => true, stoppedError(raft.id));
+    onChanged();
+  }
+
+  /** Keeps a peer's introduction. Returns whether it is the first from that directory. */
+  #remember(peer: NodeId, theirs: FullIntroduction): boolean {
+    if (this.#peers.size >= INTRODUCTIONS_MAX) {
+      const { progress } = this.#options.raft;
+      for (const id of this.#peers.keys()) if (!progress.has(id)) this.#peers.delete(id);
+    }
+    const known = this.#peers.get(peer);
+    const isFirst = known?.incarnation !== theirs.incarnation;
+    const hasStartedEmpty = isFirst ? !showsData(theirs) : known.hasStartedEmpty;
+    this.#peers.set(peer, { ...theirs, hasStartedEmpty });
+    return isFirst;
+  }
+
+  #save(own: OwnIncarnation): void {
+    const { raft, directory, onFatal } = this.#options;
+    try {
+      directory.saveIncarnation(own);
+    } catch (cause) {
+      // The member must not go on under an incarnation that its directory does not record.
+      core.withdraw(raft);
+      return onFatal(cause);
+    }
+    core.setDirectoryClaim(raft, raft.id, own);
+  }
+
+  /** Gives up this directory's vote, and disconnects, so that every peer learns of it. */
+  #rejoinAs(own: OwnIncarnation): KvorumError {
+    const { raft, standing, transport } = this.#options;
+    assert(own.isRejoining, 'a directory that rejoins says so', raft.id);
+    this.#save(own);
+    standing.awaitAdmission();
+    this.#logAdmission();
+    const reason = `node ${raft.id} has a new incarnation`;
+    const error = new KvorumError(ErrorCode.AlreadyConnected, reason);
+    transport.disconnect(() => true, error);
+    return error;
+  }
+
+  /** A rolled-back log is a valid prefix of the leader's, so the member keeps its data. */
+  #renew({ from, index }: RaftEvent & { kind: 'rolled-back' }): void {
+    const { raft, directory, random, log, onFatal } = this.#options;
+    const leader = this.#peers.get(from) ?? NOT_INTRODUCED;
+    if (raft.claim === undefined || leader.incarnation === NO_INCARNATION) {
+      const what = `the log lacks entry ${index}, which this member acknowledged to node ${from}`;
+      const remedy = 'upgrade all members, or remove this member and add it again';
+      return onFatal(
+        new NodeFault(FaultKind.LogRolledBack, what, { path: directory.path, remedy }),
+      );
+    }
+    log.warn('data directory was rolled back', {
+      leader: from,
+      acknowledgedIndex: index,
+      lastIndex: core.lastIndex(raft),
+    });
+    this.#isLate = false;
+    this.#rejoinAs(generateReplacement(random));
+  }
+
+  #hasRejoined(): boolean {
+    const { raft } = this.#options;
+    const committed = committedConfiguration(raft);
+    if (committed.incarnations !== undefined) return core.isAdmitted(committed, raft.id, this.#own);
+    // A cluster without incarnations admits nobody. Catching up is the best that can be done.
+    return this.hasCaughtUpUnrecorded();
+  }
+
+  /** Peers that connected before this member had a history have not been checked against it. */
+  #announceHistory(): void {
+    const { raft, standing, transport } = this.#options;
+    this.#history = standing.history;
+    if (this.#history === NO_INCARNATION) this.#save({ ...this.#own, isUpgraded: true });
+    for (const [peer, known] of this.#peers) {
+      if (!areForeign(this.introduce(peer), known)) continue;
+      transport.disconnect((id) => id === peer, foreignError(peer, raft.id));
+    }
+    transport.introduce();
+  }
+
+  #logAdmission(): void {
+    const { raft, log } = this.#options;
+    const isAdmitted = core.isSelfAdmitted(raft) && !this.#own.isRejoining;
+    if (isAdmitted !== this.#isAdmitted) {
+      this.#isAdmitted = isAdmitted;
+      this.#isWaitReported = false;
+      if (this.#isLate)
+        log.info(isAdmitted ? 'admitted to the cluster' : 'joining the cluster', {});
+      else if (isAdmitted) log.info('readmitted to the cluster', {});
+      else log.warn('rejoining the cluster without a vote', { reason: REJOIN_REASON });
+    }
+    const isWaiting = raft.silentTicks >= WAIT_REPORT_TIMEOUTS * raft.settings.electionTicks;
+    if (isAdmitted || !isWaiting || this.#isWaitReported) return;
+    this.#isWaitReported = true;
+    log.error('waiting for readmission', { reason: WAIT_REASON, remedy: WAIT_REMEDY });
+  }
+}
+
+const REJOIN_REASON =
+  'the data directory is new, lost its WAL or was rolled back, and may lack votes and entries';
+
+const WAIT_REASON = 'no leader: only a majority without this member can readmit it';
+
+const WAIT_REMEDY =
+  'start the other members. If a majority has lost its data, keep every data directory, and run ' +
+  'kvorum diagnose to find the member to start with --force-new-cluster or the backup to restore';

@@ -1,0 +1,40 @@
+/** Compares this member's log with what a peer of the same history has committed. Pure. */
+
+import type { Evidence } from '../../../include/node.ts';
+import { isSoleVoter } from '../raft/incarnations.ts';
+import * as core from '../raft/raft.ts';
+import { committedConfiguration, generationOf } from './evidence.ts';
+
+/** What a peer's committed position says about this member. */
+export const Position = {
+  /** The peer has an earlier configuration. It lags or was rolled back, and proves nothing. */
+  Ahead: 0,
+  /** Both have the same members. */
+  Level: 1,
+  /** This member has missed a change of the members. */
+  Behind: 2,
+  /** No sequence of legitimate entries leads from this member's log to the peer's. */
+  RolledBack: 3,
+} as const;
+/** One of the values of Position. */
+export type Position = (typeof Position)[keyof typeof Position];
+
+/** Returns where this member stands, given the evidence of a peer of its own history. */
+export function positionOf(raft: core.Raft, peer: Evidence): Position {
+  const own = generationOf(committedConfiguration(raft));
+  if (peer.generation < own) return Position.Ahead;
+  // The change is committed at an index at which this member has committed something else.
+  if (peer.generation > own && peer.commitIndex <= core.commitIndex(raft)) {
+    return Position.RolledBack;
+  }
+  const hasMissedChange = peer.generation > generationOf(raft.configuration);
+  // Nothing commits without a sole voter. One that is rejoining only replays an old configuration.
+  const isInEveryMajority = isSoleVoter(raft.configuration, raft.id) && core.isSelfAdmitted(raft);
+  if (isInEveryMajority && (hasMissedChange || lacksEntry(raft, peer))) return Position.RolledBack;
+  return hasMissedChange ? Position.Behind : Position.Level;
+}
+
+function lacksEntry(raft: core.Raft, { commitIndex, commitTerm }: Evidence): boolean {
+  if (commitIndex > core.lastIndex(raft)) return true;
+  return (core.entryTerm(raft, commitIndex) ?? commitTerm) !== commitTerm;
+}

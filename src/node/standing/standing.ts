@@ -1,0 +1,238 @@
+/**
+ * Whether a member may serve (docs/internals/recovery.md). It may not while it has a conflict,
+ * which lasts until an operator acts. It may not serve from its own state while it is behind, which
+ * lasts until it has caught up; such requests wait here.
+ *
+ * Invariant: a member with a conflict is out of Raft, in this run and after every restart.
+ */
+
+import type { Store } from '../../../include/kvstore.ts';
+import type { Log } from '../../../include/log.ts';
+import {
+  type Ancestor,
+  type Conflict,
+  DIRECTORY_CHECK_MS,
+  type Evidence,
+  type Incarnation,
+  type LogIndex,
+  MEMBER_TIMEOUT_MS,
+  NO_INCARNATION,
+  type NodeId,
+  READS_WAITING_MAX,
+} from '../../../include/node.ts';
+import { ERRORS, ErrorCode } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import { Ring } from '../../base/ring.ts';
+import type { Transport } from '../peers/transport.ts';
+import * as core from '../raft/raft.ts';
+import type { Responder } from '../respond/responder.ts';
+import { CONFLICT_REMEDY, describeConflict } from './conflicts.ts';
+import {
+  committedConfiguration,
+  generationOf,
+  hasMajority,
+  historyOf,
+  isBlank,
+  relationTo,
+} from './evidence.ts';
+import {
+  formatIncarnation,
+  type IncarnationStorage,
+  type OwnIncarnation,
+} from './own-incarnation.ts';
+
+/** The incarnation of a member whose protocol version has none. */
+const NO_DIRECTORY: OwnIncarnation = {
+  incarnation: NO_INCARNATION,
+  isRejoining: false,
+  isUpgraded: false,
+};
+
+const NO_LEADER_TEXT = ERRORS.get(ErrorCode.NoLeader)?.text;
+const BEHIND_DETAIL = `${NO_LEADER_TEXT}: this member has not caught up with its cluster`;
+
+/** What a Standing needs from its member. */
+export type StandingOptions = {
+  readonly raft: core.Raft;
+  readonly store: Pick<Store, 'applied' | 'revision' | 'auth' | 'v2'>;
+  readonly transport: Pick<Transport, 'peers'>;
+  readonly directory: IncarnationStorage;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Log;
+  readonly onFatal: (cause: unknown) => void;
+};
+
+/** A request that waits for the member to catch up. */
+type HeldRequest = {
+  readonly responder: Responder;
+  readonly id: number;
+  readonly serve: () => void;
+  readonly deadlineMs: number;
+};
+
+/** The standing of one member. */
+export class Standing {
+  readonly #options: StandingOptions;
+  readonly #held = new Ring<HeldRequest>();
+  #conflict: Conflict | undefined;
+  /** The rival history that this member has met itself since it started. */
+  #rival = NO_INCARNATION;
+  /** The store does not yet hold the entry that admits this directory. */
+  #awaitsAdmission: boolean;
+  /** An index that the store must reach, because a peer has shown a later configuration. */
+  #awaitedIndex: LogIndex = 0;
+  #placeCheckedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: StandingOptions) {
+    this.#options = options;
+    const { raft, directory } = options;
+    const { incarnation, isRejoining, isUpgraded } = this.own;
+    const isRecorded =
+      core.incarnationRecord(raft.configuration, raft.id)?.incarnation === incarnation;
+    this.#awaitsAdmission =
+      raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded));
+    const conflict = raft.claim && directory.conflict();
+    if (conflict !== undefined) this.#enter(conflict);
+  }
+
+  /** The number of this member's history, or NO_INCARNATION. */
+  get history(): Incarnation {
+    return historyOf(this.#options.raft);
+  }
+
+  /** The histories from which this directory was forced, oldest first. */
+  get ancestors(): readonly Ancestor[] {
+    return this.#options.directory.ancestors();
+  }
+
+  /** The incarnation of this member's directory. */
+  get own(): OwnIncarnation {
+    return this.#options.directory.incarnation() ?? NO_DIRECTORY;
+  }
+
+  /** Why this member has stopped, if it has. */
+  get conflict(): Conflict | undefined {
+    return this.#conflict;
+  }
+
+  /** Whether the store may lack writes that this member has served or acknowledged before. */
+  get isBehind(): boolean {
+    return this.#conflict === undefined && (this.#awaitsAdmission || this.#awaitedIndex > 0);
+  }
+
+  /** Returns the evidence for an introduction to a peer. */
+  evidenceFor(peer: NodeId): Evidence {
+    const { raft, store, transport } = this.#options;
+    const isStopped = this.#conflict !== undefined;
+    const commitIndex = core.commitIndex(raft);
+    return {
+      commitIndex,
+      commitTerm: core.entryTerm(raft, commitIndex) ?? 0,
+      generation: generationOf(committedConfiguration(raft)),
+      relation: relationTo(raft, peer),
+      hasMajority: !isStopped && hasMajority(raft, transport.peers()),
+      isBlank: isBlank(raft, store),
+      isStopped,
+      rival: this.#rival,
+      ancestors: this.ancestors,
+    };
+  }
+
+  /**
+   * Stops the member until an operator acts. The first conflict is the one that is kept.
+   *
+   * @param rival the rival history, if this member has met it itself; its peers then stop too
+   */
+  stop(conflict: Conflict, rival: Incarnation = NO_INCARNATION): void {
+    if (this.#conflict !== undefined) return;
+    this.#rival = rival;
+    this.#enter(conflict);
+    try {
+      this.#options.directory.saveConflict(conflict);
+    } catch (cause) {
+      this.#options.onFatal(cause);
+    }
+  }
+
+  /** Marks the member as behind until the store holds the entry that admits its directory. */
+  awaitAdmission(): void {
+    this.#awaitsAdmission = true;
+  }
+
+  /** Marks the member as behind until the store has applied an entry. */
+  awaitIndex(index: LogIndex): void {
+    this.#awaitedIndex = Math.max(this.#awaitedIndex, index);
+  }
+
+  /** Calls `serve` once the member is no longer behind, in order of arrival, or rejects. */
+  hold(responder: Responder, id: number, serve: () => void): void {
+    assert(this.isBehind, 'a request waits only while the member is behind');
+    if (this.#held.count >= READS_WAITING_MAX) {
+      return responder.reject(id, ErrorCode.TooManyRequests, undefined);
+    }
+    const deadlineMs = this.#options.clock.nowMs() + MEMBER_TIMEOUT_MS;
+    this.#held.push({ responder, id, serve, deadlineMs });
+  }
+
+  /**
+   * Serves the waiting requests if the member has caught up. Call it after entries were applied.
+   *
+   * @param hasCaughtUp for a cluster without incarnations: whether the log has caught up
+   */
+  update(hasCaughtUp: () => boolean): void {
+    if (this.isBehind) this.#checkProgress(hasCaughtUp);
+    while (this.#held.count > 0 && !this.isBehind) {
+      const { responder, id, serve } = this.#held.shift()!;
+      if (responder.isGone(id)) responder.reject(id, ErrorCode.Cancelled, undefined);
+      else serve();
+    }
+  }
+
+  /** Rejects the requests that have waited too long, and checks the directory's place. */
+  tick(nowMs: number): void {
+    const { directory, onFatal } = this.#options;
+    this.rejectHeld(nowMs, ErrorCode.NoLeader, BEHIND_DETAIL);
+    if (nowMs - this.#placeCheckedMs < DIRECTORY_CHECK_MS) return;
+    this.#placeCheckedMs = nowMs;
+    try {
+      directory.checkInPlace();
+    } catch (cause) {
+      onFatal(cause);
+    }
+  }
+
+  /** Rejects the waiting requests whose deadline is at or before `nowMs`. */
+  rejectHeld(nowMs: number, code: ErrorCode, detail: string | undefined): void {
+    while (this.#held.count > 0 && this.#held.peek()!.deadlineMs <= nowMs) {
+      const { responder, id } = this.#held.shift()!;
+      responder.reject(id, code, detail);
+    }
+  }
+
+  #checkProgress(hasCaughtUp: () => boolean): void {
+    const { raft, store } = this.#options;
+    const { index, configuration } = store.applied();
+    if (index >= this.#awaitedIndex) this.#awaitedIndex = 0;
+    if (!this.#awaitsAdmission) return;
+    const record = core.incarnationRecord(configuration, raft.id);
+    const isAdmitted = record?.incarnation === this.own.incarnation && record.isAdmitted;
+    const hasNoRecords = configuration.incarnations === undefined;
+    if (isAdmitted || (hasNoRecords && index >= core.commitIndex(raft) && hasCaughtUp())) {
+      this.#awaitsAdmission = false;
+    }
+  }
+
+  #enter(conflict: Conflict): void {
+    const { raft, log } = this.#options;
+    this.#conflict = conflict;
+    core.withdraw(raft);
+    log.error('member stopped serving', {
+      conflict: conflict.kind,
+      reason: describeConflict(conflict),
+      history: formatIncarnation(this.history),
+      otherHistory: formatIncarnation(conflict.history),
+      remedy: CONFLICT_REMEDY,
+    });
+  }
+}
