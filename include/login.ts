@@ -75,3 +75,6 @@ export type TokenBearer = { readonly token: string };
  * revision at the time the request arrives.
  */
 export type ForwardedPrincipal = Identity | TokenBearer | typeof CLUSTER;
+
+/** Since this version, a joining server that knows the cluster id finds a started member. */
+export const JOINER_LOOKUP_VERSION = 7;

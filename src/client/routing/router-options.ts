@@ -10,6 +10,8 @@ import type { LinkOwner, MemberRole } from './link.ts';
 export type RouterOptions = Pick<LinkOwner, 'clock' | 'dialTimeoutMs' | 'openStream'> & {
   /** At least one. */
   readonly endpoints: readonly Endpoint[];
+  /** The cluster to accept. Defaults to that of the first response. */
+  readonly clusterId?: bigint | undefined;
   /** Request the member list on each new connection. Applies only with a single endpoint. */
   readonly discoversMembers?: boolean;
   /** The first endpoint is this process's own node, which forwards requests if it can. */

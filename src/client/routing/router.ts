@@ -77,11 +77,12 @@ export class Router implements LinkOwner {
   readonly #probing: ProbeOptions;
   #ticker: Timer | undefined = undefined;
   #tickCount = 0;
-  #clusterId = 0n;
+  #clusterId: bigint;
   #isClosed = false;
 
   constructor(options: RouterOptions) {
     this.clock = options.clock;
+    this.#clusterId = options.clusterId ?? 0n;
     this.flushQueue = new FlushQueue(options.clock);
     this.dialTimeoutMs = options.dialTimeoutMs;
     this.openStream = options.openStream;

@@ -287,16 +287,18 @@ export class Authenticator {
     id: number,
     place: Pick<Joiner, 'address' | 'port'>,
   ): void {
-    const { accepted, portTls, local } = responder.connection;
+    const { accepted, portTls, local, hello } = responder.connection;
     // The client port cannot verify a peer certificate, so servers join at the peer port only.
     const isRelayed = local !== undefined && this.#options.verifiesPeers === true;
-    const joiner = isRelayed ? undefined : admitJoiner(place, accepted, portTls);
-    if (joiner === undefined) {
+    const admitted = isRelayed ? undefined : admitJoiner(place, accepted, portTls);
+    if (admitted === undefined) {
       const reason =
         'kvorum: joining requires a peer certificate that is valid for the peer address, ' +
         "presented at a member's native port";
       return responder.reject(id, ErrorCode.PermissionDenied, reason);
     }
+    // The handshake has rejected any other cluster id.
+    const joiner = { ...admitted, knowsCluster: hello !== undefined && hello.clusterId !== 0n };
     this.#catchUp((rejection) => {
       if (rejection !== 0) return responder.reject(id, rejection, undefined);
       if (configurationFor(joiner, this.#member.store.applied().configuration) === undefined) {

@@ -19,6 +19,8 @@ export type Joiner = {
   readonly port: number;
   /** Whether its peer certificate proves the claim. */
   readonly isVerified: boolean;
+  /** Whether its HELLO had the cluster id, with which it could already act as any member. */
+  readonly knowsCluster?: boolean;
 };
 
 /**
@@ -42,7 +44,8 @@ export function admitJoiner(
 /**
  * Returns the part of the configuration that a joiner may see: its own member, or undefined.
  *
- * Without proof, that is only a member which root has added and which has not started yet.
+ * Without proof or the cluster id, that is only a member which root has added and which has not
+ * started yet.
  */
 export function configurationFor(
   joiner: Joiner,
@@ -51,7 +54,8 @@ export function configurationFor(
   const own = roster?.members.find((member) =>
     peerAddressesOf(member).some((each) => isAt(each, joiner)),
   );
-  if (own === undefined || (own.name !== '' && !joiner.isVerified)) return undefined;
+  const isTrusted = joiner.isVerified || joiner.knowsCluster === true;
+  if (own === undefined || (own.name !== '' && !isTrusted)) return undefined;
   const isOwn = (id: number): boolean => id === own.id;
   return {
     voters: voters.filter(isOwn),

@@ -1,11 +1,10 @@
 /**
  * The peer port of a server that has no member yet.
  *
- * It learns the member's ids from the first peer that dials it. With authentication enabled, a
- * cluster reveals a started member's ids only to a server with a verified peer certificate. Without
- * such certificates, receiving the peers' connections is the server's proof that it is that member.
+ * It learns the cluster id from a peer that dials it. With authentication enabled and without a
+ * verified peer certificate, that id is what lets a server look up a member that has started.
  *
- * It also tells other such servers that it is vacant, which a running node never does (replica.ts).
+ * It also responds to the probes of other replicas (vacancy.ts).
  */
 
 import { NO_LOG } from '../../../include/log.ts';
@@ -34,28 +33,42 @@ import { openPortTls, type PortTls } from '../../tls/member-tls.ts';
 /** Long enough for a peer to give up one attempt, pause and dial again. */
 const WAIT_MS = PEER_SILENCE_MAX_MS + 2 * RECONNECT_MAX_MS;
 
+/** What has happened at a vacant port. */
+export type PortObservations = {
+  readonly listenedMs: number;
+  /** The HELLO of the first member of any cluster that has dialled the port. */
+  readonly firstPeer: Hello | undefined;
+};
+
 /** The open peer ports of a server that has no member. */
 export type VacantPort = {
-  /** Resolves with the next HELLO of a peer, or undefined if none dials within a few seconds. */
-  readonly awaitPeer: () => Promise<Hello | undefined>;
+  /** Resolves with the next wanted HELLO of a peer, or undefined after a few seconds. */
+  readonly awaitPeer: (isWanted: (hello: Hello) => boolean) => Promise<Hello | undefined>;
+  readonly observations: () => PortObservations;
   readonly close: () => Promise<void>;
 };
 
-/**
- * Opens the ports.
- *
- * @param probeResponse the error with which the server responds to another replica's probe
- * @throws KvorumError BadEndpoint, BadCredentials (as rejection)
- */
+/** Returns the error with which a server responds to another replica's probe. */
+export type RespondToProbe = (observations: PortObservations) => KvorumError;
+
+const NO_MEMBER: RespondToProbe = () => new KvorumError(ErrorCode.MemberNotFound);
+
+/** Opens the ports. @throws KvorumError BadEndpoint, BadCredentials (as rejection) */
 export async function openVacantPort(
   listeners: readonly (MemberAddress & Partial<PeerListener>)[],
   settings: TlsNodeSettings | undefined,
-  probeResponse: ErrorCode = ErrorCode.MemberNotFound,
+  respond: RespondToProbe = NO_MEMBER,
 ): Promise<VacantPort> {
   const clock = createSystemClock();
   const flushQueue = new FlushQueue(clock);
   const connections: Set<Connection> = new Set();
-  let onPeer: (hello: Hello | undefined) => void = () => {};
+  let onPeer: (hello: Hello) => void = () => {};
+  let firstPeer: Hello | undefined;
+  let openedMs = Number.POSITIVE_INFINITY;
+  const observations = (): PortObservations => ({
+    listenedMs: clock.nowMs() - openedMs,
+    firstPeer,
+  });
   const createPort = (tls: PortTls | undefined): Port =>
     new Port({
       openMax: CONNECTIONS_RESERVED,
@@ -74,11 +87,11 @@ export async function openVacantPort(
         connection.onFrame = (_connection, type, _id, buffer, start, end) => {
           const hello = readHello(type, buffer, start, end);
           checkTlsRole(hello, accepted, { tls });
-          if (hello.role === ConnectionRole.Member && hello.nodeId === NO_NODE) {
-            throw new KvorumError(probeResponse);
-          }
+          if (isProbe(hello)) throw respond(observations());
           connection.close();
-          if (hello.role === ConnectionRole.Peer && hello.targetId !== NO_NODE) onPeer(hello);
+          if (hello.role !== ConnectionRole.Peer || hello.targetId === NO_NODE) return;
+          firstPeer ??= hello;
+          onPeer(hello);
         };
       },
     });
@@ -98,11 +111,19 @@ export async function openVacantPort(
     await close();
     throw cause;
   }
-  const awaitPeer = (): Promise<Hello | undefined> => {
-    const timer = clock.after(WAIT_MS, () => onPeer(undefined));
-    return new Promise<Hello | undefined>((resolve) => {
-      onPeer = resolve;
-    }).finally(() => timer.cancel());
-  };
-  return { awaitPeer, close };
+  openedMs = clock.nowMs();
+  const awaitPeer: VacantPort['awaitPeer'] = (isWanted) =>
+    new Promise((resolve) => {
+      const timer = clock.after(WAIT_MS, () => resolve(undefined));
+      onPeer = (hello) => {
+        if (!isWanted(hello)) return;
+        timer.cancel();
+        resolve(hello);
+      };
+    });
+  return { awaitPeer, observations, close };
+}
+
+function isProbe({ role, nodeId }: Hello): boolean {
+  return role === ConnectionRole.Member && nodeId === NO_NODE;
 }

@@ -10,6 +10,7 @@
  */
 
 import type { MembersReply } from '../../../include/client.ts';
+import { JOINER_LOOKUP_VERSION } from '../../../include/login.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { ServerError } from '../../../include/server.ts';
@@ -19,6 +20,9 @@ import type { MemberAddress } from '../../node/node.ts';
 import { isAt, peerAddressesOf } from '../../node/peers/roster.ts';
 import { openVacantPort, type VacantPort } from './await-peer.ts';
 import { connectAsJoiner, connectToPeers, type MemberCredentials } from './member-client.ts';
+
+/** How many clusters' peers a rejoining server hears out before it gives up. */
+const DIALLING_CLUSTERS_MAX = 3;
 
 /** Settings of a joining node. */
 export type JoinSettings = {
@@ -53,35 +57,40 @@ export async function joinCluster(settings: JoinSettings): Promise<MemberIdentit
       return listAsJoiner(settings);
     });
     if (listed === undefined) return await rejoinUnlisted(settings);
-    const { members, clusterId } = listed;
-    const existing = members.find((member) =>
-      peerAddressesOf(member).some((each) => isAt(each, place)),
-    );
-    if (existing !== undefined) {
-      return { ...joinedAs(existing.id, clusterId, settings), hasRunBefore: existing.name !== '' };
-    }
+    const existing = findListed(listed, settings);
+    if (existing !== undefined) return existing;
     if (isAdded) throw notAdded(place);
     const member = { ...place, isLearner, ...(clientPort === undefined ? {} : { clientPort }) };
     const { added } = await client.addMember(member);
     const [id = -1] = added;
-    return joinedAs(id, clusterId, settings);
+    return joinedAs(id, listed.clusterId, settings);
   } finally {
     await client.close();
   }
+}
+
+function findListed(
+  { members, clusterId }: MembersReply,
+  settings: JoinSettings,
+): MemberIdentity | undefined {
+  const own = members.find((member) =>
+    peerAddressesOf(member).some((each) => isAt(each, settings.place)),
+  );
+  return own && { ...joinedAs(own.id, clusterId, settings), hasRunBefore: own.name !== '' };
 }
 
 /**
  * Lists this server's own member. Members of release 0.2 close the connection on this login, so it
  * is tried only after the cluster has asked for authentication.
  *
+ * @param clusterId the id that a peer has revealed, or 0n
  * @returns undefined if the cluster does not reveal a member at this address
  */
-async function listAsJoiner({
-  endpoints,
-  place,
-  credentials,
-}: JoinSettings): Promise<MembersReply | undefined> {
-  const client = connectAsJoiner(endpoints, place, credentials);
+async function listAsJoiner(
+  { endpoints, place, credentials }: JoinSettings,
+  clusterId = 0n,
+): Promise<MembersReply | undefined> {
+  const client = connectAsJoiner(endpoints, place, { ...credentials, clusterId });
   try {
     return await client.members();
   } catch (cause) {
@@ -96,14 +105,46 @@ async function listAsJoiner({
 async function rejoinUnlisted(settings: JoinSettings): Promise<MemberIdentity> {
   const { place, listeners = [place], credentials, vacantPort } = settings;
   const port = vacantPort ?? (await openVacantPort(listeners, credentials.tls));
-  const hello = await port.awaitPeer();
-  if (vacantPort === undefined) await port.close();
-  if (hello !== undefined) {
-    return { ...joinedAs(hello.targetId, hello.clusterId, settings), hasRunBefore: true };
+  try {
+    const identity = await identifyByDials(port, settings);
+    if (identity !== undefined) return identity;
+  } finally {
+    if (vacantPort === undefined) await port.close();
   }
   const at = formatEndpoint(place.address, place.port);
   const what = `authentication is enabled, and the cluster has no member at ${at}`;
   throw new ServerError(`${what}: as root, add it with member add`);
+}
+
+/**
+ * Looks up this server's member with the cluster id in a peer's HELLO. The HELLO's target is no
+ * evidence: the peer may have followed a stale DNS record, or belong to another cluster.
+ *
+ * @throws KvorumError Unreachable if no endpoint accepts the cluster id of any peer
+ */
+async function identifyByDials(
+  port: VacantPort,
+  settings: JoinSettings,
+): Promise<MemberIdentity | undefined> {
+  const rejectedIds: bigint[] = [];
+  let failure: unknown;
+  while (rejectedIds.length < DIALLING_CLUSTERS_MAX) {
+    const hello = await port.awaitPeer(({ clusterId }) => !rejectedIds.includes(clusterId));
+    if (hello === undefined) break;
+    try {
+      const listed = await listAsJoiner(settings, hello.clusterId);
+      if (listed !== undefined) return findListed(listed, settings);
+      // Older releases cannot confirm the member, so only the cluster has been checked.
+      if (hello.version >= JOINER_LOOKUP_VERSION) return undefined;
+      return { ...joinedAs(hello.targetId, hello.clusterId, settings), hasRunBefore: true };
+    } catch (cause) {
+      if (!hasCode(cause, ErrorCode.Unreachable)) throw cause;
+      rejectedIds.push(hello.clusterId);
+      failure = cause;
+    }
+  }
+  if (failure !== undefined) throw failure;
+  return undefined;
 }
 
 function hasCode(cause: unknown, code: ErrorCode): boolean {

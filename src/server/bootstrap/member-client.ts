@@ -44,6 +44,8 @@ export type MemberCredentials = {
   readonly tls?: TlsNodeSettings | undefined;
   /** Whether an endpoint's scheme decides if it is dialled with TLS. Default: `tls` decides. */
   readonly usesSchemes?: boolean;
+  /** The cluster that the other members must belong to. Default: any. */
+  readonly clusterId?: bigint;
   /** Replaces the real clock, randomness and TCP. A simulator sets it. */
   readonly environment?: ClientEnvironment;
 };
@@ -114,7 +116,7 @@ export function connectToOwnNode(own: OwnNode): MembershipClient {
 function connectWith(
   credentials: Credentials | undefined,
   names: readonly string[],
-  { tls, openOwn, usesSchemes = false, environment }: Partial<OwnNode>,
+  { tls, openOwn, usesSchemes = false, clusterId, environment }: Partial<OwnNode>,
 ): MembershipClient {
   const clock = environment?.clock ?? createSystemClock();
   const endpoints = names.map(parseEndpoint);
@@ -131,6 +133,7 @@ function connectWith(
   });
   const router = new Router({
     endpoints,
+    clusterId,
     credentials,
     dialTimeoutMs: DIAL_TIMEOUT_MS,
     hasSessions: false,

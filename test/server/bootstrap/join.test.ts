@@ -4,13 +4,22 @@ import { connect as connectTcp } from 'node:net';
 import t, { type Test } from 'tap';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { NO_LOG } from '../../../include/log.ts';
-import { ErrorCode, FrameType, LoginMethod, type Request } from '../../../include/rpc.ts';
+import {
+  ConnectionRole,
+  ErrorCode,
+  FrameType,
+  type Hello,
+  LoginMethod,
+  PROTOCOL_VERSION,
+  type Request,
+} from '../../../include/rpc.ts';
 import { ClientCertificates, type TlsNodeSettings } from '../../../include/tls.ts';
 import { changeRequest } from '../../../src/client/operations/members.ts';
 import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
 import { decodeError, writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../../src/rpc/codecs/request.ts';
+import type { VacantPort } from '../../../src/server/bootstrap/await-peer.ts';
 import { type JoinSettings, joinCluster } from '../../../src/server/bootstrap/join.ts';
 import { connectAsJoiner } from '../../../src/server/bootstrap/member-client.ts';
 import { publishAttributes } from '../../../src/server/bootstrap/publish.ts';
@@ -100,6 +109,30 @@ for (const [mode, tls] of Object.entries(MODES)) {
     await t.rejects(joiner.members(), { code: ErrorCode.MemberNotFound }, 'the lookup has ended');
   });
 }
+
+t.test('a server without a certificate takes no id from a misdirected dial', async (t) => {
+  const { cluster, root, place, join } = await start(t, undefined);
+  const { added, clusterId } = await root.addMember(place);
+  const [id = 0] = added;
+  await root.updateMember(id, { name: 'has started' });
+  const hello = { version: PROTOCOL_VERSION, role: ConnectionRole.Peer, nodeId: 0, targetId: 7 };
+  const dialledWith = (...hellos: Hello[]): VacantPort => ({
+    awaitPeer: async () => hellos.shift(),
+    observations: () => ({ listenedMs: 0, firstPeer: undefined }),
+    close: async () => {},
+  });
+  const [foreign, stale] = [clusterId ^ 2n, clusterId].map((each) => ({
+    ...hello,
+    clusterId: each,
+  }));
+  t.match(await join({ vacantPort: dialledWith(foreign!, stale!) }), {
+    id,
+    cluster: { clusterId },
+    hasRunBefore: true,
+  });
+  const unlisted = { address: HOST, port: await cluster.choosePort() };
+  await t.rejects(join({ place: unlisted, vacantPort: dialledWith(stale!) }), /has no member at/);
+});
 
 t.test('a joiner gets no secret, and its other requests are rejected', async (t) => {
   const { cluster, root, place } = await start(t, undefined);

@@ -15,6 +15,7 @@ import { readServeConfig } from '../../../src/commands/server/serve-config.ts';
 import { createTerminal } from '../../../src/commands/terminal/terminal.ts';
 import { openVacantPort } from '../../../src/server/bootstrap/await-peer.ts';
 import { writeReplicaState } from '../../../src/server/bootstrap/replica-state.ts';
+import { probeResponse } from '../../../src/server/bootstrap/vacancy.ts';
 import { type Server, startServer } from '../../../src/server/server.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { freePorts } from '../../free-ports.ts';
@@ -150,8 +151,12 @@ for (const removed of [0, 1]) {
     const { replicas, notices, dataDir, start } = await createSet(t, false);
     writeReplicaState(dataDir(removed), 'removed');
     const waiting = [0, 1].map((ordinal) => start(ordinal));
-    const last = await openVacantPort([{ address: HOST, port: replicas[2]!.port }], undefined);
-    const reason = /no member is running; a removed member's data on .* delete its volume/;
+    const last = await openVacantPort(
+      [{ address: HOST, port: replicas[2]!.port }],
+      undefined,
+      (observations) => probeResponse(replicas[2]!, undefined, observations),
+    );
+    const reason = /no member is running; a removed member's data on .* run kvorum diagnose/;
     await until(() => reason.test(notices[0]!) || notices[0]!.includes('founding'));
     t.notMatch(notices[0], 'founding');
     await last.close();
@@ -165,6 +170,26 @@ for (const removed of [0, 1]) {
     await Promise.all(waiting);
   });
 }
+
+t.test('no cluster is founded while a member beyond the count dials', async (t) => {
+  const { replicas, servers, notices, start, open, wipe, voting } = await createSet(t, false);
+  await Promise.all([0, 1, 2].map((ordinal) => start(ordinal)));
+  await voting(0, 1, 2);
+  const { clusterId } = await open().put('a', '1');
+  await Promise.all([wipe(0), servers[1]!.stop()]);
+  const bootstrap = { kind: 'replica', replicas: replicas.slice(0, 2), ordinal: 0 } as const;
+  // Replica 1 responds as vacant, and only replica 2, which is not probed, dials.
+  const seen = { listenedMs: Number.POSITIVE_INFINITY, firstPeer: undefined };
+  const second = await openVacantPort([{ address: HOST, port: replicas[1]!.port }], undefined, () =>
+    probeResponse(replicas[1]!, undefined, seen),
+  );
+  const first = start(0, { bootstrap });
+  await until(() => /member 2 of an existing cluster|founding/.test(notices[0]!));
+  t.notMatch(notices[0], 'founding');
+  await second.close();
+  await Promise.all([first, start(1)]);
+  t.match(await open().range('a'), { clusterId, count: 1 });
+});
 
 t.test('a force with a token happens once', async (t) => {
   const { replicas, servers, start, open, wipe, voting } = await createSet(t, false);

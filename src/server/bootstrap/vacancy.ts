@@ -1,0 +1,98 @@
+/**
+ * How replicas (`--replicas`) without a member tell each other whether a cluster may be founded.
+ *
+ * A replica is vacant if nothing that it has stored or heard points to an existing cluster. Its
+ * response names its own address, because a stale DNS record can lead a probe to another replica.
+ */
+
+import { NO_LOG } from '../../../include/log.ts';
+import { NO_NODE } from '../../../include/node.ts';
+import { ConnectionRole, ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import type { ServerConfig, ServerUrl } from '../../../include/server.ts';
+import { FOUNDING_WAIT_MS } from '../../../include/standing.ts';
+import { createSystemClock } from '../../base/clock.ts';
+import { formatEndpoint } from '../../client/routing/endpoint.ts';
+import { dial, openTcp } from '../../rpc/connections/dial.ts';
+import { clientSideLimits } from '../../rpc/connections/limits.ts';
+import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import { PeerDialer } from '../../tls/member-tls.ts';
+import { memberAddress } from '../urls.ts';
+import type { PortObservations } from './await-peer.ts';
+import type { ReplicaState } from './replica-state.ts';
+
+/** Milliseconds that another replica has to respond to a probe. */
+const PROBE_TIMEOUT_MS = 5_000;
+
+/** What a replica is, as far as founding a cluster is concerned. */
+export type Probed =
+  | { readonly state: 'vacant' | 'removed' | 'running'; readonly endpoint: string }
+  | { readonly state: 'unknown'; readonly reason: string };
+
+/** Returns the error with which a replica that has no member responds to a probe. */
+export function probeResponse(
+  own: ServerUrl,
+  stored: ReplicaState | undefined,
+  { listenedMs, firstPeer }: PortObservations,
+): KvorumError {
+  const name = endpointOf(own).toLowerCase();
+  if (stored === 'removed') return new KvorumError(ErrorCode.MemberRemoved, `${name} was removed`);
+  if (stored === 'member') {
+    const remedy = 'if that cluster is gone, move the file `replica` away';
+    const reason = `${name} has joined a cluster before, and lost its identity: ${remedy}`;
+    return new KvorumError(ErrorCode.ClusterMismatch, reason);
+  }
+  if (firstPeer !== undefined) {
+    const what = `member ${firstPeer.nodeId} of an existing cluster has dialled ${name}`;
+    const remedy = 'if that cluster has been stopped for good, restart this replica';
+    return new KvorumError(ErrorCode.ClusterMismatch, `${what}: ${remedy}`);
+  }
+  if (listenedMs < FOUNDING_WAIT_MS) {
+    return new KvorumError(ErrorCode.Unreachable, `${name} has only just started`);
+  }
+  return new KvorumError(ErrorCode.MemberNotFound, `${name} is vacant`);
+}
+
+/** Interprets the error that a probe of `url` ended with. */
+export function readProbeResponse(url: ServerUrl, { code, message }: KvorumError): Probed {
+  const endpoint = endpointOf(url);
+  if (code === ErrorCode.MemberRemoved) return { state: 'removed', endpoint };
+  if (code !== ErrorCode.MemberNotFound) return { state: 'unknown', reason: message };
+  if (message === `${endpoint.toLowerCase()} is vacant`) return { state: 'vacant', endpoint };
+  return { state: 'unknown', reason: `another server responds at ${endpoint} (${message})` };
+}
+
+/** Dials each replica as a member without an id, which needs no login and no quorum. */
+export async function probeReplicas(
+  replicas: readonly ServerUrl[],
+  tls: ServerConfig['tls'],
+): Promise<Probed[]> {
+  const clock = createSystemClock();
+  const dialer = new PeerDialer(tls, openTcp, { clock, log: NO_LOG });
+  const caller = { version: PROTOCOL_VERSION, role: ConnectionRole.Member, nodeId: NO_NODE };
+  const options = {
+    hello: { ...caller, clusterId: 0n, targetId: NO_NODE },
+    limits: clientSideLimits(),
+    timeoutMs: PROBE_TIMEOUT_MS,
+    clock,
+    flushQueue: new FlushQueue(clock),
+    openStream: dialer.open,
+  };
+  const probe = (url: ServerUrl): Promise<Probed> =>
+    new Promise((resolve) => {
+      dial(
+        { ...options, ...memberAddress(url) },
+        {
+          onReady: (connection) => {
+            resolve({ state: 'running', endpoint: endpointOf(url) });
+            connection.close();
+          },
+          onFailed: (_, error) => resolve(readProbeResponse(url, error)),
+        },
+      );
+    });
+  return Promise.all(replicas.map(probe)).finally(() => dialer.close());
+}
+
+function endpointOf({ host, port }: ServerUrl): string {
+  return formatEndpoint(host, port);
+}
