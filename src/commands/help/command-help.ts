@@ -41,6 +41,15 @@ class Recorder {
     return this;
   }
 
+  /** Help does not depend on how a command line is parsed. */
+  parserConfiguration(): this {
+    return this;
+  }
+
+  middleware(): this {
+    return this;
+  }
+
   example(line: string): this {
     this.examples.push(line.replaceAll('$0', 'kvorum'));
     return this;
