@@ -66,6 +66,11 @@ export function checkLmdbFile(path: string): number {
   }
 }
 
+/** Returns what is wrong with the meta pages of an open file that is not empty, if anything. */
+export function findMetaFault(file: number): string | undefined {
+  return inspect(file, fs.fstatSync(file).size).fault;
+}
+
 function isMissing(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }

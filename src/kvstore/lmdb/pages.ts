@@ -83,6 +83,15 @@ export type LeafRecord = {
   readonly isTree: boolean;
 };
 
+/** A validated leaf page. */
+export type Leaf = {
+  readonly records: readonly LeafRecord[];
+  /** The start of its key range; undefined for the first leaf. */
+  readonly low: Buffer | undefined;
+  /** The start of the next leaf's range; undefined for the last leaf. */
+  readonly next: Buffer | undefined;
+};
+
 /** A validated branch page. */
 type Branch = { readonly keys: readonly Buffer[]; readonly children: readonly number[] };
 
@@ -140,14 +149,9 @@ export class Pages {
    * Validates the leaf that covers a key, and all pages on the path to it.
    *
    * @param from any key within the leaf's range
-   * @returns the leaf's records, and the next leaf's start key (undefined after the last leaf)
    * @throws CorruptPageError
    */
-  leafAt(
-    tree: TreeRecord,
-    from: Buffer,
-    compare: (a: Buffer, b: Buffer) => number,
-  ): { readonly records: readonly LeafRecord[]; readonly next: Buffer | undefined } {
+  leafAt(tree: TreeRecord, from: Buffer, compare: (a: Buffer, b: Buffer) => number): Leaf {
     let number = tree.root;
     let low: Buffer | undefined;
     let next: Buffer | undefined;
@@ -167,7 +171,16 @@ export class Pages {
       low,
       next,
     );
-    return { records, next };
+    return { records, low, next };
+  }
+
+  /** Returns the record of a named tree, if the file has one. @throws CorruptPageError */
+  treeRecord(name: string): Buffer | undefined {
+    const { main } = this.meta;
+    // lmdb-js terminates tree names with a zero byte.
+    const key = Buffer.from(`${name}\0`);
+    const records = main === undefined ? [] : this.leafAt(main, key, Buffer.compare).records;
+    return records.find((one) => one.key.equals(key))?.value;
   }
 
   #branch(number: number, depth: number, compare: (a: Buffer, b: Buffer) => number): Branch {

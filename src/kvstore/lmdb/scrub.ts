@@ -11,7 +11,7 @@ import {
   type Table,
 } from '../../../include/kvstore.ts';
 import { CHECKSUM_BYTES, type CorruptionTracker } from './checksum.ts';
-import { CorruptPageError, type LeafRecord, Pages, readTree, type TreeRecord } from './pages.ts';
+import { CorruptPageError, type Leaf, Pages, readTree, type TreeRecord } from './pages.ts';
 import { storedChecksum, TREE_NAMES } from './trees.ts';
 
 /** The tables, in scrub order. */
@@ -79,8 +79,7 @@ function walk(
   const found: TreeRecord[] = [];
   let from: Buffer | undefined = SCRUB_BEGIN.from;
   while (from !== undefined) {
-    const leaf: { readonly records: readonly LeafRecord[]; readonly next: Buffer | undefined } =
-      pages.leafAt(tree, from, compare);
+    const leaf: Leaf = pages.leafAt(tree, from, compare);
     for (const { value, isTree } of leaf.records) {
       const inner = isTree ? readTree(value, 0, pages.meta.pageCount) : undefined;
       if (inner !== undefined) found.push(inner);
@@ -94,12 +93,9 @@ function walk(
 function treeOf(pages: Pages, name: string): TreeRecord | undefined {
   const { main, pageCount } = pages.meta;
   if (main === undefined) return undefined;
-  // lmdb-js terminates tree names with a zero byte.
-  const key = Buffer.from(`${name}\0`);
-  const { records } = pages.leafAt(main, key, Buffer.compare);
-  const record = records.find((one) => one.key.equals(key));
+  const record = pages.treeRecord(name);
   if (record === undefined) throw new CorruptPageError(`the tree ${name} is missing`);
-  return readTree(record.value, 0, pageCount);
+  return readTree(record, 0, pageCount);
 }
 
 /** Compares keys of the free list, which are transaction IDs. */

@@ -70,7 +70,7 @@ export const TREE_NAMES: ReadonlyMap<Table, string> = new Map([
 const NAMES: ReadonlySet<string> = new Set(TREE_NAMES.values());
 
 /** The format tree's name, its only key, and that key's value. */
-const FORMAT_TREE = 'format';
+export const FORMAT_TREE = 'format';
 const FORMAT_KEY = Buffer.from('records');
 const FORMAT_CHECKSUMMED = Buffer.from('sealed');
 
