@@ -41,15 +41,9 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     closeSync(descriptor);
   };
   try {
-    if (process.platform === 'linux') {
-      const { dev, ino } = fstatSync(descriptor, { bigint: true });
-      held.push(await listen(`\0kvorum-${dev.toString(16)}-${ino.toString(16)}`));
-    }
-    const isLinux = process.platform === 'linux';
-    const socketPath = isLinux
-      ? `/proc/self/fd/${descriptor}/${LOCK_NAME}`
-      : join(directory, LOCK_NAME);
-    const shared = await listenShared(socketPath);
+    const { abstract, file } = socketsOf(directory, descriptor);
+    if (abstract !== undefined) held.push(await listen(abstract));
+    const shared = await listenShared(file);
     if (shared !== undefined) held.push(shared);
   } catch (error) {
     await release();
@@ -57,6 +51,31 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     throw error;
   }
   return { release };
+}
+
+/**
+ * Returns whether a process holds a directory's lock. Changes nothing, and does not take the lock.
+ *
+ * @throws a system error when the directory cannot be opened
+ */
+export async function isDirectoryLocked(directory: string): Promise<boolean> {
+  const descriptor = openSync(directory, constants.O_RDONLY | constants.O_DIRECTORY);
+  try {
+    const { abstract, file } = socketsOf(directory, descriptor);
+    return (abstract !== undefined && (await hasListener(abstract))) || (await hasListener(file));
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Returns the addresses of an open directory's two sockets. */
+function socketsOf(directory: string, descriptor: number): { abstract?: string; file: string } {
+  if (process.platform !== 'linux') return { file: join(directory, LOCK_NAME) };
+  const { dev, ino } = fstatSync(descriptor, { bigint: true });
+  return {
+    abstract: `\0kvorum-${dev.toString(16)}-${ino.toString(16)}`,
+    file: `/proc/self/fd/${descriptor}/${LOCK_NAME}`,
+  };
 }
 
 /** Listens on the socket file. Returns undefined if the file system does not support that. */

@@ -66,6 +66,12 @@ export type RecoverOptions = LogOwner &
     readonly randomBelow: (bound: number) => number;
   };
 
+/** The options that reading a log needs. */
+type ReadOptions = Omit<RecoverOptions, 'mayCreate' | 'randomBelow'>;
+
+/** A log that was read, and the step that prepares its files for appending. */
+type ReadLog = { readonly recovered: Recovered; readonly repair: () => LogEnd };
+
 /** A torn group that recovery discarded, for the node to log. */
 export type TornTail = {
   readonly path: string;
@@ -127,11 +133,8 @@ export function recoverLog(options: RecoverOptions): { recovered: Recovered; end
     if (names.includes(SEGMENT_TEMP_NAME)) disk.removeNow(join(directory, SEGMENT_TEMP_NAME));
     const segmentNames = names.filter((name) => segmentSequence(name) > 0).sort();
     if (segmentNames.length > 0) {
-      for (const suffix of suffixesToTry(options, segmentNames)) {
-        const log = readLog(options, segmentNames, suffix);
-        if (log !== undefined) return log;
-      }
-      return readLog(options, segmentNames, WHOLE_LOG)!;
+      const { recovered, repair } = readShortestLog(options, segmentNames);
+      return { recovered, end: repair() };
     }
     if (options.mayCreate) return createLog(options);
   } catch (error) {
@@ -182,12 +185,26 @@ function createLog(options: RecoverOptions): { recovered: Recovered; end: LogEnd
   };
 }
 
+/**
+ * Reads as much of a log as recovery needs, and writes nothing.
+ *
+ * @param names the segments' file names, in order; at least one
+ * @throws NodeFault LogCorrupt, LogForeign, LogNewer; system errors
+ */
+export function readShortestLog(options: ReadOptions, names: readonly string[]): ReadLog {
+  for (const suffix of suffixesToTry(options, names)) {
+    const log = readLog(options, names, suffix);
+    if (log !== undefined) return log;
+  }
+  return readLog(options, names, WHOLE_LOG)!;
+}
+
 /** Reads a suffix of the log. Returns undefined if it is too short to establish the log's start. */
 function readLog(
-  options: RecoverOptions,
+  options: ReadOptions,
   names: readonly string[],
   suffix: LogSuffix,
-): { recovered: Recovered; end: LogEnd } | undefined {
+): ReadLog | undefined {
   const { from, offset } = suffix;
   const segments = unreadSegments(options, names.slice(0, from + 1));
   const replay = createReplay(EMPTY_HARD_STATE, options.initial, offset > 0);
@@ -225,7 +242,7 @@ function readLog(
         : undefined,
       segmentCount: segments.length,
     },
-    end: repairTail(options.disk, options.directory, segments, marker, last),
+    repair: () => repairTail(options.disk, options.directory, segments, marker, last),
   };
 }
 
@@ -249,7 +266,7 @@ function startAtFirst(replay: Replay, applied: SnapshotMeta): boolean {
 }
 
 /** Describes all named segments but the last without reading them. A later start may read them. */
-function unreadSegments({ directory }: RecoverOptions, names: readonly string[]): Segment[] {
+function unreadSegments({ directory }: ReadOptions, names: readonly string[]): Segment[] {
   return names.slice(0, -1).map((name, slot) => ({
     sequence: segmentSequence(name),
     path: join(directory, name),
@@ -264,7 +281,7 @@ function unreadSegments({ directory }: RecoverOptions, names: readonly string[])
  * @returns the newest segment, or undefined if no valid group starts at or after `offset`
  */
 function readSegments(
-  options: RecoverOptions,
+  options: ReadOptions,
   names: readonly string[],
   segments: Segment[],
   replay: Replay,

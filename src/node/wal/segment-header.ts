@@ -84,6 +84,11 @@ export function encodeSegmentHeader(head: SegmentHeader): Buffer {
   return block;
 }
 
+/** Returns the owner that a segment header names, without validating the header. */
+export function ownerOf(bytes: Buffer): LogOwner {
+  return { clusterId: bytes.readBigUInt64BE(16), nodeId: bytes.readUInt32BE(24) };
+}
+
 /**
  * Decodes a segment header and validates it against the expected owner and the file name.
  *
@@ -114,8 +119,7 @@ export function decodeSegmentHeader(
     throw logCorruptFault(path, HEADER_BYTES, 'unexpected data after the segment header');
   }
   const head: SegmentHeader = {
-    clusterId: bytes.readBigUInt64BE(16),
-    nodeId: bytes.readUInt32BE(24),
+    ...ownerOf(bytes),
     salt: bytes.readUInt32BE(28),
     sequence: Number(bytes.readBigUInt64BE(32)),
     firstIndex: Number(bytes.readBigUInt64BE(40)),

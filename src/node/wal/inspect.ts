@@ -1,0 +1,49 @@
+/** Reads a WAL as recovery does, but through read-only files: it repairs and removes nothing. */
+
+import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs';
+import { join } from 'node:path';
+import { type SnapshotMeta, WAL_BLOCK_BYTES } from '../../../include/node.ts';
+import { createSystemDisk } from '../disk/disk.ts';
+import { type Recovered, readShortestLog } from './recover.ts';
+import { decodeSegmentHeader, type LogOwner, ownerOf, segmentSequence } from './segment-header.ts';
+
+/**
+ * Returns the log, with at least the entries after `applied`, or undefined if there is no segment.
+ *
+ * @throws NodeFault LogCorrupt, LogForeign, LogNewer; system errors
+ */
+export function inspectLog(
+  directory: string,
+  owner: LogOwner,
+  applied: SnapshotMeta,
+): Recovered | undefined {
+  const names = segmentNames(directory);
+  if (names.length === 0) return undefined;
+  const disk = { ...createSystemDisk(), openNow: (path: string) => openSync(path, 'r') };
+  const initial = { ...applied, index: 0, term: 0 };
+  return readShortestLog({ ...owner, disk, directory, applied, initial }, names).recovered;
+}
+
+/**
+ * Returns the member that a log belongs to, or undefined if there is no segment.
+ *
+ * @throws NodeFault LogCorrupt, LogNewer; system errors
+ */
+export function inspectOwner(directory: string): LogOwner | undefined {
+  const [name] = segmentNames(directory);
+  if (name === undefined) return undefined;
+  const path = join(directory, name);
+  const header = Buffer.alloc(WAL_BLOCK_BYTES);
+  const file = openSync(path, 'r');
+  try {
+    readSync(file, header);
+  } finally {
+    closeSync(file);
+  }
+  return decodeSegmentHeader(header, path, name, ownerOf(header));
+}
+
+function segmentNames(directory: string): string[] {
+  const names = existsSync(directory) ? readdirSync(directory) : [];
+  return names.filter((name) => segmentSequence(name) > 0).sort();
+}
