@@ -43,7 +43,7 @@ export type Conflict = {
   readonly history: number;
 };
 
-/** A history from which a directory was forced. */
+/** A history from which a directory was forced or restored. */
 export type Ancestor = {
   readonly history: number;
   /** The last entry that the forced history took over. */

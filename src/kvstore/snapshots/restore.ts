@@ -31,6 +31,8 @@ import { hashMap } from './summary.ts';
 export type RestoredStore = {
   readonly applied: AppliedPosition;
   readonly revision: number;
+  /** The number of the history that the snapshot was taken from, if it names one. */
+  readonly ancestor?: number;
 };
 
 /**
@@ -70,7 +72,8 @@ export async function restoreStore(
   try {
     const map = await fill(incoming, location.path);
     const state = loadState(map, location.path);
-    const { index, term } = state.applied;
+    const { index, term, configuration } = state.applied;
+    const ancestor = configuration.incarnations?.cluster;
     state.applied = { index, term, configuration: changes.configuration };
     state.revision += changes.bumpRevision;
     saveAlarms(map, []);
@@ -78,7 +81,7 @@ export async function restoreStore(
     if (changes.marksCompacted) compact(state, { revision: state.revision, physical: false });
     saveState(state);
     await map.flush();
-    restored = { applied: state.applied, revision: state.revision };
+    restored = { applied: state.applied, revision: state.revision, ...(ancestor && { ancestor }) };
   } finally {
     await incoming.close();
   }

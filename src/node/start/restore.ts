@@ -203,6 +203,8 @@ export async function fillDirectory(
     }
     const incarnation = generateIncarnation(machine.random);
     directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: false });
+    const { ancestor: history, applied } = restored;
+    if (history !== undefined) directory.saveAncestors([{ history, index: applied.index }]);
     directory.confirm();
     return restored;
   } finally {

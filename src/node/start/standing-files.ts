@@ -23,7 +23,7 @@ import { syncDirectory, writeFileAtomically } from './directory-files.ts';
 /** The file that keeps a member with a conflict stopped. */
 export const CONFLICT_NAME = 'conflict';
 
-/** The file that lists the histories from which a directory was forced. */
+/** The file that lists the histories from which a directory was forced or restored. */
 export const ANCESTORS_NAME = 'ancestors';
 
 const FORMAT_VERSION = 1;
