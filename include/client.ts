@@ -87,6 +87,7 @@ import type {
   RangeReply,
   SessionEndReply,
   SessionListReply,
+  StandingReply,
   StatusReply,
   TxnReply,
 } from './rpc.ts';
@@ -369,6 +370,8 @@ export type CoreClient = Client & {
    * continues if the call times out. The default timeout is DEFRAG_TIMEOUT_MS.
    */
   readonly defragment: (options?: StatusOptions) => Promise<DefragmentReply>;
+  /** Returns one node's history, log position and conflict. It needs no quorum. */
+  readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
   /** Starts keeping an existing lease alive. */
   readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
   /** Sends a raw auth query. */

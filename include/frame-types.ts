@@ -102,6 +102,8 @@ export const FrameType = {
   V2Expire: 0x54,
   /** Pushed by the node: the connection's last WatchEvents frame also applies to this watch. */
   WatchAgain: 0x55,
+  /** Requests the member's history, log position and conflict (StandingReply). */
+  Standing: 0x56,
   /** A member tells all peers why it is unfit to lead, or that it is fit again. */
   Fitness: 0x5e,
 } as const;
@@ -142,6 +144,7 @@ const SINCE_VERSION: ReadonlyMap<number, number> = new Map([
   [FrameType.Defragment, 6],
   [FrameType.Forward, 6],
   [FrameType.Committed, 6],
+  [FrameType.Standing, 7],
 ]);
 
 /**

@@ -1,6 +1,7 @@
 /** The request and reply types of the native protocol. Re-exported by include/rpc.ts. */
 
 import type { AlarmReport } from './alarms.ts';
+import type { Configuration } from './configuration.ts';
 import type { ErrorCode } from './errors.ts';
 import type { FrameType } from './frame-types.ts';
 import type {
@@ -54,6 +55,7 @@ import type {
 import type { MetricFamily } from './metrics.ts';
 import type { LogIndex, NodeId, NodeStatus } from './node.ts';
 import type { Observation } from './observation.ts';
+import type { Ancestor, Conflict } from './standing.ts';
 
 /** The header of every reply (etcd ResponseHeader). */
 export type ReplyHeader = {
@@ -216,6 +218,7 @@ export type OwnRequest =
   | { readonly type: typeof FrameType.MemberChange; readonly body: MemberChangeRequest }
   | { readonly type: typeof FrameType.Metrics }
   | { readonly type: typeof FrameType.Observe }
+  | { readonly type: typeof FrameType.Standing }
   | { readonly type: typeof FrameType.LogLevel; readonly body: LogLevelRequest }
   | { readonly type: typeof FrameType.LogTail }
   | { readonly type: typeof FrameType.Defragment }
@@ -315,6 +318,32 @@ export type MetricsReply = ReplyHeader & { readonly families: readonly MetricFam
 /** The member's current Raft state. */
 export type ObserveReply = ReplyHeader & Observation;
 
+/** One member's history and position, from its local state. */
+export type StandingReply = ReplyHeader & {
+  /** For a restored cluster, the id that its member list implies; otherwise 0. */
+  readonly bornId: bigint;
+  /** The number of the history that `configuration` names; 0 if none. */
+  readonly history: number;
+  /** The incarnation of the member's data directory. */
+  readonly incarnation: number;
+  /** The directory replaces another one, and has not been admitted yet. */
+  readonly isRejoining: boolean;
+  /** No client has stored anything in the member's log or store. */
+  readonly isBlank: boolean;
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  /** Why the member has stopped, if it has. */
+  readonly conflict: Conflict | undefined;
+  /** Oldest first. */
+  readonly ancestors: readonly Ancestor[];
+  /** The directory of the WAL and the store. Empty unless the caller has the root role. */
+  readonly dataDir: string;
+  /** The latest one in the log, committed or not. */
+  readonly configuration: Configuration;
+};
+
 /** Confirms that the log level was set. */
 export type LogLevelReply = ReplyHeader;
 
@@ -365,6 +394,7 @@ export type Reply =
   | { readonly type: typeof FrameType.MemberChange; readonly body: MemberChangeReply }
   | { readonly type: typeof FrameType.Metrics; readonly body: MetricsReply }
   | { readonly type: typeof FrameType.Observe; readonly body: ObserveReply }
+  | { readonly type: typeof FrameType.Standing; readonly body: StandingReply }
   | { readonly type: typeof FrameType.LogLevel; readonly body: LogLevelReply }
   | { readonly type: typeof FrameType.LogTail; readonly body: LogTailReply }
   | { readonly type: typeof FrameType.Defragment; readonly body: DefragmentReply }

@@ -76,6 +76,7 @@ import {
   pickRevoke,
   pickSessionEnd,
   pickSessions,
+  pickStanding,
   pickStatus,
   pickTimeToLive,
   pickTxn,
@@ -328,6 +329,7 @@ type ClusterRequests = Pick<
   | 'compact'
   | 'defragment'
   | 'status'
+  | 'standing'
   | 'hashKv'
   | 'metrics'
   | 'setLogLevel'
@@ -352,6 +354,8 @@ function clusterRequests({ send }: ClientParts): ClusterRequests {
       send({ timeoutMs, signal }, () => ({ type: FrameType.Defragment }), pickDefragment, endpoint),
     status: (callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.Status }), pickStatus, callOptions.endpoint),
+    standing: (callOptions = {}) =>
+      send(callOptions, () => ({ type: FrameType.Standing }), pickStanding, callOptions.endpoint),
     metrics: (callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.Metrics }), pickMetrics, callOptions.endpoint),
     setLogLevel: (level, callOptions = {}) => {

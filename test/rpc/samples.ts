@@ -250,6 +250,7 @@ const requests: Sample<unknown>[] = [
   request('SESSION_LIST', FrameType.SessionList, (random) => ({ from: drawCounter(random) })),
   request('METRICS', FrameType.Metrics, nothing),
   request('OBSERVE', FrameType.Observe, nothing),
+  request('STANDING', FrameType.Standing, nothing),
   request('LOG_TAIL', FrameType.LogTail, nothing),
   request('DEFRAGMENT', FrameType.Defragment, nothing),
   request('LOG_LEVEL', FrameType.LogLevel, (random) => ({ level: LOG_LEVELS[random.below(4)]! })),

@@ -28,6 +28,7 @@ import {
   type Request,
   type SessionEndReply,
   type SessionListReply,
+  type StandingReply,
   type StatusReply,
   type TxnReply,
 } from '../../../include/rpc.ts';
@@ -116,6 +117,11 @@ export function pickDefragment(reply: Reply): DefragmentReply {
 
 export function pickStatus(reply: Reply): StatusReply {
   assert(reply.type === FrameType.Status, 'the reply type matches the request', reply.type);
+  return reply.body;
+}
+
+export function pickStanding(reply: Reply): StandingReply {
+  assert(reply.type === FrameType.Standing, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 

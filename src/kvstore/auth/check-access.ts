@@ -92,6 +92,7 @@ export function authorize(auth: Auth, principal: Principal, request: OwnRequest)
     case FrameType.SessionOpen:
     case FrameType.SessionEnd:
     case FrameType.Status:
+    case FrameType.Standing:
     case FrameType.AlarmList:
     case FrameType.MemberList:
     case FrameType.WatchCancel:

@@ -58,6 +58,7 @@ import {
   rejectWhileInstalling,
 } from './handlers.ts';
 import { handleObserve } from './observe.ts';
+import { handleStanding } from './standing.ts';
 import { ClientV2Waits } from './v2-waits.ts';
 import { ClientWatches } from './watches.ts';
 
@@ -281,11 +282,7 @@ function serveRequest(client: Client, responder: Responder, id: number, request:
     return member.standing.hold(responder, id, () => serveRequest(client, responder, id, request));
   }
   const { joiner } = client.responder;
-  if (
-    joiner !== undefined &&
-    request.type === FrameType.MemberList &&
-    isAnonymous(member, responder)
-  ) {
+  if (joiner && request.type === FrameType.MemberList && isAnonymous(member, responder)) {
     return client.authenticator.listJoiner(responder, id, joiner);
   }
   switch (request.type) {
@@ -326,6 +323,8 @@ function serveRequest(client: Client, responder: Responder, id: number, request:
       return handleDefragment(member, responder, id);
     case FrameType.Status:
       return handleStatus(member, responder, id);
+    case FrameType.Standing:
+      return handleStanding(member, responder, id);
     case FrameType.SnapshotSave:
       return serveSnapshot(member, client.connection, responder, id);
     case FrameType.Metrics:

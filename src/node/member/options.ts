@@ -28,7 +28,9 @@ export type MemberOptions = {
   readonly wal: Wal;
   readonly store: Store;
   readonly transport: Transport;
-  readonly directory: IncarnationGuardOptions['directory'];
+  readonly directory: IncarnationGuardOptions['directory'] & {
+    readonly bornId?: bigint | undefined;
+  };
   readonly clock: Clock;
   /** Generates lease ids and incarnations. */
   readonly random: Random;

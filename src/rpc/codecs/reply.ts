@@ -58,6 +58,7 @@ import {
   readSessionOpenReply,
 } from './session.ts';
 import { putTotals, readSnapshotSaveReply } from './snapshot.ts';
+import { putStanding, readStanding } from './standing.ts';
 import { putStatus, readStatus } from './status.ts';
 import { putTxnResult, readTxnResult } from './txn.ts';
 import { putV2Response, readV2Reply } from './v2.ts';
@@ -159,6 +160,8 @@ function putBody(
       return putMetricsReply(writer, reply.body);
     case FrameType.Observe:
       return putObservation(writer, reply.body);
+    case FrameType.Standing:
+      return putStanding(writer, reply.body);
     case FrameType.LogTail:
       return putLogTail(writer, reply.body);
     case FrameType.Defragment:
@@ -226,6 +229,8 @@ function readReply(type: Reply['type']): Reply {
       return { type, body: readMetricsReply(body, readHeader()) };
     case FrameType.Observe:
       return { type, body: readObservation(body, readHeader()) };
+    case FrameType.Standing:
+      return { type, body: readStanding(body, readHeader()) };
     case FrameType.LogTail:
       return { type, body: readLogTailReply(body, readHeader()) };
     case FrameType.Defragment:

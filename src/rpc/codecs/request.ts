@@ -105,6 +105,7 @@ function putRequest(writer: FrameWriter, request: Request): void {
     case FrameType.AlarmList:
     case FrameType.Metrics:
     case FrameType.Observe:
+    case FrameType.Standing:
     case FrameType.LogTail:
     case FrameType.Defragment:
     case FrameType.WatchProgress:
@@ -160,6 +161,7 @@ function readRequest(type: number): OwnRequest {
     case FrameType.AlarmList:
     case FrameType.Metrics:
     case FrameType.Observe:
+    case FrameType.Standing:
     case FrameType.LogTail:
     case FrameType.Defragment:
     case FrameType.WatchProgress:

@@ -30,6 +30,7 @@ import {
   drawTimeToLiveReply,
   drawTxnReply,
 } from './generate-replies.ts';
+import { drawStandingReply } from './generate-standing.ts';
 import { drawV2Answer } from './generate-v2.ts';
 
 function reply<T extends Reply['type']>(
@@ -115,6 +116,7 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
   ),
   reply('METRICS', FrameType.Metrics, drawMetricsReply),
   reply('OBSERVE', FrameType.Observe, drawObserveReply),
+  reply('STANDING', FrameType.Standing, drawStandingReply),
   reply('LOG_TAIL', FrameType.LogTail, drawLogTailReply),
   reply('DEFRAGMENT', FrameType.Defragment, (random) => ({
     ...drawHeader(random),

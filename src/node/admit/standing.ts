@@ -1,0 +1,37 @@
+/** Reports a member's standing from its local state, so that it needs no quorum. */
+
+import { NO_INCARNATION } from '../../../include/node.ts';
+import { FrameType } from '../../../include/rpc.ts';
+import type { Member } from '../member/member.ts';
+import * as core from '../raft/raft.ts';
+import type { Responder } from '../respond/responder.ts';
+import { isBlank } from '../standing/evidence.ts';
+import { rejectWhileInstalling } from './handlers.ts';
+
+/** Serves a Standing request. Only root learns the path of the data directory. */
+export function handleStanding(member: Member, responder: Responder, id: number): void {
+  if (member.isInstalling) return rejectWhileInstalling(responder, id);
+  const { raft, store, standing, options } = member;
+  const { path, bornId = 0n } = options.directory;
+  const { configuration } = raft;
+  const { incarnation, isRejoining } = standing.own;
+  const lastIndex = core.lastIndex(raft);
+  const isRoot = !store.auth.status().isEnabled || store.auth.checkRoot(responder.principal) === 0;
+  const body = {
+    ...member.header(store.revision()),
+    bornId,
+    history: configuration.incarnations?.cluster ?? NO_INCARNATION,
+    incarnation,
+    isRejoining,
+    isBlank: isBlank(raft, store),
+    lastIndex,
+    lastTerm: core.entryTerm(raft, lastIndex) ?? 0,
+    commitIndex: core.commitIndex(raft),
+    appliedIndex: store.applied().index,
+    conflict: standing.conflict,
+    ancestors: standing.ancestors,
+    dataDir: isRoot ? path : '',
+    configuration: { ...configuration, roster: configuration.roster ?? options.roster },
+  };
+  responder.respond(id, { type: FrameType.Standing, body });
+}
