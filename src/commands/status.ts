@@ -1,7 +1,7 @@
 /** `kvorum status`: prints the status of all nodes in one table. */
 
 import type { CommandModule } from 'yargs';
-import type { Client } from '../../include/client.ts';
+import type { Client, CoreClient } from '../../include/client.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { backupViewOf } from '../client/operations/backup-view.ts';
 import type { DiscoveredNode } from '../client/operations/discovery.ts';
@@ -27,7 +27,8 @@ export function statusCommand(context: CommandContext): CommandModule {
       const format = textFormat(settings.format);
       const nodes = await surveyNodes(client);
       const backup = backupViewOf(await Promise.all(nodes.map((node) => withSample(client, node))));
-      printClusterStatus(context.terminal.write, format, nodes, backup);
+      const standings = await Promise.all(nodes.map((node) => standingOf(client, node)));
+      printClusterStatus(context.terminal.write, format, nodes, backup, standings);
       if (nodes.some((node) => node.status === undefined)) {
         for (const { error } of nodes) {
           if (error !== '') context.terminal.writeError(`${error}\n`);
@@ -36,6 +37,17 @@ export function statusCommand(context: CommandContext): CommandModule {
       }
     },
   };
+}
+
+/** Returns a node's standing, if the node provides it. */
+async function standingOf(client: CoreClient, { endpoint, status }: DiscoveredNode) {
+  if (status === undefined) return undefined;
+  try {
+    return await client.standing({ endpoint });
+  } catch (failure) {
+    if (failure instanceof KvorumError) return undefined;
+    throw failure;
+  }
 }
 
 /** Adds a node's metrics, which hold the state of backups, if the node provides them. */

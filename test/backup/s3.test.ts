@@ -212,6 +212,8 @@ t.test('no revision is lost when the leader and the S3 server are killed', async
   t.equal(timelines.length, 1);
   t.match(timelines[0].ranges, { length: 1 }, 'each leader continued without a gap');
   t.match(await operator.succeed(`backup verify ${target}`), /: intact\n$/);
+  const { sources } = JSON.parse(await operator.succeed(`diagnose ${target} -w json`));
+  t.match(sources.at(-1), { kind: 'backup', timeline: timelines[0].timeline, isEncrypted: true });
   t.notMatch(JSON.stringify(cluster.nodes.map((node) => node?.lines)), aws.AWS_SECRET_ACCESS_KEY);
 
   const stored = await readAll(bucket.get(`prod/${timelines[0].snapshots[0].name}`), 1e8, '');

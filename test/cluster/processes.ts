@@ -182,6 +182,16 @@ export class ProcessCluster {
     return this.#add(new NodeProcess(id, endpoint, args, this.directory, {}, OLDER_NODE));
   }
 
+  /** Starts a node with exactly these arguments; resolves when it serves. */
+  startWith(
+    id: number,
+    args: readonly string[],
+    environment: Readonly<Record<string, string>> = {},
+  ): Promise<NodeProcess> {
+    const endpoint = this.endpoints[id] ?? '';
+    return this.#add(new NodeProcess(id, endpoint, args, this.directory, environment));
+  }
+
   async #add(node: NodeProcess): Promise<NodeProcess> {
     this.#started.push(node);
     this.nodes[node.id] = node;

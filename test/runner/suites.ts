@@ -45,7 +45,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   ],
   system: [
     'chaos/*',
-    'cluster/{full-disk,hostile-auth,terminal,tls}',
+    'cluster/{diagnose-system,full-disk,hostile-auth,terminal,tls}',
     'commands/cert',
     'dns/dns',
     'monitoring/*',

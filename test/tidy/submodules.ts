@@ -84,6 +84,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'etcdctl',
     'table',
     TOP,
+    'diagnose',
     'help',
     'shell',
     'cert',

@@ -57,7 +57,9 @@ function isFlushDue(store: Store): boolean {
   return store.isHalted() || store.unflushedBytes() >= UNFLUSHED_BYTES_MAX;
 }
 
-function applyEntry(store: Store, { index, term, type, data }: Entry, revisionMax: number): void {
+/** Applies the next entry. No deletion may be in progress. */
+export function applyEntry(store: Store, entry: Entry, revisionMax = Infinity): void {
+  const { index, term, type, data } = entry;
   if (type === EntryType.Command) apply(store, decodeCommand(data), revisionMax);
   const configuration =
     type === EntryType.Configuration ? decodeConfiguration(data) : store.applied().configuration;

@@ -24,7 +24,7 @@ export type DiscoveredNode = {
  * Maximum number of nodes queried. It exceeds any real cluster, and stops a node that reports false
  * peers from prolonging the survey.
  */
-const DISCOVERED_MAX = 512;
+export const DISCOVERED_MAX = 512;
 
 /**
  * Queries the status of every discoverable node, at most once each.

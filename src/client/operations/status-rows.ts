@@ -50,7 +50,8 @@ export function statusRows(nodes: readonly DiscoveredNode[]): StatusRow[] {
   }));
 }
 
-function roleName(status: StatusReply): string {
+/** Returns the role to show for a node. */
+export function roleName(status: StatusReply): string {
   const role = ROLE_NAMES.get(status.role) ?? 'unknown';
   return status.isLearner && status.role === Role.Follower ? 'learner' : role;
 }

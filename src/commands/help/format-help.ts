@@ -100,7 +100,7 @@ function hang(lines: readonly string[], first: string, others: string): string[]
 }
 
 /** Fills lines of at most `columns`. A longer word gets a line of its own. */
-function wrap(text: string, columns: number, wordPattern = /\S+/g): string[] {
+export function wrap(text: string, columns: number, wordPattern = /\S+/g): string[] {
   const lines: string[] = [];
   for (const word of text.match(wordPattern) ?? []) {
     const last = lines.at(-1);

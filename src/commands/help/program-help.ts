@@ -10,7 +10,7 @@ const TOPICS: Readonly<Record<string, readonly string[]>> = {
   'Running a server': ['serve', 'dev', 'init', 'etcd'],
   'Cluster membership': ['member', 'move-leader', 'downgrade'],
   Monitoring: ['status', 'top', 'endpoint', 'cluster-health', 'check', 'log-level'],
-  Maintenance: ['compaction', 'defrag', 'alarm', 'session'],
+  Maintenance: ['diagnose', 'compaction', 'defrag', 'alarm', 'session'],
   'Backup and migration': ['backup', 'snapshot', 'export', 'import', 'make-mirror', 'migrate'],
   Security: ['auth', 'user', 'role', 'cert'],
   Tools: ['shell', 'completion', 'version'],

@@ -8,7 +8,7 @@ import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { Invocation } from './context.ts';
 
 /** Errors with which a running node rejects the client's credentials. */
-const LOGIN_ERRORS: readonly ErrorCode[] = [
+export const LOGIN_ERRORS: readonly ErrorCode[] = [
   ErrorCode.UserEmpty,
   ErrorCode.AuthFailed,
   ErrorCode.NoPasswordUser,

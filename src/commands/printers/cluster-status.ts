@@ -1,23 +1,41 @@
 /** Prints the cluster's status, one row per node, including nodes that did not respond. */
 
 import type { BackupView } from '../../../include/dashboard.ts';
+import type { ConflictKind } from '../../../include/node.ts';
+import type { StandingReply } from '../../../include/rpc.ts';
 import { printJson } from '../../base/go-json.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
 import { type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
+import { describeConflict } from '../../node/standing/conflicts.ts';
 import { goQuote } from './go-quote.ts';
 import { hexId, type Output } from './printer.ts';
 import { drawTable } from './table.ts';
 
 const HEADERS = ['id', 'address', 'role', 'term', 'applied', 'lag', 'peers', 'version'];
 
-/** Prints the status: a table for `simple` and `table`, otherwise one object or block per node. */
+type Standing = Pick<StandingReply, 'conflict' | 'isRejoining'>;
+
+type Row = StatusRow & {
+  readonly conflict: ConflictKind | undefined;
+  readonly isRejoining: true | undefined;
+};
+
+/**
+ * Prints the status: a table for `simple` and `table`, otherwise one object or block per node.
+ *
+ * @param standings in the order of `nodes`
+ */
 export function printClusterStatus(
   output: Output,
   format: 'simple' | 'table' | 'json' | 'fields',
   nodes: readonly DiscoveredNode[],
   backup?: BackupView,
+  standings: readonly (Standing | undefined)[] = [],
 ): void {
-  const rows = statusRows(nodes);
+  const rows = statusRows(nodes).map((row, slot): Row => {
+    const { conflict, isRejoining } = standings[slot] ?? {};
+    return { ...row, conflict: conflict?.kind, isRejoining: isRejoining || undefined };
+  });
   // In the formats that have one record per node, backups belong to the node that runs them.
   const owner = rows.find(({ id }) => id === backup?.nodeId) ?? rows[0];
   if (format === 'json') {
@@ -34,6 +52,12 @@ export function printClusterStatus(
     return;
   }
   output(drawTable(HEADERS, rows.map(cells)));
+  for (const [slot, { id = 0 }] of rows.entries()) {
+    const conflict = standings[slot]?.conflict;
+    if (conflict !== undefined)
+      output(`Node ${hexId(id)} has stopped: ${describeConflict(conflict)}\n`);
+  }
+  if (rows.some(({ conflict }) => conflict)) output('Run `kvorum diagnose` for the next step.\n');
   if (backup !== undefined) output(describeBackup(backup));
 }
 
@@ -43,17 +67,22 @@ function describeBackup({ target, revision, ageSeconds, error }: BackupView): st
   return `Backup to ${target}: ${state}\n${error === '' ? '' : `Backup error: ${error}\n`}`;
 }
 
-function cells(row: StatusRow): string[] {
+function cells(row: Row): string[] {
   return [
     row.id === undefined ? '?' : hexId(row.id),
     row.address,
-    row.role,
+    roleCell(row),
     number(row.term),
     number(row.applied),
     number(row.lag),
     row.peers === undefined ? '' : `${row.peersOnline}/${row.peers}`,
     versionCell(row),
   ];
+}
+
+function roleCell({ role, conflict, isRejoining }: Row): string {
+  if (conflict !== undefined) return 'conflict';
+  return isRejoining ? 'rejoining' : role;
 }
 
 /** Formats the node's version, adding the cluster's protocol version if that is older. */
@@ -65,8 +94,8 @@ function number(value: number | undefined): string {
   return value === undefined ? '' : String(value);
 }
 
-function printFields(output: Output, row: StatusRow, backup: BackupView | undefined): void {
-  const field = (name: string, value: string | number | undefined): void => {
+function printFields(output: Output, row: Row, backup: BackupView | undefined): void {
+  const field = (name: string, value: string | number | true | undefined): void => {
     if (value === undefined) return;
     const text = typeof value === 'string' ? goQuote(Buffer.from(value)) : value;
     output(`"${name}" : ${text}\n`);
@@ -74,6 +103,8 @@ function printFields(output: Output, row: StatusRow, backup: BackupView | undefi
   field('ID', row.id);
   field('Address', row.address);
   field('Role', row.role);
+  field('Conflict', row.conflict);
+  field('IsRejoining', row.isRejoining);
   field('Leader', row.leader);
   field('RaftTerm', row.term);
   field('RaftAppliedIndex', row.applied);

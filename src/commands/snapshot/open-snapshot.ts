@@ -69,6 +69,22 @@ export function readSnapshotStatus(path: string): Promise<SnapshotStatus> {
   });
 }
 
+/**
+ * Reads a whole snapshot and returns the state that it holds. etcd's format has no cluster id and
+ * no log position.
+ *
+ * @throws CommandError if the file is invalid
+ */
+export function readSnapshotState(
+  path: string,
+): Promise<Pick<SnapshotInfo, 'revision'> & Partial<SnapshotInfo & { clusterId: bigint }>> {
+  return withPathInErrors(path, async () => {
+    if (await isEtcdFile(path)) return { revision: (await readSnapshotStatus(path)).revision };
+    const { clusterId, facts } = await checkSnapshot(path, () => {});
+    return { clusterId, ...facts };
+  });
+}
+
 /** Hashes the key history of an etcd snapshot. @throws CommandError if the file is invalid */
 export function readSnapshotHash(path: string, revision: number): Promise<EtcdHash> {
   return withPathInErrors(path, async () => {
@@ -103,7 +119,7 @@ async function isEtcdFile(path: string): Promise<boolean> {
 }
 
 async function checkSnapshot(path: string, onRead: OnRead) {
-  const { sizeBytes, streamBytes, sha256 } = await readEnds(path);
+  const { clusterId, sizeBytes, streamBytes, sha256 } = await readEnds(path);
   const summary = new SnapshotSummary();
   const hash = createHash('sha256');
   const streamEnd = SNAPSHOT_HEADER_BYTES + streamBytes;
@@ -117,7 +133,7 @@ async function checkSnapshot(path: string, onRead: OnRead) {
   }
   if (!hash.digest().equals(sha256)) throw invalidSnapshot('its checksum is wrong: it is corrupt');
   const facts: SnapshotInfo = summary.finish();
-  return { sizeBytes, sha256, streamEnd, facts };
+  return { clusterId, sizeBytes, sha256, streamEnd, facts };
 }
 
 /** Reads and validates the snapshot's header and trailer. */
@@ -125,9 +141,9 @@ async function readEnds(path: string) {
   const file = await open(path, 'r');
   try {
     const { size: sizeBytes } = await file.stat();
-    decodeSnapshotHeader(await readAt(file, 0, SNAPSHOT_HEADER_BYTES));
+    const clusterId = decodeSnapshotHeader(await readAt(file, 0, SNAPSHOT_HEADER_BYTES));
     const tail = await readAt(file, sizeBytes - SNAPSHOT_TRAILER_BYTES, SNAPSHOT_TRAILER_BYTES);
-    return { sizeBytes, ...decodeSnapshotTrailer(tail, sizeBytes) };
+    return { clusterId, sizeBytes, ...decodeSnapshotTrailer(tail, sizeBytes) };
   } finally {
     await file.close();
   }

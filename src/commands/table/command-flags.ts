@@ -14,6 +14,7 @@ import { COMPACTION_FLAGS } from '../compaction.ts';
 import { COMPLETION_SCRIPTS } from '../completion.ts';
 import { DEFRAG_FLAGS } from '../defrag.ts';
 import { DEV_FLAGS } from '../dev.ts';
+import { DIAGNOSE_FLAGS } from '../diagnose.ts';
 import { DOWNGRADE_FLAGS } from '../downgrade.ts';
 import { ELECT_FLAGS } from '../elect.ts';
 import { ENDPOINT_FLAGS, ENDPOINT_HASHKV_FLAGS } from '../endpoint.ts';
@@ -80,6 +81,7 @@ export const SHELL_COMMANDS: CommandTable = new Map<string, Flags>([
   ['migrate', MIGRATE_FLAGS],
   ['compaction', COMPACTION_FLAGS],
   ['status', NO_FLAGS],
+  ['diagnose', DIAGNOSE_FLAGS],
   ['top', TOP_FLAGS],
   ['log-level', ENDPOINT_FLAGS],
   ['endpoint', NO_FLAGS],

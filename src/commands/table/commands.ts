@@ -54,6 +54,10 @@ const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
     'status',
     async (to, context) => to.command((await import('../status.ts')).statusCommand(context)),
   ],
+  [
+    'diagnose',
+    async (to, context) => to.command((await import('../diagnose.ts')).diagnoseCommand(context)),
+  ],
   ['top', async (to, context) => to.command((await import('../top.ts')).topCommand(context))],
   [
     'log-level',

@@ -138,7 +138,7 @@ const FIXED_BYTES = 4 + 8 + 8 + 8 + 4 + 8 + 8 + 8 + 8 + 4;
 const COUNTER_OFFSETS = [4, 12, 20, 32, 40, 48, 56];
 
 /** The applied position of an empty store. */
-const NOTHING_APPLIED: AppliedPosition = Object.freeze({
+export const NOTHING_APPLIED: AppliedPosition = Object.freeze({
   index: 0,
   term: 0,
   configuration: Object.freeze({ voters: [], outgoing: [], learners: [] }),

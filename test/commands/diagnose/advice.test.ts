@@ -1,0 +1,208 @@
+/** The advice as a function of the facts. */
+
+import { execFileSync } from 'node:child_process';
+import t from 'tap';
+import { type Configuration, ConflictKind, MemberGoal } from '../../../include/node.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { type Advice, diagnose } from '../../../src/commands/diagnose/advice.ts';
+import { shellLine } from '../../../src/commands/diagnose/command-lines.ts';
+import { BLANK_SOURCE, type Caller, type Source } from '../../../src/commands/diagnose/facts.ts';
+import { formatReport } from '../../../src/commands/diagnose/format-report.ts';
+
+const CALLER: Caller = {
+  conf: undefined,
+  paths: [],
+  clientFlags: [],
+  backupFlags: [],
+  scheme: 'http',
+  asideName: 'set-aside-NOW',
+};
+
+const [FIRST, SECOND] = ['00000000000a', '00000000000b'];
+
+function configurationOf(voters: readonly number[], nextId = 3): Configuration {
+  const members = voters.map((id) => {
+    const place = { address: `host-${id}`, port: 7001, clientPort: undefined };
+    return { id, name: `node-${id}`, ...place, goal: MemberGoal.Voter };
+  });
+  return { voters, outgoing: [], learners: [], roster: { nextId, members } };
+}
+
+function directory(nodeId: number, lastIndex: number, more: Partial<Source> = {}): Source {
+  const dataDir = `/data/${nodeId}`;
+  return {
+    ...BLANK_SOURCE,
+    kind: 'directory',
+    location: dataDir,
+    home: { dataDir, nodeDir: dataDir, launcher: 'serve' },
+    clusterId: '00000000000000c1',
+    history: FIRST,
+    nodeId,
+    configuration: configurationOf([0, 1, 2]),
+    lastIndex,
+    lastTerm: 2,
+    commitIndex: lastIndex,
+    revision: lastIndex,
+    hasData: lastIndex > 0,
+    ...more,
+  };
+}
+
+function member(nodeId: number, lastIndex: number, leader?: number, more: Partial<Source> = {}) {
+  const running = { role: 'follower', leader, version: '0.4.0', alarms: [] };
+  const location = `host-${nodeId}:7001`;
+  return directory(nodeId, lastIndex, {
+    kind: 'member',
+    location,
+    isInUse: true,
+    running,
+    ...more,
+  });
+}
+
+function backup(lastIndex: number): Source {
+  const own = { nodeId: undefined, configuration: undefined, home: undefined, lastTerm: undefined };
+  return directory(0, lastIndex, {
+    ...own,
+    kind: 'backup',
+    location: '/b',
+    timeline: `${FIRST}-1`,
+  });
+}
+
+const advise = (...sources: Source[]): Advice =>
+  diagnose({ sources, unreadable: [], caller: CALLER }).advice;
+const actionsOf = ({ options }: Advice): string[] => options.map(({ action }) => action);
+const commandsOf = ({ options }: Advice): string =>
+  options.flatMap(({ steps }) => steps.flatMap(({ commands }) => commands)).join('\n');
+
+t.test('a cluster with a leader is never forced, whatever is unseen', async (t) => {
+  t.match(advise(member(0, 9, 0), member(1, 9, 0), member(2, 8, 0)), { verdict: 'healthy' });
+  const advice = advise(member(0, 9, 0));
+  t.match(advice, { verdict: 'degraded', unseen: [{ id: 1 }, { id: 2 }] });
+  t.strictSame(actionsOf(advice), ['inspect']);
+});
+
+t.test('a member that runs without the leader keeps the cluster from being healthy', async (t) => {
+  const advice = advise(member(0, 9, 0), member(1, 9, 0), member(2, 8));
+  t.match(advice, { verdict: 'degraded', options: [{ title: /^Wait for member 2/ }] });
+});
+
+t.test('members of 0.3 that follow different leaders are two histories', async (t) => {
+  const old = { history: '', lastTerm: undefined };
+  const sources = [member(0, 9, 0, old), member(1, 9, 0, old), member(2, 12, 2, old)];
+  t.equal(advise(...sources).verdict, 'conflict');
+});
+
+t.test('an intact majority that runs without a leader is not forced either', async (t) => {
+  t.strictSame(actionsOf(advise(member(0, 9), member(1, 9), member(2, 9))), ['inspect']);
+});
+
+t.test('a later term beats a longer log', async (t) => {
+  const configuration = configurationOf([0, 1, 2, 3, 4], 5);
+  const longer = directory(0, 20, { configuration, commitIndex: 8 });
+  const advice = advise(longer, directory(1, 10, { configuration, lastTerm: 3 }));
+  t.match(advice.options, [{ action: 'inspect' }, { title: /from member 1$/, loses: /index 10/ }]);
+});
+
+t.test('a joint configuration needs a majority of both halves', async (t) => {
+  const all = configurationOf([0, 1, 2, 3, 4], 5);
+  const configuration = { ...all, voters: [0, 1, 2], outgoing: [2, 3, 4] };
+  const verdictOf = (...ids: number[]) =>
+    advise(...ids.map((id) => directory(id, 9, { configuration }))).verdict;
+  t.equal(verdictOf(0, 1, 2), 'no-quorum');
+  t.equal(verdictOf(0, 2, 3), 'stopped');
+});
+
+t.test('only a directory that lacks entries is forced with --accept-data-loss', async (t) => {
+  t.notMatch(commandsOf(advise(directory(0, 9))), '--accept-data-loss');
+  t.match(commandsOf(advise(directory(0, 9, { walFault: 'lost' }))), '--accept-data-loss');
+});
+
+t.test('a corrupt store is never forced, and its further commits are named', async (t) => {
+  const advice = advise(directory(0, 9), directory(1, 12, { storeFault: 'corrupt' }));
+  t.match(advice.options[1], { title: /from member 0$/, loses: /\/data\/1 shows commits.* 12/ });
+});
+
+t.test('a backup is restored only if it is ahead of every directory', async (t) => {
+  t.strictSame(actionsOf(advise(directory(0, 9), backup(9))), ['inspect', 'force']);
+  t.strictSame(actionsOf(advise(directory(0, 9), backup(10))), ['inspect', 'restore', 'force']);
+  const rolledBack = advise(directory(0, 9), directory(1, 9), directory(2, 9), backup(10));
+  t.match(rolledBack, { verdict: 'conflict', options: [{ loses: /index 10/ }, {}] });
+});
+
+t.test('a superseded directory is a rival only if it went on after the force', async (t) => {
+  const ancestors = [{ history: FIRST, index: 9 }];
+  const forced = member(0, 12, 0, {
+    history: SECOND,
+    ancestors,
+    configuration: configurationOf([0]),
+  });
+  t.match(advise(forced, directory(1, 9)), { verdict: 'degraded', options: [{ loses: /^$/ }] });
+  const advice = advise(forced, directory(1, 10), directory(2, 10));
+  t.match(advice, { verdict: 'conflict', options: [{ loses: /after index 9/ }, { keeps: 'B' }] });
+});
+
+t.test('members that differ in revision at one index are two histories', async (t) => {
+  const odd = directory(2, 9, { revision: 1_000_000_009 });
+  t.equal(advise(directory(0, 9), directory(1, 9), odd).verdict, 'conflict');
+});
+
+t.test('conflict markers are cleared only after all members of the history stop', async (t) => {
+  const conflict = { kind: ConflictKind.Rival, peer: 2, history: SECOND };
+  const rival = member(2, 5, undefined, { history: SECOND });
+  const { options } = advise(member(0, 9, undefined, { conflict }), member(1, 9), rival);
+  const [stop, ...rest] = options[0]!.steps;
+  t.match(stop, { action: 'stop', endpoints: { length: 3 } });
+  t.strictSame(
+    rest.flatMap(({ commands }) => commands).filter((command) => command.startsWith('rm')),
+    ['rm -f /data/0/conflict', 'rm -f /data/1/conflict'],
+  );
+});
+
+t.test('unrelated clusters get no advice', async (t) => {
+  const configuration = configurationOf([7], 8);
+  const other = directory(7, 9, { clusterId: '00000000000000c2', history: SECOND, configuration });
+  t.match(advise(directory(0, 9), other), { verdict: 'unknown', options: { length: 0 } });
+});
+
+t.test('for any facts, no command deletes data and every loss is stated', async (t) => {
+  const { below } = createRandom(1);
+  const pick = <T>(...all: T[]): T => all[below(all.length)]!;
+  const problems: string[] = [];
+  for (let round = 0; round < 2_000; round += 1) {
+    const sources = Array.from({ length: below(5) }, () => {
+      const kind = pick(...Object.values(ConflictKind));
+      const more = {
+        history: pick(FIRST, FIRST, SECOND, ''),
+        ancestors: pick([], [], [{ history: pick(FIRST, SECOND), index: below(9) }]),
+        lastTerm: pick(2, 2, 3, undefined),
+        configuration: pick(configurationOf([0, 1, 2]), configurationOf([0], 1), undefined),
+        conflict: pick(undefined, undefined, { kind, peer: 1, history: SECOND }),
+        walFault: pick('', '', 'lost'),
+        storeFault: pick('', '', '', 'corrupt'),
+      };
+      const [id, index] = [below(4), below(9)];
+      const copy = directory(id, index, { ...more, kind: 'set-aside' });
+      const running = member(id, index, pick(0, undefined), more);
+      return pick(directory(id, index, more), running, copy, backup(index + 1));
+    });
+    const facts = { sources, unreadable: [], caller: CALLER };
+    const diagnosis = diagnose(facts);
+    const { advice } = diagnosis;
+    const isIrreversible = (action: string): boolean => action === 'force' || action === 'restore';
+    const isWrong =
+      /\brm (?!-f \S+\/conflict$)/m.test(commandsOf(advice)) ||
+      advice.options.some(({ action, loses }) => isIrreversible(action) && loses === '') ||
+      (advice.unseen.length > 0 && isIrreversible(advice.options[0]?.action ?? ''));
+    const report = formatReport(facts, diagnosis, 100);
+    if (isWrong || /undefined|NaN/.test(report)) problems.push(report);
+  }
+  t.strictSame(problems.slice(0, 1), []);
+});
+
+t.test('a shell reads back every word as it was', async (t) => {
+  const words = ['', "it's", 'a b', '$HOME', '*', '~', '=ls', 'a\nb', '`id`', '\\', '[::1]:1', '!'];
+  const printed = execFileSync('sh', ['-c', shellLine(['printf', '%s\\0', ...words])]);
+  t.strictSame(printed.toString().split('\0').slice(0, -1), words);
+});
