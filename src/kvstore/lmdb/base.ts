@@ -34,6 +34,7 @@ import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { checkMapGrowth } from './address-space.ts';
 import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
+import { checkSameFile, identifyFile } from './file-identity.ts';
 import { PageFaults } from './page-faults.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
 import { scrubLeaf } from './scrub.ts';
@@ -79,6 +80,7 @@ export function createLmdbBase(
 
 class LmdbBase implements LmdbFileBase {
   readonly #path: string;
+  readonly #identity: string | undefined;
   readonly #file: LmdbTrees;
   readonly #retryOnFullDisk: FullDiskRetry;
   readonly #corruptions: CorruptionTracker;
@@ -104,6 +106,7 @@ class LmdbBase implements LmdbFileBase {
     corruptions: CorruptionTracker,
   ) {
     this.#path = path;
+    this.#identity = identifyFile(path);
     this.#retryOnFullDisk = retryOnFullDisk;
     this.#file = file;
     this.#corruptions = corruptions;
@@ -139,8 +142,9 @@ class LmdbBase implements LmdbFileBase {
   readonly isReadingFromDisk = this.#faults.areFrequent;
 
   readonly write = async (records: SharedRecords): Promise<void> => {
-    this.#writer ??= new LmdbWriter(this.#path);
     try {
+      checkSameFile(this.#path, this.#identity);
+      this.#writer ??= new LmdbWriter(this.#path);
       this.#lastCommitMs = await this.#commit(this.#writer, records);
     } catch (cause) {
       if (cause instanceof StoreError) throw cause;

@@ -11,11 +11,12 @@ import { compareBytes, copyInto, type SharedRecords, type VisitRecord } from '..
 import { SortedRecordReader } from '../map/sorted-records.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
 import { commitDurably } from './commit.ts';
+import { checkSameFile } from './file-identity.ts';
 import { transactionBytesMax } from './preallocate.ts';
 import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 
-/** The thread's start data: the path of a file that the parent thread has open. */
-export type LmdbWriterData = { readonly path: string };
+/** The thread's start data: the path and identity of a file that the parent thread has open. */
+export type LmdbWriterData = { readonly path: string; readonly identity: string | undefined };
 
 /** A request to the thread: the records to write, or undefined to close the file. */
 export type LmdbWriteRequest = SharedRecords | undefined;
@@ -54,7 +55,8 @@ const NESTED_PAGES_MAX = 100_000;
 const NICENESS = 5;
 
 lowerPriority();
-const { path } = workerData as LmdbWriterData;
+const { path, identity } = workerData as LmdbWriterData;
+checkSameFile(path, identity);
 /** Times commits for a metric. Nothing that is stored depends on it. */
 const clock = createSystemClock();
 const file = joinLmdbTrees(path);

@@ -9,6 +9,7 @@ import type { Worker } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { startThread } from '../../base/thread.ts';
 import type { SharedRecords } from '../map/slabs.ts';
+import { identifyFile } from './file-identity.ts';
 import type { LmdbWriteReply, LmdbWriteRequest, LmdbWriterData } from './writer-thread.ts';
 
 /** The worker's young generation size in MiB. It allocates only short-lived views of records. */
@@ -22,7 +23,7 @@ export class LmdbWriter {
 
   /** @param path a file that is open in this thread, or a missing file, which the worker creates */
   constructor(path: string) {
-    const data: LmdbWriterData = { path };
+    const data: LmdbWriterData = { path, identity: identifyFile(path) };
     this.#worker = startThread(new URL('./writer-thread.ts', import.meta.url), {
       workerData: data,
       execArgv: [],
