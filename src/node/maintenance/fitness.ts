@@ -41,6 +41,7 @@ import {
   FrameType,
   type OnceCommand,
 } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { type DiskSpace, LOW_SETTLED_MS } from '../disk/disk-space.ts';
 import { chooseSuccessor } from '../peers/successor.ts';
@@ -305,6 +306,7 @@ export class Fitness {
       chooseSuccessor(raft, transport, (id) => id !== failed && isWanted(id)) ??
       chooseSuccessor(raft, transport, isWanted);
     if (target === undefined) return;
+    assert(hasVote(raft, target), 'leadership moves only to an admitted voter', target);
     core.transferLeader(raft, target);
     schedulePump();
     if (failed === NO_NODE && !this.#own.isStalled) {

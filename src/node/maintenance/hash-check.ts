@@ -13,6 +13,7 @@ import { AlarmKind, type HashResult, type Store } from '../../../include/kvstore
 import type { Log } from '../../../include/log.ts';
 import { type LogIndex, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import { FrameType, type HashReport } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
@@ -38,7 +39,7 @@ const REQUESTED_GAP_FACTOR = 10;
 /** What a HashCheck needs from its member. */
 export type HashCheckOptions = {
   readonly raft: Pick<Raft, 'id' | 'role' | 'leader' | 'log'>;
-  readonly store: Pick<Store, 'applied' | 'compactRevision'>;
+  readonly store: Pick<Store, 'applied' | 'revision' | 'compactRevision'>;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
   readonly proposer: Pick<Proposer, 'propose'>;
@@ -116,11 +117,13 @@ export class HashCheck {
   begin(index: LogIndex): void {
     const { hash, raft, store, clock, metrics, schedulePump } = this.#options;
     const beganMs = clock.nowMs();
+    const revision = store.revision();
     this.#round = { index, compactRevision: store.compactRevision(), reports: new Map() };
     hash.begin((result, busyMs) => {
       this.#tookMs = busyMs;
       metrics.hashes.observe((clock.nowMs() - beganMs) / 1_000);
       if (result === undefined) return;
+      assert(result.revision === revision, 'a hash describes the index of its check', index);
       this.#report(raft.id, { ...result, index });
       schedulePump();
     });

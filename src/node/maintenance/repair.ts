@@ -32,6 +32,7 @@ import {
   Role,
 } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
@@ -133,13 +134,13 @@ export class Repair {
   /** Returns the member under repair if it is still corrupt and online, or else the next one. */
   #choose(corrupt: ReadonlySet<NodeId>): RepairTarget | undefined {
     const { raft } = this.#options;
+    // A corrupt leader must never send its state to others, even if it was trusted before.
+    if (corrupt.has(raft.id)) return undefined;
     const target = this.#target;
     if (target !== undefined && corrupt.has(target.id) && this.#isOnline(target.id)) {
       return target;
     }
     if (corrupt.size === 0) this.#isWaitLogged = false;
-    // A corrupt leader must never send its state to others.
-    if (corrupt.has(raft.id)) return undefined;
     const id = [...corrupt].sort((a, b) => a - b).find((each) => this.#canRepair(each));
     if (id === undefined) return undefined;
     return {
@@ -152,8 +153,15 @@ export class Repair {
   }
 
   #begin(target: RepairTarget, nowMs: number, corrupt: ReadonlySet<NodeId>): void {
-    const { log, transport } = this.#options;
+    const { raft, log, transport } = this.#options;
     const { id } = target;
+    assert(
+      target.isTrusted,
+      "a store is replaced only after a majority confirmed the leader's",
+      id,
+    );
+    assert(corrupt.has(id), 'only a corrupt store is replaced', id);
+    assert(!corrupt.has(raft.id), 'a corrupt leader repairs nobody', raft.id);
     if (!this.#hasMajorityWithout(corrupt)) {
       if (!this.#isWaitLogged) {
         log.warn('corrupt member waits', {

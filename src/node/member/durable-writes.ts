@@ -6,6 +6,7 @@
  */
 
 import type { CoreMessage, CoreReady } from '../../../include/node.ts';
+import { assert } from '../../base/assert.ts';
 import { Ring } from '../../base/ring.ts';
 
 type Waiting = {
@@ -33,6 +34,7 @@ export class DurableWrites {
   /** Queues the part of a Ready that needs a sync. @param ticket the newest WAL ticket to sync */
   add(ready: CoreReady, ticket: number): void {
     const messages = ready.messagesAfterSync;
+    assert(ticket >= (this.#waiting.peekLast()?.ticket ?? 0), 'WAL tickets ascend', ticket);
     if (ready.writeNumber === 0 && this.#waiting.count === 0) {
       for (const message of messages) this.#send(message);
     } else if (ready.writeNumber > 0 || messages.length > 0) {

@@ -517,6 +517,8 @@ export class Member {
   #applyAndRespond(): void {
     this.expiry.followTerm();
     unlessCorrupt(() => this.applier.run(), undefined);
+    const { index } = this.store.applied();
+    assert(index <= core.commitIndex(this.raft), 'only committed entries are applied', index);
     this.expiry.observeStalls();
     this.#invalidateCaches();
     this.v2Clock.follow();
@@ -556,6 +558,7 @@ export class Member {
 
   #processReady(ready: CoreReady): void {
     const { transport, log, wal } = this.options;
+    if (this.standing.conflict !== undefined) this.#assertWithdrawn(ready);
     // Log before sending, so that the logs of several nodes show events in causal order.
     for (const event of ready.events) {
       logRaftEvent(log, event);
@@ -591,6 +594,13 @@ export class Member {
     }
   }
 
+  #assertWithdrawn({ messages, messagesAfterSync }: CoreReady): void {
+    const count = messages.length + messagesAfterSync.length;
+    assert(count === 0, 'a member with a conflict sends nothing', count);
+    assert(this.raft.role === Role.Follower, 'a member with a conflict does not campaign');
+    assert(this.isCorrupt, 'a member with a conflict serves nothing');
+  }
+
   /** Handles a failed ReadIndex round: retries it if there is a leader, else fails its reads. */
   #rejectRound(round: number): void {
     this.#isReadRejected = true;
@@ -606,9 +616,8 @@ export class Member {
   #persist(ready: CoreReady): void {
     const { hardState, entries, mustSync } = ready;
     const { wal } = this.options;
-    let ticket = this.#newestTicket;
     if (hardState !== undefined || entries.length > 0) {
-      ticket = wal.append(hardState, entries, mustSync);
+      const ticket = wal.append(hardState, entries, mustSync);
       const commit = hardState?.commit ?? 0;
       assert(
         commit <= wal.lastIndex,
@@ -618,7 +627,8 @@ export class Member {
       if (mustSync) this.#newestTicket = ticket;
       this.latency.appended(entries, ticket);
     }
-    this.#writes.add(ready, ticket);
+    // A write of only the commit index is not synced by itself, so nothing may wait for it.
+    this.#writes.add(ready, this.#newestTicket);
   }
 
   #install(ready: CoreReady, meta: SnapshotMeta): void {

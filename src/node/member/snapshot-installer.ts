@@ -81,6 +81,10 @@ export class SnapshotInstaller {
           applied,
           index,
         );
+        assert(
+          store.durableApplied() === index,
+          'a snapshot is durable before the WAL drops entries',
+        );
         onInstalled();
         this.#isInProgress = false;
         onStoreReplaced(index);

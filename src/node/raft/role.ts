@@ -19,7 +19,7 @@ import { resetProgress } from './progress.ts';
 import { beginLeaderTerm } from './propose.ts';
 import { rejectAllReads } from './read-index.ts';
 import type { Raft } from './state.ts';
-import { randomizeElectionTimeout } from './state.ts';
+import { isBelowFloor, randomizeElectionTimeout } from './state.ts';
 
 /** Becomes a follower of `leader` in `term`. `leader` is NO_NODE if it is not known yet. */
 export function becomeFollower(raft: Raft, term: Term, leader: NodeId, reason: string): void {
@@ -74,6 +74,9 @@ export function becomeCandidate(raft: Raft, reason: string): void {
 export function becomeLeader(raft: Raft): void {
   assert(raft.role === Role.Candidate, 'only a candidate becomes leader', raft.role);
   assert(raft.vote === raft.id, 'a leader voted for itself', raft.vote);
+  assert(!raft.isDiverged, 'a member with a conflict does not lead', raft.id);
+  assert(!raft.isAwaitingPeers, 'a member founds nothing before its peers could object', raft.id);
+  assert(!isBelowFloor(raft), 'a leader has what its peers have committed', raft.floor.index);
   enterRole(raft, Role.Leader, 'a majority voted for it');
   setLeader(raft, raft.id);
   raft.hastyCampaignsLeft = 0;

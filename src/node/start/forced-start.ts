@@ -11,6 +11,7 @@ import {
   NodeFault,
   type NodeId,
 } from '../../../include/node.ts';
+import { assert } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { rosterOfNodes } from '../peers/roster.ts';
@@ -108,6 +109,7 @@ function beginHistory(
 ): Incarnations | undefined {
   const own = directory.incarnation();
   if (own === undefined) return undefined;
+  assert(index > 0 || !own.isRejoining, 'a directory that was emptied is not forced', id);
   const incarnation = generateIncarnation(random);
   if (old !== undefined) {
     const earlier = directory.ancestors().filter(({ history }) => history !== old.cluster);

@@ -16,6 +16,7 @@ import {
   FaultKind,
   type HardState,
   type LogIndex,
+  NO_NODE,
   NodeFault,
   type SnapshotMeta,
   WAL_BLOCK_BYTES,
@@ -174,14 +175,19 @@ export class Wal {
   append(hardState: HardState | undefined, entries: readonly Entry[], mustSync: boolean): number {
     assert(!this.#isCloseRequested, 'a closed WAL is not written to');
     const appended = this.#appended;
+    const { term, vote, commit } = appended.hardState;
     if (hardState !== undefined) {
-      assert(hardState.term >= appended.hardState.term, 'terms never decrease', hardState.term);
+      assert(hardState.term >= term, 'terms never decrease', hardState.term);
+      const keepsVote = hardState.term > term || vote === NO_NODE || hardState.vote === vote;
+      assert(keepsVote, 'a vote is never changed within its term', vote, hardState.vote);
       appended.hardState = hardState;
     }
     const first = entries[0];
     if (first !== undefined) {
       assert(first.index > appended.base.index, 'a marker is never overwritten', first.index);
       assert(first.index <= appended.lastIndex + 1, 'the log has no gap', first.index);
+      const isKept = first.index > Math.min(commit, appended.lastIndex);
+      assert(isKept, 'a committed entry is never overwritten', first.index, commit);
       this.#addEntries(entries, first.index);
     }
     return this.#issueTicket(mustSync);
