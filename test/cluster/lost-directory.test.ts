@@ -3,7 +3,7 @@
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { type Alarm, AlarmKind } from '../../include/kvstore.ts';
+import { AlarmKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import {
   createCluster,
@@ -140,9 +140,8 @@ t.test('a member with a corrupt WAL moves it aside and is readmitted', async (t)
   await checkVotes(t, cluster, victim);
 });
 
-t.test('a diverged member stops serving, logs once and repairs itself', async (t) => {
-  // It stays contradicted for three election timeouts, in which the test must see that.
-  const { cluster, leader, victim, other } = await start(t, ['--election-timeout', '3000']);
+t.test('a diverged member stops serving, logs once and keeps its data', async (t) => {
+  const { cluster, leader, victim, other } = await start(t);
   const rollBack = await takeCopy(cluster, victim);
   await cluster.kill(other);
   const first = cluster.client([leader], REQUEST_MS);
@@ -158,17 +157,21 @@ t.test('a diverged member stops serving, logs once and repairs itself', async (t
   const early = read(cluster, leader, 'k').catch(({ code }) => code);
   await untilLogged(cluster, leader, 'committed entries contradicted');
   await t.rejects(read(cluster, leader, 'k'), { code: ErrorCode.CorruptCluster });
-  let alarms: readonly Alarm[] = [];
-  while (alarms.length === 0) ({ alarms } = await rest.alarms());
+  const { alarms } = await cluster
+    .client([leader])
+    .status({ endpoint: cluster.endpoints[leader]! });
   t.strictSame(alarms, [{ nodeId: leader, kind: AlarmKind.Corrupt }]);
   t.not(await early, 'lost', 'no linearizable read sees the old history');
   t.equal(node.lines.filter(({ event }) => event === 'committed entries contradicted').length, 1);
-  const { path } = await untilLogged(cluster, leader, 'data moved aside');
-  t.strictSame(readdirSync(String(path)).sort(), ['identity', 'store', 'wal']);
-  await untilLogged(cluster, leader, 'readmitted to the cluster');
-  await untilLogged(cluster, leader, 'snapshot installed');
-  const own = cluster.client([leader], REQUEST_MS);
-  while ((await own.alarms()).alarms.length > 0) await nextTick();
+  t.match(await untilLogged(cluster, leader, 'member stopped serving'), { conflict: 'diverged' });
+  await cluster.stop(leader);
+  await cluster.start(leader);
+  await t.rejects(read(cluster, leader, 'k'), { message: /lacks entries that this member has/ });
+  t.notMatch(readdirSync(directoryOf(cluster, leader)).join(), 'set-aside');
+
+  await cluster.stop(leader);
+  renameSync(directoryOf(cluster, leader), join(cluster.directory, 'kept'));
+  await cluster.start(leader);
   t.equal(await read(cluster, leader, 'k'), 'new');
   await checkVotes(t, cluster, leader);
 });

@@ -66,6 +66,7 @@ export class GrowingCluster {
       log: NO_LOG,
       heartbeatMs: 30,
       electionMs: 200,
+      foundingWaitMs: 0,
       onFatal: (cause) => this.faults.set(id, cause as NodeFault),
       ...this.#more,
     };

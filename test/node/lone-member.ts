@@ -128,6 +128,7 @@ export class LoneMember {
       version: 'test',
       clock: createSystemClock(),
       log: NO_LOG,
+      foundingWaitMs: 0,
       onFatal: (cause) => t.fail(`the node failed: ${cause}`),
       ...more,
     };

@@ -5,7 +5,7 @@
 
 import type { AlarmAction, DowngradeAction } from '../../include/kvstore.ts';
 import { LOG_LEVELS } from '../../include/log.ts';
-import { MessageType } from '../../include/node.ts';
+import { ANCESTORS_MAX, MessageType, type Relation } from '../../include/node.ts';
 import {
   type ConnectionRole,
   ERRORS,
@@ -163,6 +163,35 @@ const connectionFrames: Sample<unknown>[] = [
     }),
     decode: decodeIntroduction,
     isCutRefused: true,
+    write: (writer, _id, introduction) => writeIntroduction(writer, introduction),
+  }),
+  sample({
+    name: 'INTRODUCE with evidence',
+    type: FrameType.Introduce,
+    draw: (random) => ({
+      incarnation: generateIncarnation(random),
+      cluster: generateIncarnation(random),
+      recorded: generateIncarnation(random),
+      isRejoining: random.below(2) === 0,
+      isUpgraded: random.below(2) === 0,
+      evidence: {
+        commitIndex: random.below(2 ** 32),
+        commitTerm: random.below(2 ** 32),
+        generation: random.below(2 ** 32),
+        relation: random.below(3) as Relation,
+        hasMajority: random.below(2) === 0,
+        isBlank: random.below(2) === 0,
+        isStopped: random.below(2) === 0,
+        rival: generateIncarnation(random),
+        ancestors: Array.from({ length: random.below(ANCESTORS_MAX + 1) }, () => ({
+          history: generateIncarnation(random),
+          index: random.below(2 ** 32),
+        })),
+      },
+    }),
+    decode: decodeIntroduction,
+    // Without its evidence, it is the introduction of version 6.
+    isCutRefused: false,
     write: (writer, _id, introduction) => writeIntroduction(writer, introduction),
   }),
   sample({

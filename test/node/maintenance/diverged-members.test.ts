@@ -4,7 +4,7 @@ import t from 'tap';
 import { divergedMembers } from '../../../src/node/maintenance/diverged-members.ts';
 
 /** Reports by members 0, 1, …: a letter a hash, `-` none yet; a digit behind: what is compacted. */
-function judge(voterCount: number, reports: string): readonly number[] {
+function judge(voterCount: number, reports: string, isOvertaken = false): readonly number[] {
   const heard = new Map(
     reports.split(' ').flatMap((report, id) => {
       if (report === '-') return [];
@@ -12,7 +12,11 @@ function judge(voterCount: number, reports: string): readonly number[] {
       return [[id, { revision: 9, compactRevision, hash: report.charCodeAt(0) }] as const];
     }),
   );
-  return divergedMembers({ voters: Array.from({ length: voterCount }, (_, id) => id) }, heard);
+  return divergedMembers(
+    { voters: Array.from({ length: voterCount }, (_, id) => id) },
+    heard,
+    isOvertaken,
+  );
 }
 
 const cases: readonly (readonly [name: string, voters: number, reports: string, odd: number[]])[] =
@@ -31,8 +35,8 @@ const cases: readonly (readonly [name: string, voters: number, reports: string, 
     ['no majority is possible, whatever the last reports', 5, 'a b c d -', [0, 1, 2, 3]],
     ['a learner differs from the voters', 3, 'a a a b', [3]],
     ['a learner does not make a majority', 3, 'a b - b', []],
-    ['a member with another compact revision is not compared', 3, 'a a b1', []],
-    ['a member with another compact revision may still break a tie', 3, 'a b a1', []],
+    ['a member with another compact revision differs', 3, 'a a a1', [2]],
+    ['another compact revision breaks no tie', 3, 'a b a1', [0, 1, 2]],
     ['a single member never differs', 1, 'a', []],
     ['a learner differs from a single voter', 1, 'a b', [1]],
   ];
@@ -41,3 +45,17 @@ for (const [name, voterCount, reports, odd] of cases) {
     t.strictSame(judge(voterCount, reports), odd);
   });
 }
+
+t.test('after a compaction overtook the check, only equal compact revisions compare', async (t) => {
+  t.strictSame(judge(3, 'a a b1', true), []);
+  t.strictSame(judge(3, 'a b a1', true), [], 'the third may still break the tie');
+  t.strictSame(judge(5, 'a a a b c1', true), [3]);
+});
+
+t.test('another revision is a difference even if the hashes cannot be compared', async (t) => {
+  const state = { revision: 1_009, compactRevision: 1_009, hash: 1 };
+  const reports = new Map([state, state, { revision: 9, compactRevision: 0, hash: 2 }].entries());
+  for (const isOvertaken of [false, true]) {
+    t.strictSame(divergedMembers({ voters: [0, 1, 2] }, reports, isOvertaken), [2]);
+  }
+});

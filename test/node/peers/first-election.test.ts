@@ -12,7 +12,7 @@ const SETTINGS = { ...DEFAULT_SETTINGS, electionTicks: 100, lostLeaderStaggerTic
 const VOTERS = [1, 2, 3];
 
 /** A member that has just started, and who of the others it can reach. */
-function start(id: number): { raft: Raft; reach: (...ids: number[]) => void } {
+function start(id: number, peerWaitMs?: number) {
   const configuration = { voters: VOTERS, outgoing: [], learners: [] };
   const { raft } = memberOf(createCluster(configuration, SETTINGS), id);
   let online: number[] = [];
@@ -22,12 +22,26 @@ function start(id: number): { raft: Raft; reach: (...ids: number[]) => void } {
     VOTERS.filter((peer) => peer !== id).map((peer) => {
       return { ...status, ...sent, id: peer, isOnline: online.includes(peer) };
     });
-  const election = new FirstElection(raft, { peers });
+  const timers: { delayMs: number; fire: () => void }[] = [];
+  const after = (delayMs: number, fire: () => void) => {
+    timers.push({ delayMs, fire });
+    return { cancel: () => {} };
+  };
+  const transport = { peers, haveAllBeenTried: () => true };
+  const schedulePump = (): void => {};
+  const election = new FirstElection({
+    raft,
+    transport,
+    clock: { after },
+    peerWaitMs,
+    schedulePump,
+  });
+  election.start();
   const reach = (...ids: number[]): void => {
     online = ids;
     election.trigger();
   };
-  return { raft, reach };
+  return { raft, reach, timers };
 }
 
 /** Ticks until it asks for votes. */
@@ -61,4 +75,14 @@ t.test('a member without a reachable majority does not campaign early', async (t
   const { raft, reach } = start(1);
   reach();
   t.ok(ticksToCampaign(raft) >= SETTINGS.electionTicks);
+});
+
+t.test('an empty member waits for unknown peers, even if all known ones are there', async (t) => {
+  const { raft, reach, timers } = start(1, 1_250);
+  reach(2, 3);
+  for (let count = 0; count < 5 * SETTINGS.electionTicks; count += 1) tick(raft);
+  t.equal(raft.role, Role.Follower);
+  t.match(timers, [{ delayMs: 1_250 }]);
+  timers[0]!.fire();
+  t.equal(ticksToCampaign(raft), 1);
 });

@@ -1,7 +1,7 @@
 /** A follower detects rollback and divergence when the leader's messages contradict its log. */
 
 import t from 'tap';
-import { type CoreMessage, EntryType, MessageType } from '../../../include/node.ts';
+import { type CoreMessage, EntryType, MessageType, Role } from '../../../include/node.ts';
 import { emptyMessage } from '../../../src/base/raft-message.ts';
 import * as core from '../../../src/node/raft/raft.ts';
 import { DEFAULT_SETTINGS } from '../../../src/sim/interaction/cluster.ts';
@@ -81,4 +81,36 @@ t.test('a diverged member reports once, and neither replies nor campaigns', asyn
   for (let count = 0; count < 100; count += 1) core.tick(raft);
   t.strictSame(core.ready(raft).messages, []);
   t.equal(hear(raft, PreVote, { from: 3, term: 3, logIndex: 20, logTerm: 2 }).isAnswered, false);
+});
+
+/** Returns whether a member grants a pre-vote to a candidate whose log ends at this entry. */
+function grantsPreVote(raft: core.Raft, logIndex: number, logTerm: number): boolean {
+  core.step(raft, { ...emptyMessage(PreVote, 1, 2, 3), logIndex, logTerm });
+  return core.ready(raft).messages.some(({ reject }) => !reject);
+}
+
+t.test('a member votes only for a candidate that has what a peer has committed', async (t) => {
+  const raft = follower();
+  t.ok(grantsPreVote(raft, 14, 1));
+  core.raiseFloor(raft, 20, 1);
+  core.raiseFloor(raft, 13, 1);
+  t.notOk(grantsPreVote(raft, 19, 1));
+  t.ok(grantsPreVote(raft, 20, 1));
+  t.ok(grantsPreVote(raft, 15, 2), 'a later term may hold it too');
+});
+
+t.test('a member that lacks what a peer has committed stops campaigning', async (t) => {
+  const raft = follower();
+  while (raft.role === Role.Follower) core.tick(raft);
+  core.raiseFloor(raft, 14, 1);
+  t.equal(raft.role, Role.PreCandidate, 'its log reaches the floor');
+  core.raiseFloor(raft, 15, 1);
+  for (let count = 0; count < 5 * raft.settings.electionTicks; count += 1) core.tick(raft);
+  t.equal(raft.role, Role.Follower);
+});
+
+t.test('a member that waits for its peers does not vote', async (t) => {
+  const raft = follower();
+  core.awaitPeers(raft, true);
+  t.notOk(grantsPreVote(raft, 14, 1));
 });

@@ -14,9 +14,9 @@ const REPLACEMENT = { incarnation: 2 ** 48 - 1, isRejoining: true, isUpgraded: f
 async function used(t: Test) {
   const path = t.testdir();
   const random = createRandom(1);
-  const open = async (options = {}) => {
+  const open = async ({ hasRunBefore = false } = {}) => {
     const directory = await openDataDirectory({ path, clusterId: 1n, nodeId: 0 });
-    ensureIncarnation(directory, random, options);
+    ensureIncarnation(directory, random, hasRunBefore);
     return directory;
   };
   const directory = await open();
@@ -40,7 +40,7 @@ t.test('the incarnation stays while the data does, and changes with it', async (
   const second = (await restart({ hasRunBefore: true })).incarnation()!;
   t.not(second.incarnation, first.incarnation);
   t.equal(second.isRejoining, true);
-  t.equal((await restart({ forcesNewCluster: true })).incarnation()!.isRejoining, false);
+  t.equal((await restart()).incarnation()!.isRejoining, true, 'a restart does not forget that');
 });
 
 t.test('a directory without a readable incarnation gets a new one', async (t) => {

@@ -1,0 +1,337 @@
+/** Members on real ports whose directories are emptied, rolled back, forced or replaced. */
+
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
+import { ConflictKind, FaultKind, FOUNDING_WAIT_MS, NO_NODE } from '../../../include/node.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { healthProbe } from '../../../src/base/health-probe.ts';
+import { createLmdbLocation, storeFileOf } from '../../../src/kvstore/lmdb/store-directory.ts';
+import { openStore } from '../../../src/kvstore/store.ts';
+import { handleRead } from '../../../src/node/admit/handlers.ts';
+import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
+import { nextTick } from '../../cluster/processes.ts';
+import { GrowingCluster } from '../growing-cluster.ts';
+
+t.setTimeout(280_000);
+
+const ALL = [0, 1, 2];
+const FORCE = { forcesNewCluster: true };
+
+const memberOf = (cluster, id) => cluster.nodes.get(id).member;
+const wipe = (cluster, id) => rmSync(cluster.directoryOf(id), { recursive: true });
+const read = async (cluster, id, key) => (await cluster.client([id]).get(key))?.value.toString();
+
+async function until(holds) {
+  while (!holds()) await nextTick();
+}
+
+async function stop(cluster, ...ids) {
+  for (const id of ids) await cluster.stopNode(id);
+}
+
+/** Waits until the members have applied the admission of every directory. */
+function untilAdmitted(cluster, ids) {
+  const admits = ({ store }, { raft, standing: { own } }) =>
+    !own.isRejoining &&
+    store
+      .applied()
+      .configuration.incarnations?.members.some(
+        (each) => each.id === raft.id && each.incarnation === own.incarnation && each.isAdmitted,
+      );
+  const members = () => ids.map((id) => memberOf(cluster, id));
+  return until(() => members().every((one) => members().every((other) => admits(one, other))));
+}
+
+/** Grows a cluster to three members that all hold k=old. */
+async function grow(cluster) {
+  const client = cluster.client([0]);
+  await cluster.addVoter(client);
+  await cluster.addVoter(client);
+  await client.put('k', 'old');
+  for (const id of ALL) await read(cluster, id, 'k');
+  await untilAdmitted(cluster, ALL);
+  return cluster;
+}
+
+const startThree = async (t) => grow(await GrowingCluster.start(t, { electionMs: 500 }));
+
+/** Sends a serializable read straight to a member. Returns its outcome, once there is one. */
+function readLocally(member, body) {
+  const outcome = {};
+  const responder = {
+    ...NO_FLOW_CONTROL,
+    respond: (_, reply) => Object.assign(outcome, { reply }),
+    reject: (_, code, detail) => Object.assign(outcome, { code, detail }),
+  };
+  handleRead(member, responder, 1, { type: FrameType.Range, body });
+  return outcome;
+}
+
+t.test(
+  'a wiped founder that took writes stops, also after a restart, and keeps them',
+  async (t) => {
+    const cluster = await startThree(t);
+    await stop(cluster, ...ALL);
+    wipe(cluster, 0);
+    await cluster.startNode(0);
+    await cluster.client([0]).put('k', 'second');
+    const watch = cluster.client([0]).watch('k')[Symbol.asyncIterator]().next();
+    watch.catch(() => {});
+    await until(() => memberOf(cluster, 0).metrics.watchStreams === 1);
+
+    for (const id of [1, 2]) await cluster.startNode(id);
+    await until(() => memberOf(cluster, 0).standing.conflict !== undefined);
+    t.match(memberOf(cluster, 0).standing.conflict, { kind: ConflictKind.Rival });
+    await t.rejects(watch, { code: ErrorCode.CorruptCluster });
+    t.equal(await read(cluster, 1, 'k'), 'old', 'the others go on');
+
+    await stop(cluster, ...ALL);
+    await cluster.startNode(0);
+    await t.rejects(read(cluster, 0, 'k'), {
+      code: ErrorCode.CorruptCluster,
+      message: /has stopped, because node \d showed that another cluster/,
+    });
+    await stop(cluster, 0);
+    rmSync(join(cluster.directoryOf(0), 'conflict'));
+    await cluster.startNode(0);
+    t.equal(await read(cluster, 0, 'k'), 'second', 'the operator may keep this history');
+  },
+);
+
+t.test('a wiped founder that stored nothing gives up its cluster and rejoins', async (t) => {
+  const cluster = await startThree(t);
+  await stop(cluster, ...ALL);
+  wipe(cluster, 0);
+  await cluster.startNode(0);
+  await untilAdmitted(cluster, [0]);
+  for (const id of [1, 2]) await cluster.startNode(id);
+  await until(() => memberOf(cluster, 0).store.revision() > 1);
+  await untilAdmitted(cluster, ALL);
+  t.equal(await read(cluster, 0, 'k'), 'old');
+});
+
+t.test('a member that meets a rival stops the other members of its history', async (t) => {
+  const cluster = await startThree(t);
+  await stop(cluster, ...ALL);
+  const [oldPort, oldDirectory] = [cluster.ports.get(2), `${cluster.directoryOf(2)}-old`];
+  renameSync(cluster.directoryOf(2), oldDirectory);
+  for (const id of [0, 1]) wipe(cluster, id);
+  await cluster.startNode(0);
+  await cluster.addVoter(cluster.client([0]));
+  await cluster.client([0]).put('k', 'second');
+
+  // The old member knows the address of member 0, but not that of the new member 1.
+  cluster.ports.set(2, oldPort);
+  await cluster.startNode(2, { dataDir: oldDirectory });
+  await until(() => memberOf(cluster, 1).standing.conflict !== undefined);
+  const { history } = memberOf(cluster, 2).standing;
+  t.strictSame(memberOf(cluster, 1).standing.conflict, { kind: 'rival', peer: 0, history });
+});
+
+t.test('a founder that is rolled back to before the cluster grew stops', async (t) => {
+  const cluster = await GrowingCluster.start(t, { electionMs: 500 });
+  await cluster.client().put('k', 'alone');
+  await untilAdmitted(cluster, [0]);
+  await stop(cluster, 0);
+  const copy = `${cluster.directoryOf(0)}-copy`;
+  cpSync(cluster.directoryOf(0), copy, { recursive: true });
+  await cluster.startNode(0);
+  await grow(cluster);
+  await stop(cluster, 0);
+
+  await cluster.startNode(0, { dataDir: copy });
+  await until(() => memberOf(cluster, 0).standing.conflict !== undefined);
+  t.match(memberOf(cluster, 0).standing.conflict, { kind: ConflictKind.RolledBack });
+  await cluster.client([1, 2]).put('k', 'new');
+  await stop(cluster, 0);
+  await t.rejects(cluster.startNode(0, { ...FORCE, dataDir: copy }), {
+    kind: FaultKind.ForceRefused,
+  });
+});
+
+t.test('a wiped member holds local reads and watches until it has caught up', async (t) => {
+  const cluster = await startThree(t);
+  await stop(cluster, 0, 1);
+  wipe(cluster, 0);
+  await cluster.startNode(0, { foundingWaitMs: FOUNDING_WAIT_MS });
+  const member = memberOf(cluster, 0);
+  await until(() => member.standing.own.isRejoining);
+  const request = { ...healthProbe(true), key: Buffer.from('k') };
+  t.ok(readLocally(member, healthProbe(true)).reply, 'the liveness probe passes');
+  const late = readLocally(member, request);
+  await until(() => late.code !== undefined || late.reply !== undefined);
+  t.match(late, { code: ErrorCode.NoLeader, detail: /has not caught up/ });
+
+  const events = cluster.client([0]).watch('k')[Symbol.asyncIterator]();
+  const first = events.next();
+  await cluster.startNode(1);
+  await until(() => member.metrics.watchStreams === 1);
+  t.equal(readLocally(member, request).reply.body.revision, 2);
+  await cluster.client([1, 2]).put('k', 'new');
+  t.equal((await first).value.events[0].kv.value.toString(), 'new');
+  await events.return();
+});
+
+t.test('the alarm of a store ends with it', async (t) => {
+  const cluster = await startThree(t);
+  const leader = await cluster.leader();
+  const victim = leader === 2 ? 1 : 2;
+  await stop(cluster, victim);
+  const { proposer, store, metrics } = memberOf(cluster, leader);
+  const body = { nodeId: victim, kind: AlarmKind.NoSpace, action: AlarmAction.Raise };
+  proposer.propose({ type: FrameType.AlarmSet, body });
+  await until(() => store.alarms().length === 1);
+  wipe(cluster, victim);
+  await cluster.startNode(victim, { hasRunBefore: true });
+  await untilAdmitted(cluster, ALL);
+  t.strictSame(store.alarms(), []);
+  t.equal(metrics.membersRepaired, 0);
+});
+
+t.test('a member that lost its WAL keeps its store, and is readmitted', async (t) => {
+  const cluster = await startThree(t);
+  const { incarnation } = memberOf(cluster, 2).standing.own;
+  await stop(cluster, ...ALL);
+  rmSync(join(cluster.directoryOf(2), 'wal'), { recursive: true });
+  await cluster.startNode(2);
+  const { store, standing } = memberOf(cluster, 2);
+  t.equal(store.revision(), 2);
+  t.ok(standing.own.isRejoining && standing.own.incarnation !== incarnation);
+  t.notMatch(readdirSync(cluster.directoryOf(2)).join(), 'set-aside');
+  for (const id of [0, 1]) await cluster.startNode(id);
+  await untilAdmitted(cluster, ALL);
+});
+
+for (const hasRestarted of [false, true]) {
+  const when = hasRestarted ? 'after a plain start' : 'at once';
+  t.test(`a store without its WAL is forced ${when}, if the loss is accepted`, async (t) => {
+    const cluster = await startThree(t);
+    await stop(cluster, ...ALL);
+    rmSync(join(cluster.directoryOf(1), 'wal'), { recursive: true });
+    if (hasRestarted) await cluster.startNode(1).then(() => stop(cluster, 1));
+    await t.rejects(cluster.startNode(1, FORCE), { remedy: /--accept-data-loss/ });
+    await cluster.startNode(1, { ...FORCE, acceptsDataLoss: true, bumpRevision: 1_000 });
+    t.equal(await read(cluster, 1, 'k'), 'old');
+    t.equal((await cluster.client([1]).put('k', 'new')).revision, 1_003);
+  });
+}
+
+t.test('an empty directory is never forced', async (t) => {
+  const cluster = await startThree(t);
+  await stop(cluster, 0, 1);
+  wipe(cluster, 0);
+  await cluster.startNode(0, { foundingWaitMs: FOUNDING_WAIT_MS });
+  await until(() => memberOf(cluster, 0).standing.own.isRejoining);
+  await stop(cluster, 0);
+  await t.rejects(cluster.startNode(0, { ...FORCE, acceptsDataLoss: true }), {
+    kind: FaultKind.ForceRefused,
+    message: /holds no data/,
+  });
+});
+
+t.test('a member that is forced beside a working majority stops, and the rest go on', async (t) => {
+  const cluster = await startThree(t);
+  await stop(cluster, 2);
+  await cluster.client([0, 1]).put('k', 'new');
+  await cluster.startNode(2, { ...FORCE, foundingWaitMs: 60_000 });
+  await until(() => memberOf(cluster, 2).standing.conflict !== undefined);
+  t.equal(memberOf(cluster, 2).raft.leader, NO_NODE);
+  await cluster.client([0, 1]).put('k', 'newer');
+  t.strictSame([...cluster.faults.keys()], []);
+});
+
+t.test('a superseded member names the entries that only it has, and stays stopped', async (t) => {
+  const cluster = await startThree(t);
+  const { history } = memberOf(cluster, 2).standing;
+  await stop(cluster, 2);
+  await cluster.client([0, 1]).put('k', 'only here');
+  await read(cluster, 1, 'k');
+  await stop(cluster, 0, 1);
+  await cluster.startNode(2, FORCE);
+  t.equal(await read(cluster, 2, 'k'), 'old');
+  t.not(memberOf(cluster, 2).standing.history, history);
+  t.match(memberOf(cluster, 2).standing.ancestors, [{ history }]);
+
+  await cluster.startNode(1);
+  t.match(await cluster.fault(1), {
+    kind: FaultKind.MemberRemoved,
+    message: /lacks the entries \d+ to \d+ that are committed here; keep the directory/,
+  });
+  await stop(cluster, 1, 2);
+  await cluster.startNode(1);
+  t.match(memberOf(cluster, 1).standing.conflict, { kind: ConflictKind.Superseded });
+});
+
+t.test('a member does not believe that another history has removed it', async (t) => {
+  const cluster = await startThree(t);
+  await stop(cluster, ...ALL);
+  wipe(cluster, 0);
+  await cluster.startNode(0);
+  const client = cluster.client([0]);
+  const port = await cluster.choosePort();
+  const { added } = await client.addMember({ address: '127.0.0.1', port, isLearner: true });
+  await client.removeMember(added[0]);
+  await client.put('k', 'second');
+
+  await cluster.startNode(1);
+  await until(() => memberOf(cluster, 1).standing.conflict !== undefined);
+  t.match(memberOf(cluster, 1).standing.conflict, { kind: ConflictKind.Rival });
+  t.strictSame([...cluster.faults.keys()], []);
+});
+
+for (const [what, change] of [
+  ['moved', (path) => renameSync(path, `${path}-moved`)],
+  ['emptied', (path) => rmSync(join(path, 'wal'), { recursive: true })],
+  [
+    'replaced',
+    (path) => {
+      renameSync(path, `${path}-moved`);
+      mkdirSync(join(path, 'wal'), { recursive: true });
+    },
+  ],
+]) {
+  t.test(`a member whose directory is ${what} ends, and writes nothing to the path`, async (t) => {
+    const cluster = await GrowingCluster.start(t);
+    await cluster.client().put('k', 'v');
+    await memberOf(cluster, 0).store.flush();
+    const path = cluster.directoryOf(0);
+    change(path);
+    const list = () => existsSync(path) && readdirSync(path).filter((name) => name !== 'lock');
+    const before = list();
+    t.match(await cluster.fault(0), { kind: FaultKind.DirectoryReplaced });
+    cluster.faults.clear();
+    const { directory } = memberOf(cluster, 0).options;
+    t.throws(() => directory.checkInPlace(), { kind: FaultKind.DirectoryReplaced });
+    if (what !== 'emptied') t.throws(() => directory.saveIncarnation(directory.incarnation()));
+    await stop(cluster, 0).catch((cause) => t.match(cause.message, /was replaced, moved/));
+    cluster.nodes.clear();
+    cluster.faults.clear();
+    t.strictSame(list(), before);
+  });
+}
+
+t.test('a store is never flushed into the file of a volume that appears later', async (t) => {
+  const cluster = await GrowingCluster.start(t);
+  await cluster.client().put('k', 'v');
+  await stop(cluster, 0);
+  const path = cluster.directoryOf(0);
+  cpSync(path, `${path}-volume`, { recursive: true });
+  const store = await openStore(createLmdbLocation(path));
+  renameSync(path, `${path}-hidden`);
+  renameSync(`${path}-volume`, path);
+  const before = readFileSync(storeFileOf(path));
+  store.setApplied({ ...store.applied(), index: store.applied().index + 1 });
+  await t.rejects(store.flush(), { message: /was replaced, moved or unmounted/ });
+  await store.close().catch(() => {});
+  t.ok(readFileSync(storeFileOf(path)).equals(before));
+});
