@@ -12,7 +12,8 @@
 #   make cover               run the tests and report coverage per file
 #   make sim                 run the simulator; SEEDS=1000 sets the number of seeds, SEED=123
 #                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults
-#   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan
+#   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan,
+#                            COMBINED=1 overlaps directory faults on five members
 #   make hostile             measure a client's throughput during a flood of hostile connections
 #   make fuzz                fuzz every decoder; CASES=10000000 sets the number of cases
 #   make bench               benchmark kvorum and the installed etcd, or ETCD=path,path;

@@ -1,6 +1,6 @@
 /**
- * Faults that hit a node's data directory. kvorum tolerates one at a time, so a round first heals
- * all other faults, and injects the next one only when the member votes again.
+ * Single faults that hit a node's data directory. A round first heals all other faults, and injects
+ * the next one only when the member votes again. combined-faults.ts overlaps them.
  */
 
 import { rmSync } from 'node:fs';
@@ -97,7 +97,7 @@ export async function findNotVoting(cluster: Cluster, index: number): Promise<st
 }
 
 /** Copies a running node's directory as a snapshot of its disk would. Returns the copy's path. */
-function copyDirectory(cluster: Cluster, node: NodeProcess): string {
+export function copyDirectory(cluster: Cluster, node: NodeProcess): string {
   const copy = cluster.freshPath(`copy-${node.id}`);
   node.freeze();
   try {

@@ -5,6 +5,7 @@
  *   make chaos                    five minutes
  *   make chaos MINUTES=30         30 minutes
  *   make chaos SEED=123           the fault schedule of that seed
+ *   make chaos COMBINED=1         five nodes only, with overlapping directory faults
  *
  * The last line reports the number of rounds. A failed round keeps its history and node logs.
  */
@@ -31,6 +32,7 @@ const REST_MS = 12_000;
 
 const minutes = Number(process.env.MINUTES ?? MINUTES_DEFAULT);
 const seed = Number(process.env.SEED ?? generateSeed());
+const isCombined = process.env.COMBINED === '1';
 const binary = resolve(process.env.BINARY ?? 'target/kvorum');
 if (!(minutes > 0)) throw new Error(`MINUTES="${process.env.MINUTES}": expected a number above 0`);
 if (!Number.isSafeInteger(seed)) throw new Error(`SEED="${process.env.SEED}": expected an integer`);
@@ -42,7 +44,7 @@ sweep(machine);
 for (const line of machine.lacks) console.log(`not possible here: ${line}`);
 const hasFreezing = machine.hasMounts && canFreeze();
 if (!hasFreezing) console.log('not possible here: no loop mount can be frozen: no hung disks');
-console.log(`replay: make chaos MINUTES=${minutes} SEED=${seed}`);
+console.log(`replay: make chaos MINUTES=${minutes} SEED=${seed}${isCombined ? ' COMBINED=1' : ''}`);
 
 const startedMs = performance.now();
 const endMs = startedMs + minutes * 60_000;
@@ -64,7 +66,7 @@ process.exitCode = failed === 0 ? 0 : 1;
 
 /** Plays a round; undefined when it failed. */
 async function playRound(count: number, hardMs: number): Promise<Figures | undefined> {
-  const nodeCount = count % 2 === 0 ? 3 : 5;
+  const nodeCount = count % 2 === 0 && !isCombined ? 3 : 5;
   const home = mkdtempSync(join(tmpdir(), `kvorum-chaos-${process.pid}-`));
   const forget = cleanup.add(() => rmSync(home, { recursive: true, force: true }));
   const lines: string[] = [];
@@ -78,6 +80,7 @@ async function playRound(count: number, hardMs: number): Promise<Figures | undef
   const round = new Round({
     seed: (seed + count) >>> 0,
     nodeCount,
+    isCombined,
     hardMs,
     binary,
     directory: join(home, 'cluster'),

@@ -1,7 +1,7 @@
 /** One node of a run: a process of the packaged binary that can be killed, paused and restarted. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import type { Cleanup } from './cleanup.ts';
 
 /** What a node is made from. */
@@ -23,11 +23,16 @@ export type NodeOptions = {
 export class NodeProcess {
   readonly id: number;
   readonly endpoint: string;
+  /** While it is held, `start` does nothing. */
+  isHeld = false;
   readonly #options: NodeOptions;
   #child: ChildProcess | undefined;
   #ended: Promise<number | null> = Promise.resolve(0);
   #isAsked = false;
   #isFrozen = false;
+  #isExitExpected = false;
+  /** The size of the log when the current or last process began. */
+  #logOffset = 0;
 
   constructor(options: NodeOptions) {
     this.#options = options;
@@ -44,12 +49,23 @@ export class NodeProcess {
     return this.isRunning && !this.#isAsked;
   }
 
+  /** What the current or last process has logged. */
+  get output(): string {
+    return readFileSync(this.#options.logPath).subarray(this.#logOffset).toString();
+  }
+
+  /** Whether it is staying, and has opened its directory. */
+  get hasStarted(): boolean {
+    return this.isStaying && this.output.includes('"event":"node started"');
+  }
+
   get isFrozen(): boolean {
     return this.#isFrozen;
   }
 
   /** Starts it, unless it runs; one that is about to end is started behind that. */
   start(): void {
+    if (this.isHeld) return;
     if (this.#child !== undefined) {
       if (this.#isAsked) void this.#ended.then(() => this.start());
       return;
@@ -57,6 +73,8 @@ export class NodeProcess {
     const { command, directory, logPath, cleanup, onUnasked } = this.#options;
     const [file = '', ...args] = command;
     const log = openSync(logPath, 'a');
+    this.#logOffset = fstatSync(log).size;
+    this.#isExitExpected = false;
     const child = spawn(file, args, { cwd: directory, stdio: ['ignore', log, log] });
     closeSync(log);
     this.#child = child;
@@ -69,9 +87,15 @@ export class NodeProcess {
         this.#child = undefined;
         forget();
         resolve(code);
-        if (!this.#isAsked) onUnasked(this, `exit code ${code ?? signal}`);
+        const isExpected = this.#isAsked || (this.#isExitExpected && code === 1);
+        if (!isExpected) onUnasked(this, `exit code ${code ?? signal}`);
       });
     });
+  }
+
+  /** Permits the current process to fail by itself. */
+  expectExit(): void {
+    this.#isExitExpected = true;
   }
 
   /** Ends it as `kill -9` does. */

@@ -13,6 +13,7 @@ import { WatchWorkload } from '../../src/sim/workloads/watch-workload.ts';
 import { must } from '../../src/sim/world/violation.ts';
 import type { Cleanup } from './cleanup.ts';
 import { Cluster } from './cluster.ts';
+import { afflict, chooseVictims, type Episode } from './combined-faults.ts';
 import { ACCIDENTS, findNotVoting } from './directory-faults.ts';
 import { drawFault } from './faults.ts';
 import { Load } from './load.ts';
@@ -24,6 +25,8 @@ import { Recorder } from './recorder.ts';
 export type RoundOptions = {
   readonly seed: number;
   readonly nodeCount: number;
+  /** Whether directory faults overlap with each other and with all other faults. */
+  readonly isCombined: boolean;
   /** Milliseconds of misfortune. */
   readonly hardMs: number;
   readonly binary: string;
@@ -58,6 +61,12 @@ const FAULT_PAUSE_MS = 3_000;
 
 /** One in this many faults is an accident to a data directory. */
 const ACCIDENT_ONE_IN = 10;
+
+/** Milliseconds of an episode after which it gets no new faults, so that its waits can end. */
+const EPISODE_FAULTS_MS = 20_000;
+
+/** Milliseconds after which a member that a full disk has kept from starting is started again. */
+const RESTART_MS = 500;
 
 /** Within so many, after misfortune, everything must be as it should. */
 const CALM_MS_MAX = 60_000;
@@ -174,35 +183,85 @@ export class Round {
 
   /** Faults, one after the other, until the time is over. */
   async #break(cluster: Cluster): Promise<void> {
-    const { hardMs } = this.#options;
+    const { hardMs, isCombined } = this.#options;
     const random = this.#fork();
     const endMs = performance.now() + hardMs;
     while (this.#isHard && performance.now() < endMs) {
+      if (isCombined) {
+        await this.#haveEpisode(cluster, createRandom(random.below(2 ** 32)));
+        continue;
+      }
       await pause(random.below(FAULT_PAUSE_MS));
       if (random.below(ACCIDENT_ONE_IN) === 0) {
         await this.#haveAccident(cluster, createRandom(random.below(2 ** 32)));
-        continue;
+      } else {
+        await this.#strike(cluster, random);
       }
-      const fault = drawFault(cluster, random);
-      const someone = cluster.nodes[random.below(cluster.nodes.length)]!;
-      const isLeaderMeant = random.below(2) === 0;
-      const victim = (isLeaderMeant ? await cluster.findLeader() : undefined) ?? someone;
-      const healCount = this.#healCount;
-      const later = (delayMs: number, what: string, act: () => void): void => {
-        if (healCount === this.#healCount) this.#later(delayMs, what, act);
-      };
-      // The round may have failed meanwhile: then nothing is left to be broken.
-      if (!this.#isHard) return;
-      const told = fault.strike({
-        cluster,
-        random: createRandom(random.below(2 ** 32)),
-        later,
-        victim,
-      });
-      this.#faults[fault.name] = (this.#faults[fault.name] ?? 0) + 1;
-      this.#say(`${fault.name}: ${told}`);
     }
     this.#isHard = false;
+  }
+
+  async #strike(cluster: Cluster, random: Random): Promise<void> {
+    const fault = drawFault(cluster, random);
+    const someone = cluster.nodes[random.below(cluster.nodes.length)]!;
+    const isLeaderMeant = random.below(2) === 0;
+    const victim = (isLeaderMeant ? await cluster.findLeader() : undefined) ?? someone;
+    const healCount = this.#healCount;
+    const later = (delayMs: number, what: string, act: () => void): void => {
+      if (healCount === this.#healCount) this.#later(delayMs, what, act);
+    };
+    // The round may have failed meanwhile: then nothing is left to be broken.
+    if (!this.#isHard) return;
+    const told = fault.strike({
+      cluster,
+      random: createRandom(random.below(2 ** 32)),
+      later,
+      victim,
+    });
+    this.#record(fault.name, told);
+  }
+
+  #record(fault: string, what: string): void {
+    this.#faults[fault] = (this.#faults[fault] ?? 0) + 1;
+    this.#say(`${fault}: ${what}`);
+  }
+
+  #healAll(cluster: Cluster): void {
+    this.#healCount += 1;
+    for (const timer of this.#timers) clearTimeout(timer);
+    this.#timers.clear();
+    cluster.mend();
+  }
+
+  /** Overlaps directory faults on a minority with other faults, until every member votes again. */
+  async #haveEpisode(cluster: Cluster, random: Random): Promise<void> {
+    await this.#untilAllVote(cluster);
+    const victims = chooseVictims(cluster, random);
+    this.#say(`all members vote; next victims: ${victims.map(({ id }) => id).join(', ')}`);
+    const episode: Episode = {
+      cluster,
+      victims,
+      until: (lacking) => this.#until(EPISODE_FAULTS_MS + CALM_MS_MAX, lacking),
+      onFault: (name, { id }) => this.#record(name, `node ${id}`),
+    };
+    let isOver = false;
+    const series = victims.map((node) =>
+      afflict(episode, node, createRandom(random.below(2 ** 32))),
+    );
+    const afflicted = Promise.all(series)
+      .catch((cause: unknown) => this.#fail(cause))
+      .then(() => {
+        isOver = true;
+      });
+    const endMs = performance.now() + EPISODE_FAULTS_MS;
+    while (!isOver && performance.now() < endMs) {
+      await pause(random.below(FAULT_PAUSE_MS));
+      await this.#strike(cluster, random);
+    }
+    await afflicted;
+    if (!this.#isHard) return;
+    this.#healAll(cluster);
+    await this.#untilAllVote(cluster);
   }
 
   /** Heals all faults, lets one accident happen, and waits until every member votes again. */
@@ -210,10 +269,7 @@ export class Round {
     if (!this.#isHard) return;
     const { name, happen } = ACCIDENTS[random.below(ACCIDENTS.length)]!;
     this.#say(`all faults heal before: ${name}`);
-    this.#healCount += 1;
-    for (const timer of this.#timers) clearTimeout(timer);
-    this.#timers.clear();
-    cluster.mend();
+    this.#healAll(cluster);
     const leader = await this.#untilAllVote(cluster);
     const followers = cluster.nodes.filter((node) => node !== leader);
     const follower = followers[random.below(followers.length)]!;
@@ -221,8 +277,7 @@ export class Round {
     const until = (lacking: () => Promise<string | undefined>): Promise<void> =>
       this.#until(CALM_MS_MAX, lacking);
     const node = await happen({ cluster, leader, follower, victim, until });
-    this.#faults[name] = (this.#faults[name] ?? 0) + 1;
-    this.#say(`${name}: node ${node.id}`);
+    this.#record(name, `node ${node.id}`);
     await this.#untilAllVote(cluster);
     const readmissions = cluster.nodes.reduce(
       (sum, one) => sum + one.count('readmitting member'),
@@ -254,8 +309,15 @@ export class Round {
     this.#timers.add(timer);
   }
 
-  #nodeEnded({ id }: NodeProcess, how: string): void {
+  #nodeEnded(node: NodeProcess, how: string): void {
+    const { id, output } = node;
     this.#say(`node ${id} ended by itself: ${how}`);
+    // A new directory or WAL cannot be created on a full disk.
+    const lacksSpace = !output.includes('"node started"') && /ENOSPC|no space left/i.test(output);
+    if (this.#options.isCombined && lacksSpace) {
+      setTimeout(() => !this.#isOver && node.start(), RESTART_MS);
+      return;
+    }
     try {
       must(false, 'a node ends only when it is told to', () => `node ${id}: ${how}`);
     } catch (cause) {
