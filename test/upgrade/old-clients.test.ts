@@ -1,7 +1,7 @@
 /** The library, the command line and the types of each earlier release, against today's code. */
 
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
@@ -74,11 +74,20 @@ async function useCommands(
   t.match(errorOutput, /it has format 2, this kvorum knows 1/, "it names a newer backup's format");
 }
 
+/** Returns arguments for each generic type of a release's library, such as `<string, string>`. */
+function typeArgumentsIn(directory: string): Map<string, string> {
+  const files = globSync('{include,src/client}/**/*.ts', { cwd: directory });
+  const text = files.map((file) => readFileSync(join(directory, file), 'utf8')).join('\n');
+  const found = [...text.matchAll(/^export type (\w+)(<[\w, ]+>)/gm)];
+  return new Map(found.map(([, name, list]) => [name!, list!.replace(/\w+/g, 'string')]));
+}
+
 /** Returns TypeScript that passes old values to today's API and uses its results as old ones. */
 async function compatibilityChecks(directory: string, entry: string): Promise<string> {
   const path = join(directory, entry);
   const values = await import(path);
   const handles = HANDLES.filter((name) => exportedNames(path).includes(name));
+  const typeArguments = entry.endsWith('raft.ts') ? undefined : typeArgumentsIn(directory);
   const swapped = handles.map((name) => `T[K] extends Old.${name} ? New.${name} : `).join('');
   const lines = [
     `import type * as Old from '${path}';`,
@@ -88,7 +97,7 @@ async function compatibilityChecks(directory: string, entry: string): Promise<st
   for (const name of exportedNames(path)) {
     const [value, isResult] = [values[name], !NO_RESULTS.includes(name)];
     if (value === undefined) {
-      const type = name === 'TransactResult' ? `${name}<string>` : name;
+      const type = name + (typeArguments?.get(name) ?? '');
       if (!HANDLES.includes(name)) lines.push(`(old: Old.${type}): New.${type} => old;`);
       if (isResult) lines.push(`(today: New.${type}): Old.${type} => today;`);
     } else if (typeof value === 'function' && /^[a-z]/.test(name)) {
