@@ -370,10 +370,14 @@ export type CoreClient = Client & {
    * continues if the call times out. The default timeout is DEFRAG_TIMEOUT_MS.
    */
   readonly defragment: (options?: StatusOptions) => Promise<DefragmentReply>;
-  /** Returns one node's history, log position and conflict. It needs no quorum. */
-  readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
   /** Starts keeping an existing lease alive. */
   readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
   /** Sends a raw auth query. */
   readonly queryAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
+};
+
+/** A CoreClient with the requests of kvorum's own commands, which mocks need not have. */
+export type OperatorClient = CoreClient & {
+  /** Returns one node's history, log position and conflict. It needs no quorum. */
+  readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
 };

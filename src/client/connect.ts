@@ -16,6 +16,7 @@ import {
   DEFRAG_TIMEOUT_MS,
   DIAL_TIMEOUT_MS,
   ENDPOINTS_MAX,
+  type OperatorClient,
   type WatchOptions,
 } from '../../include/client.ts';
 import { AlarmAction, OpKind, type TxnRequest } from '../../include/kvstore.ts';
@@ -132,7 +133,7 @@ const ignoreEvent = (_event: ClientEvent): void => {};
 export function connect(
   options: ClientOptions,
   environment: Partial<ClientEnvironment> = {},
-): CoreClient {
+): OperatorClient {
   const endpoints = parseEndpoints(options.endpoints);
   const clock = environment.clock ?? createSystemClock();
   const { dialTimeoutMs = DIAL_TIMEOUT_MS } = options;
@@ -325,7 +326,7 @@ function leaseRequests({ clock, send, keeper }: ClientParts): LeaseRequests {
 }
 
 type ClusterRequests = Pick<
-  CoreClient,
+  OperatorClient,
   | 'compact'
   | 'defragment'
   | 'status'

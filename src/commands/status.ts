@@ -1,7 +1,7 @@
 /** `kvorum status`: prints the status of all nodes in one table. */
 
 import type { CommandModule } from 'yargs';
-import type { Client, CoreClient } from '../../include/client.ts';
+import type { Client, OperatorClient } from '../../include/client.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import { backupViewOf } from '../client/operations/backup-view.ts';
 import type { DiscoveredNode } from '../client/operations/discovery.ts';
@@ -40,7 +40,7 @@ export function statusCommand(context: CommandContext): CommandModule {
 }
 
 /** Returns a node's standing, if the node provides it. */
-async function standingOf(client: CoreClient, { endpoint, status }: DiscoveredNode) {
+async function standingOf(client: OperatorClient, { endpoint, status }: DiscoveredNode) {
   if (status === undefined) return undefined;
   try {
     return await client.standing({ endpoint });

@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Test } from 'tap';
-import type { CoreClient } from '../../include/client.ts';
+import type { OperatorClient } from '../../include/client.ts';
 import { NO_NODE } from '../../include/node.ts';
 import { KvorumError } from '../../include/rpc.ts';
 import type { Option } from '../../src/commands/diagnose/advice.ts';
@@ -106,7 +106,7 @@ export class Operator {
 
   /** Waits until a member's standing is as `isMeant` wants it. */
   async untilStanding(id: number, isMeant: (standing: Standing) => unknown): Promise<Standing> {
-    const client = this.cluster.client([id]) as CoreClient;
+    const client = this.cluster.client([id]) as OperatorClient;
     for (;;) {
       const endpoint = this.cluster.endpoints[id]!;
       const standing = await client.standing({ endpoint }).catch(() => undefined);
@@ -201,7 +201,7 @@ export class Operator {
   }
 }
 
-type Standing = Awaited<ReturnType<CoreClient['standing']>>;
+type Standing = Awaited<ReturnType<OperatorClient['standing']>>;
 
 /** Starts a cluster whose members all hold `k=old`. */
 export async function startOperated(t: Test, options: ClusterOptions = {}): Promise<Operator> {

@@ -58,7 +58,7 @@ export type TypeChecks = [
   Interchangeable<kvorum.Memory, kvorum.Stm>,
   Interchangeable<kvorum.Machine, kvorum.ClientEnvironment>,
   Interchangeable<
-    Omit<kvorum.CoreClient, 'adoptLease' | 'queryAuth' | 'defragment' | 'standing'>,
+    Omit<kvorum.CoreClient, 'adoptLease' | 'queryAuth' | 'defragment'>,
     ReturnType<typeof kvorum.connect>
   >,
 ];

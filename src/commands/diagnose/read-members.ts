@@ -1,6 +1,6 @@
 /** Queries running members, and every member that they list. No request needs a quorum. */
 
-import type { CoreClient } from '../../../include/client.ts';
+import type { OperatorClient } from '../../../include/client.ts';
 import { type Configuration, NO_NODE, STANDING_VERSION } from '../../../include/node.ts';
 import { ErrorCode, KvorumError, type StatusReply } from '../../../include/rpc.ts';
 import { DISCOVERED_MAX } from '../../client/operations/discovery.ts';
@@ -114,7 +114,7 @@ function fromStatus(location: string, status: StatusReply): Source {
   };
 }
 
-async function readStanding(client: CoreClient, endpoint: string): Promise<Partial<Source>> {
+async function readStanding(client: OperatorClient, endpoint: string): Promise<Partial<Source>> {
   const standing = await client.standing({ endpoint });
   const { incarnation, isRejoining, conflict, lastIndex, dataDir } = standing;
   return {
@@ -135,7 +135,7 @@ async function readStanding(client: CoreClient, endpoint: string): Promise<Parti
 }
 
 /** A member of an older release reports neither its history nor the term of its last entry. */
-async function readMembership(client: CoreClient): Promise<Partial<Source>> {
+async function readMembership(client: OperatorClient): Promise<Partial<Source>> {
   const { members } = await client.members({ serializable: true });
   const idsOf = (isLearner: boolean): number[] =>
     members.filter((member) => member.isLearner === isLearner).map(({ id }) => id);

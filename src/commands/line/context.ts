@@ -3,7 +3,7 @@
  * shell share connections. There is one context per process or shell.
  */
 
-import type { ClientEvent, ClientOptions, CoreClient } from '../../../include/client.ts';
+import type { ClientEvent, ClientOptions, OperatorClient } from '../../../include/client.ts';
 import { connect } from '../../client/connect.ts';
 import { usesTls } from '../../client/routing/transport.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
@@ -31,7 +31,7 @@ export type CommandContext = {
   /** Runs a command line within this context; never rejects. */
   readonly run: (args: readonly string[], context: CommandContext) => Promise<ExitCode>;
   /** Open clients, keyed by their settings. */
-  readonly clients: Map<string, CoreClient>;
+  readonly clients: Map<string, OperatorClient>;
   /** Source of interrupts in a shell. If absent, interrupts are process signals. */
   readonly interrupts?: Interrupts;
   /** True under `kvorum etcdctl` and `etcdutl`, which parse and print as etcd's programs do. */
@@ -43,7 +43,7 @@ export type CommandContext = {
 /** A command's global settings, with the client and printer that they select. */
 export type Invocation = {
   readonly settings: Settings;
-  readonly client: CoreClient;
+  readonly client: OperatorClient;
   readonly printer: Printer;
   readonly scheme: MemberScheme;
   readonly isEtcdctl: boolean;
@@ -106,7 +106,7 @@ export function openClient(
   settings: Settings,
   endpoints: readonly string[],
   fileSettings: FileSettings = TLS_FILE_FLAGS,
-): CoreClient {
+): OperatorClient {
   const { tls, verbose, login, token } = settings;
   const { requestTimeoutMs, dialTimeoutMs, requestBytesMax } = settings;
   const limits = { requestTimeoutMs, dialTimeoutMs, requestBytesMax };

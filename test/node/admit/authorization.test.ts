@@ -4,7 +4,7 @@ import t from 'tap';
 import type { RangeOptions } from '../../../include/client.ts';
 import { AuthAction, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import type { Client, CoreClient } from '../../../src/client/connect.ts';
+import type { Client, OperatorClient } from '../../../src/client/connect.ts';
 import { LoneMember } from '../lone-member.ts';
 import { addUser, clientOf, enableAuth, grant, PASSWORD, revoke } from './auth-fixture.ts';
 
@@ -35,7 +35,7 @@ async function outcomes(client: Client): Promise<Record<string, string>> {
     members: () => client.members(),
     alarms: () => client.alarms(),
     status: () => client.status(),
-    standing: () => (client as CoreClient).standing(),
+    standing: () => (client as OperatorClient).standing(),
     compact: () => client.compact(1),
     sessions: () => client.sessions(),
     hashKv: () => client.hashKv(),
@@ -79,8 +79,8 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
     ...['compact', 'sessions', 'hashKv', 'metrics', 'setLogLevel', 'logTail'],
     ...['snapshot', 'moveLeader', 'changeMembers', 'changeAuth'],
   ]);
-  t.equal((await (ann as CoreClient).standing()).dataDir, '', 'only root learns the path');
-  t.not((await (root as CoreClient).standing()).dataDir, '');
+  t.equal((await (ann as OperatorClient).standing()).dataDir, '', 'only root learns the path');
+  t.not((await (root as OperatorClient).standing()).dataDir, '');
   await t.rejects(ann.get('b'), { code: ErrorCode.PermissionDenied });
   await t.rejects(ann.put('b', '2'), { code: ErrorCode.PermissionDenied });
   const all = await outcomes(root);
