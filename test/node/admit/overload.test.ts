@@ -61,6 +61,8 @@ t.test('writes are rejected while the apply backlog is too long', async (t) => {
   while (lone.member.applier.backlog < APPLY_BACKLOG_MAX) await nextTick();
   await t.rejects(lone.write(put), { code: ErrorCode.TooManyRequests });
   while (lone.member.applier.backlog >= APPLY_BACKLOG_MAX) await nextTick();
+  // On a slow machine, the age of the oldest write is a second reason to reject.
+  while (lone.member.isWriteOverdue) await nextTick();
   t.strictSame(told.refused, []);
   t.match(await lone.write(put), { nodeId: 0 }, 'and taken again behind that');
 });

@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../../include/log.ts';
+import { NO_NODE } from '../../../../include/node.ts';
 import { parseProtos } from '../../../../scripts/schema-parser.ts';
 import { createSystemClock } from '../../../../src/base/clock.ts';
 import { createRandom } from '../../../../src/base/random.ts';
@@ -19,6 +20,7 @@ import { AuthService } from '../../../../src/etcd/schema/auth.ts';
 import { startGateway } from '../../../../src/gateway/gateway.ts';
 import { startNode } from '../../../../src/node/node.ts';
 import { parseNodesConf } from '../../../../src/node/peers/nodes-conf.ts';
+import { nextTick } from '../../../cluster/processes.ts';
 import { freePorts } from '../../../free-ports.ts';
 import { startInProcess } from '../../in-process.ts';
 import { AUTH_CASES, ROOT_PASSWORD } from './auth-cases.ts';
@@ -66,16 +68,22 @@ function fieldsInProto(): string[] {
   );
 }
 
-/** Starts one member of two, which never gets a leader. Returns its gateway's port. */
+/** Starts two members, and stops one once the other can serve. Returns its gateway's port. */
 async function startLeaderless(t: Test): Promise<number> {
   const dataDir = mkdtempSync(join(tmpdir(), 'kvorum-leaderless-'));
   const ports = await freePorts(2);
   const conf = ports.map((port, id) => `${id} 127.0.0.1 ${port}`).join('\n');
   const shared = { clock: createSystemClock(), log: NO_LOG };
-  const node = await startNode({
-    ...{ id: 0, cluster: parseNodesConf('nodes.conf', conf), dataDir, version: 'test', ...shared },
-    onFatal: (cause) => t.fail(`the node failed: ${cause}`),
-  });
+  const start = (id: number) =>
+    startNode({
+      ...{ id, cluster: parseNodesConf('nodes.conf', conf), dataDir: join(dataDir, String(id)) },
+      ...{ version: 'test', foundingWaitMs: 0, ...shared },
+      onFatal: (cause) => t.fail(`the node failed: ${cause}`),
+    });
+  const [node, other] = await Promise.all([start(0), start(1)]);
+  while (node.member.standing.isBehind) await nextTick();
+  await other.stop({ handsOver: false });
+  while (node.member.raft.leader !== NO_NODE) await nextTick();
   const gateway = await startGateway({
     ...{ endpoint: `127.0.0.1:${ports[0]}`, clusterId: node.member.options.clusterId, nodeId: 0 },
     ...{ listens: [{ host: '127.0.0.1', port: 0 }], random: createRandom(1), ...shared },
