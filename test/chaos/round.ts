@@ -133,6 +133,8 @@ export class Round {
     } finally {
       this.#isHard = false;
       this.#isOver = true;
+      // A start that waits for the end of the previous process must not outlive the round.
+      for (const node of cluster.nodes) node.isHeld = true;
       for (const timer of this.#timers) clearTimeout(timer);
       this.#recorder.stop();
       cluster.freezableDisk?.disk.thaw();
