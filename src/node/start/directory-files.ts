@@ -55,12 +55,15 @@ export function syncDirectory(path: string): void {
 /** Returns the fault for a system error in a data directory. */
 export function unusableFault(path: string, cause: unknown): NodeFault {
   const reason = cause instanceof Error ? cause.message : String(cause);
+  const isFull = cause instanceof Error && 'code' in cause && cause.code === 'ENOSPC';
   return new NodeFault(
     FaultKind.DirectoryUnusable,
     `the data directory cannot be used: ${reason}`,
     {
       path,
-      remedy: 'set --data-dir to a directory that this user can create and write to',
+      remedy: isFull
+        ? 'free space on its disk, and start the member again'
+        : 'set --data-dir to a directory that this user can create and write to',
       cause,
     },
   );
