@@ -65,7 +65,7 @@ const ACCIDENT_ONE_IN = 10;
 /** Milliseconds of an episode after which it gets no new faults, so that its waits can end. */
 const EPISODE_FAULTS_MS = 20_000;
 
-/** Milliseconds after which a member that a full disk has kept from starting is started again. */
+/** Milliseconds after which a member that has exited for a full disk is started again. */
 const RESTART_MS = 500;
 
 /** Within so many, after misfortune, everything must be as it should. */
@@ -314,8 +314,11 @@ export class Round {
   #nodeEnded(node: NodeProcess, how: string): void {
     const { id, output } = node;
     this.#say(`node ${id} ended by itself: ${how}`);
-    // A new directory or WAL cannot be created on a full disk.
-    const lacksSpace = !output.includes('"node started"') && /ENOSPC|no space left/i.test(output);
+    // On a full disk, a member can neither create its directory nor record its incarnation.
+    const hasStarted = output.includes('"node started"');
+    const lacksSpace = (hasStarted ? /ENOSPC.*saveIncarnation/ : /ENOSPC|no space left/i).test(
+      output,
+    );
     if (this.#options.isCombined && lacksSpace) {
       setTimeout(() => !this.#isOver && node.start(), RESTART_MS);
       return;
