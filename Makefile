@@ -11,7 +11,8 @@
 #                            docs, packaging, upgrade, lifecycle, backup, helm
 #   make cover               run the tests and report coverage per file
 #   make sim                 run the simulator; SEEDS=1000 sets the number of seeds, SEED=123
-#                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults
+#                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults,
+#                            RECOVERY=1 combines losses of data, restores and forces
 #   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan,
 #                            COMBINED=1 overlaps directory faults on five members
 #   make hostile             measure a client's throughput during a flood of hostile connections

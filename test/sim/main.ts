@@ -5,6 +5,7 @@
  *   SEED=123 node test/sim/main.ts       runs one seed, and prints its trace if it fails
  *   MUTATIONS=1 node test/sim/main.ts    prints a table of the first seed to catch each mutation
  *
+ * RECOVERY=1 selects the recovery simulator (recovery/run.ts) for SEEDS and SEED.
  * READS=lease enables lease-based reads in every seed. LINES=n prints n trace lines per host. The
  * last line gives the totals. The exit code is 1 if anything failed.
  */
@@ -16,12 +17,13 @@ import { type Outcome, runSeed, SimFailure } from '../../src/sim/run.ts';
 import { sumOf } from '../../src/sim/world/counters.ts';
 import { LINES_MAX } from '../../src/sim/world/trace.ts';
 import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './mutation-search.ts';
+import { type RecoveryOutcome, runRecovery } from './recovery/run.ts';
 import { runJobs } from './worker-pool.ts';
 
 /** A worker thread's result for a seed. */
 type Report = {
   readonly seed: number;
-  readonly outcome: Outcome | undefined;
+  readonly outcome: Outcome | RecoveryOutcome | undefined;
   /** The trace, the error, and a link that replays the run. */
   readonly failure: string | undefined;
 };
@@ -35,14 +37,19 @@ type CatchReport = {
 
 const SEEDS_DEFAULT = 100;
 
-const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS } = process.env;
+const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS, RECOVERY } = process.env;
 
 /** Settings that override those generated from the seed. */
 const FIXED = READS === 'lease' ? { scenario: { plan: READS_BY_LEASE } } : {};
 
 /** Returns the command that replays a seed. */
-const replayCommand = (seed: number): string =>
-  `replay: make sim SEED=${seed}${READS === undefined ? '' : ` READS=${READS}`}`;
+function replayCommand(seed: number): string {
+  const variables = Object.entries({ RECOVERY, SEED: seed, READS });
+  const given = variables.flatMap(([name, value]) =>
+    value === undefined ? [] : `${name}=${value}`,
+  );
+  return `replay: make sim ${given.join(' ')}`;
+}
 
 /** Returns the laboratory URL that shows the run at the event where it failed. */
 const labUrl = ({ seed, eventCount }: SimFailure): string =>
@@ -56,10 +63,13 @@ else await runAll(Number(FIRST ?? 1), Number(SEEDS ?? SEEDS_DEFAULT));
 async function reportOn(seed: number): Promise<Report> {
   try {
     const linesMax = Number(LINES ?? LINES_MAX);
-    return { seed, outcome: await runSeed(seed, { ...FIXED, linesMax }), failure: undefined };
+    const run = RECOVERY === undefined ? runSeed : runRecovery;
+    return { seed, outcome: await run(seed, { ...FIXED, linesMax }), failure: undefined };
   } catch (error) {
     if (!(error instanceof SimFailure)) throw error;
-    return { seed, outcome: undefined, failure: `${error.report}\n${labUrl(error)}` };
+    // The lab replays only runs of the first simulator.
+    const link = RECOVERY === undefined ? `\n${labUrl(error)}` : '';
+    return { seed, outcome: undefined, failure: `${error.report}${link}` };
   }
 }
 
@@ -87,7 +97,7 @@ async function runAll(first: number, count: number): Promise<void> {
   const clock = createSystemClock();
   const startedMs = clock.nowMs();
   const failed: number[] = [];
-  const outcomes: Outcome[] = [];
+  const outcomes: (Outcome | RecoveryOutcome)[] = [];
   const seeds = Array.from({ length: count }, (_, at) => first + at);
   await runJobs<Report>(new URL(import.meta.url), seeds, ({ seed, outcome, failure }) => {
     if (outcome !== undefined) outcomes.push(outcome);
@@ -96,21 +106,27 @@ async function runAll(first: number, count: number): Promise<void> {
     console.log(`${failure}\n${replayCommand(seed)}\n`);
   });
   const tookMs = clock.nowMs() - startedMs;
-  const total = (of: (outcome: Outcome) => number): number =>
-    outcomes.reduce((sum, outcome) => sum + of(outcome), 0);
-  const virtualMs = total((outcome) => outcome.virtualMs);
+  const virtualMs = outcomes.reduce((sum, outcome) => sum + outcome.virtualMs, 0);
   for (const [what, times] of Object.entries(sumOf(outcomes.map(({ counts }) => counts)))) {
     console.log(`${String(times).padStart(9)} ${what}`);
   }
   console.log(
     `seeds ${first} to ${first + count - 1} in ${(tookMs / 1_000).toFixed(1)} s, ` +
-      `${Math.round(virtualMs / tookMs)} times as fast as the clock: ` +
-      `${total(({ operations }) => operations)} requests, ` +
-      `${total(({ revisions }) => revisions)} revisions, ${total(({ terms }) => terms)} leaders, ` +
-      `${total(({ undecided }) => undecided)} keys undecided`,
+      `${Math.round(virtualMs / tookMs)} times as fast as the clock` +
+      formatTotals(outcomes.filter((outcome) => 'operations' in outcome)),
   );
   for (const seed of failed) console.log(replayCommand(seed));
   end(outcomes.length, failed.length);
+}
+
+function formatTotals(outcomes: readonly Outcome[]): string {
+  if (outcomes.length === 0) return '';
+  const total = (name: 'operations' | 'revisions' | 'terms' | 'undecided'): number =>
+    outcomes.reduce((sum, outcome) => sum + outcome[name], 0);
+  return (
+    `: ${total('operations')} requests, ${total('revisions')} revisions, ` +
+    `${total('terms')} leaders, ${total('undecided')} keys undecided`
+  );
 }
 
 async function showMutations(): Promise<void> {

@@ -1,0 +1,73 @@
+/**
+ * Checks that every acknowledged write is durable in some directory, in its store or its WAL,
+ * unless a fault has destroyed the last copy.
+ */
+
+import { entryAt, lastIndexOf } from '../../../src/node/raft/log.ts';
+import { must } from '../../../src/sim/world/violation.ts';
+import type { Run } from './machine.ts';
+import { Property } from './properties.ts';
+import type { Site } from './site.ts';
+import type { Excuses } from './undetectable.ts';
+import { KEY_PATTERN } from './workload.ts';
+
+type Write = { readonly clusterId: bigint; readonly term: number };
+
+/** Returns the client keys in the synced part of a process's WAL. */
+export function loggedKeysOf({ member, volume }: Run): readonly string[] {
+  if (member === undefined) return volume.provenance.loggedKeys;
+  const { log, writes } = member.raft;
+  const keys: string[] = [];
+  const last = Math.min(writes.persistedIndex, lastIndexOf(log));
+  for (let index = log.startIndex + 1; index <= last; index += 1) {
+    keys.push(...(KEY_PATTERN.exec(entryAt(log, index).data.toString('latin1')) ?? []));
+  }
+  return keys;
+}
+
+/** The acknowledged writes that must still exist. */
+export class Copies {
+  readonly #site: Site;
+  readonly #excuses: Excuses;
+  readonly #writes: Map<string, Write> = new Map();
+
+  constructor(site: Site, excuses: Excuses) {
+    this.#site = site;
+    this.#excuses = excuses;
+  }
+
+  acknowledged({ clusterId, member }: Run, key: string): void {
+    this.#writes.set(key, { clusterId, term: member!.raft.term });
+    this.#site.world.counters.count('write acknowledged');
+  }
+
+  /** Runs a fault that destroys data, and forgets the writes whose last copy it takes. */
+  destroy(fault: () => void): void {
+    this.check();
+    fault();
+    for (const [key] of this.#missing()) {
+      this.#writes.delete(key);
+      this.#site.world.counters.count('last copy destroyed by a fault');
+    }
+  }
+
+  /** Checks that all writes exist. */
+  check(): void {
+    for (const [key, { clusterId, term }] of this.#missing()) {
+      const excuse = this.#excuses.excuseOverwrite(clusterId, term);
+      must(excuse !== undefined, Property.CopySurvives, () => `${key} of term ${term} is gone`);
+      this.#writes.delete(key);
+    }
+  }
+
+  #missing(): readonly (readonly [string, Write])[] {
+    const { volumes, runs } = this.#site;
+    const found = new Set<string>();
+    for (const volume of volumes) {
+      const run = runs.find((each) => each.volume === volume);
+      const logged = run === undefined ? volume.provenance.loggedKeys : loggedKeysOf(run);
+      for (const key of [...volume.storedKeys, ...logged]) found.add(key);
+    }
+    return [...this.#writes].filter(([key]) => !found.has(key));
+  }
+}

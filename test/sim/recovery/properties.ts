@@ -1,0 +1,26 @@
+/** The properties that a recovery run checks, and the cases that it excuses. */
+
+/** The name of each property, as a failure reports it. */
+export const Property = {
+  OneServes: 'two histories do not serve once their members can reach each other',
+  CopySurvives: 'an acknowledged write survives unless faults destroyed every copy',
+  Progress: 'a majority of intact, connected directories makes progress',
+  NoFork: 'a history keeps its committed entries',
+  Founding: 'empty members do not found a cluster beside a reachable survivor',
+  Agreement: 'members of one history agree at the same index',
+  NoEmptyReads: 'a member that lost its directory does not serve an empty store',
+  OneLog: 'an incarnation names one log and store',
+  ForcedHasData: 'an empty directory is not forced',
+  SetAside: 'a store with client data stays in place',
+  Removal: 'a member exits as removed only if its own history, or a forced one, removed it',
+  Stop: 'a member stops only for a fault of its directory or a second history',
+} as const;
+
+/** The items of the manual's list of cases that cannot be detected. */
+export const UndetectableCase = {
+  Unwitnessed: 'undetectable: empty members found a cluster before any survivor reaches them',
+  RolledBack: 'undetectable: a rolled-back directory votes before a better witness reaches it',
+  OldRelease: 'undetectable: a directory is lost while a member runs 0.2',
+} as const;
+/** One of the values of UndetectableCase. */
+export type UndetectableCase = (typeof UndetectableCase)[keyof typeof UndetectableCase];

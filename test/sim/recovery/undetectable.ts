@@ -1,0 +1,84 @@
+/**
+ * The rules that recognize the cases which the manual lists as undetectable
+ * (docs/operate/disaster-recovery.md). The fault generator does not avoid these cases, and nothing
+ * else excuses a violation.
+ */
+
+import { INCARNATIONS_VERSION, NO_NODE, type Term } from '../../../include/node.ts';
+import { RECONNECT_MAX_MS } from '../../../include/rpc.ts';
+import { leadsTo, type State } from './histories.ts';
+import type { Run } from './machine.ts';
+import { UndetectableCase } from './properties.ts';
+import type { Site } from './site.ts';
+
+/** Milliseconds within which a running peer has dialled a member and introduced itself. */
+const REACH_MS = RECONNECT_MAX_MS + 500;
+
+/** Returns whether a member runs a release without incarnations. */
+export function isOldRelease({ protocolVersion }: Run): boolean {
+  return protocolVersion < INCARNATIONS_VERSION;
+}
+
+/** What each member could have known, and the terms in which an undetectable loss took part. */
+export class Excuses {
+  readonly #site: Site;
+  /** For each cluster id and term, the directories' excuses and what their peers had shown them. */
+  readonly #terms: Map<bigint, Map<Term, Map<Run, Participation>>> = new Map();
+  /** For each process, those that listed it when its port opened, with their states then. */
+  readonly #witnesses: WeakMap<Run, readonly { peer: Run; state: State }[]> = new WeakMap();
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  /** Records the peers that may warn a member whose port has just opened. */
+  started(run: Run): void {
+    const witnesses = this.#site.runs.flatMap((peer) => {
+      return peer !== run && peer.state && peer.lists(run) ? [{ peer, state: peer.state }] : [];
+    });
+    this.#witnesses.set(run, witnesses);
+  }
+
+  /**
+   * Returns the states that a member's peers could show it: those of peers that have been running,
+   * connected to it and listing it ever since it started.
+   */
+  witnessedStates(run: Run): readonly State[] {
+    return (this.#witnesses.get(run) ?? [])
+      .filter(({ peer }) => !peer.process.isDead && !isOldRelease(peer) && peer.lists(run))
+      .filter(({ peer }) => this.#site.connectedSinceMs(peer.machine, run.machine) <= run.startedMs)
+      .map(({ state }) => state);
+  }
+
+  /** Records whether a member takes part in its current term. Call it after each of its events. */
+  observe(run: Run): void {
+    const loss = run.volume.provenance.memoryLoss;
+    const raft = run.member?.raft;
+    if (loss === undefined || raft === undefined) return;
+    if (this.#site.runs.some(isOldRelease)) loss.excuse = UndetectableCase.OldRelease;
+    if (loss.excuse === undefined || (raft.vote === NO_NODE && raft.leader === NO_NODE)) return;
+    const terms = this.#terms.get(run.clusterId) ?? new Map<Term, Map<Run, Participation>>();
+    const runs = terms.get(raft.term) ?? new Map<Run, Participation>();
+    this.#terms.set(run.clusterId, terms.set(raft.term, runs));
+    if (runs.get(run)?.excuse === loss.excuse) return;
+    const isReached = this.#site.world.nowMs - run.startedMs >= REACH_MS;
+    const isWarned = isReached && loss.excuse === UndetectableCase.RolledBack;
+    runs.set(run, { excuse: loss.excuse, shown: isWarned ? this.witnessedStates(run) : [] });
+  }
+
+  /** Returns the case that excuses leaders of these terms for lacking a committed state, if any. */
+  excuseFork(lost: State, terms: readonly Term[]): UndetectableCase | undefined {
+    const known = this.#terms.get(lost.history.clusterId);
+    return terms
+      .flatMap((term) => [...(known?.get(term)?.values() ?? [])])
+      .find(({ shown }) => !shown.some((state) => leadsTo(lost, state)))?.excuse;
+  }
+
+  /** Returns the case that excuses a later leader for overwriting a write of this term, if any. */
+  excuseOverwrite(clusterId: bigint, term: Term): UndetectableCase | undefined {
+    const later = [...(this.#terms.get(clusterId) ?? [])].filter(([each]) => each >= term);
+    return later.flatMap(([, runs]) => [...runs.values()])[0]?.excuse;
+  }
+}
+
+type Participation = { readonly excuse: UndetectableCase; readonly shown: readonly State[] };

@@ -1,0 +1,139 @@
+/** A data directory as a physical object, which can be mounted, copied, damaged and destroyed. */
+
+import { Table } from '../../../include/kvstore.ts';
+import { FaultKind, NodeFault } from '../../../include/node.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import type {
+  DataDirectory,
+  DataDirectoryOptions,
+  Identity,
+} from '../../../src/node/start/data-directory.ts';
+import { createFaultDisk, type FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
+import { createMemoryLocation, type MemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { SimDirectory } from '../../../src/sim/disk/sim-directory.ts';
+import type { DiskCondition } from '../../../src/sim/disk/timed-disk.ts';
+import type { State } from './histories.ts';
+import type { UndetectableCase } from './properties.ts';
+
+/** The path at which every machine mounts its volume. */
+export const DATA_DIR = '/data/0';
+
+/** The flushed content of a store. */
+export type Tables = ReturnType<MemoryLocation['save']>;
+
+/** A directory may lack votes or entries that its member has promised to keep. */
+export type MemoryLoss = {
+  readonly kind: 'empty' | 'returned' | 'rolled back' | 'lost WAL';
+  readonly sinceMs: number;
+  /** Set if the manual lists this loss as one that can escape detection. */
+  excuse: UndetectableCase | undefined;
+};
+
+/** What the simulator knows about a volume's content. A copy of the volume inherits it. */
+export type Provenance = {
+  /** The last state that a member reached in it. The flushed store may be at an earlier one. */
+  state: State | undefined;
+  /** The client keys in the synced part of the WAL when its last process ended. */
+  loggedKeys: readonly string[];
+  /** Shared by a volume and all its copies: the last run on any of them. */
+  readonly lineage: { lastRun: number };
+  /** The number of the last run on this volume; 0 if there was none. */
+  lastRun: number;
+  /** Cleared when the member applies an entry that was committed after the loss. */
+  memoryLoss: MemoryLoss | undefined;
+  /** Since when another directory last stood in for this one. */
+  replacedSinceMs: number;
+  isWalDamaged: boolean;
+  /** A forced start has begun on it, and has not been seen to end. */
+  isBeingForced: boolean;
+};
+
+/** The steps of a process that concern a volume's whereabouts. */
+export type VolumeUser = {
+  /** Returns the volume that DATA_DIR leads to now. */
+  readonly mounted: () => Volume;
+  /** Called with a copy of the volume, before its store is moved aside. */
+  readonly onSetAside: (copy: Volume) => void;
+  readonly onStamped: (volume: Volume) => void;
+};
+
+/** A data directory and the disk that holds it. */
+export class Volume {
+  readonly disk: FaultDisk;
+  readonly home: MemoryLocation;
+  readonly directory: SimDirectory;
+  readonly condition: DiskCondition = { latencyMs: 1, jitterMs: 2, isFull: false };
+  /** The content of the `identity` file. */
+  identity: Identity | undefined;
+  provenance: Provenance = blankProvenance();
+  /** The process that has the store open sets it. */
+  flushDelay: () => Promise<void> = () => Promise.resolve();
+  readonly #seed: number;
+
+  constructor(seed: number) {
+    this.#seed = seed;
+    this.disk = createFaultDisk(createRandom(seed));
+    this.home = createMemoryLocation({ flushDelay: () => this.flushDelay() });
+    this.directory = new SimDirectory(0, this.disk, this.home);
+  }
+
+  /** The client keys in the flushed store. */
+  get storedKeys(): readonly string[] {
+    return [...this.home.save()[Table.Keys]!.pairs.keys()];
+  }
+
+  /** Copies the volume, as a file system snapshot does. */
+  copy(): Volume {
+    const copy = new Volume(this.#seed + 1);
+    copy.directory.load(this.directory.save());
+    copy.identity = this.identity;
+    const { memoryLoss } = this.provenance;
+    copy.provenance = { ...this.provenance, memoryLoss: memoryLoss && { ...memoryLoss } };
+    return copy;
+  }
+
+  /** Opens the directory. @throws NodeFault DirectoryForeign */
+  open({ clusterId, nodeId, bornId }: DataDirectoryOptions, user: VolumeUser): DataDirectory {
+    const identity = this.identity ?? { clusterId, nodeId, ...(bornId && { bornId }) };
+    if (identity.clusterId !== clusterId || identity.nodeId !== nodeId) {
+      const where = { path: DATA_DIR, remedy: 'use the flags of its first start' };
+      throw new NodeFault(FaultKind.DirectoryForeign, 'the directory is foreign', where);
+    }
+    const opened = this.directory.open();
+    let own = opened.incarnation();
+    return {
+      ...opened,
+      bornId: identity.bornId,
+      incarnation: () => own,
+      // A small file is written by its path, so it lands in whatever is mounted there.
+      saveIncarnation: (saved) => {
+        own = saved;
+        user.mounted().directory.open().saveIncarnation(saved);
+        user.onStamped(user.mounted());
+      },
+      confirm: () => {
+        opened.confirm();
+        this.identity = identity;
+      },
+      setAside: (replacement, wallMs) => {
+        user.onSetAside(this.copy());
+        const { lastRun, memoryLoss } = this.provenance;
+        this.provenance = { ...blankProvenance(), lastRun, lineage: { lastRun }, memoryLoss };
+        return opened.setAside(replacement, wallMs);
+      },
+    };
+  }
+}
+
+function blankProvenance(): Provenance {
+  return {
+    state: undefined,
+    loggedKeys: [],
+    lineage: { lastRun: 0 },
+    lastRun: 0,
+    memoryLoss: undefined,
+    replacedSinceMs: Number.POSITIVE_INFINITY,
+    isWalDamaged: false,
+    isBeingForced: false,
+  };
+}

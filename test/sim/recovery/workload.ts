@@ -1,0 +1,99 @@
+/**
+ * A light workload. Each member has a local client that reads serializably and, on a leader, writes
+ * a new key. It calls the request handlers directly, which costs far less than a connection.
+ */
+
+import { type MemberStep, MemberStepKind } from '../../../include/members.ts';
+import { NO_NODE, Role } from '../../../include/node.ts';
+import { FrameType, type Reply } from '../../../include/rpc.ts';
+import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
+import { handleMemberChange, handleRead, handleWrite } from '../../../src/node/admit/handlers.ts';
+import type { Member } from '../../../src/node/member/member.ts';
+import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
+import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
+import { EventKind } from '../../../src/sim/world/host.ts';
+import type { Run } from './machine.ts';
+import type { Site } from './site.ts';
+
+/** Receives the successful responses. */
+export type WorkloadObserver = {
+  readonly onAcknowledged: (run: Run, key: string) => void;
+  readonly onRead: (run: Run, keyCount: number) => void;
+};
+
+/** Milliseconds between two rounds of requests. */
+export const REQUEST_PAUSE_MS = 400;
+
+/** Matches a key that the workload has written. */
+export const KEY_PATTERN = /key-\d+;/;
+
+const COUNT_KEYS = rangeRequest('key-', { prefix: true, serializable: true, countOnly: true });
+
+const NO_STEP = { id: NO_NODE, name: '', address: '', port: 0, clientPort: 0, isLearner: false };
+
+/** Sends requests to a member for as long as its node runs. */
+export function startWorkload(site: Site, run: Run, observer: WorkloadObserver): void {
+  const { world, random } = site;
+  const { node } = run;
+  const round = (): void => {
+    const { member } = run;
+    if (member === undefined || run.node !== node) return;
+    world.after(run.process, REQUEST_PAUSE_MS, EventKind.Work, round);
+    const onRead = ({ body }: Reply): void =>
+      observer.onRead(run, (body as { count: number }).count);
+    handleRead(member, responderOf(run, onRead), 1, { type: FrameType.Range, body: COUNT_KEYS });
+    if (member.raft.role !== Role.Leader) return;
+    const key = `key-${world.eventCount};`;
+    const put = { type: FrameType.Put, body: putRequest(key, '', {}) } as const;
+    const responder = responderOf(run, () => observer.onAcknowledged(run, key));
+    handleWrite(member, responder, 2, encodeCommand(put), put);
+    publishName(site, run, member);
+  };
+  world.after(run.process, random.below(REQUEST_PAUSE_MS), EventKind.Work, round);
+}
+
+/** Asks a leader for a membership change, and does not wait for the outcome. */
+export function changeMembers(
+  run: Run,
+  steps: readonly (Partial<MemberStep> & Pick<MemberStep, 'kind'>)[],
+): void {
+  const request = { steps: steps.map((step) => ({ ...NO_STEP, ...step })), force: false };
+  run.soon(() => {
+    if (run.member !== undefined)
+      handleMemberChange(
+        run.member,
+        responderOf(run, () => {}),
+        3,
+        request,
+      );
+  });
+}
+
+/** Names a member that has joined, as its server does. To a join, a name means a past run. */
+function publishName(site: Site, leader: Run, { raft }: Member): void {
+  const unnamed = raft.configuration.roster?.members.find(({ name, port }) => {
+    const run = site.runs.find(({ machine }) => machine.port === port);
+    return name === '' && run?.state?.history === leader.state?.history;
+  });
+  if (unnamed === undefined) return;
+  changeMembers(leader, [
+    { kind: MemberStepKind.Update, id: unnamed.id, name: `node-${unnamed.id}` },
+  ]);
+}
+
+function responderOf({ machine }: Run, onReply: (reply: Reply) => void): Responder {
+  const { world } = machine.options.site;
+  return {
+    ...NO_FLOW_CONTROL,
+    respond: (_id, reply) => {
+      try {
+        onReply(reply);
+      } catch (violation) {
+        world.fail(violation);
+      }
+    },
+    reject: (id, code) =>
+      world.trace.line(`${machine.name} messages`, () => `request ${id}: error ${code}`),
+    redirect: () => {},
+  };
+}
