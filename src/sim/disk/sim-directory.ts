@@ -8,6 +8,7 @@ import type { MemoryLocation } from './memory-base.ts';
 
 type MetadataFiles = {
   hasIdentity: boolean;
+  holdsIncarnations?: boolean;
   promisedMs: number;
   own: OwnIncarnation | undefined;
   conflict?: Conflict | undefined;
@@ -73,7 +74,7 @@ export class SimDirectory {
       storePath: `${path}/store`,
       isNew: !metadata.hasIdentity,
       isOpenToOthers: false,
-      holdsIncarnations: false,
+      holdsIncarnations: metadata.holdsIncarnations ?? false,
       promisedMs: metadata.promisedMs,
       savePromise: (ms) => {
         metadata.promisedMs = ms;
@@ -82,7 +83,9 @@ export class SimDirectory {
       saveIncarnation: (own) => {
         metadata.own = own;
       },
-      saveFormat: () => {},
+      saveFormat: (holds) => {
+        metadata.holdsIncarnations = holds;
+      },
       conflict: () => metadata.conflict,
       saveConflict: (conflict) => {
         metadata.conflict = conflict;

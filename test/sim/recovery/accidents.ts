@@ -7,6 +7,8 @@
  * later, in any order and between other accidents.
  */
 
+import { DowngradeAction } from '../../../include/kvstore.ts';
+import { MINOR_RELEASES } from '../../../include/release.ts';
 import { PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { flipLastGroup } from '../../../src/sim/disk/wal-corruption.ts';
 import { EventKind } from '../../../src/sim/world/host.ts';
@@ -22,6 +24,7 @@ import {
 } from './operator.ts';
 import type { Site } from './site.ts';
 import type { Tables, Volume } from './volume.ts';
+import { requestDowngrade } from './workload.ts';
 
 /** What the accidents of a run share. */
 export type Stage = {
@@ -36,6 +39,11 @@ export type Stage = {
 
 /** A kind of accident. */
 export type Accident = (stage: Stage, victims: readonly Machine[]) => void | Promise<void>;
+
+/** The protocol versions of the earlier releases that a cluster may run or return to. */
+export const OLD_VERSIONS: readonly number[] = MINOR_RELEASES.slice(1, -1).map(
+  ({ protocolVersion }) => protocolVersion,
+);
 
 const BUMP_REVISION = 1_000_000;
 
@@ -87,6 +95,18 @@ export const ACCIDENTS: Readonly<Record<string, Accident>> = {
         condition.isFull = false;
       });
     }
+  },
+  'conflict file removed': (stage, victims) =>
+    whileDown(stage, victims, ({ volume }) => volume.directory.open().saveConflict(undefined)),
+  'downgrade enabled': ({ site, pending }) => {
+    const request = (action: DowngradeAction, version: number): void => {
+      for (const leader of leadersOf(site)) requestDowngrade(leader, { action, version });
+    };
+    request(DowngradeAction.Enable, site.pick(OLD_VERSIONS));
+    pending.push(() => {
+      report(site, 'downgrade cancelled');
+      request(DowngradeAction.Cancel, 0);
+    });
   },
   force,
   restore,

@@ -1,6 +1,6 @@
 /** Receives the events of all processes, and checks that each step they take has its evidence. */
 
-import { FaultKind, NodeFault } from '../../../include/node.ts';
+import { ConflictKind, FaultKind, NodeFault } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import type { Store } from '../../../src/kvstore/store.ts';
 import { wasRemoved } from '../../../src/node/peers/roster.ts';
@@ -72,7 +72,8 @@ export class Checker implements RunObserver, WorkloadObserver {
       provenance.replacedSinceMs = standIn.atMs;
     provenance.lastRun = this.#openings.length + 1;
     provenance.lineage.lastRun = provenance.lastRun;
-    provenance.isBeingForced ||= force !== undefined;
+    if (force)
+      provenance.beforeForce ??= { incarnation: volume.directory.incarnation?.incarnation };
     this.#openings.push({ number: provenance.lastRun, machine, atMs: nowMs });
   }
 
@@ -89,6 +90,7 @@ export class Checker implements RunObserver, WorkloadObserver {
 
   onSettled(run: Run): void {
     this.tracker.observe(run, run.member!);
+    this.#checkConflict(run);
     if (hasData(run.state)) this.#held.set(run.machine, run.state.history);
   }
 
@@ -148,6 +150,19 @@ export class Checker implements RunObserver, WorkloadObserver {
     const detail = (): string =>
       `${machine.name} had data of ${held.name}, and has ${nameOf(state)}`;
     must(isOldRelease(run), Property.NoEmptyReads, detail);
+  }
+
+  /** Checks that the history which a conflict names, or the loss that causes it, exists. */
+  #checkConflict({ member, machine, clusterId, state }: Run): void {
+    const kind = member!.standing.conflict?.kind;
+    if (kind === undefined) return;
+    const { histories, excuses } = this.tracker;
+    const hasRival = histories.some(
+      (each) => each !== state?.history && each.clusterId === clusterId,
+    );
+    const isBetweenHistories = kind === ConflictKind.Rival || kind === ConflictKind.Superseded;
+    const isExplained = excuses.hasAny(clusterId) || (isBetweenHistories && hasRival);
+    must(isExplained, Property.Stop, () => `${machine.name} has the conflict ${kind}`);
   }
 
   #checkRemoval(run: Run): void {

@@ -128,7 +128,7 @@ export async function restoreVolume(
     dataDir: DATA_DIR,
     nodeId,
     bornId: cluster.clusterId,
-    clusterId: restoredClusterId(cluster.clusterId, hash.digest(), ''),
+    clusterId: restoredClusterId(cluster.clusterId, hash.digest(), '', bumpRevision),
     configuration: firstConfiguration(cluster.nodes),
     fill,
   };

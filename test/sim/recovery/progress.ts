@@ -78,9 +78,11 @@ export class Progress {
  */
 function isIntact(run: Run, [committed, ...pending]: readonly Configuration[]): boolean {
   const { volume, machine } = run;
-  const { raft, isStopped } = run.member!;
+  const { raft, isStopped, standing } = run.member!;
   const { memoryLoss, replacedSinceMs } = volume.provenance;
   if (isStopped || volume.condition.isFull || volume !== machine.volume) return false;
+  // A conflict lasts until an operator acts. The checker has verified that it has a cause.
+  if (standing.conflict !== undefined) return false;
   if (memoryLoss !== undefined && memoryLoss.kind !== 'returned') return false;
   const own = volume.directory.incarnation;
   const admits = (configuration: Configuration): boolean => {

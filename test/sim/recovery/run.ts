@@ -3,7 +3,6 @@
  * then waits in calm until no check has an open deadline. The same seed gives the same run.
  */
 
-import { MINOR_RELEASES } from '../../../include/release.ts';
 import { PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { type RunOptions, SimFailure } from '../../../src/sim/run.ts';
@@ -12,7 +11,14 @@ import { EventKind } from '../../../src/sim/world/host.ts';
 import { LINES_MAX } from '../../../src/sim/world/trace.ts';
 import { must } from '../../../src/sim/world/violation.ts';
 import { World } from '../../../src/sim/world/world.ts';
-import { ACCIDENTS, chooseVictims, type Stage, takeCopies, upgradeOne } from './accidents.ts';
+import {
+  ACCIDENTS,
+  chooseVictims,
+  OLD_VERSIONS,
+  type Stage,
+  takeCopies,
+  upgradeOne,
+} from './accidents.ts';
 import { Checker } from './checker.ts';
 import { hasData } from './histories.ts';
 import { Machine } from './machine.ts';
@@ -53,9 +59,6 @@ const CALM_MS_MAX = 30_000;
 
 /** The pauses between two steps, in milliseconds. */
 const PAUSES_MS = [0, 0, 30, 200, 600, 1_500, 3_000];
-
-/** The protocol versions of the earlier releases from which a run may upgrade. */
-const OLD_VERSIONS = MINOR_RELEASES.slice(1, -1).map(({ protocolVersion }) => protocolVersion);
 
 /** Runs a seed. @throws SimFailure */
 export async function runRecovery(

@@ -6,7 +6,7 @@
 import { NO_NODE, Role } from '../../../include/node.ts';
 import type { Store } from '../../../src/kvstore/store.ts';
 import type { Member } from '../../../src/node/member/member.ts';
-import { entryAt, termAt } from '../../../src/node/raft/log.ts';
+import { entryAt, lastIndexOf, termAt } from '../../../src/node/raft/log.ts';
 import { must } from '../../../src/sim/world/violation.ts';
 import {
   checksumAfter,
@@ -54,13 +54,13 @@ export class Tracker {
   /** Wraps a store that has just been opened, so that its state is followed. */
   follow(run: Run, store: Store): Store {
     const { provenance } = run.volume;
-    if (!provenance.isBeingForced) this.#locate(run, store);
+    if (provenance.beforeForce === undefined) this.#locate(run, store);
     if (run.state === undefined && store.applied().index === 0) this.#emptyRuns.add(run);
     return {
       ...store,
       setApplied: (position) => {
         store.setApplied(position);
-        if (!provenance.isBeingForced) this.#applied(run, store);
+        if (provenance.beforeForce === undefined) this.#applied(run, store);
       },
       exportSnapshot: async (waitFor) => {
         const reader = await store.exportSnapshot(waitFor);
@@ -79,10 +79,13 @@ export class Tracker {
   /** Handles a node that has started. A forced one begins a history. */
   started(run: Run, { raft, store }: Member): void {
     const { provenance } = run.volume;
-    if (!provenance.isBeingForced) return;
-    provenance.isBeingForced = false;
-    // An interrupted force has taken effect if its configuration has reached the WAL.
-    if (run.force === undefined && raft.progress.size > 1) return this.#locate(run, store);
+    const { beforeForce } = provenance;
+    if (beforeForce === undefined) return;
+    provenance.beforeForce = undefined;
+    // A force has no effect on a member that is alone already, or if it is refused or interrupted.
+    const isRenewed = beforeForce.incarnation !== run.volume.directory.incarnation?.incarnation;
+    const isAlone = raft.progress.size === 1 && lastIndexOf(raft.log) > 0;
+    if (!isAlone || !(isRenewed || isOldRelease(run))) return this.#locate(run, store);
     const rival = this.histories.find(({ newest }) => hasData(newest));
     const detail = (): string => `${run.machine.name}, although ${rival?.name} has data`;
     must(!this.#emptyRuns.has(run) || rival === undefined, Property.ForcedHasData, detail);

@@ -14,9 +14,13 @@ import type { Site } from './site.ts';
 /** Milliseconds within which a running peer has dialled a member and introduced itself. */
 const REACH_MS = RECONNECT_MAX_MS + 500;
 
-/** Returns whether a member runs a release without incarnations. */
-export function isOldRelease({ protocolVersion }: Run): boolean {
-  return protocolVersion < INCARNATIONS_VERSION;
+/**
+ * Returns whether a member runs 0.2, which has no incarnations, or a downgrade to it is enabled.
+ */
+export function isOldRelease({ protocolVersion, member }: Run): boolean {
+  if (protocolVersion < INCARNATIONS_VERSION) return true;
+  if (member === undefined || member.isStopped || member.isInstalling) return false;
+  return member.store.isDowngrading() && member.store.clusterVersion() < INCARNATIONS_VERSION;
 }
 
 /** What each member could have known, and the terms in which an undetectable loss took part. */
@@ -64,6 +68,11 @@ export class Excuses {
     const isReached = this.#site.world.nowMs - run.startedMs >= REACH_MS;
     const isWarned = isReached && loss.excuse === UndetectableCase.RolledBack;
     runs.set(run, { excuse: loss.excuse, shown: isWarned ? this.witnessedStates(run) : [] });
+  }
+
+  /** Returns whether a directory with an undetectable loss has taken part in a cluster. */
+  hasAny(clusterId: bigint): boolean {
+    return this.#terms.has(clusterId);
   }
 
   /** Returns the case that excuses leaders of these terms for lacking a committed state, if any. */

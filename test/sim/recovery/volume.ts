@@ -3,6 +3,7 @@
 import { Table } from '../../../include/kvstore.ts';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
 import { createRandom } from '../../../src/base/random.ts';
+import { replacedFault } from '../../../src/node/disk/directory-pin.ts';
 import type {
   DataDirectory,
   DataDirectoryOptions,
@@ -44,8 +45,8 @@ export type Provenance = {
   /** Since when another directory last stood in for this one. */
   replacedSinceMs: number;
   isWalDamaged: boolean;
-  /** A forced start has begun on it, and has not been seen to end. */
-  isBeingForced: boolean;
+  /** Set from the beginning of a forced start until a start succeeds: the incarnation before. */
+  beforeForce: { readonly incarnation: number | undefined } | undefined;
 };
 
 /** The steps of a process that concern a volume's whereabouts. */
@@ -101,27 +102,41 @@ export class Volume {
     }
     const opened = this.directory.open();
     let own = opened.incarnation();
-    return {
+    const directory: DataDirectory = {
       ...opened,
       bornId: identity.bornId,
+      checkInPlace: () => {
+        if (user.mounted() !== this) throw replacedFault(DATA_DIR);
+      },
       incarnation: () => own,
       // A small file is written by its path, so it lands in whatever is mounted there.
       saveIncarnation: (saved) => {
+        directory.checkInPlace();
         own = saved;
         user.mounted().directory.open().saveIncarnation(saved);
         user.onStamped(user.mounted());
+      },
+      saveConflict: (conflict) => {
+        directory.checkInPlace();
+        opened.saveConflict(conflict);
+      },
+      setLogAside: (replacement, wallMs) => {
+        directory.saveIncarnation(replacement);
+        return opened.setLogAside(replacement, wallMs);
       },
       confirm: () => {
         opened.confirm();
         this.identity = identity;
       },
       setAside: (replacement, wallMs) => {
+        directory.checkInPlace();
         user.onSetAside(this.copy());
         const { lastRun, memoryLoss } = this.provenance;
         this.provenance = { ...blankProvenance(), lastRun, lineage: { lastRun }, memoryLoss };
         return opened.setAside(replacement, wallMs);
       },
     };
+    return directory;
   }
 }
 
@@ -134,6 +149,6 @@ function blankProvenance(): Provenance {
     memoryLoss: undefined,
     replacedSinceMs: Number.POSITIVE_INFINITY,
     isWalDamaged: false,
-    isBeingForced: false,
+    beforeForce: undefined,
   };
 }

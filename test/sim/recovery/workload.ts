@@ -3,6 +3,7 @@
  * a new key. It calls the request handlers directly, which costs far less than a connection.
  */
 
+import type { DowngradeRequest } from '../../../include/kvstore.ts';
 import { type MemberStep, MemberStepKind } from '../../../include/members.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
 import { FrameType, type Reply } from '../../../include/rpc.ts';
@@ -66,6 +67,15 @@ export function changeMembers(
         3,
         request,
       );
+  });
+}
+
+/** Asks a leader to enable or cancel a downgrade, and does not wait for the outcome. */
+export function requestDowngrade(run: Run, body: DowngradeRequest): void {
+  const command = { type: FrameType.Downgrade, body } as const;
+  const responder = responderOf(run, () => {});
+  run.soon(() => {
+    if (run.member) handleWrite(run.member, responder, 4, encodeCommand(command), command);
   });
 }
 
