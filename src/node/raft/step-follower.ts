@@ -169,6 +169,8 @@ function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta
     if (checkCommitted(raft, snapshot.index, snapshot.term)) acknowledge(raft, log.commitIndex);
     return;
   }
+  // Terms never fall along a log, so this snapshot lacks entries that are committed here.
+  if (snapshot.term < termAt(log, log.commitIndex)) return markDiverged(raft, log.commitIndex);
   if (termAt(log, snapshot.index) === snapshot.term && !raft.isContradicted) {
     // The log already has every entry that the snapshot covers, so just commit them.
     commitTo(log, snapshot.index);

@@ -114,3 +114,12 @@ t.test('a member that waits for its peers does not vote', async (t) => {
   core.awaitPeers(raft, true);
   t.notOk(grantsPreVote(raft, 14, 1));
 });
+
+t.test('a later snapshot from an earlier term than a committed entry is refused', async (t) => {
+  const raft = follower();
+  hear(raft, Append, { logIndex: 14, logTerm: 1, entries: [entry(15, 2)], commit: 15 });
+  core.stepSnapshot(raft, 1, 3, { index: 20, term: 1, configuration });
+  const { events, snapshot } = core.ready(raft);
+  t.equal(snapshot, undefined);
+  t.ok(events.some(({ kind }) => kind === 'committed-conflict'));
+});
