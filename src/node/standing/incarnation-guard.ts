@@ -25,16 +25,19 @@ import { assert } from '../../base/assert.ts';
 import { isAlone, isMember } from '../../base/configuration.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { wasRemoved } from '../peers/roster.ts';
 import type { Transport } from '../peers/transport.ts';
 import * as core from '../raft/raft.ts';
 import { describeConflict, describeSuccession, foreignError, stoppedError } from './conflicts.ts';
 import { committedConfiguration } from './evidence.ts';
 import {
   areForeign,
+  arePositionsComparable,
   type FullIntroduction,
   introductionTo,
   NOT_INTRODUCED,
   revealsReplacement,
+  shareHistory,
   showsData,
   withEvidence,
 } from './introductions.ts';
@@ -43,7 +46,7 @@ import {
   type IncarnationStorage,
   type OwnIncarnation,
 } from './own-incarnation.ts';
-import { Position, positionOf } from './positions.ts';
+import { hasBypassedChange, Position, positionOf } from './positions.ts';
 import type { Standing } from './standing.ts';
 import { judgeRival, Verdict } from './verdict.ts';
 
@@ -134,6 +137,11 @@ export class IncarnationGuard {
     if (isFounding || areForeign(own, theirs)) throw this.#meetRival(peer, own, theirs);
 
     this.#checkRemoval(own, theirs);
+    // A forced configuration is final, but it is not committed while the member waits for its
+    // peers.
+    const { configuration } = raft;
+    if (isAlone(configuration, raft.id) && wasRemoved(configuration, peer))
+      throw foreignError(peer, raft.id);
     this.#checkSameDirectory(peer, theirs, isDialled);
     const isFirst = this.#remember(peer, theirs);
     if (isReplacement || (isFirst && this.#isLateStarter(theirs))) {
@@ -142,9 +150,11 @@ export class IncarnationGuard {
       // The caller has this member's earlier introduction, and would count its vote.
       if (!isDialled) throw error;
     }
-    if (own.cluster !== NO_INCARNATION && own.cluster === theirs.cluster) {
-      this.#checkPosition(peer, theirs);
+    const { rival } = theirs.evidence;
+    if (shareHistory(own, theirs) && rival !== NO_INCARNATION) {
+      this.#stop({ kind: ConflictKind.Rival, peer, history: rival });
     }
+    if (arePositionsComparable(own, theirs)) this.#checkPosition(peer, own, theirs);
     if (standing.conflict !== undefined) throw stoppedError(raft.id);
     if (theirs.evidence.isStopped) throw stoppedError(peer);
     core.setDirectoryClaim(raft, peer, theirs);
@@ -178,14 +188,12 @@ export class IncarnationGuard {
 
   /** Runs the periodic checks. */
   tick(): void {
-    const { raft, standing, transport } = this.#options;
+    const { raft, standing } = this.#options;
     if (raft.claim === undefined || standing.conflict !== undefined) return;
-    if (this.#own.isRejoining && this.#hasRejoined()) {
-      this.#save({ ...this.#own, isRejoining: false });
-      transport.introduce();
-    }
+    if (this.#own.isRejoining && this.#hasRejoined()) this.#finishRejoining();
     this.#logAdmission();
     if (this.#history !== standing.history) this.#announceHistory();
+    this.#recheckPositions();
   }
 
   get #own(): OwnIncarnation {
@@ -239,20 +247,26 @@ export class IncarnationGuard {
     return isEmpty && !isRejoining && showsData(theirs) && theirs.recorded !== incarnation;
   }
 
-  /** Acts on the evidence of a peer of this member's own history. */
-  #checkPosition(peer: NodeId, { cluster: history, evidence }: FullIntroduction): void {
+  /** Acts on the committed position of a peer of this member's own history. */
+  #checkPosition(peer: NodeId, own: FullIntroduction, theirs: FullIntroduction): void {
     const { raft, standing } = this.#options;
-    if (evidence.rival !== NO_INCARNATION) {
-      this.#stop({ kind: ConflictKind.Rival, peer, history: evidence.rival });
-    }
-    if (evidence.isStopped) return;
+    const { cluster: history, evidence } = theirs;
     const position = positionOf(raft, evidence);
-    if (position === Position.Ahead) return;
     if (position === Position.RolledBack) {
       return this.#stop({ kind: ConflictKind.RolledBack, peer, history });
     }
+    if (position === Position.Ahead || !shareHistory(own, theirs)) return;
     core.raiseFloor(raft, evidence.commitIndex, evidence.commitTerm);
     if (position === Position.Behind) standing.awaitIndex(evidence.commitIndex);
+  }
+
+  /** A member that seemed only to lag when it met a peer may since have committed a fork. */
+  #recheckPositions(): void {
+    for (const [peer, known] of this.#peers) {
+      if (!hasBypassedChange(this.#options.raft, known.evidence)) continue;
+      if (!arePositionsComparable(this.introduce(peer), known)) continue;
+      return this.#stop({ kind: ConflictKind.RolledBack, peer, history: known.cluster });
+    }
   }
 
   #stop(conflict: Conflict, rival?: Incarnation): void {
@@ -285,6 +299,19 @@ export class IncarnationGuard {
       return onFatal(cause);
     }
     core.setDirectoryClaim(raft, raft.id, own);
+  }
+
+  #finishRejoining(): void {
+    const { raft, directory, transport } = this.#options;
+    const own = { ...this.#own, isRejoining: false };
+    try {
+      directory.saveIncarnation(own);
+    } catch {
+      // The file keeps the same incarnation, so a full disk only puts this off until a later tick.
+      return;
+    }
+    core.setDirectoryClaim(raft, raft.id, own);
+    transport.introduce();
   }
 
   /** Gives up this directory's vote, and disconnects, so that every peer learns of it. */

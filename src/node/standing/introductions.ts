@@ -69,6 +69,21 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
   return predates(a, b) || predates(b, a);
 }
 
+/** Returns whether two members show the same history number. */
+export function shareHistory(a: Introduction, b: Introduction): boolean {
+  return a.cluster !== NO_INCARNATION && a.cluster === b.cluster;
+}
+
+/**
+ * Returns whether the committed positions of two members that are not foreign can be compared. A
+ * cluster that began on 0.2 may have no history number yet, or members that differ in it.
+ */
+export function arePositionsComparable(a: FullIntroduction, b: FullIntroduction): boolean {
+  if (a.evidence.isStopped || b.evidence.isStopped) return false;
+  const haveRosters = a.evidence.generation > 0 && b.evidence.generation > 0;
+  return shareHistory(a, b) || (a.isUpgraded && b.isUpgraded && haveRosters && !areForeign(a, b));
+}
+
 /** Returns whether a peer knows of an earlier directory of a member that has no history yet. */
 export function revealsReplacement(own: Introduction, peer: Introduction): boolean {
   if (own.cluster !== NO_INCARNATION || peer.recorded === NO_INCARNATION) return false;

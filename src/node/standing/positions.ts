@@ -23,15 +23,23 @@ export type Position = (typeof Position)[keyof typeof Position];
 export function positionOf(raft: core.Raft, peer: Evidence): Position {
   const own = generationOf(committedConfiguration(raft));
   if (peer.generation < own) return Position.Ahead;
-  // The change is committed at an index at which this member has committed something else.
-  if (peer.generation > own && peer.commitIndex <= core.commitIndex(raft)) {
-    return Position.RolledBack;
-  }
+  if (hasBypassedChange(raft, peer)) return Position.RolledBack;
   const hasMissedChange = peer.generation > generationOf(raft.configuration);
   // Nothing commits without a sole voter. One that is rejoining only replays an old configuration.
   const isInEveryMajority = isSoleVoter(raft.configuration, raft.id) && core.isSelfAdmitted(raft);
   if (isInEveryMajority && (hasMissedChange || lacksEntry(raft, peer))) return Position.RolledBack;
   return hasMissedChange ? Position.Behind : Position.Level;
+}
+
+/**
+ * Returns whether a peer has committed a change of the members, and this member has committed past
+ * it without that change. Terms never fall along a log, so a later term is past it too.
+ */
+export function hasBypassedChange(raft: core.Raft, peer: Evidence): boolean {
+  if (peer.generation <= generationOf(committedConfiguration(raft))) return false;
+  const commitIndex = core.commitIndex(raft);
+  const commitTerm = core.entryTerm(raft, commitIndex) ?? 0;
+  return commitIndex >= peer.commitIndex || commitTerm > peer.commitTerm;
 }
 
 function lacksEntry(raft: core.Raft, { commitIndex, commitTerm }: Evidence): boolean {

@@ -12,8 +12,16 @@ import {
 import { join } from 'node:path';
 import t from 'tap';
 import { AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
-import { ConflictKind, FaultKind, FOUNDING_WAIT_MS, NO_NODE } from '../../../include/node.ts';
-import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import {
+  ConflictKind,
+  FaultKind,
+  FOUNDING_WAIT_MS,
+  NO_INCARNATION,
+  NO_NODE,
+  Relation,
+} from '../../../include/node.ts';
+import { protocolVersionOf } from '../../../include/release.ts';
+import { ErrorCode, FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { healthProbe } from '../../../src/base/health-probe.ts';
 import { createLmdbLocation, storeFileOf } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
@@ -26,6 +34,8 @@ t.setTimeout(280_000);
 
 const ALL = [0, 1, 2];
 const FORCE = { forcesNewCluster: true };
+const RELEASE_0_2 = { protocolVersion: protocolVersionOf('0.2') };
+const THIS_RELEASE = { protocolVersion: PROTOCOL_VERSION };
 
 const memberOf = (cluster, id) => cluster.nodes.get(id).member;
 const wipe = (cluster, id) => rmSync(cluster.directoryOf(id), { recursive: true });
@@ -182,6 +192,28 @@ t.test('a wiped member holds local reads and watches until it has caught up', as
   await events.return();
 });
 
+t.test('a member that cannot record its readmission keeps running, and tries again', async (t) => {
+  const cluster = await startThree(t);
+  await stop(cluster, 1, 2);
+  wipe(cluster, 2);
+  await cluster.startNode(2, { hasRunBefore: true });
+  // The file is written under this name first.
+  const obstacle = join(cluster.directoryOf(2), 'incarnation.tmp');
+  mkdirSync(obstacle);
+  await cluster.startNode(1);
+  const { standing, options } = memberOf(cluster, 2);
+  const { saveIncarnation } = options.directory;
+  let attempts = 0;
+  options.directory.saveIncarnation = (own) => {
+    attempts += 1;
+    saveIncarnation(own);
+  };
+  await until(() => attempts > 1 || cluster.faults.size > 0);
+  t.strictSame([...cluster.faults.keys()], []);
+  rmSync(obstacle, { recursive: true });
+  await until(() => !standing.own.isRejoining);
+});
+
 t.test('the alarm of a store ends with it', async (t) => {
   const cluster = await startThree(t);
   const leader = await cluster.leader();
@@ -248,6 +280,66 @@ t.test('a member that is forced beside a working majority stops, and the rest go
   t.equal(memberOf(cluster, 2).raft.leader, NO_NODE);
   await cluster.client([0, 1]).put('k', 'newer');
   t.strictSame([...cluster.faults.keys()], []);
+});
+
+t.test('a forced member without a history number follows no leader while it waits', async (t) => {
+  const cluster = await GrowingCluster.start(t, { electionMs: 500, ...RELEASE_0_2 });
+  const client = cluster.client([0]);
+  await cluster.addVoter(client);
+  await cluster.addVoter(client);
+  await client.put('k', 'old');
+  for (const id of ALL) await read(cluster, id, 'k');
+  await stop(cluster, ...ALL);
+
+  await cluster.startNode(2, { ...FORCE, ...THIS_RELEASE, foundingWaitMs: 60_000 });
+  for (const id of [0, 1]) await cluster.startNode(id, THIS_RELEASE);
+  await cluster.client([0, 1]).put('k', 'new');
+  for (const id of [0, 1]) await read(cluster, id, 'k');
+  t.match(memberOf(cluster, 2).raft, { leader: NO_NODE });
+  t.strictSame(memberOf(cluster, 2).raft.configuration.voters, [2]);
+});
+
+/** Shows a member a peer that it does not know, and that has committed a later configuration. */
+function introduceLaterMember({ incarnationGuard }, position, more = {}) {
+  const own = incarnationGuard.introduce(9);
+  const later = { generation: own.evidence.generation + 2, relation: Relation.Listed };
+  const evidence = { ...own.evidence, ...later, ...position };
+  const introduction = { ...own, incarnation: 9, recorded: own.incarnation, evidence, ...more };
+  incarnationGuard.handleIntroduction(9, introduction, false);
+}
+
+t.test('a member stops once it commits past a change of the members that it lacks', async (t) => {
+  const cluster = await startThree(t);
+  const client = cluster.client([0]);
+  const member = memberOf(cluster, 2);
+  introduceLaterMember(member, { commitIndex: member.raft.log.commitIndex + 10 });
+  t.equal(member.standing.conflict, undefined, 'it may only lag');
+  for (let count = 0; count < 10; count += 1) await client.put('k', 'fork');
+  await until(() => member.standing.conflict !== undefined);
+  t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
+});
+
+t.test(
+  'a member stops if it has committed in a later term than a change that it lacks',
+  async (t) => {
+    const cluster = await startThree(t);
+    const member = memberOf(cluster, 2);
+    const position = { commitIndex: 1_000, commitTerm: member.raft.term - 1 };
+    t.throws(() => introduceLaterMember(member, position), { code: ErrorCode.ClusterMismatch });
+    t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
+  },
+);
+
+t.test('an upgraded sole founder stops for a later member without a history number', async (t) => {
+  const cluster = await GrowingCluster.start(t, RELEASE_0_2);
+  await cluster.client().put('k', 'alone');
+  await stop(cluster, 0);
+  await cluster.startNode(0, THIS_RELEASE);
+  await untilAdmitted(cluster, [0]);
+  const member = memberOf(cluster, 0);
+  const unnumbered = { cluster: NO_INCARNATION, recorded: NO_INCARNATION };
+  t.throws(() => introduceLaterMember(member, { commitIndex: 1_000 }, unnumbered));
+  t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
 });
 
 t.test('a superseded member names the entries that only it has, and stays stopped', async (t) => {
