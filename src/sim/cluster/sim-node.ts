@@ -3,7 +3,7 @@
  * restarts from whatever its disk holds afterwards.
  */
 
-import { StoreCorruption, type StoreLocation } from '../../../include/kvstore.ts';
+import { type HashResult, StoreCorruption, type StoreLocation } from '../../../include/kvstore.ts';
 import type { Log, LogFields } from '../../../include/log.ts';
 import {
   type ClusterConfig,
@@ -18,7 +18,6 @@ import { openStore, type Store } from '../../kvstore/store.ts';
 import type { Disk } from '../../node/disk/disk.ts';
 import type { DiskFullRetry } from '../../node/disk/disk-full-retry.ts';
 import type { LogRetention } from '../../node/member/log-trim.ts';
-import type { Member } from '../../node/member/member.ts';
 import { type Node, type NodeMachine, startNode } from '../../node/node.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { GroundTruth } from '../checks/ground-truth.ts';
@@ -116,8 +115,12 @@ export class SimNode {
   onEvent: (node: SimNode, event: string) => void = () => {};
   /** While true, the store reports wrong hashes. Installing a snapshot clears it. */
   isDiverged = false;
+  /** The part of its hash reports that is wrong while it is diverged. */
+  divergedField: keyof HashResult = 'hash';
   /** True while it holds committed entries that the cluster lacks. Its log is then not checked. */
   hasLostEntries = false;
+  /** True once it has synced an entry. */
+  hasLoggedEntries = false;
   /** Makes the next flush of the store fail. */
   failsFlush = false;
   /** True if it will never run again, because it was removed or its machine is lost. */
@@ -126,12 +129,10 @@ export class SimNode {
   readonly #home: MemoryLocation;
   readonly directory: SimDirectory;
   #tracked: TrackedProcess | undefined;
-  /** The member that moved its data aside, until the node has replaced it with a new one. */
-  #discarded: Member | undefined;
   #space: DiskFullRetry | undefined;
   #lastConfiguration: Configuration | undefined;
   #resumeWatch: () => void = () => {};
-  /** True from a flipped bit in its WAL until the member has moved its data aside. */
+  /** True from a flipped bit in its WAL until the member has moved the WAL aside. */
   isWalCorrupted = false;
   /** True if a bit in its store has been flipped. */
   isStoreCorrupted = false;
@@ -154,12 +155,8 @@ export class SimNode {
     });
     this.directory = new SimDirectory(options.id, this.disk, this.#home);
     this.directory.onSetAside = () => {
-      const isUnsound = this.isWalCorrupted || this.hasLostEntries;
-      must(isUnsound, 'a sound log is not moved aside', () => `member ${this.id}`);
+      must(this.isWalCorrupted, 'a sound log is not moved aside', () => `member ${this.id}`);
       this.isWalCorrupted = false;
-      this.hasLostEntries = false;
-      this.#tracked = undefined;
-      this.#discarded = this.node?.member;
     };
   }
 
@@ -212,7 +209,6 @@ export class SimNode {
     this.node = undefined;
     this.process = undefined;
     this.#tracked = undefined;
-    this.#discarded = undefined;
   }
 
   /** Crashes the process and never restarts it. */
@@ -267,12 +263,13 @@ export class SimNode {
   /** Runs the checks after each event of the process. */
   #settled(): void {
     const { node } = this;
-    if (node === undefined || node.member === this.#discarded) return;
+    if (node === undefined) return;
     const tracked = this.#tracked ?? this.#attach(node);
     const { mutationHooks, safety, random } = this.options;
     const isRight = this.isStoreCorrupted || node.member.store.corruption() === undefined;
     must(isRight, 'a sound store is not called damaged', () => `member ${this.id}`);
     if (!node.member.isCorrupt) this.#resumeWatch();
+    this.hasLoggedEntries ||= node.member.raft.writes.persistedIndex > 0;
     mutationHooks.settled?.(node, random);
     if (!this.hasLostEntries) safety.check(tracked);
   }
@@ -281,7 +278,6 @@ export class SimNode {
   #attach(node: Node): TrackedProcess {
     const { safety, mutationHooks } = this.options;
     this.#tracked = safety.track(node.member.raft);
-    this.#discarded = undefined;
     this.#traceMessages(node);
     mutationHooks.started?.(node);
     return this.#tracked;
@@ -423,7 +419,10 @@ export class SimNode {
         if (this.hasLostEntries) return;
         this.#tolerateInjectedCorruption(() => safety.applied(id, store));
       },
-      beginHash: (revision) => falsifyHash(store.beginHash(revision), () => this.isDiverged),
+      beginHash: (revision) =>
+        falsifyHash(store.beginHash(revision), () =>
+          this.isDiverged ? this.divergedField : undefined,
+        ),
       installSnapshot: async () => {
         await store.installSnapshot();
         this.isDiverged = false;

@@ -31,7 +31,7 @@ export const EMPTY_IMAGE: DirectoryImage = {
 
 /** The directory of one member. */
 export class SimDirectory {
-  /** Called when the member has moved its log and store aside. */
+  /** Called when the member has moved its log aside, with or without its store. */
   onSetAside: () => void = () => {};
   readonly #path: string;
   readonly #disk: FaultDisk;

@@ -27,7 +27,8 @@ const NOT_ELECTED = 'a corrupt member is not elected';
 const TAKES_OVER =
   'without a healthy majority, a healthy member still gets the latest log and leads';
 const STOPS_SERVING = 'a member whose committed entries are contradicted stops serving';
-const REPAIRS_ITSELF = 'a member whose committed entries are contradicted repairs itself';
+const KEEPS_DATA = 'a contradicted member keeps its data, and stays stopped after a restart';
+const IS_REPAIRED = 'a member with another compact revision at the same index is repaired';
 
 /** More entries than the rest of the cluster appends while a contradicted member is isolated. */
 const LOST_ENTRIES = 200;
@@ -136,7 +137,7 @@ export const CORRUPTION_TRIALS: readonly Trial[] = [
         return {
           ...directory,
           saveIncarnation: (own) => directory.saveIncarnation(old ?? own),
-          setAside: (own, wallMs) => directory.setAside(old ?? own, wallMs),
+          setLogAside: (own, wallMs) => directory.setLogAside(old ?? own, wallMs),
         };
       },
     },
@@ -151,25 +152,50 @@ export const CORRUPTION_TRIALS: readonly Trial[] = [
     },
     mutation: 'a member whose committed entries are contradicted keeps serving',
     mutationHooks: {
+      started: ({ member: { standing } }) => {
+        standing.stop = () => {};
+      },
       settled: ({ member: { raft } }) => {
         raft.isContradicted = false;
       },
     },
   },
   {
-    rule: REPAIRS_ITSELF,
+    rule: KEEPS_DATA,
     inject: (targets, leader, [member, successor]) => {
       contradict(targets, leader, member!, successor!);
-      later(targets, FAULT_DURATION_MS, () => {
-        const isRepaired = !member!.hasLostEntries && targets.cluster.isAdmitted(member!);
-        must(isRepaired && !memberOf(member!).isCorrupt, REPAIRS_ITSELF, () => `${member!.id}`);
+      later(targets, FAULT_DURATION_MS / 2, () => {
+        // No leader may contradict it again, so only its directory can keep it stopped.
+        isolate(targets, member!.options.host, 'both ways');
+        member!.crash('kill');
+        member!.start();
+      });
+      later(targets, FAULT_DURATION_MS - 1_000, () => {
+        const isKept = member!.hasLostEntries && memberOf(member!).isCorrupt;
+        must(isKept, KEEPS_DATA, () => `member ${member!.id}`);
       });
     },
-    mutation: 'a member whose committed entries are contradicted keeps its data',
+    mutation: 'a member forgets its conflict when it restarts',
+    mutationHooks: { directory: (directory) => ({ ...directory, conflict: () => undefined }) },
+  },
+  {
+    rule: IS_REPAIRED,
+    inject: (targets, _leader, [member]) => {
+      member!.divergedField = 'compactRevision';
+      member!.isDiverged = true;
+      later(targets, FAULT_DURATION_MS, () => {
+        must(!member!.isDiverged, IS_REPAIRED, () => `member ${member!.id}`);
+      });
+    },
+    mutation: 'rule 5: the hash check passes a member with another compact revision',
     mutationHooks: {
-      started: ({ member: { raft, incarnationGuard } }) => {
-        const tick = incarnationGuard.tick.bind(incarnationGuard);
-        incarnationGuard.tick = () => (raft.isDiverged ? undefined : tick());
+      started: ({ member }) => {
+        const handle = member.handleReport.bind(member);
+        member.handleReport = (from, report) => {
+          const isHash = report.type === FrameType.HashReport;
+          if (isHash && report.body.compactRevision !== member.store.compactRevision()) return;
+          handle(from, report);
+        };
       },
     },
   },
@@ -205,7 +231,8 @@ function once(targets: FaultTargets, holds: () => boolean, run: () => void): voi
 
 /**
  * Makes an isolated member commit entries that the next leader lacks, as if the majority that
- * stored them had been rolled back. The entries are empty, so no client loses a write.
+ * stored them had been rolled back. The entries are empty, so no client loses a write. At the end
+ * of the trial, the operator empties the member's directory.
  */
 function contradict(
   targets: FaultTargets,
@@ -231,6 +258,12 @@ function contradict(
   });
   transfer(targets, leader, successor);
   later(targets, 500, () => targets.network.heal());
+  later(targets, FAULT_DURATION_MS, () => {
+    node.crash('kill');
+    node.directory.load(EMPTY_IMAGE);
+    node.hasLostEntries = false;
+    node.start();
+  });
 }
 
 /** Fails the run if a member wins an election while it is corrupt. */

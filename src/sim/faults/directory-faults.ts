@@ -2,8 +2,8 @@
  * Data directory faults: a directory is wiped, corrupted, rolled back, duplicated, or left over
  * from an earlier cluster.
  *
- * They are only injected where kvorum can detect them (docs/operate/disaster-recovery.md): one at a
- * time, and after every member has stored the incarnations of the others.
+ * This simulator's checks assume one history, so the faults strike one at a time, and after every
+ * member has stored the incarnations of the others. test/sim/recovery/ combines them freely.
  */
 
 import { type CoreMessage, MessageType, Role } from '../../../include/node.ts';

@@ -1,5 +1,6 @@
 /** All trials (trial.ts), with their faults, scenarios and mutations. */
 
+import { FOUNDING_WAIT_MS } from '../../../include/node.ts';
 import type { MutationHooks } from '../cluster/sim-node.ts';
 import type { Scenario } from '../plan.ts';
 import { CORRUPTION_TRIALS } from './corruption-trials.ts';
@@ -9,7 +10,7 @@ import { READ_TRIALS } from './read-trials.ts';
 import type { Trial } from './trial.ts';
 
 /** A trial begins once the cluster has had this long to settle. */
-const SETTLED_MS = 2_000;
+const SETTLED_MS = FOUNDING_WAIT_MS + 2_000;
 
 /** All trials. */
 export const TRIALS: readonly Trial[] = [...FITNESS_TRIALS, ...CORRUPTION_TRIALS, ...READ_TRIALS];

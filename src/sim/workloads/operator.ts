@@ -186,7 +186,13 @@ export class Operator {
     const { world, cluster, random } = this.#options;
     const node = cluster.find(id);
     const voters = members.filter(({ isLearner }) => !isLearner);
-    const isTolerable = voters.length >= VOTERS_TO_LOSE_ONE && this.#isSettled;
+    // A member that starts late, or restarts with an empty log, needs a majority to admit it.
+    const isEstablished = (voter: Member): boolean => {
+      const each = cluster.find(voter.id);
+      return each?.hasLoggedEntries === true && cluster.isAdmitted(each);
+    };
+    const isTolerable =
+      voters.length >= VOTERS_TO_LOSE_ONE && this.#isSettled && voters.every(isEstablished);
     if (node === undefined || !isTolerable) return undefined;
     this.#lost = id;
     if (random.below(3) === 0 && node.corruptStore()) {
