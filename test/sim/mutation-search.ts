@@ -6,6 +6,8 @@ import { runSeed, SimFailure } from '../../src/sim/run.ts';
 import { DIRECTORY_MUTATIONS } from './directory-mutations.ts';
 import { MEMBERSHIP_MUTATIONS, MEMBERSHIP_SCENARIO } from './membership-mutations.ts';
 import { MUTATION_SCENARIOS, MUTATIONS } from './mutations.ts';
+import { RECOVERY_MUTATIONS } from './recovery/mutations.ts';
+import { runRecovery } from './recovery/run.ts';
 import { V2_MUTATIONS } from './v2-mutations.ts';
 
 /** Each mutation must be caught within this many seeds. */
@@ -24,6 +26,22 @@ export async function findCatchingSeed(
   name: string,
   seeds: Iterable<number>,
 ): Promise<CaughtMutation | undefined> {
+  const run = mutatedRun(name);
+  for (const seed of seeds) {
+    try {
+      await run(seed);
+    } catch (error) {
+      if (error instanceof SimFailure) return { seed, failure: error };
+      throw error;
+    }
+  }
+  return undefined;
+}
+
+/** Returns the function that runs a seed with a mutation, in the simulator that reveals it. */
+function mutatedRun(name: string): (seed: number) => Promise<unknown> {
+  const recovery = RECOVERY_MUTATIONS.get(name);
+  if (recovery !== undefined) return (seed) => runRecovery(seed, recovery);
   const staged =
     LEASE_MUTATIONS.get(name) ?? DIRECTORY_MUTATIONS.get(name) ?? TRIAL_MUTATIONS.get(name);
   const mutationHooks =
@@ -36,15 +54,7 @@ export async function findCatchingSeed(
     ? MEMBERSHIP_SCENARIO
     : (MUTATION_SCENARIOS.get(name) ?? staged?.scenario);
   const how = scenario === undefined ? {} : { scenario };
-  for (const seed of seeds) {
-    try {
-      await runSeed(seed, { ...how, mutationHooks });
-    } catch (error) {
-      if (error instanceof SimFailure) return { seed, failure: error };
-      throw error;
-    }
-  }
-  return undefined;
+  return (seed) => runSeed(seed, { ...how, mutationHooks });
 }
 
 /** The names of all mutations. */
@@ -55,6 +65,7 @@ export const MUTATION_NAMES: readonly string[] = [
   ...LEASE_MUTATIONS.keys(),
   ...DIRECTORY_MUTATIONS.keys(),
   ...TRIAL_MUTATIONS.keys(),
+  ...RECOVERY_MUTATIONS.keys(),
 ];
 
 /** Returns all seeds that may be tried, in ascending order. */

@@ -13,7 +13,7 @@ import { Property, UndetectableCase } from './properties.ts';
 import { Rivals } from './rivals.ts';
 import type { Site } from './site.ts';
 import { Tracker } from './tracker.ts';
-import { isOldRelease } from './undetectable.ts';
+import { isOldRelease, isSilentReplacement } from './undetectable.ts';
 import type { MemoryLoss, Volume } from './volume.ts';
 import { startWorkload, type WorkloadObserver } from './workload.ts';
 
@@ -78,7 +78,16 @@ export class Checker implements RunObserver, WorkloadObserver {
   }
 
   onStoreOpened(run: Run, store: Store): Store {
-    return this.tracker.follow(run, store);
+    const followed = this.tracker.follow(run, store);
+    return {
+      ...followed,
+      installSnapshot: async () => {
+        const before = run.state;
+        this.copies.check();
+        await followed.installSnapshot();
+        this.copies.check(before !== undefined && isSilentReplacement(before, run.state!));
+      },
+    };
   }
 
   onUp(run: Run): void {
@@ -182,7 +191,7 @@ export class Checker implements RunObserver, WorkloadObserver {
 }
 
 function isOutOfSpace(cause: unknown): boolean {
-  if (cause instanceof NodeFault) return cause.kind === FaultKind.DiskFailed;
+  if (cause instanceof NodeFault && cause.kind === FaultKind.DiskFailed) return true;
   return cause instanceof Error && cause.message.includes('ENOSPC');
 }
 

@@ -11,7 +11,12 @@ import type { Site } from './site.ts';
 import type { Excuses } from './undetectable.ts';
 import { KEY_PATTERN } from './workload.ts';
 
-type Write = { readonly clusterId: bigint; readonly term: number };
+type Write = {
+  readonly clusterId: bigint;
+  readonly term: number;
+  /** Whether a flushed store held it at the last check. */
+  isStored: boolean;
+};
 
 /** Returns the client keys in the synced part of a process's WAL. */
 export function loggedKeysOf({ member, volume }: Run): readonly string[] {
@@ -37,7 +42,7 @@ export class Copies {
   }
 
   acknowledged({ clusterId, member }: Run, key: string): void {
-    this.#writes.set(key, { clusterId, term: member!.raft.term });
+    this.#writes.set(key, { clusterId, term: member!.raft.term, isStored: false });
     this.#site.world.counters.count('write acknowledged');
   }
 
@@ -51,11 +56,18 @@ export class Copies {
     }
   }
 
-  /** Checks that all writes exist. */
-  check(): void {
-    for (const [key, { clusterId, term }] of this.#missing()) {
-      const excuse = this.#excuses.excuseOverwrite(clusterId, term);
+  /**
+   * Checks that all writes exist.
+   *
+   * @param isStoreExcused whether a store has just been replaced without a sign of a conflict
+   */
+  check(isStoreExcused = false): void {
+    for (const [key, { clusterId, term, isStored }] of this.#missing()) {
+      // A member cannot know that an entry which it has only logged was committed.
+      const isKnown = isStored && !isStoreExcused;
+      const excuse = isKnown ? undefined : this.#excuses.excuseOverwrite(clusterId, term);
       must(excuse !== undefined, Property.CopySurvives, () => `${key} of term ${term} is gone`);
+      this.#site.world.counters.count(excuse);
       this.#writes.delete(key);
     }
   }
@@ -68,6 +80,8 @@ export class Copies {
       const logged = run === undefined ? volume.provenance.loggedKeys : loggedKeysOf(run);
       for (const key of [...volume.storedKeys, ...logged]) found.add(key);
     }
+    const stored = new Set([...volumes].flatMap(({ storedKeys }) => storedKeys));
+    for (const [key, write] of this.#writes) if (found.has(key)) write.isStored = stored.has(key);
     return [...this.#writes].filter(([key]) => !found.has(key));
   }
 }

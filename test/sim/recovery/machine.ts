@@ -54,7 +54,7 @@ export type RunObserver = {
 export type MachineOptions = {
   readonly site: Environment;
   readonly observer: RunObserver;
-  readonly settings: Pick<NodeOptions, 'heartbeatMs' | 'electionMs' | 'logKept'>;
+  readonly settings: Pick<NodeOptions, 'heartbeatMs' | 'electionMs' | 'logKept' | 'foundingWaitMs'>;
   readonly mutationHooks: MutationHooks;
 };
 

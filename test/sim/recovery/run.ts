@@ -21,7 +21,7 @@ import {
 } from './accidents.ts';
 import { Checker } from './checker.ts';
 import { hasData } from './histories.ts';
-import { Machine } from './machine.ts';
+import { Machine, type MachineOptions } from './machine.ts';
 import { changeCluster, listMachines, report, waitFor } from './operator.ts';
 import { Property } from './properties.ts';
 import { Site } from './site.ts';
@@ -39,6 +39,8 @@ export type RecoveryOutcome = {
 export type RecoveryOptions = Pick<RunOptions, 'mutationHooks' | 'linesMax'> & {
   /** The names of the accidents to enable; by default a random subset. */
   readonly accidents?: readonly string[];
+  /** Replaces settings of all members. */
+  readonly settings?: MachineOptions['settings'];
 };
 
 const MACHINE_COUNT = 7;
@@ -69,7 +71,12 @@ export async function runRecovery(
   const site = new Site(world, createRandom(seed));
   const checker = new Checker(site, PROGRESS_MS_MAX);
   const logKept = { entriesMax: site.pick([5, 10_000]), bytesMax: 1024 * 1024 };
-  const settings = { heartbeatMs: HEARTBEAT_MS, electionMs: ELECTION_MS, logKept };
+  const settings = {
+    heartbeatMs: HEARTBEAT_MS,
+    electionMs: ELECTION_MS,
+    logKept,
+    ...options.settings,
+  };
   const shared = { site, observer: checker, settings, mutationHooks: options.mutationHooks ?? {} };
   for (let slot = 0; slot < MACHINE_COUNT; slot += 1) site.machines.push(new Machine(shared, slot));
   const stage: Stage = { site, copies: checker.copies, pending: [], images: [], backups: [] };

@@ -88,7 +88,10 @@ export class Tracker {
     if (!isAlone || !(isRenewed || isOldRelease(run))) return this.#locate(run, store);
     const rival = this.histories.find(({ newest }) => hasData(newest));
     const detail = (): string => `${run.machine.name}, although ${rival?.name} has data`;
-    must(!this.#emptyRuns.has(run) || rival === undefined, Property.ForcedHasData, detail);
+    // To a sole founder, a forced start on an empty directory is its first start.
+    const { flags } = run.machine;
+    const isFounding = flags?.kind === 'listed' && flags.cluster.nodes.length === 1;
+    must(!this.#emptyRuns.has(run) || isFounding || !rival, Property.ForcedHasData, detail);
 
     const before = run.state && stateAt(run.state, store.applied().index);
     const history = this.#createHistory(run, 'forced', before?.history);

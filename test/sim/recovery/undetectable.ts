@@ -23,6 +23,14 @@ export function isOldRelease({ protocolVersion, member }: Run): boolean {
   return member.store.isDowngrading() && member.store.clusterVersion() < INCARNATIONS_VERSION;
 }
 
+/**
+ * Returns whether a snapshot has replaced the other side of a fork, although its index and term
+ * were those of a later state. Nothing else of it can be compared with the receiver's log.
+ */
+export function isSilentReplacement(before: State, after: State): boolean {
+  return !leadsTo(before, after) && after.term >= before.term;
+}
+
 /** What each member could have known, and the terms in which an undetectable loss took part. */
 export class Excuses {
   readonly #site: Site;

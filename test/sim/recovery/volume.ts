@@ -9,10 +9,11 @@ import type {
   DataDirectoryOptions,
   Identity,
 } from '../../../src/node/start/data-directory.ts';
+import { unusableFault } from '../../../src/node/start/directory-files.ts';
 import { createFaultDisk, type FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 import { createMemoryLocation, type MemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { SimDirectory } from '../../../src/sim/disk/sim-directory.ts';
-import type { DiskCondition } from '../../../src/sim/disk/timed-disk.ts';
+import { type DiskCondition, noSpace } from '../../../src/sim/disk/timed-disk.ts';
 import type { State } from './histories.ts';
 import type { UndetectableCase } from './properties.ts';
 
@@ -102,6 +103,10 @@ export class Volume {
     }
     const opened = this.directory.open();
     let own = opened.incarnation();
+    const checkWritable = (): void => {
+      directory.checkInPlace();
+      if (this.condition.isFull) throw unusableFault(DATA_DIR, noSpace());
+    };
     const directory: DataDirectory = {
       ...opened,
       bornId: identity.bornId,
@@ -111,13 +116,13 @@ export class Volume {
       incarnation: () => own,
       // A small file is written by its path, so it lands in whatever is mounted there.
       saveIncarnation: (saved) => {
-        directory.checkInPlace();
+        checkWritable();
         own = saved;
         user.mounted().directory.open().saveIncarnation(saved);
         user.onStamped(user.mounted());
       },
       saveConflict: (conflict) => {
-        directory.checkInPlace();
+        checkWritable();
         opened.saveConflict(conflict);
       },
       setLogAside: (replacement, wallMs) => {
@@ -129,7 +134,7 @@ export class Volume {
         this.identity = identity;
       },
       setAside: (replacement, wallMs) => {
-        directory.checkInPlace();
+        checkWritable();
         user.onSetAside(this.copy());
         const { lastRun, memoryLoss } = this.provenance;
         this.provenance = { ...blankProvenance(), lastRun, lineage: { lastRun }, memoryLoss };

@@ -1,0 +1,58 @@
+/**
+ * Runs clusters through combined losses of data, restores, forces and upgrades, in simulated time.
+ * `make sim RECOVERY=1 SEEDS=n` runs more seeds, and `make sim RECOVERY=1 SEED=n` reports one.
+ */
+
+import t from 'tap';
+import { SimFailure } from '../../src/sim/run.ts';
+import { sumOf } from '../../src/sim/world/counters.ts';
+import { ACCIDENTS } from './recovery/accidents.ts';
+import { UndetectableCase } from './recovery/properties.ts';
+import { type RecoveryOutcome, runRecovery } from './recovery/run.ts';
+
+/** The suite runs seeds 1 to this. */
+const SEEDS = 200;
+
+/** Events, other than the accidents themselves, that must occur in at least one of the seeds. */
+const EXPECTED_EVENTS = [
+  ...['history founded', 'history restored', 'history forced', 'member joins a forced one'],
+  ...['member joins', 'member removed', 'upgrade', 'volume returns'],
+  ...['exit: member-removed', 'exit: directory-replaced', 'exit: force-refused'],
+  ...['log: member stopped serving', 'log: WAL lost, continuing from the store'],
+  ...['log: data directory was rolled back', 'log: rejoining the cluster without a vote'],
+  ...['last copy destroyed by a fault', UndetectableCase.Unwitnessed, UndetectableCase.RolledBack],
+];
+
+t.setTimeout(1_200_000);
+
+t.test('no combination of accidents violates a recovery rule', async (t) => {
+  const outcomes: RecoveryOutcome[] = [];
+  for (let seed = 1; seed <= SEEDS; seed += 1) {
+    try {
+      outcomes.push(await runRecovery(seed));
+    } catch (error) {
+      if (!(error instanceof SimFailure)) throw error;
+      t.fail(`make sim RECOVERY=1 SEED=${seed}`, { cause: error });
+      t.comment(error.report);
+    }
+  }
+  // Guard against vacuous runs, which would pass too.
+  const counts = sumOf(outcomes.map((outcome) => outcome.counts));
+  t.ok((counts['write acknowledged'] ?? 0) > 10 * SEEDS, 'writes are acknowledged');
+  for (const name of [...Object.keys(ACCIDENTS), ...EXPECTED_EVENTS]) {
+    t.ok((counts[name] ?? 0) > 0, `happens: ${name}`);
+  }
+});
+
+t.test('a seed gives the same run in any order', async (t) => {
+  const options = { accidents: ['restore', 'force', 'wipe', 'membership change'] };
+  const seeds = [1, 2, 3, 4, 5];
+  const runAll = async (order: readonly number[]): Promise<RecoveryOutcome[]> => {
+    const outcomes: RecoveryOutcome[] = [];
+    for (const seed of order) outcomes.push(await runRecovery(seed, options));
+    return outcomes;
+  };
+  const first = await runAll(seeds);
+  t.strictSame((await runAll(seeds.toReversed())).reverse(), first);
+  t.equal(new Set(first.map(({ hash }) => hash)).size, seeds.length);
+});
