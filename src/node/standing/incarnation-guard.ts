@@ -133,15 +133,15 @@ export class IncarnationGuard {
     const own = this.introduce(peer);
     const isReplacement = !own.isRejoining && revealsReplacement(own, theirs);
     // A sole member that has campaigned is founding another cluster, and would readmit itself.
-    const isFounding = isReplacement && isAlone(raft.configuration, raft.id) && raft.term > 0;
+    const { configuration } = raft;
+    const isSole = isMember(configuration, raft.id) && isAlone(configuration, raft.id);
+    const isFounding = isReplacement && isSole && raft.term > 0;
     if (isFounding || areForeign(own, theirs)) throw this.#meetRival(peer, own, theirs);
 
     this.#checkRemoval(own, theirs);
     // A forced configuration is final, but it is not committed while the member waits for its
     // peers.
-    const { configuration } = raft;
-    if (isAlone(configuration, raft.id) && wasRemoved(configuration, peer))
-      throw foreignError(peer, raft.id);
+    if (isSole && wasRemoved(configuration, peer)) throw foreignError(peer, raft.id);
     this.#checkSameDirectory(peer, theirs, isDialled);
     const isFirst = this.#remember(peer, theirs);
     if (isReplacement || (isFirst && this.#isLateStarter(theirs))) {

@@ -214,6 +214,24 @@ t.test('a member that cannot record its readmission keeps running, and tries aga
   await until(() => !standing.own.isRejoining);
 });
 
+t.test(
+  'a joining member that knows a term but no members is not taken for a founder',
+  async (t) => {
+    const cluster = await GrowingCluster.start(t, { electionMs: 500 });
+    await untilAdmitted(cluster, [0]);
+    const leader = memberOf(cluster, 0).incarnationGuard.introduce(1);
+    cluster.ports.set(1, await cluster.choosePort());
+    await cluster.startNode(1);
+    const { raft, incarnationGuard, standing } = memberOf(cluster, 1);
+    // A restart between its first message and its first entry leaves it so, under a new incarnation.
+    raft.term = 1;
+    const evidence = { ...leader.evidence, relation: Relation.Listed };
+    incarnationGuard.handleIntroduction(0, { ...leader, evidence, recorded: 9 }, true);
+    t.ok(standing.own.isRejoining);
+    t.notOk(raft.isDiverged);
+  },
+);
+
 t.test('the alarm of a store ends with it', async (t) => {
   const cluster = await startThree(t);
   const leader = await cluster.leader();

@@ -15,17 +15,19 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
   [
     'rule 1: a member takes a peer of another history for one of its own',
     {
-      accidents: ['force'],
+      accidents: ['volume missing at start'],
       mutationHooks: {
         started: ({ member: { incarnationGuard: guard } }) => {
           const handle = guard.handleIntroduction.bind(guard);
           guard.handleIntroduction = (peer, sent, isDialled) => {
-            const evidence = sent?.evidence && { evidence: { ...sent.evidence, ancestors: [] } };
-            const { cluster } = guard.introduce(peer);
-            handle(peer, sent && { ...sent, ...evidence, cluster }, isDialled);
+            const own = guard.introduce(peer).cluster;
+            handle(
+              peer,
+              sent && { ...sent, cluster: (sent.cluster && own) || sent.cluster },
+              isDialled,
+            );
           };
         },
-        directory: (directory) => ({ ...directory, ancestors: () => [] }),
       },
     },
   ],
