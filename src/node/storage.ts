@@ -107,7 +107,7 @@ function openOrReplaceWal(
     const path = directory.setLogAside(generateReplacement(random), clock.wallMs());
     const { index: appliedIndex } = store.applied();
     log.error('WAL lost, continuing from the store', { reason: cause.message, appliedIndex });
-    if (path !== undefined) logSetAside(log, 'the WAL is corrupt', path);
+    if (path !== undefined) logSetAside(log, cause.message, path);
     return openWal({ ...walOptions, mayCreate: true });
   }
 }

@@ -14,6 +14,7 @@ import type { Node, StopOptions } from '../node/node.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import { End, openEnd } from '../rpc/connections/memory-pair.ts';
 import { createStateVersionMemory } from '../rpc/connections/state-version.ts';
+import { awaitFounding } from './await-founding.ts';
 import { keepEnablingAuth, readRootLogin } from './bootstrap/enable-auth.ts';
 import { announceMember, findIdentity } from './bootstrap/identity.ts';
 import { markDataDir, prepareDataDir } from './etcd-import/data-dir.ts';
@@ -183,6 +184,7 @@ async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
         ? { mark: stateVersionMemory, onRestored }
         : { mark: stateVersionMemory },
     );
+    await awaitFounding(node);
     await frontends.open();
   } catch (cause) {
     await frontends.stop();

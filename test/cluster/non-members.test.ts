@@ -179,12 +179,11 @@ t.test('a non-member cannot raise an alarm', async (t) => {
 t.test('the number of non-member peer connections is limited', async (t) => {
   const cluster = await startCluster(t);
   await cluster.leader();
-  const strangers: RawClient[] = [];
-  for (let id = STRANGER; strangers.at(-1)?.lastError === undefined; id += 1) {
-    strangers.push(await claim(cluster, id, 0));
-    if (strangers.length > 100) break;
-  }
-  t.equal(strangers.at(-1)?.lastError?.code, ErrorCode.TooManyConnections);
+  // All at once, because the node disconnects a peer that has been silent for two seconds.
+  const ids = Array.from({ length: 100 }, (_, slot) => STRANGER + slot);
+  const strangers = await Promise.all(ids.map((id) => claim(cluster, id, 0)));
+  const codes = new Set(strangers.map(({ lastError }) => lastError?.code));
+  t.strictSame(codes, new Set([undefined, ErrorCode.TooManyConnections]));
   for (const { socket } of strangers) socket.destroy();
 });
 
