@@ -9,7 +9,7 @@ import { commandArguments, rejectPositionals } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { rejectArguments } from './line/errors.ts';
 import { readPort } from './line/flag-values.ts';
-import { findNodeId, parseMemberId } from './line/member-ids.ts';
+import { findNodeId, parseAnyMemberId, parseMemberId } from './line/member-ids.ts';
 import { withRepeatableFlags } from './line/repeatable-flags.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
@@ -278,8 +278,8 @@ function changeCommand(context: CommandContext): ChangeModule {
         ...add.map((url) => ({ add: newMember(url, false) })),
         ...learners.map((url) => ({ add: newMember(url, true) })),
       ];
-      const promoteIds = (argv.promote ?? []).map(parseMemberId);
-      const removeIds = (argv.remove ?? []).map(parseMemberId);
+      const promoteIds = (argv.promote ?? []).map(parseAnyMemberId);
+      const removeIds = (argv.remove ?? []).map(parseAnyMemberId);
       if (additions.length + promoteIds.length + removeIds.length === 0)
         rejectArguments('member change needs --add, --add-learner, --promote or --remove');
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');

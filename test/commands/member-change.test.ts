@@ -24,4 +24,8 @@ t.test('repeated flags all count, and take both forms of an id', async (t) => {
   );
   t.equal(removed.exitCode, 0, `the last of any other flag wins: ${removed.err}`);
   t.strictSame(await ids(), [0, 4]);
+  const decimal = await run(`member change --remove ${memberIdOf(clusterId, 4)}`);
+  // A number of up to 16 digits is read as hexadecimal.
+  const isLong = memberIdOf(clusterId, 4) >= 10n ** 16n;
+  t.strictSame(await ids(), isLong ? [0] : [0, 4], decimal.err);
 });

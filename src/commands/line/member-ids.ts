@@ -19,6 +19,17 @@ export function parseMemberId(text: string): bigint {
 }
 
 /**
+ * Like parseMemberId, but also parses a 64-bit ID in decimal, as etcd's JSON shows it. etcdctl's
+ * own commands reject that form.
+ *
+ * @throws CommandError
+ */
+export function parseAnyMemberId(text: string): bigint {
+  const isTooLongForHex = /^[1-9]\d{16,19}$/.test(text);
+  return isTooLongForHex && BigInt(text) < 2n ** 64n ? BigInt(text) : parseMemberId(text);
+}
+
+/**
  * Returns the node ID for a member ID in either form.
  *
  * @throws KvorumError `unknown`, if no member has this 64-bit ID
