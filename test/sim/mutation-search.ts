@@ -50,9 +50,9 @@ function mutatedRun(name: string): (seed: number) => Promise<unknown> {
     MEMBERSHIP_MUTATIONS.get(name) ??
     staged?.mutationHooks;
   if (mutationHooks === undefined) throw new Error(`no deliberate fault is called ${name}`);
-  const scenario = MEMBERSHIP_MUTATIONS.has(name)
-    ? MEMBERSHIP_SCENARIO
-    : (MUTATION_SCENARIOS.get(name) ?? staged?.scenario);
+  const scenario =
+    MUTATION_SCENARIOS.get(name) ??
+    (MEMBERSHIP_MUTATIONS.has(name) ? MEMBERSHIP_SCENARIO : staged?.scenario);
   const how = scenario === undefined ? {} : { scenario };
   return (seed) => runSeed(seed, { ...how, mutationHooks });
 }

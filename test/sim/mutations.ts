@@ -19,6 +19,8 @@ import type { Raft } from '../../src/node/raft/raft.ts';
 import { confirmReadRound } from '../../src/node/raft/read-index.ts';
 import type { MutationHooks } from '../../src/sim/cluster/sim-node.ts';
 import type { Scenario } from '../../src/sim/plan.ts';
+import { scenarioWithFaults } from './directory-mutations.ts';
+import { MEMBERSHIP_SCENARIO } from './membership-mutations.ts';
 
 /** The smallest possible key. */
 const SMALLEST = Buffer.of(0);
@@ -65,6 +67,10 @@ export const MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, Mut
           const isVote = message.type === MessageType.Vote || message.type === MessageType.PreVote;
           return isVote ? { ...message, logTerm: TERM_MAX } : message;
         });
+      },
+      // The floor would keep most such candidates from campaigning.
+      settled: ({ member: { raft } }) => {
+        raft.floor = { index: 0, term: 0 };
       },
     },
   ],
@@ -376,7 +382,19 @@ const CONTESTED_ELECTIONS: Scenario = {
   faults: ['ambush', 'power failure of all'],
 };
 
+/** Members that fall behind a short log while the membership changes. */
+const LAGGING_FOUNDERS: Scenario = {
+  plan: { ...MEMBERSHIP_SCENARIO.plan, logEntriesKept: 10, changePauseMs: 3_000 },
+  load: { workers: 2, pauseMs: 50 },
+  faults: ['kill', 'node isolated'],
+};
+
 /** The scenarios of those mutations that random runs rarely expose. */
 export const MUTATION_SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
   ['a member forgets its term and vote on restart', CONTESTED_ELECTIONS],
+  [
+    'a member votes for a candidate with an outdated log',
+    scenarioWithFaults('kill', 'node isolated'),
+  ],
+  ['a snapshot resets the membership to that of nodes.conf', LAGGING_FOUNDERS],
 ]);
