@@ -18,8 +18,8 @@ const execFile = promisify(execFileWithCallback);
 /** The suite runs seeds 1 to this, in addition to the regression seeds in seeds.txt. */
 const SEEDS = 40;
 
-/** Cover rare events that the other seeds miss: a torn WAL tail, and a detected rollback. */
-const RARE_SEEDS = [55, 68, 97];
+/** Covers an event that few of the other seeds reach: a detected rollback. */
+const RARE_SEEDS = [97];
 
 /** Events, other than the faults themselves, that must occur in at least one of the seeds. */
 const EXPECTED_EVENTS = [

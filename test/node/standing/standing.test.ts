@@ -214,23 +214,20 @@ t.test('a member that cannot record its readmission keeps running, and tries aga
   await until(() => !standing.own.isRejoining);
 });
 
-t.test(
-  'a joining member that knows a term but no members is not taken for a founder',
-  async (t) => {
-    const cluster = await GrowingCluster.start(t, { electionMs: 500 });
-    await untilAdmitted(cluster, [0]);
-    const leader = memberOf(cluster, 0).incarnationGuard.introduce(1);
-    cluster.ports.set(1, await cluster.choosePort());
-    await cluster.startNode(1);
-    const { raft, incarnationGuard, standing } = memberOf(cluster, 1);
-    // A restart between its first message and its first entry leaves it so, under a new incarnation.
-    raft.term = 1;
-    const evidence = { ...leader.evidence, relation: Relation.Listed };
-    incarnationGuard.handleIntroduction(0, { ...leader, evidence, recorded: 9 }, true);
-    t.ok(standing.own.isRejoining);
-    t.notOk(raft.isDiverged);
-  },
-);
+t.test('a joining member with a term but no members is not taken for a founder', async (t) => {
+  const cluster = await GrowingCluster.start(t, { electionMs: 500 });
+  await untilAdmitted(cluster, [0]);
+  const leader = memberOf(cluster, 0).incarnationGuard.introduce(1);
+  cluster.ports.set(1, await cluster.choosePort());
+  await cluster.startNode(1);
+  const { raft, incarnationGuard, standing } = memberOf(cluster, 1);
+  // A restart between its first message and its first entry leaves it so, under a new incarnation.
+  raft.term = 1;
+  const evidence = { ...leader.evidence, relation: Relation.Listed };
+  incarnationGuard.handleIntroduction(0, { ...leader, evidence, recorded: 9 }, true);
+  t.ok(standing.own.isRejoining);
+  t.notOk(raft.isDiverged);
+});
 
 t.test('the alarm of a store ends with it', async (t) => {
   const cluster = await startThree(t);
@@ -337,16 +334,13 @@ t.test('a member stops once it commits past a change of the members that it lack
   t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
 });
 
-t.test(
-  'a member stops if it has committed in a later term than a change that it lacks',
-  async (t) => {
-    const cluster = await startThree(t);
-    const member = memberOf(cluster, 2);
-    const position = { commitIndex: 1_000, commitTerm: member.raft.term - 1 };
-    t.throws(() => introduceLaterMember(member, position), { code: ErrorCode.ClusterMismatch });
-    t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
-  },
-);
+t.test('a member stops if it commits in a later term than a change that it lacks', async (t) => {
+  const cluster = await startThree(t);
+  const member = memberOf(cluster, 2);
+  const position = { commitIndex: 1_000, commitTerm: member.raft.term - 1 };
+  t.throws(() => introduceLaterMember(member, position), { code: ErrorCode.ClusterMismatch });
+  t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
+});
 
 t.test('an upgraded sole founder stops for a later member without a history number', async (t) => {
   const cluster = await GrowingCluster.start(t, RELEASE_0_2);
