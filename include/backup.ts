@@ -115,6 +115,8 @@ export type SourceCluster = {
   readonly incarnation: number;
   /** The incarnations of the members' data directories. */
   readonly directories: readonly number[];
+  /** The incarnations of the clusters that this one was forced or restored from, oldest first. */
+  readonly ancestors: readonly number[];
   /** At least the index of every entry that was committed before the call. */
   readonly appliedIndex: LogIndex;
 };

@@ -1,4 +1,4 @@
-/** Continuous backup and restore under `kvorum etcd` and `kvorum dev`. */
+/** Continuous backup and restore under `kvorum etcd` and `kvorum dev`, and after a force. */
 
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -52,6 +52,33 @@ t.test('`kvorum etcd` backs up, and restores at first start or from a command', 
     timelines.map(({ parent }: { parent: string }) => parent),
     ['', timelines[0].timeline, timelines[1].timeline],
   );
+});
+
+t.test('a forced cluster continues the timeline that it was forced from', async (t) => {
+  const target = join(home, 'forced-backups');
+  const conf = join(home, 'forced.conf');
+  fs.writeFileSync(conf, `0 127.0.0.1 ${peerPort}\n1 127.0.0.1 ${clientPort}\n`);
+  const member = (id: number): string =>
+    `serve --id=${id} --conf=${conf} --data-dir=forced-${id} --backup-target=${target}`;
+  const write = async (key: string): Promise<void> => {
+    await operator.succeed(`put ${key} x`);
+    await operator.succeed('backup wait');
+  };
+  const pair = [0, 1].map((id) => new NodeProcess(id, '', member(id).split(' '), home));
+  try {
+    await Promise.all(pair.map((each) => each.waitFor(({ event }) => event === 'node started')));
+    await write('before');
+  } finally {
+    for (const each of pair) each.kill('SIGKILL');
+    await Promise.all(pair.map(({ ended }) => ended));
+  }
+  await serve(t, `${member(0)} --force-new-cluster`, () => write('after'));
+  const timelines = JSON.parse(await operator.succeed(`backup list ${target} -w json`));
+  t.match(timelines, [{ parent: /^$/ }, { parent: timelines[0].timeline }]);
+  const keys = await operator.restored(`backup restore ${target}`, async (client) =>
+    (await client.range('', { prefix: true })).kvs.map(({ key }) => `${key}`),
+  );
+  t.strictSame(keys, ['after', 'before']);
 });
 
 t.test('`kvorum dev` backs up, and a delete can be undone', async (t) => {

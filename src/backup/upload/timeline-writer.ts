@@ -43,13 +43,11 @@ export async function openTimeline(
     return cluster;
   };
   const heads = await readHeads(target);
-  const { incarnation, clusterId, directories } = await describe();
+  const described = await describe();
+  const { incarnation, clusterId, directories } = described;
   const identity = { clusterId: clusterId.toString(16), directories };
-  const prefix = `${incarnation.toString(16).padStart(12, '0')}-`;
-  const numberOf = ({ id }: TimelineHead): number =>
-    id.startsWith(prefix) ? Number(id.slice(prefix.length)) : 0;
-  const number = Math.max(0, ...heads.map(numberOf));
-  const own = heads.find(({ id }) => id === prefix + number);
+  const number = lastNumberOf(incarnation, heads);
+  const own = heads.find(({ id }) => id === prefixOf(incarnation) + number);
   if (own !== undefined) {
     const writer = new TimelineWriter(target, own.id, { ...own.head, ...identity });
     const tip = await writer.findTip();
@@ -62,13 +60,40 @@ export async function openTimeline(
     if (isApplied && found === tip?.fingerprint)
       return { writer, cluster, resumeIndex: tip?.index };
   }
-  const sharesDirectory = ({ head }: TimelineHead): boolean =>
-    head.directories.some((each) => directories.includes(each));
-  const parent = (own ?? heads.findLast(sharesDirectory))?.id ?? restoredFrom;
+  const parent = own?.id ?? findParent(heads, described, restoredFrom);
   const head = { ...EMPTY_HEAD, ...identity, parent, createdMs: nowMs };
-  const writer = new TimelineWriter(target, prefix + (number + 1), head);
+  const writer = new TimelineWriter(target, prefixOf(incarnation) + (number + 1), head);
   await writer.saveHead(0);
   return { writer, cluster: await describe(), resumeIndex: undefined };
+}
+
+function prefixOf(incarnation: number): string {
+  return `${incarnation.toString(16).padStart(12, '0')}-`;
+}
+
+/** Returns the number of a cluster's newest timeline, or 0 if it has none. */
+function lastNumberOf(incarnation: number, heads: readonly TimelineHead[]): number {
+  const prefix = prefixOf(incarnation);
+  const own = heads.filter(({ id }) => id.startsWith(prefix));
+  return Math.max(0, ...own.map(({ id }) => Number(id.slice(prefix.length))));
+}
+
+/** Returns the timeline that a cluster's first one continues, or empty if there is none. */
+function findParent(
+  heads: readonly TimelineHead[],
+  { directories, ancestors }: SourceCluster,
+  restoredFrom: string,
+): string {
+  const shared = heads.findLast(({ head }) =>
+    head.directories.some((d) => directories.includes(d)),
+  );
+  if (shared !== undefined) return shared.id;
+  for (const ancestor of ancestors.toReversed()) {
+    if (restoredFrom.startsWith(prefixOf(ancestor))) break;
+    const number = lastNumberOf(ancestor, heads);
+    if (number > 0) return prefixOf(ancestor) + number;
+  }
+  return restoredFrom;
 }
 
 /** Returns how many of the oldest snapshots retention removes. The newest always stays. */

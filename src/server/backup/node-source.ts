@@ -28,6 +28,7 @@ export function createNodeSource(feed: ChangeFeed, clock: Pick<Clock, 'nowMs'>):
           clusterVersion: member.store.clusterVersion(),
           incarnation: incarnations.cluster,
           directories: incarnations.members.map(({ incarnation }) => incarnation),
+          ancestors: member.standing.ancestors.map(({ history }) => history),
           appliedIndex,
         }
       );
