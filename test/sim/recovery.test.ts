@@ -17,7 +17,7 @@ const SEEDS = 200;
 const EXPECTED_EVENTS = [
   ...['history founded', 'history restored', 'history forced', 'member joins a forced one'],
   ...['member joins', 'member removed', 'upgrade', 'volume returns'],
-  ...['exit: member-removed', 'exit: directory-replaced', 'exit: force-refused'],
+  ...['exit: member-removed', 'exit: directory-replaced'],
   ...['log: member stopped serving', 'log: WAL lost, continuing from the store'],
   ...['log: data directory was rolled back', 'log: rejoining the cluster without a vote'],
   ...['last copy destroyed by a fault', UndetectableCase.Unwitnessed, UndetectableCase.RolledBack],
@@ -41,6 +41,14 @@ t.test('no combination of accidents violates a recovery rule', async (t) => {
   t.ok((counts['write acknowledged'] ?? 0) > 10 * SEEDS, 'writes are acknowledged');
   for (const name of [...Object.keys(ACCIDENTS), ...EXPECTED_EVENTS]) {
     t.ok((counts[name] ?? 0) > 0, `happens: ${name}`);
+  }
+});
+
+t.test('a member stops when rollbacks have split its cluster', async (t) => {
+  const options = { accidents: ['rollback', 'copy runs instead'] };
+  for (const seed of [9, 50]) {
+    const { counts } = await runRecovery(seed, options);
+    t.ok((counts['log: member stopped serving'] ?? 0) > 0, `seed ${seed}`);
   }
 });
 

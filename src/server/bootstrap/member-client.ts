@@ -47,7 +47,10 @@ export type MemberCredentials = {
   /** The cluster that the other members must belong to. Default: any. */
   readonly clusterId?: bigint;
   /** Replaces the real clock, randomness and TCP. A simulator sets it. */
-  readonly environment?: ClientEnvironment;
+  readonly environment?: ClientEnvironment & {
+    /** Receives each client's `close`, to call if its simulated process is killed. */
+    readonly onOpened: (close: () => Promise<void>) => void;
+  };
 };
 
 /** The node that runs in this process. */
@@ -153,5 +156,6 @@ function connectWith(
     router.close();
     dialer.close();
   };
+  environment?.onOpened(close);
   return { ...memberRequests(send), ...authRequests(send), clusterVersion, close };
 }

@@ -12,6 +12,8 @@ export class Environment {
   readonly random: Random;
   /** All volumes that no fault has destroyed, mounted or not, and all set-aside data. */
   readonly volumes: Set<Volume> = new Set();
+  /** Releases the real resources that the clients of killed processes still hold. */
+  readonly cleanUps: (() => Promise<void>)[] = [];
 
   constructor(world: World, random: Random) {
     this.world = world;

@@ -244,7 +244,12 @@ export class Run {
       };
     }
     const clock = machine.time.clockOf(process);
-    const environment = { clock, random: site.fork(), openStream: site.network.dialerFor(process) };
+    const environment = {
+      clock,
+      random: site.fork(),
+      openStream: site.network.dialerFor(process),
+      onOpened: (close: () => Promise<void>) => void site.cleanUps.push(close),
+    };
     return joinCluster({
       endpoints: flags.endpoints,
       place: { address: machine.name, port: machine.port },

@@ -97,11 +97,20 @@ export async function runRecovery(
     poll();
     play().catch((cause: unknown) => world.fail(cause));
     await world.run();
+    const { trace, nowMs, eventCount: events, counters } = world;
+    return {
+      seed,
+      hash: trace.hash,
+      virtualMs: Math.round(nowMs),
+      events,
+      counts: counters.counts,
+    };
   } catch (cause) {
     throw new SimFailure(seed, world, cause);
+  } finally {
+    for (const { run } of site.machines) if (run !== undefined) world.kill(run.process);
+    for (const cleanUp of site.cleanUps) void cleanUp();
   }
-  const { trace, nowMs, eventCount: events, counters } = world;
-  return { seed, hash: trace.hash, virtualMs: Math.round(nowMs), events, counts: counters.counts };
 }
 
 /** Founds a cluster, and lets it grow, shrink or replace its founders. */
