@@ -101,7 +101,7 @@ export class Standing {
     return historyOf(this.#options.raft);
   }
 
-  /** The histories from which this directory was forced, oldest first. */
+  /** The histories from which this directory was forced or restored, oldest first. */
   get ancestors(): readonly Ancestor[] {
     return this.#options.directory.ancestors();
   }

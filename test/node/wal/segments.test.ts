@@ -12,10 +12,11 @@ function meta(index: number, term = 1): SnapshotMeta {
 }
 
 /** A log of several segments: entries 1 to 40 of 2,000 bytes, four to a group. */
-function grow(disk = createDisk()) {
+function grow(disk = createDisk(), commitMax = 40) {
   const log = openLog(disk, SMALL);
   for (let index = 1; index <= 40; index += 4) {
-    log.wal.append(hardState(1, index - 1), entries(index, 4, 1, 2000), true);
+    const commit = Math.min(index - 1, commitMax);
+    log.wal.append(hardState(1, commit), entries(index, 4, 1, 2000), true);
     disk.finishAll();
   }
   return { disk, log };
@@ -107,7 +108,7 @@ t.test('a snapshot discards all entries, both before and after its index', async
 });
 
 t.test('a segment whose entries were all overwritten is removed', async (t) => {
-  const { disk, log } = grow();
+  const { disk, log } = grow(createDisk(), 0);
   log.wal.append(hardState(2), entries(1, 1, 2), true);
   disk.finishAll();
   t.equal(log.wal.segmentCount, 1);
@@ -115,7 +116,7 @@ t.test('a segment whose entries were all overwritten is removed', async (t) => {
 });
 
 t.test('overwriting an old suffix keeps the segments before it', async (t) => {
-  const { disk, log } = grow();
+  const { disk, log } = grow(createDisk(), 0);
   log.wal.append(hardState(2), entries(15, 10, 2, 2000), true);
   disk.finishAll();
   const again = reopen(disk, log, SMALL);
