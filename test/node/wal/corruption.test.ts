@@ -178,7 +178,8 @@ t.test('a corruption error names the file, the offset and the remedy', async (t)
   const message = faultOf(() => openLog(disk))?.message ?? '';
   t.ok(message.includes(first.path));
   t.match(message, /at offset 8192: the WAL is corrupt: group 2 is incomplete/);
-  t.match(message, /restore the file\. If a majority .* move its data directory away/);
+  t.match(message, /put the WAL back .* If a majority .* move its data directory away/);
+  t.match(message, /recover its store with --force-new-cluster --accept-data-loss$/);
 });
 
 t.test('an unreadable directory fails with DiskFailed and its cause', async (t) => {
