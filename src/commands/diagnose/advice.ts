@@ -104,8 +104,7 @@ function decide(facts: Facts, histories: readonly History[], all: readonly Seati
   const [seating] = all;
   if (seating === undefined) return withoutData(facts);
   const live = histories.filter(({ sources }) => sources.some(isLive));
-  const stranger = live.find((one) => live.some((other) => !areRelated(one, other)));
-  if (stranger !== undefined) {
+  if (live.some((one) => live.some((other) => !areRelated(one, other)))) {
     const summary = 'The sources belong to unrelated clusters. Diagnose one cluster at a time.';
     return { verdict: 'unknown', summary, options: [] };
   }

@@ -20,28 +20,28 @@ function side(cluster, evidence = {}, more = {}) {
 
 const serving = { hasMajority: true };
 const blank = { isBlank: true };
-const stranger = { relation: Relation.Unknown };
+const unlisted = { relation: Relation.Unknown };
 const forced = { relation: Relation.Removed, ancestors: [{ history: 1, index: 5 }] };
 
 const meetings = [
   [
     'a wiped founder with writes meets a former peer',
     serving,
-    { ...serving, ...stranger },
+    { ...serving, ...unlisted },
     Continue,
     Rival,
   ],
   [
     'a wiped founder meets a peer without a majority',
     {},
-    { ...serving, ...stranger },
+    { ...serving, ...unlisted },
     Continue,
     Rival,
   ],
   [
     'a wiped founder has stored nothing',
     {},
-    { ...serving, ...stranger, ...blank },
+    { ...serving, ...unlisted, ...blank },
     Continue,
     Rejoin,
   ],
@@ -60,7 +60,7 @@ const meetings = [
   [
     'the forced member did not know the old one',
     {},
-    { ...serving, ...forced, ...stranger },
+    { ...serving, ...forced, ...unlisted },
     Superseded,
     Continue,
   ],
@@ -76,7 +76,7 @@ const meetings = [
   [
     'a stopped member stops nobody',
     { isStopped: true },
-    { ...serving, ...stranger },
+    { ...serving, ...unlisted },
     Continue,
     Continue,
   ],
