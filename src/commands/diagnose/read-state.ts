@@ -14,6 +14,7 @@ import { NOTHING_APPLIED } from '../../kvstore/state/store-state.ts';
 import { openStore } from '../../kvstore/store.ts';
 import { createConfigurations, latestConfiguration } from '../../node/raft/configurations.ts';
 import { isStoreBlank } from '../../node/standing/evidence.ts';
+import { holdsEntry } from '../../node/start/reconcile.ts';
 import { inspectLog } from '../../node/wal/inspect.ts';
 import type { Recovered } from '../../node/wal/recover.ts';
 import type { LogOwner } from '../../node/wal/segment-header.ts';
@@ -83,7 +84,8 @@ function combine(store: Part<Store>, applied: SnapshotMeta, log: Part<Recovered>
   const { snapshot = applied, entries = [], hardState } = log.value ?? {};
   const hasGap = snapshot.index > applied.index;
   const start = hasGap || applied.index === 0 ? snapshot : applied;
-  const unapplied = entries.filter(({ index }) => index > start.index);
+  const isContinued = log.value !== undefined && holdsEntry(log.value, start);
+  const unapplied = isContinued ? entries.filter(({ index }) => index > start.index) : [];
   const last = unapplied.at(-1) ?? start;
   const { configuration } = latestConfiguration(
     createConfigurations(start.index, start.configuration, unapplied),

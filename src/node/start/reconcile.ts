@@ -2,9 +2,10 @@
  * Reconciles the WAL with the store when a node starts.
  *
  * The store may be ahead of the WAL. It applies entries that a majority has, possibly before the
- * local WAL has them, and it installs a snapshot before the WAL records it. The WAL then restarts
- * after the applied index, up to which everything is committed. The store must not be behind the
- * start of the WAL.
+ * local WAL has them, and it installs a snapshot before the WAL records it. The WAL then ends
+ * before the applied entry, or holds a deposed leader's entry in its place. In both cases it
+ * restarts after the applied index, up to which everything is committed. The store must not be
+ * behind the start of the WAL.
  */
 
 import { EntryType, FaultKind, NodeFault, type SnapshotMeta } from '../../../include/node.ts';
@@ -34,21 +35,28 @@ export function reconcile(
       'same flags';
     throw new NodeFault(FaultKind.StoreBehind, what, { path: directory.storePath, remedy });
   }
-  if (applied.index <= wal.lastIndex) {
+  if (holdsEntry(recovered, applied)) {
     return withIncarnations(withCommit(recovered, applied), applied);
   }
   wal.saveSnapshot(applied);
   return { ...recovered, snapshot: applied, entries: [] };
 }
 
+/** Returns whether a log contains an applied entry, or starts right after it. */
+export function holdsEntry(
+  { snapshot, entries }: Recovered,
+  { index, term }: SnapshotMeta,
+): boolean {
+  return index === snapshot.index || entries[index - snapshot.index - 1]?.term === term;
+}
+
 /**
  * The log's commit index is not synced and may lag behind the store. The core must know that
  * applied entries are committed, or a leader could replace them unnoticed.
  */
-function withCommit(recovered: Recovered, { index, term }: SnapshotMeta): Recovered {
-  const { snapshot, entries, hardState } = recovered;
-  const isInLog = entries[index - snapshot.index - 1]?.term === term;
-  if (!isInLog || hardState.commit >= index) return recovered;
+function withCommit(recovered: Recovered, { index }: SnapshotMeta): Recovered {
+  const { snapshot, hardState } = recovered;
+  if (index === snapshot.index || hardState.commit >= index) return recovered;
   return { ...recovered, hardState: { ...hardState, commit: index } };
 }
 
