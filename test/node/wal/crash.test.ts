@@ -62,7 +62,8 @@ function step(run: Run, random: Random): void {
     const isElection = choice < 5;
     const term = twin.hardState.term + (isElection ? 1 : 0);
     const state = isElection ? hardState(term, twin.hardState.commit, random.below(3)) : undefined;
-    const back = isElection ? random.below(last - twin.base.index + 1) : 0;
+    const uncommitted = last - within(twin.hardState, twin).commit;
+    const back = isElection ? random.below(uncommitted + 1) : 0;
     const added = entries(last + 1 - back, random.below(5), term, 10 + random.below(5000));
     // An election that writes nothing does not shorten the log.
     ticket = wal.append(state, added, true);
