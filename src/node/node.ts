@@ -156,7 +156,7 @@ async function startRun(
 function peerWaitOf(options: NodeOptions, raft: Raft): number | undefined {
   const isEmpty = lastIndex(raft) === 0 && isMember(raft.configuration, raft.id);
   if (!hasIncarnations(options) || !(isEmpty || options.forcesNewCluster)) return undefined;
-  return options.foundingWaitMs ?? FOUNDING_WAIT_MS;
+  return options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS);
 }
 
 /** Opens the port if the node may start from this directory. Closes everything on failure. */
@@ -189,6 +189,7 @@ function memberSettings(options: NodeOptions) {
   const { cluster, electionMs = ELECTION_MS, watchProgressMs } = options;
   return {
     clusterId: cluster.clusterId,
+    isStandalone: options.isStandalone,
     version: options.version,
     protocolVersion: options.protocolVersion ?? PROTOCOL_VERSION,
     roster: rosterOfNodes(cluster.nodes),

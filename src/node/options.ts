@@ -44,6 +44,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly acceptsDataLoss?: boolean;
   /** Milliseconds that an empty or forced member waits for peers. Default: FOUNDING_WAIT_MS. */
   readonly foundingWaitMs?: number | undefined;
+  /** No peer can ever reach this node, so it waits for none and is never behind. */
+  readonly isStandalone?: boolean;
   /** The cluster reports that this member has run, so an empty directory is a replacement. */
   readonly hasRunBefore?: boolean;
   /**

@@ -98,7 +98,8 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     bumpRevision: config.forceNewCluster?.bumpRevision ?? 0,
     acceptsDataLoss: config.forceNewCluster?.acceptsDataLoss ?? false,
     // Without a port, no peer could dial it.
-    foundingWaitMs: listens ? config.foundingWaitMs : 0,
+    isStandalone: !listens,
+    foundingWaitMs: config.foundingWaitMs,
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
     reads: config.reads,

@@ -57,6 +57,8 @@ export type MemberOptions = {
   readonly flushBudgetBytesMin?: number | undefined;
   /** Milliseconds that an empty or forced member waits for its peers; undefined for any other. */
   readonly peerWaitMs?: number | undefined;
+  /** No peer can reach this member, so none can hold data that it lacks. */
+  readonly isStandalone?: boolean | undefined;
   /** The member was removed, or superseded for a reason, and must stop. May be repeated. */
   readonly onRemoved: (reason?: string) => void;
   /** Its log and store must be moved aside, and the node restarted. May be called repeatedly. */

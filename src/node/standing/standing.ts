@@ -60,6 +60,8 @@ export type StandingOptions = {
   readonly directory: IncarnationStorage;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Log;
+  /** No peer can reach this member, so none can hold data that it lacks. */
+  readonly isStandalone?: boolean | undefined;
   readonly onFatal: (cause: unknown) => void;
 };
 
@@ -86,12 +88,12 @@ export class Standing {
 
   constructor(options: StandingOptions) {
     this.#options = options;
-    const { raft, directory } = options;
+    const { raft, directory, isStandalone } = options;
     const { incarnation, isRejoining, isUpgraded } = this.own;
     const isRecorded =
       core.incarnationRecord(raft.configuration, raft.id)?.incarnation === incarnation;
     this.#awaitsAdmission =
-      raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded));
+      raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
     const conflict = raft.claim && directory.conflict();
     if (conflict !== undefined) this.#enter(conflict);
   }
