@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { bundleDependencies, bundleProgram, bundleTap } from './bundle.ts';
 import { type FileResult, runFile, signalRunningFiles } from './run-file.ts';
 import { runJobs } from './scheduler.ts';
-import { inStartOrder, QUICK, ROOT, selectFiles } from './suites.ts';
+import { areExclusive, inStartOrder, QUICK, ROOT, selectFiles } from './suites.ts';
 
 /** With fewer files, filling the compile cache beforehand costs more than it saves. */
 const WARM_FILES_MIN = 50;
@@ -49,8 +49,13 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
       TEST_PROGRAM: await bundleProgram(directory),
       TEST_TAP: await bundleTap(directory),
     };
+    const running = new Map<string, Promise<FileResult>>();
     const jobs = inStartOrder(files).map((path) => async (): Promise<void> => {
-      const result = await runFile(path, ROOT, environment);
+      const before = [...running].flatMap(([other, end]) => (areExclusive(path, other) ? end : []));
+      const ended = Promise.all(before).then(() => runFile(path, ROOT, environment));
+      running.set(path, ended);
+      const result = await ended;
+      running.delete(path);
       results.push(result);
       console.log(formatResult(result));
     });

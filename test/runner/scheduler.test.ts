@@ -3,7 +3,7 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import t from 'tap';
 import { nextLimit, runJobs } from './scheduler.ts';
-import { inStartOrder } from './suites.ts';
+import { areExclusive, inStartOrder } from './suites.ts';
 
 const START = { cores: 2, idle: 0, nice: 0, total: 0 };
 
@@ -45,4 +45,11 @@ t.test('the longest files start first, then each suite in turn', async (t) => {
     (name) => `test/${name}.test.ts`,
   );
   t.strictSame(inStartOrder(files.toSorted()), files);
+});
+
+t.test('a browser never runs beside a file that changes the network', async (t) => {
+  const [browser, bridged] = ['test/ui/users.test.ts', 'test/helm/cluster.test.ts'];
+  t.ok(areExclusive(browser, bridged) && areExclusive(bridged, browser));
+  t.notOk(areExclusive(browser, 'test/ui/lab.test.ts'));
+  t.notOk(areExclusive(bridged, 'test/chaos/namespaces.test.ts'));
 });

@@ -50,6 +50,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'dns/dns',
     'monitoring/*',
     'gateway/certificate-user',
+    'node/standing/mistaken-ids',
     'kvstore/lmdb/{address-limit,defragment-full-disk,preallocate}',
     'rpc/connections/check-tls-role',
     'tls/{credentials,acceptor,handshake-pacer,names,trust-anchors}',
@@ -79,6 +80,9 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
 
 /** Files that can take minutes. If one started late, the run would end with idle cores. */
 const LONGEST = 'test/{differential/**/*,packaging/install*,sim/mutations,lifecycle/*}.test.ts';
+
+/** Files that add a bridge to the machine. Chromium aborts its requests when an address appears. */
+const BRIDGED = 'test/{chaos/*,helm/cluster,packaging/dist}.test.ts';
 
 /** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
 const ALWAYS_QUICK = ['test/cluster/leader-kill.test.ts'];
@@ -116,6 +120,13 @@ export function inStartOrder(files: readonly string[]): string[] {
     files.map((path) => [path, matchesGlob(path, LONGEST) ? -1 : SUITES.indexOf(suiteOf(path))]),
   );
   return files.toSorted((a, b) => ranks.get(a)! - ranks.get(b)!);
+}
+
+/** Returns whether two files must not run at the same time. */
+export function areExclusive(one: string, other: string): boolean {
+  const disturbs = (a: string, b: string): boolean =>
+    matchesGlob(a, BRIDGED) && suiteOf(b) === 'browser';
+  return disturbs(one, other) || disturbs(other, one);
 }
 
 /** Returns the flags of Node for a test file. */
