@@ -13,7 +13,7 @@ import { Property, UndetectableCase } from './properties.ts';
 import { Rivals } from './rivals.ts';
 import type { Site } from './site.ts';
 import { Tracker } from './tracker.ts';
-import { isOldRelease, isSilentReplacement } from './undetectable.ts';
+import { isOldRelease, isSilentReplacement, isUnrecorded } from './undetectable.ts';
 import type { MemoryLoss, Volume } from './volume.ts';
 import { startWorkload, type WorkloadObserver } from './workload.ts';
 
@@ -178,8 +178,9 @@ export class Checker implements RunObserver, WorkloadObserver {
     const own = run.state?.history;
     const id = run.volume.identity?.nodeId ?? run.member!.raft.id;
     const isRemoved = this.tracker.histories.some((history) => {
-      // A member without data can only take the word of whichever history reaches it.
-      if (own !== undefined && hasData(run.state) && !history.descendsFrom(own)) return false;
+      // A member without data or a history number cannot tell which history has reached it.
+      const knowsHistory = own !== undefined && hasData(run.state) && !isUnrecorded(run);
+      if (knowsHistory && !history.descendsFrom(own)) return false;
       if (history !== own && history.origin === 'forced') return true;
       return [...history.states.values()].some(({ configuration }) =>
         wasRemoved(configuration, id),

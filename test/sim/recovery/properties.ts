@@ -20,7 +20,7 @@ export const Property = {
 export const UndetectableCase = {
   Unwitnessed: 'undetectable: empty members found a cluster before any survivor reaches them',
   RolledBack: 'undetectable: a rolled-back directory votes before a better witness reaches it',
-  OldRelease: 'undetectable: a directory is lost while a member runs 0.2',
+  OldRelease: 'undetectable: a directory is lost before an upgrade from 0.2 is complete',
 } as const;
 /** One of the values of UndetectableCase. */
 export type UndetectableCase = (typeof UndetectableCase)[keyof typeof UndetectableCase];

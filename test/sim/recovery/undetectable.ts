@@ -23,6 +23,12 @@ export function isOldRelease({ protocolVersion, member }: Run): boolean {
   return member.store.isDowngrading() && member.store.clusterVersion() < INCARNATIONS_VERSION;
 }
 
+/** Returns whether a directory comes from 0.2, and its cluster has not recorded it since. */
+export function isUnrecorded({ volume, state }: Run): boolean {
+  const isUpgraded = volume.directory.incarnation?.isUpgraded === true;
+  return isUpgraded && state !== undefined && !state.history.newest.configuration.incarnations;
+}
+
 /**
  * Returns whether a snapshot has replaced the other side of a fork, although its index and term
  * were those of a later state. Nothing else of it can be compared with the receiver's log.
@@ -67,7 +73,9 @@ export class Excuses {
     const loss = run.volume.provenance.memoryLoss;
     const raft = run.member?.raft;
     if (loss === undefined || raft === undefined) return;
-    if (this.#site.runs.some(isOldRelease)) loss.excuse = UndetectableCase.OldRelease;
+    const isUnchecked = loss.kind === 'returned' && isUnrecorded(run);
+    if (isUnchecked || this.#site.runs.some(isOldRelease))
+      loss.excuse = UndetectableCase.OldRelease;
     if (loss.excuse === undefined || (raft.vote === NO_NODE && raft.leader === NO_NODE)) return;
     const terms = this.#terms.get(run.clusterId) ?? new Map<Term, Map<Run, Participation>>();
     const runs = terms.get(raft.term) ?? new Map<Run, Participation>();
