@@ -417,6 +417,9 @@ export class Network {
       receiveIntroduction: (id, introduction, isDialled) => {
         this.#member!.incarnationGuard.handleIntroduction(id, introduction, isDialled);
       },
+      compareHistories: (id, introduction) => {
+        this.#member!.incarnationGuard.compareHistories(id, introduction);
+      },
     };
   }
 

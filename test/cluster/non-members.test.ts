@@ -148,8 +148,9 @@ t.test('a connection that claims a member ID does not displace the member', asyn
     for (const from of ids) {
       if (from === to) continue;
       const stranger = await claim(cluster, from, to);
-      t.equal(stranger.lastError?.code, ErrorCode.AlreadyConnected, `node ${to} has node ${from}`);
+      stranger.write((writer) => writePing(writer, 0));
       await stranger.closed;
+      t.equal(stranger.lastError?.code, ErrorCode.AlreadyConnected, `node ${to} has node ${from}`);
     }
   }
   await isUnmoved(t, cluster, before);

@@ -2,7 +2,6 @@
 
 import type { Log } from '../../../include/log.ts';
 import { NO_NODE, type RaftEvent, Role } from '../../../include/node.ts';
-import { CONFLICT_REMEDY } from '../standing/conflicts.ts';
 
 /** The name of each role in logs and in `kvorum status`. */
 export const ROLE_NAMES: Readonly<Record<Role, string>> = {
@@ -52,7 +51,6 @@ export function logRaftEvent(log: Log, event: RaftEvent): void {
         from: event.from,
         index: event.index,
         reason: 'another member lost acknowledged writes and helped to elect this leader',
-        remedy: CONFLICT_REMEDY,
       });
     }
   }

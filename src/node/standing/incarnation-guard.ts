@@ -154,10 +154,23 @@ export class IncarnationGuard {
     if (shareHistory(own, theirs) && rival !== NO_INCARNATION) {
       this.#stop({ kind: ConflictKind.Rival, peer, history: rival });
     }
-    if (arePositionsComparable(own, theirs)) this.#checkPosition(peer, own, theirs);
+    this.#checkPosition(peer, own, theirs);
     if (standing.conflict !== undefined) throw stoppedError(raft.id);
     if (theirs.evidence.isStopped) throw stoppedError(peer);
     core.setDirectoryClaim(raft, peer, theirs);
+    onChanged();
+  }
+
+  /**
+   * Handles the introduction of a node whose id does not match this member's configuration. Its
+   * history and position count, but not its directory or what it has recorded for an id.
+   */
+  compareHistories(peer: NodeId, sent: Introduction): void {
+    const { raft, onChanged } = this.#options;
+    const theirs = withEvidence(sent, true);
+    const own = this.introduce(peer);
+    if (areForeign(own, theirs)) this.#meetRival(peer, own, theirs);
+    else if (!wasRemoved(raft.configuration, peer)) this.#checkPosition(peer, own, theirs);
     onChanged();
   }
 
@@ -249,13 +262,16 @@ export class IncarnationGuard {
 
   /** Acts on the committed position of a peer of this member's own history. */
   #checkPosition(peer: NodeId, own: FullIntroduction, theirs: FullIntroduction): void {
+    if (!arePositionsComparable(own, theirs)) return;
     const { raft, standing } = this.#options;
     const { cluster: history, evidence } = theirs;
     const position = positionOf(raft, evidence);
     if (position === Position.RolledBack) {
       return this.#stop({ kind: ConflictKind.RolledBack, peer, history });
     }
-    if (position === Position.Ahead || !shareHistory(own, theirs)) return;
+    if (position === Position.Ahead) return;
+    // Without a history number only a missed change counts: committing past it is a conflict.
+    if (position === Position.Level && !shareHistory(own, theirs)) return;
     core.raiseFloor(raft, evidence.commitIndex, evidence.commitTerm);
     if (position === Position.Behind) standing.awaitIndex(evidence.commitIndex);
   }

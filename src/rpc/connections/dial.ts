@@ -4,6 +4,7 @@
 
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { Introduction } from '../../../include/node.ts';
 import {
   CloseReason,
   ConnectionRole,
@@ -16,6 +17,7 @@ import {
 import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { decodeHello, decodeRedirect, writeHello, writePing } from '../codecs/connection.ts';
+import { decodeIntroduction } from '../codecs/introduction.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { Connection } from './connection.ts';
 import { checkHelloResponse } from './handshake.ts';
@@ -85,6 +87,8 @@ export type DialCallbacks = {
   readonly onFailed: (reason: CloseReason, error: KvorumError) => void;
   /** Checks the node's HELLO before `onReady`. Throws a KvorumError to fail the attempt. */
   readonly onHello?: ((hello: Hello) => void) | undefined;
+  /** The node wants to compare histories before it refuses this peer (mistaken-peer.ts). */
+  readonly onIntroduction?: ((introduction: Introduction) => void) | undefined;
   /** The node answered with the id of a restored cluster. The attempt then fails. */
   readonly onRestored?: ((clusterId: bigint) => void) | undefined;
   /** The client port of a 0.2 node replied with its native port. If omitted, the attempt fails. */
@@ -136,7 +140,11 @@ function awaitHello(
   callbacks: DialCallbacks,
 ): void {
   connection.onFrame = (_connection, type, _id, buffer, start, end) => {
-    const { onRedirect } = callbacks;
+    const { onRedirect, onIntroduction } = callbacks;
+    if (type === FrameType.Introduce && onIntroduction !== undefined) {
+      connection.onFrame = unexpectedFrame;
+      return onIntroduction(decodeIntroduction(buffer, start, end));
+    }
     if (type === FrameType.Redirect && onRedirect !== undefined) {
       const redirect = decodeRedirect(buffer, start, end);
       connection.onClose = () => {

@@ -125,4 +125,6 @@ export type Introducer = {
     introduction: Introduction | undefined,
     isDialled: boolean,
   ) => void;
+  /** Receives the introduction of a node that may not be this peer, and is refused in any case. */
+  readonly compareHistories: (peerId: NodeId, introduction: Introduction) => void;
 };

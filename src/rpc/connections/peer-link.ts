@@ -15,7 +15,7 @@
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import { ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
-import type { CoreMessage, NodeId } from '../../../include/node.ts';
+import type { CoreMessage, Introduction, NodeId } from '../../../include/node.ts';
 import {
   CloseReason,
   ConnectionRole,
@@ -288,6 +288,7 @@ export class PeerLink {
       },
       {
         onHello: (received) => this.#onHello(connection, received),
+        onIntroduction: (received) => this.#compareHistories(connection, received),
         onRestored: this.#options.onRestored,
         onReady: () => this.#goOnline(connection),
         onFailed: (reason, error) => this.#onFailed(connection, reason, error),
@@ -308,6 +309,13 @@ export class PeerLink {
       if (introduction) writeIntroduction(connection.writer, own);
       throw cause;
     }
+  }
+
+  #compareHistories(connection: Connection, received: Introduction): void {
+    const { introducer, peerId } = this.#options;
+    if (introducer === undefined) return;
+    writeIntroduction(connection.writer, introducer.introduce(peerId));
+    introducer.compareHistories(peerId, received);
   }
 
   #goOnline(connection: Connection): void {

@@ -60,6 +60,7 @@ import {
   SNAPSHOT_RECEIVER_LIMITS,
   withRequestLimit,
 } from './limits.ts';
+import { compareAndRefuse, isMistakenId } from './mistaken-peer.ts';
 import { PeerSlots } from './peer-slots.ts';
 import { Port } from './port.ts';
 import { ConnectionQuota, type ConnectionsMax } from './quota.ts';
@@ -325,18 +326,35 @@ export class Server {
     connection.onFrame = (_connection, type, _id, buffer, start, end) => {
       const hello = readHello(type, buffer, start, end);
       if (this.#isLostMember(hello)) return this.#sendClusterId(connection, hello);
-      const { clusterId, nodeId } = this.#options;
-      const wasRemoved = this.#comparesHistories(hello) ? () => false : this.#options.wasRemoved;
-      checkIncomingHello(hello, clusterId, nodeId, wasRemoved, this.#options.clusterVersion?.());
-      this.#checkRole(connection, hello);
       timer.cancel();
+      try {
+        this.#admit(connection, hello);
+      } catch (cause) {
+        if (!this.#comparesHistories(hello) || !isMistakenId(hello, cause)) throw cause;
+        const { introducer, clock } = this.#options;
+        return compareAndRefuse(connection, hello, cause, { introducer: introducer!, clock });
+      }
       this.#acceptHello(connection, hello);
     };
     connection.onClose = () => timer.cancel();
     connection.onSocketClosed = this.#onSocketClosed;
   }
 
-  /** Returns whether the introductions decide about a removal, once they show one history. */
+  /** Checks a HELLO, and takes a slot for its connection. @throws KvorumError */
+  #admit(connection: Connection, hello: Hello): void {
+    const { clusterId, nodeId, clusterVersion } = this.#options;
+    const wasRemoved = this.#comparesHistories(hello) ? () => false : this.#options.wasRemoved;
+    checkIncomingHello(hello, clusterId, nodeId, wasRemoved, clusterVersion?.());
+    this.#checkRole(connection, hello);
+    if (makesRequests(hello)) {
+      const rejection = this.#quota.acquire(addressOf(connection));
+      if (rejection !== undefined) throw rejection;
+    } else {
+      this.#peerSlots.acquire(hello.role, hello.nodeId, connection);
+    }
+  }
+
+  /** Returns whether the histories are compared before the caller is refused for its id. */
   #comparesHistories({ role, version }: Hello): boolean {
     const { introducer, protocolVersion = PROTOCOL_VERSION } = this.#options;
     if (role !== ConnectionRole.Peer || introducer === undefined) return false;
@@ -386,12 +404,6 @@ export class Server {
 
   #acceptHello(connection: Connection, hello: Hello): void {
     const { clusterId, nodeId, limits = LIMITS, introducer } = this.#options;
-    if (makesRequests(hello)) {
-      const rejection = this.#quota.acquire(addressOf(connection));
-      if (rejection !== undefined) throw rejection;
-    } else {
-      this.#peerSlots.acquire(hello.role, hello.nodeId, connection);
-    }
     connection.hello = hello;
     const isIntroduced =
       hello.role === ConnectionRole.Peer && hello.version >= INCARNATIONS_VERSION;

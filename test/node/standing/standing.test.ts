@@ -354,6 +354,20 @@ t.test('an upgraded sole founder stops for a later member without a history numb
   t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
 });
 
+t.test('a leader steps down for a later configuration without a history number', async (t) => {
+  const cluster = await GrowingCluster.start(t, { electionMs: 500, ...RELEASE_0_2 });
+  await cluster.addVoter(cluster.client([0]));
+  await cluster.client([0]).put('k', 'old');
+  await stop(cluster, 0, 1);
+  for (const id of [0, 1]) await cluster.startNode(id, THIS_RELEASE);
+  await untilAdmitted(cluster, [0, 1]);
+  const member = memberOf(cluster, await cluster.leader());
+  const unnumbered = { cluster: NO_INCARNATION, recorded: NO_INCARNATION };
+  introduceLaterMember(member, { commitIndex: 1_000, commitTerm: member.raft.term }, unnumbered);
+  t.equal(member.raft.leader, NO_NODE);
+  t.ok(member.standing.isBehind);
+});
+
 t.test('a superseded member names the entries that only it has, and stays stopped', async (t) => {
   const cluster = await startThree(t);
   const { history } = memberOf(cluster, 2).standing;
@@ -376,7 +390,7 @@ t.test('a superseded member names the entries that only it has, and stays stoppe
   t.match(memberOf(cluster, 1).standing.conflict, { kind: ConflictKind.Superseded });
 });
 
-t.test('a member does not believe that another history has removed it', async (t) => {
+t.test('a member ignores a removal by another history', async (t) => {
   const cluster = await startThree(t);
   await stop(cluster, ...ALL);
   wipe(cluster, 0);

@@ -208,6 +208,12 @@ export class Run {
     return recordOf(roster, member.raft.id)?.port === machine.port;
   }
 
+  /** Returns whether this member has the other one's address in its configuration, under any id. */
+  dials({ machine }: Run): boolean {
+    const members = this.member?.raft.configuration.roster?.members ?? [];
+    return members.some(({ port }) => port === machine.port);
+  }
+
   /** Runs a function as an event of this process. */
   soon(run: () => void): void {
     this.machine.options.site.world.after(this.process, 0, EventKind.Work, run);

@@ -2,7 +2,7 @@
  * Checks that two histories do not go on serving under one cluster id once their members can reach
  * each other. One member acknowledges writes, so it leads a working majority. The other answers
  * reads from a state that is neither before nor after the leader's, and one of them lists the
- * other.
+ * other's address.
  */
 
 import { PEER_SILENCE_MAX_MS, RECONNECT_MAX_MS } from '../../../include/rpc.ts';
@@ -68,7 +68,7 @@ export class Rivals {
     if (leader.state === undefined || leadsTo(other.state, leader.state)) return false;
     if (leadsTo(leader.state, other.state) || isOldRelease(leader) || isOldRelease(other))
       return false;
-    const isListed = leader.lists(other) || other.lists(leader);
+    const isListed = leader.dials(other) || other.dials(leader);
     return isListed && this.#site.areConnected(leader.machine, other.machine);
   }
 }
