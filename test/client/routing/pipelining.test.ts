@@ -3,6 +3,7 @@
 import t from 'tap';
 import { CLIENT_CALLS_MAX } from '../../../include/client.ts';
 import { CLIENT_INFLIGHT_MAX, ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { headerOf, type IncomingRequest, serve, startFakeNode } from '../fake-node.ts';
@@ -95,7 +96,9 @@ t.test('a watch is cancelled at the node even while requests are at their limit'
     if (asked.request.type === FrameType.Range) serve(0)(asked);
     else watches.script(asked);
   });
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 60_000 });
+  // Time stands still, because the cancellation has a deadline and is queued behind the reads.
+  const clock = { ...createSystemClock(), nowMs: () => 0 };
+  const client = connect({ endpoints: [node.endpoint] }, { clock });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   const watcher = client.watch('a');
   await watcher.created;
