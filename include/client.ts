@@ -63,7 +63,14 @@ import type {
 } from './client-data.ts';
 import type { MemberRequests } from './client-members.ts';
 import type { V2Requests } from './client-v2.ts';
-import type { Alarm, AuthQuery, DowngradeRequest, KeyValue, TableSize } from './kvstore.ts';
+import type {
+  Alarm,
+  AuthQuery,
+  DowngradeRequest,
+  KeyValue,
+  TableSize,
+  TimesRequest,
+} from './kvstore.ts';
 import type { LogLevel } from './log.ts';
 import type { NodeId } from './node.ts';
 import type {
@@ -89,6 +96,7 @@ import type {
   SessionListReply,
   StandingReply,
   StatusReply,
+  TimesReply,
   TxnReply,
 } from './rpc.ts';
 import type { TlsClientSettings } from './tls.ts';
@@ -380,4 +388,6 @@ export type CoreClient = Client & {
 export type OperatorClient = CoreClient & {
   /** Returns one node's history, log position and conflict. It needs no quorum. */
   readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
+  /** Returns the times of revisions, and the revision at a time. It is linearizable. */
+  readonly times: (request: TimesRequest, options?: CallOptions) => Promise<TimesReply>;
 };

@@ -104,6 +104,8 @@ export const FrameType = {
   WatchAgain: 0x55,
   /** Requests the member's history, log position and conflict (StandingReply). */
   Standing: 0x56,
+  /** Requests the times of revisions, and the revision at a time. */
+  Times: 0x57,
   /** A member tells all peers why it is unfit to lead, or that it is fit again. */
   Fitness: 0x5e,
 } as const;
@@ -145,6 +147,7 @@ const SINCE_VERSION: ReadonlyMap<number, number> = new Map([
   [FrameType.Forward, 6],
   [FrameType.Committed, 6],
   [FrameType.Standing, 7],
+  [FrameType.Times, 7],
 ]);
 
 /**

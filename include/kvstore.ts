@@ -40,6 +40,7 @@ import type {
   LeaseRevokeResult,
 } from './lease.ts';
 import type { Configuration, LogIndex, Term } from './raft.ts';
+import type { TimesRequest, TimesResult } from './revision-times.ts';
 import type {
   Session,
   SessionEndRequest,
@@ -60,6 +61,7 @@ export * from './deletion.ts';
 export * from './downgrade.ts';
 export * from './key-values.ts';
 export * from './lease.ts';
+export * from './revision-times.ts';
 export * from './session.ts';
 export * from './store-corruption.ts';
 export * from './v2.ts';
@@ -348,6 +350,10 @@ export type Store = {
   readonly listSessions: (from: number) => SessionListResult;
   /** The incremental deletions in progress. */
   readonly deletions: Deletions;
+  /** Applies a stamp, in Unix milliseconds. Does nothing below STAMPS_VERSION. */
+  readonly stamp: (timeMs: number) => void;
+  /** Returns the times of revisions, and the revision at a time. */
+  readonly times: (request: TimesRequest) => TimesResult | ErrorCode;
   /** Users, roles and permissions. */
   readonly auth: Auth;
   /** The files and directories of etcd's v2 API. */

@@ -35,6 +35,8 @@ import type {
   SessionMark,
   SessionOpenRequest,
   SessionOpenResult,
+  TimesRequest,
+  TimesResult,
   TxnRequest,
   TxnResult,
   V2ExpireRequest,
@@ -218,6 +220,7 @@ export type OwnRequest =
   | { readonly type: typeof FrameType.MemberChange; readonly body: MemberChangeRequest }
   | { readonly type: typeof FrameType.Metrics }
   | { readonly type: typeof FrameType.Observe }
+  | { readonly type: typeof FrameType.Times; readonly body: TimesRequest }
   | { readonly type: typeof FrameType.Standing }
   | { readonly type: typeof FrameType.LogLevel; readonly body: LogLevelRequest }
   | { readonly type: typeof FrameType.LogTail }
@@ -254,6 +257,9 @@ export type SessionOpenReply = ReplyHeader & Omit<SessionOpenResult, 'revision'>
 export type SessionEndReply = ReplyHeader & Omit<SessionEndResult, 'revision'>;
 /** The sessions in the responding node's local state. */
 export type SessionListReply = ReplyHeader & SessionListResult;
+
+/** The reply to Times. */
+export type TimesReply = ReplyHeader & TimesResult;
 /** The reply to a status request. */
 export type StatusReply = NodeStatus;
 /** The reply to a leadership transfer. */
@@ -394,6 +400,7 @@ export type Reply =
   | { readonly type: typeof FrameType.MemberChange; readonly body: MemberChangeReply }
   | { readonly type: typeof FrameType.Metrics; readonly body: MetricsReply }
   | { readonly type: typeof FrameType.Observe; readonly body: ObserveReply }
+  | { readonly type: typeof FrameType.Times; readonly body: TimesReply }
   | { readonly type: typeof FrameType.Standing; readonly body: StandingReply }
   | { readonly type: typeof FrameType.LogLevel; readonly body: LogLevelReply }
   | { readonly type: typeof FrameType.LogTail; readonly body: LogTailReply }

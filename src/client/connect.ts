@@ -79,6 +79,7 @@ import {
   pickSessions,
   pickStanding,
   pickStatus,
+  pickTimes,
   pickTimeToLive,
   pickTxn,
   type SendRequest,
@@ -331,6 +332,7 @@ type ClusterRequests = Pick<
   | 'defragment'
   | 'status'
   | 'standing'
+  | 'times'
   | 'hashKv'
   | 'metrics'
   | 'setLogLevel'
@@ -357,6 +359,8 @@ function clusterRequests({ send }: ClientParts): ClusterRequests {
       send(callOptions, () => ({ type: FrameType.Status }), pickStatus, callOptions.endpoint),
     standing: (callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.Standing }), pickStanding, callOptions.endpoint),
+    times: (body, callOptions = {}) =>
+      send(callOptions, () => ({ type: FrameType.Times, body }), pickTimes),
     metrics: (callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.Metrics }), pickMetrics, callOptions.endpoint),
     setLogLevel: (level, callOptions = {}) => {

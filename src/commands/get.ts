@@ -11,13 +11,20 @@ import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, type Invocation, openInvocation } from './line/context.ts';
 import { rejectArguments } from './line/errors.ts';
 import type { Flags, Format } from './line/settings.ts';
+import { readTimeFlag } from './line/time-flag.ts';
 import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
+import { revisionAt } from './operations/revision-at.ts';
 import { printPair } from './printers/pair-lines.ts';
 import type { PairStyle } from './printers/printer.ts';
 
 /** Flags of `kvorum get`. A get inside a transaction takes GET_FLAGS only. */
 export const GET_COMMAND_FLAGS = {
   ...GET_FLAGS,
+  time: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'read as of a time such as 2030-01-31T14:05:00Z, or an age such as 15m',
+  },
   stream: {
     type: 'boolean',
     describe: 'read in pages in every output format, for a range too large for one response',
@@ -36,12 +43,17 @@ export function getCommand(
         .usage('$0 get [flags] <key> [range_end]')
         .options(GET_COMMAND_FLAGS)
         .example('$0 get app/mode', '')
+        .example('$0 get app/mode --time 15m', '')
         .example('$0 get app/ --prefix --keys-only --limit 10', ''),
     handler: async (argv) => {
-      const { key, options } = readRange(commandArguments(argv), argv);
+      const { key, options: given } = readRange(commandArguments(argv), argv);
+      const atMs = argv.time === undefined ? undefined : readTimeFlag(argv.time);
+      if (atMs !== undefined && given.revision) rejectArguments('give --rev or --time, not both');
       const invocation = await openInvocation(context, argv, 'range');
       const { client, printer, settings } = invocation;
       checkFormat(argv, settings.format);
+      const options =
+        atMs === undefined ? given : { ...given, revision: await revisionAt(client, atMs) };
 
       const keysOnly = options.keysOnly ?? false;
       const valuesOnly = argv['print-value-only'] ?? false;

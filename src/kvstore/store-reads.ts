@@ -6,6 +6,7 @@ import { beginLongRead, guardRead } from './halt-on-corruption.ts';
 import { isSingleKey } from './reads/key-range.ts';
 import { range, readRange } from './reads/range.ts';
 import { beginSteps, runAll } from './reads/steps.ts';
+import { readTimes } from './reads/times.ts';
 import { hashRevisions } from './snapshots/hash-revisions.ts';
 import type { StoreState } from './state/store-state.ts';
 import { readTxn } from './writes/read-txn.ts';
@@ -16,7 +17,10 @@ const NO_LIMIT = Number.POSITIVE_INFINITY;
 /** Creates the read methods of a store. @param state returns the store's current state */
 export function createReads(
   state: () => StoreState,
-): Pick<Store, 'range' | 'readTxn' | 'beginRange' | 'beginReadTxn' | 'beginHash'> {
+): Pick<
+  Store,
+  'range' | 'readTxn' | 'beginRange' | 'beginReadTxn' | 'beginHash' | 'times' | 'alarms'
+> {
   return {
     range: (request, bytesMax = NO_LIMIT) => guardRead(() => range(state(), request, bytesMax)),
     readTxn: (request, bytesMax = NO_LIMIT) =>
@@ -27,6 +31,8 @@ export function createReads(
       beginLongRead(() => beginSteps(state, (pace) => readTxn(pace, request, bytesMax))),
     beginHash: (revision) =>
       beginLongRead(() => beginSteps(state, (pace) => hashRevisions(pace, revision))),
+    times: (request) => guardRead(() => readTimes(state(), request)),
+    alarms: () => state().alarms,
   };
 }
 

@@ -20,6 +20,7 @@ import {
   RESPONSE_LIMITS_VERSION,
   type SnapshotReader,
   type SnapshotWriter,
+  STAMPS_VERSION,
   type Store,
   type StoreLocation,
   Table,
@@ -44,6 +45,7 @@ import {
   type StoreState,
   saveState,
 } from './state/store-state.ts';
+import { addStamp, dropAllStamps } from './state/time-index.ts';
 import { createReads } from './store-reads.ts';
 import { createV2, type StoreV2 } from './store-v2.ts';
 import { createWatchHub, type StoreWatches } from './watch/hub.ts';
@@ -103,7 +105,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     sessionEnd: (request) => change(() => endNamedSession(store.state, request)),
     once: (mark, apply) => change(() => once(store.state, mark, apply)),
     ...createReads(() => store.state),
-    alarms: () => store.state.alarms,
+    stamp: (timeMs) => change(() => store.stamp(timeMs)),
     lease: (id) => findLease(store.state, id),
     visitLeases: (visit, from) => visitLeases(store.state, visit, from),
     countLeasesWithin: (ids, keysMax) => countLeasesWithin(store.state, ids, keysMax),
@@ -225,6 +227,13 @@ class OpenStore {
     this.compact({ revision: this.state.revision, physical: false });
   }
 
+  stamp(timeMs: number): void {
+    const { clusterVersion, revision } = this.state;
+    if (clusterVersion < STAMPS_VERSION) return;
+    this.state.hasOpenEffects = true;
+    addStamp(this.state, { revision, timeMs });
+  }
+
   raiseClusterVersion(version: number): void {
     const { clusterVersion, map } = this.state;
     if (version <= clusterVersion) return;
@@ -232,6 +241,8 @@ class OpenStore {
     this.state.clusterVersion = version;
     saveClusterVersion(map, version);
     markDowngrading(this.state, false);
+    // An older release that replays a downgrade from a backup leaves the stamps in place.
+    if (clusterVersion < STAMPS_VERSION) dropAllStamps(this.state);
     const isReached =
       version >= RESPONSE_LIMITS_VERSION && clusterVersion < RESPONSE_LIMITS_VERSION;
     if (isReached) startLimitingResponses(this.state);

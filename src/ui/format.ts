@@ -28,6 +28,11 @@ export function showTime(seconds: number): string {
   return new Date(seconds * 1_000).toLocaleTimeString('en-GB');
 }
 
+/** Formats Unix milliseconds as a local date and time: `31 Jan 2030, 14:03:10`. */
+export function showDateTime(timeMs: number): string {
+  return new Date(timeMs).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'medium' });
+}
+
 /** Joins names: `a`, `a and b` or `a, b and c`. */
 export function list(names: readonly string[]): string {
   return names.length < 2 ? names.join() : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;

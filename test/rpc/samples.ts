@@ -279,6 +279,10 @@ const requests: Sample<unknown>[] = [
   request('SESSION_LIST', FrameType.SessionList, (random) => ({ from: drawCounter(random) })),
   request('METRICS', FrameType.Metrics, nothing),
   request('OBSERVE', FrameType.Observe, nothing),
+  request('TIMES', FrameType.Times, (random) => ({
+    atMs: drawCounter(random),
+    revisions: Array.from({ length: random.below(4) }, () => drawCounter(random)),
+  })),
   request('STANDING', FrameType.Standing, nothing),
   request('LOG_TAIL', FrameType.LogTail, nothing),
   request('DEFRAGMENT', FrameType.Defragment, nothing),

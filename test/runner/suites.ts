@@ -66,7 +66,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'kvstore/{long-keys,lmdb/corruption,lmdb/key-corruption,map/long-keys,map/sorted-entries}',
     '{kvstore/lmdb,node/maintenance}/defragment*',
     'kvstore/{reads/long-reads,snapshots/snapshot,writes/session}',
-    'commands/etcdctl-scripts',
+    'commands/{etcdctl-scripts,revision-times}',
     'gateway/etcd-behaviour',
     'sim/lab/laboratory',
     'node/{cancellation,corruption,embed,large,wal/crash}',

@@ -6,6 +6,7 @@ import { type Entry, EntryType } from '../../../include/raft.ts';
 import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
 import { decodeConfiguration } from '../../base/configuration.ts';
 import { applyCommand, prepareCommand } from '../../node/state-machine/apply-command.ts';
+import { applyStamp } from '../../node/state-machine/stamp.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import type { RestoreGoal } from './plan.ts';
 
@@ -61,6 +62,7 @@ function isFlushDue(store: Store): boolean {
 export function applyEntry(store: Store, entry: Entry, revisionMax = Infinity): void {
   const { index, term, type, data } = entry;
   if (type === EntryType.Command) apply(store, decodeCommand(data), revisionMax);
+  applyStamp(store, entry);
   const configuration =
     type === EntryType.Configuration ? decodeConfiguration(data) : store.applied().configuration;
   if (configuration === undefined) throw new Error(`log entry ${index} is malformed`);

@@ -8,7 +8,7 @@ import {
 import type { ConnectOptions, Endpoints } from '../../../include/connected-client.ts';
 import { parseByteSize } from '../../base/byte-size.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
-import { parseGoDuration } from '../../base/go-duration.ts';
+import { parseDuration } from '../../base/go-duration.ts';
 import {
   checkOptions,
   checkStrictly,
@@ -134,12 +134,4 @@ function readIdentity(variables: Variables): Partial<Record<keyof ClientOptions,
   const colon = password ? -1 : user.indexOf(':');
   if (colon < 0) return { user, password: password || undefined };
   return { user: user.slice(0, colon), password: user.slice(colon + 1) };
-}
-
-function parseDuration(text: string): number | undefined {
-  try {
-    return parseGoDuration(text);
-  } catch {
-    return undefined;
-  }
 }

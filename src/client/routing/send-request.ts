@@ -30,6 +30,7 @@ import {
   type SessionListReply,
   type StandingReply,
   type StatusReply,
+  type TimesReply,
   type TxnReply,
 } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
@@ -122,6 +123,11 @@ export function pickStatus(reply: Reply): StatusReply {
 
 export function pickStanding(reply: Reply): StandingReply {
   assert(reply.type === FrameType.Standing, 'the reply type matches the request', reply.type);
+  return reply.body;
+}
+
+export function pickTimes(reply: Reply): TimesReply {
+  assert(reply.type === FrameType.Times, 'the reply type matches the request', reply.type);
   return reply.body;
 }
 

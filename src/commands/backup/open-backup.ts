@@ -11,8 +11,8 @@ import {
 } from '../../backup/restore/plan.ts';
 import { openTarget } from '../../backup/target/open-target.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
+import { parseDuration } from '../../base/go-duration.ts';
 import { readBackupTarget } from '../../server/settings/backup.ts';
-import { parseDuration } from '../../server/settings/setting-types.ts';
 import { commandArguments } from '../line/arguments.ts';
 import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';

@@ -85,9 +85,12 @@ export type WatchPrinter = {
   readonly observed: (pair: KeyValue, style: PairStyle) => void;
 };
 
+/** A revision of a key, with Unix milliseconds or NO_TIME if its time is to be printed. */
+export type TimedEntry = HistoryEntry & { readonly timeMs?: number };
+
 /** Prints the history of a key. */
 export type HistoryPrinter = {
-  readonly history: (entry: HistoryEntry, style: PairStyle) => void;
+  readonly history: (entry: TimedEntry, style: PairStyle) => void;
 };
 
 /** Whether attached keys were requested, which a response without keys does not show. */

@@ -21,6 +21,7 @@ import { ENDPOINT_FLAGS, ENDPOINT_HASHKV_FLAGS } from '../endpoint.ts';
 import { ETCD_COMMAND_FLAGS } from '../etcd.ts';
 import { EXPORT_FLAGS } from '../export.ts';
 import { GET_COMMAND_FLAGS } from '../get.ts';
+import { HISTORY_FLAGS } from '../history.ts';
 import { IMPORT_FLAGS } from '../import.ts';
 import { INIT_FLAGS } from '../init.ts';
 import { LEASE_KEEP_ALIVE_FLAGS, LEASE_TIMETOLIVE_FLAGS } from '../lease.ts';
@@ -69,7 +70,7 @@ export const SHELL_COMMANDS: CommandTable = new Map<string, Flags>([
   ['lease keep-alive', LEASE_KEEP_ALIVE_FLAGS],
   ['elect', ELECT_FLAGS],
   ['export', EXPORT_FLAGS],
-  ['history', NO_FLAGS],
+  ['history', HISTORY_FLAGS],
   ['import', IMPORT_FLAGS],
   ['lock', LOCK_FLAGS],
   ['service', NO_FLAGS],

@@ -16,6 +16,7 @@ import { LivePage } from './live-page.ts';
 import { createLoadPage } from './load-page.ts';
 import { addMember, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
+import { handleTimes } from './times-page.ts';
 
 /** The data sources of the web UI. */
 export type UiSources = {
@@ -52,6 +53,7 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
     ['/ui/cluster', get((exchange) => void cluster.handleStatus(exchange))],
     ['/ui/past', get((exchange) => void cluster.handleLastHour(exchange))],
     ['/ui/history', get((exchange) => void cluster.handleHistory(exchange))],
+    ['/ui/times', get((exchange) => void handleTimes(node, exchange))],
     ['/ui/live', get((exchange) => void live.handle(exchange))],
     ['/ui/load', get(createLoadPage(node, callers, streams, siblings))],
     ['/ui/log', { methods: ['GET', 'PUT'], handle: handleLog }],

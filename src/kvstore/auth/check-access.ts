@@ -93,6 +93,7 @@ export function authorize(auth: Auth, principal: Principal, request: OwnRequest)
     case FrameType.SessionEnd:
     case FrameType.Status:
     case FrameType.Standing:
+    case FrameType.Times:
     case FrameType.AlarmList:
     case FrameType.MemberList:
     case FrameType.WatchCancel:

@@ -12,6 +12,7 @@ import { encodeRevisionKey, headMain } from '../records/key.ts';
 import { prevKey } from '../records/revision.ts';
 import { hashSessions } from '../state/session-table.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { TIME_BLOCKS } from '../state/time-index.ts';
 import { hashV2 } from '../state/v2-table.ts';
 import {
   isPrevRemovable,
@@ -22,8 +23,8 @@ import {
 import { deleteStep } from '../writes/deletions.ts';
 
 /**
- * Returns the CRC-32 of revisions, keys, tombstones, leases, users, roles, the v2 tree, alarms and
- * sessions. It finishes the deletions in progress, and then scans everything.
+ * Returns the CRC-32 of revisions, keys, tombstones, leases, users, roles, the v2 tree, alarms,
+ * stamps and sessions. It finishes the deletions in progress, and then scans everything.
  */
 export function hashState(state: StoreState): number {
   while (deleteStep(state));
@@ -35,8 +36,8 @@ export function hashState(state: StoreState): number {
     if (!removable.has(key.toString('latin1'))) hash = crc32(record, crc32(key, hash));
     return true;
   });
-  for (const table of [Table.Keys, Table.Leases, Table.LeaseKeys, Table.Auth]) {
-    map.scan(table, ALL_PAIRS, (key, record) => {
+  for (const table of [Table.Keys, Table.Leases, Table.LeaseKeys, Table.Auth, Table.Meta]) {
+    map.scan(table, table === Table.Meta ? TIME_BLOCKS : ALL_PAIRS, (key, record) => {
       hash = crc32(record, crc32(key, hash));
       return true;
     });

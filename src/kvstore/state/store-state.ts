@@ -37,6 +37,7 @@ import { loadOversized, type OversizedCounts, saveOversized } from '../records/o
 import { type AuthTable, loadAuth } from './auth-table.ts';
 import { CountCache } from './count-cache.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
+import { loadTimeBlocks, type TimeBlock } from './time-index.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
 import { ValueCache } from './value-cache.ts';
 
@@ -64,6 +65,8 @@ export type StoreState = {
   readonly auth: AuthTable;
   /** The tree of etcd's v2 API. */
   readonly v2: V2Table;
+  /** The summaries of the index of stamps. */
+  readonly timeBlocks: TimeBlock[];
   /** The deletions in progress, in revision order. */
   readonly deletions: Deletion[];
   /** Finished range deletions that the caller has not collected yet. Not persisted. */
@@ -166,6 +169,8 @@ export function loadState(
   if (auth === undefined) throw malformed(path, 'user or role records');
   const v2 = loadV2(map, limits);
   if (v2 === undefined) throw malformed(path, 'v2 records');
+  const timeBlocks = loadTimeBlocks(map);
+  if (timeBlocks === undefined) throw malformed(path, 'revision times');
   const oversized = loadOversized(map);
   if (oversized === undefined) throw malformed(path, 'counts of oversized records');
   return {
@@ -182,6 +187,7 @@ export function loadState(
     sessions,
     auth,
     v2,
+    timeBlocks,
     deletions: [],
     endedDeletions: [],
     alarms,
@@ -257,6 +263,7 @@ export function decodeState(
   | 'sessions'
   | 'auth'
   | 'v2'
+  | 'timeBlocks'
   | 'endedDeletions'
   | 'alarms'
   | 'clusterVersion'

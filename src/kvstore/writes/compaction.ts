@@ -26,6 +26,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { encodeRevisionKey, headKey, readCounter } from '../records/key.ts';
 import { isDeletion, prevKey, prevMain, storedKey } from '../records/revision.ts';
 import { type StoreState, SUB_MAX } from '../state/store-state.ts';
+import { dropStampsBefore } from '../state/time-index.ts';
 
 /** Applies a compaction. If a sweep is in progress, it continues to the new target. */
 export function compact(state: StoreState, request: CompactRequest): CompactResult | ErrorCode {
@@ -37,6 +38,7 @@ export function compact(state: StoreState, request: CompactRequest): CompactResu
     state.sweptSub = SUB_MAX;
   }
   state.compactRevision = request.revision;
+  dropStampsBefore(state, request.revision);
   if (request.physical) state.awaitedCompaction = request.revision;
   return { revision: state.revision };
 }

@@ -1,7 +1,7 @@
 /**
  * Downgrades a cluster to the previous release (include/downgrade.ts). The request is rejected if
  * the store holds user data that the target release does not support. Other unsupported state is
- * dropped: what remains of empty tables, and the newer fields of sessions.
+ * dropped: what remains of empty tables, the times of revisions, and the newer fields of sessions.
  */
 
 import {
@@ -10,6 +10,7 @@ import {
   type DowngradeResult,
   LONG_KEYS_VERSION,
   RESPONSE_LIMITS_VERSION,
+  STAMPS_VERSION,
 } from '../../../include/kvstore.ts';
 import { isDowngradeTarget } from '../../../include/release.ts';
 import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
@@ -20,6 +21,7 @@ import { dropAuth } from '../state/auth-table.ts';
 import { evictResponse, PLACEHOLDER, sortResponses } from '../state/response-order.ts';
 import { blockOf, markChanged } from '../state/session-table.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { dropAllStamps } from '../state/time-index.ts';
 import { dropV2, hasNodes } from '../state/v2-table.ts';
 import { hasOversized } from './oversized.ts';
 
@@ -43,6 +45,7 @@ export function downgrade(
     state.clusterVersion = version;
     saveClusterVersion(state.map, version);
     markDowngrading(state, true);
+    if (version < STAMPS_VERSION) dropAllStamps(state);
     if (version < sinceVersion(FrameType.Auth)) dropAuth(state);
     if (version < sinceVersion(FrameType.V2Write)) dropV2(state);
     if (version < LONG_KEYS_VERSION) {

@@ -291,6 +291,7 @@ function serveRequest(client: Client, responder: Responder, id: number, request:
     case FrameType.Range:
     case FrameType.LeaseKeepAlive:
     case FrameType.LeaseTimeToLive:
+    case FrameType.Times:
     case FrameType.AlarmList:
     case FrameType.MemberList:
     case FrameType.V2Read:

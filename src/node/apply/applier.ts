@@ -45,6 +45,7 @@ import type { Responder } from '../respond/responder.ts';
 import { writeReply } from '../respond/write-reply.ts';
 import { type ApplyResult, applyCommand, prepareCommand } from '../state-machine/apply-command.ts';
 import { isBlockedByDeletion } from '../state-machine/blocked-by-deletion.ts';
+import { applyStamp } from '../state-machine/stamp.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 import { KeyPrefetcher } from './key-prefetcher.ts';
 
@@ -315,6 +316,8 @@ export class Applier {
         hasResponded = this.#settle(proposal, result);
       }
       if (command.type === FrameType.HashCheck) this.#options.onHashCheck(index);
+    } else {
+      applyStamp(store, entry);
     }
     const configuration = configurationAt(index);
     store.setApplied({ index, term, configuration });

@@ -90,6 +90,7 @@ const NAMES = {
   [FrameType.MemberChange]: 'member-change',
   [FrameType.Metrics]: 'metrics',
   [FrameType.Observe]: 'observe',
+  [FrameType.Times]: 'times',
   [FrameType.Standing]: 'standing',
   [FrameType.Status]: 'endpoint-status',
   [FrameType.MoveLeader]: 'move-leader',

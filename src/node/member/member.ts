@@ -671,6 +671,7 @@ export class Member {
     this.transfers.expire(nowMs);
     this.membership.tick(nowMs);
     if (this.raft.isAwaitingPeers) this.#firstElection.trigger();
+    this.proposer.tick();
     this.standing.tick(nowMs);
     this.incarnationGuard.tick();
     this.#admission.schedule();

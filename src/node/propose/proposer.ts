@@ -10,7 +10,6 @@ import {
   type LoggedCommand,
   type OnceCommand,
 } from '../../../include/rpc.ts';
-import type { Clock } from '../../base/clock.ts';
 import { isMember } from '../../base/configuration.ts';
 import { encodeCommand, isWriteType } from '../../rpc/codecs/command.ts';
 import { wrapInEnvelope } from '../../rpc/codecs/login.ts';
@@ -19,12 +18,11 @@ import * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 import type { Proposals } from './proposals.ts';
+import { Stamper, type StamperOptions } from './stamper.ts';
 
 /** What a Proposer needs from its member. */
-export type ProposerOptions = {
-  readonly raft: core.Raft;
+export type ProposerOptions = StamperOptions & {
   readonly proposals: Proposals;
-  readonly clock: Pick<Clock, 'nowMs'>;
   readonly metrics: NodeMetrics;
   /** Returns whether all members support a command. */
   readonly admits: (command: LoggedCommand) => boolean;
@@ -39,16 +37,23 @@ export type ProposerOptions = {
 /** Proposes commands for one member. Succeeds only while it is the leader. */
 export class Proposer {
   readonly #options: ProposerOptions;
+  readonly #stamper: Stamper;
 
   constructor(options: ProposerOptions) {
     this.#options = options;
+    this.#stamper = new Stamper(options);
+  }
+
+  /** Records in the log if the leader's clock was set back. Call it periodically. */
+  tick(): void {
+    this.#stamper.checkClock();
   }
 
   /** Proposes an internal command that no client waits for. Returns whether it was accepted. */
   propose(own: LoggedCommand): boolean {
     const command = this.#withPrincipal(own, CLUSTER) ?? own;
     if (!this.#isSupported(command) || this.#isAlarmForNonMember(command)) return false;
-    return this.#propose(encodeCommand(command)) === ProposeResult.Accepted;
+    return this.#propose(encodeCommand(command), command) === ProposeResult.Accepted;
   }
 
   /**
@@ -80,7 +85,7 @@ export class Proposer {
       responder.reject(id, ErrorCode.MemberNotFound, undefined);
       return false;
     }
-    switch (this.#propose(data)) {
+    switch (this.#propose(data, command)) {
       case ProposeResult.NotLeader:
         redirect(responder, id);
         return false;
@@ -122,7 +127,9 @@ export class Proposer {
     return action === AlarmAction.Raise && !isMember(raft.configuration, nodeId);
   }
 
-  #propose(data: Buffer): ProposeResult {
+  #propose(data: Buffer, command: LoggedCommand): ProposeResult {
+    const stamped = this.#stamper.stampBefore(command);
+    if (stamped !== ProposeResult.Accepted) return stamped;
     const result = core.propose(this.#options.raft, EntryType.Command, data);
     if (result === ProposeResult.Accepted) this.#options.schedulePump();
     return result;

@@ -32,6 +32,7 @@ export type ReadRequest = Extract<
       | typeof FrameType.Txn
       | typeof FrameType.LeaseKeepAlive
       | typeof FrameType.LeaseTimeToLive
+      | typeof FrameType.Times
       | typeof FrameType.AlarmList
       | typeof FrameType.MemberList
       | typeof FrameType.V2Read;

@@ -11,6 +11,7 @@ import {
   type RangeResult,
   type ReportedAlarm,
   StoreCorruption,
+  type TimesRequest,
   type TxnRequest,
   type TxnResult,
   type V2ReadRequest,
@@ -84,6 +85,9 @@ export function serveRead(member: ReadContext, read: Read, round: Round | undefi
       return member.onResponded(read, round, false);
     case FrameType.AlarmList:
       serveAlarms(member, responder, id);
+      return member.onResponded(read, round, false);
+    case FrameType.Times:
+      serveTimes(member, responder, id, request.body);
       return member.onResponded(read, round, false);
     case FrameType.V2Read:
       if (member.store.v2.isRemoving()) return serveAfterRemoval(member, read, round);
@@ -282,6 +286,18 @@ function serveAlarms(
 ): void {
   const body = { ...header(store.revision()), ...reportAlarms(alarms()) };
   responder.respond(id, { type: FrameType.AlarmList, body });
+}
+
+function serveTimes(
+  { store, header }: ReadContext,
+  responder: Responder,
+  id: number,
+  request: TimesRequest,
+): void {
+  const result = store.times(request);
+  if (typeof result === 'number') return responder.reject(id, result, undefined);
+  const body = { ...header(store.revision()), ...result };
+  responder.respond(id, { type: FrameType.Times, body });
 }
 
 /** Queues a v2 read until the directory that is being removed is gone. */

@@ -19,6 +19,7 @@ import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { configurationAsOf, createConfigurations } from '../raft/configurations.ts';
 import { applyCommand } from '../state-machine/apply-command.ts';
 import { isBlockedByDeletion } from '../state-machine/blocked-by-deletion.ts';
+import { applyStamp } from '../state-machine/stamp.ts';
 import type { Recovered } from '../wal/recover.ts';
 
 /**
@@ -51,6 +52,7 @@ export async function bumpRevision(forced: Recovered, store: Store, count: numbe
       await finishDeletions(store, () => isBlockedByDeletion(store, command));
       applyCommand(store, command);
     }
+    applyStamp(store, { type, data });
     store.setApplied({ index, term, configuration: configurationAsOf(placed, index) });
     // Nothing is flushed between the forced configuration and the bump: isBumped relies on that.
     if (command !== undefined && store.unflushedBytes() >= FLUSH_BYTES) await flush(store);

@@ -31,7 +31,7 @@ const TEXTS: Readonly<Record<number, string>> = {
 
 /** Returns the first key that an entry writes, truncated, or else its kind in parentheses. */
 export function summarizeEntry({ type, data }: Entry): string {
-  if (type === EntryType.Empty) return '(leader)';
+  if (type === EntryType.Empty) return data.length === 0 ? '(leader)' : '(time)';
   if (type === EntryType.Configuration) return membersText(data);
   return writeText(unwrapCommand(decodeCommand(data)));
 }

@@ -60,6 +60,7 @@ import {
 import { putTotals, readSnapshotSaveReply } from './snapshot.ts';
 import { putStanding, readStanding } from './standing.ts';
 import { putStatus, readStatus } from './status.ts';
+import { putTimesReply, readTimesReply } from './times.ts';
 import { putTxnResult, readTxnResult } from './txn.ts';
 import { putV2Response, readV2Reply } from './v2.ts';
 import { putDowngradeReply, readDowngradeReply } from './version.ts';
@@ -118,10 +119,9 @@ function readHeader(): ReplyHeader {
   return { clusterId, nodeId, revision, term };
 }
 
-function putBody(
-  writer: FrameWriter,
-  reply: Exclude<Reply, { type: typeof FrameType.Status }>,
-): void {
+type ReplyWithHeader = Exclude<Reply, { type: typeof FrameType.Status }>;
+
+function putBody(writer: FrameWriter, reply: ReplyWithHeader): void {
   switch (reply.type) {
     case FrameType.Put:
       return putPutResult(writer, reply.body);
@@ -160,6 +160,8 @@ function putBody(
       return putMetricsReply(writer, reply.body);
     case FrameType.Observe:
       return putObservation(writer, reply.body);
+    case FrameType.Times:
+      return putTimesReply(writer, reply.body);
     case FrameType.Standing:
       return putStanding(writer, reply.body);
     case FrameType.LogTail:
@@ -229,6 +231,8 @@ function readReply(type: Reply['type']): Reply {
       return { type, body: readMetricsReply(body, readHeader()) };
     case FrameType.Observe:
       return { type, body: readObservation(body, readHeader()) };
+    case FrameType.Times:
+      return { type, body: readTimesReply(body, readHeader()) };
     case FrameType.Standing:
       return { type, body: readStanding(body, readHeader()) };
     case FrameType.LogTail:

@@ -35,6 +35,7 @@ import {
   readMemberListRequest,
 } from './member.ts';
 import { putSessionListRequest, readSessionListRequest } from './session.ts';
+import { putTimesRequest, readTimesRequest } from './times.ts';
 import { putV2Read, putV2Wait, readV2Read, readV2Wait } from './v2.ts';
 import { putWatchCreateRequest, putWatchId, readWatchCreateRequest, readWatchId } from './watch.ts';
 
@@ -86,6 +87,8 @@ function putRequest(writer: FrameWriter, request: Request): void {
       return writer.u8(LOG_LEVELS.indexOf(request.body.level));
     case FrameType.HashKv:
       return putHashKvRequest(writer, request.body);
+    case FrameType.Times:
+      return putTimesRequest(writer, request.body);
     case FrameType.SessionList:
       return putSessionListRequest(writer, request.body);
     case FrameType.Login:
@@ -146,6 +149,8 @@ function readRequest(type: number): OwnRequest {
       return { type, body: { level: LOG_LEVELS[body.choice('level', LOG_LEVELS.length - 1)]! } };
     case FrameType.HashKv:
       return { type, body: readHashKvRequest(body) };
+    case FrameType.Times:
+      return { type, body: readTimesRequest(body) };
     case FrameType.SessionList:
       return { type, body: readSessionListRequest(body) };
     case FrameType.Login:

@@ -4,7 +4,7 @@
  */
 
 import { type JwtConfig, ServerError } from '../../../include/server.ts';
-import { parseDuration } from './setting-types.ts';
+import { parseDuration } from '../../base/go-duration.ts';
 
 /** Default JWT lifetime, as in etcd. */
 const TTL_DEFAULT = '5m';

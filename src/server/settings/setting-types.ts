@@ -5,7 +5,7 @@ import { QUOTA_BYTES, QUOTA_BYTES_MAX } from '../../../include/kvstore.ts';
 import type { ServerUrl } from '../../../include/server.ts';
 import { formatExactByteSize, parseByteSize } from '../../base/byte-size.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
-import { formatGoDuration, parseGoDuration } from '../../base/go-duration.ts';
+import { formatGoDuration, parseDuration } from '../../base/go-duration.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { formatUrl, secureIf } from '../urls.ts';
 
@@ -151,16 +151,6 @@ export const ETCD_RELEASE: SettingType<EtcdRelease> = {
   parse: etcdRelease,
   format: ({ version }) => version,
 };
-
-/** Parses a Go duration into milliseconds. Returns undefined if it is invalid. */
-export function parseDuration(given: string): number | undefined {
-  if (/^0+$/.test(given)) return 0;
-  try {
-    return parseGoDuration(given);
-  } catch {
-    return undefined;
-  }
-}
 
 function addressOf(given: string): ServerUrl {
   const { host, port } = parseEndpoint(given);

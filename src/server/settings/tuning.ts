@@ -12,9 +12,10 @@ import {
 } from '../../../include/server.ts';
 import type { Tracing } from '../../../include/tracing.ts';
 import { WATCH_PROGRESS_MS } from '../../../include/watch.ts';
+import { parseDuration } from '../../base/go-duration.ts';
 import { readAuthToken } from './auth-token.ts';
 import { readBackup } from './backup.ts';
-import { ADDRESS, parseDuration } from './setting-types.ts';
+import { ADDRESS } from './setting-types.ts';
 import type { ServerSettings } from './settings.ts';
 
 /** Longest election timeout, in milliseconds (etcd's). */

@@ -1,15 +1,12 @@
 /** A key's history, with a diff for each change and a button to restore that version. */
 
 import { useMemo } from 'preact/hooks';
-import type { ActivitySample } from '../../../include/dashboard.ts';
-import { fromBase64, getJson, type Pair } from '../api-client.ts';
-import { usePolled } from '../polled.ts';
+import { fromBase64, type Pair } from '../api-client.ts';
+import { showDateTime } from '../format.ts';
 import { DiffView } from './diff-view.tsx';
-import { type Change, describeRevisionTime } from './history.ts';
+import type { Change } from './history.ts';
 import { valueBytes } from './key-model.ts';
 import { diffValues } from './value-formats.ts';
-
-const PAST_POLL_MS = 10_000;
 
 type HistoryProps = {
   /** The newest first. */
@@ -20,7 +17,6 @@ type HistoryProps = {
 };
 
 export function History({ changes, newest, onRestore }: HistoryProps) {
-  const past = usePolled(PAST_POLL_MS, () => getJson<ActivitySample[]>('past')).value.value ?? [];
   return (
     <>
       <h2>History</h2>
@@ -28,15 +24,13 @@ export function History({ changes, newest, onRestore }: HistoryProps) {
         <p class="quiet">No history: it was compacted, or the key never existed.</p>
       )}
       <ol class="history">
-        {changes.map(({ revision, pair }, slot) => (
+        {changes.map(({ revision, pair, timeMs }, slot) => (
           <li key={revision}>
             <p class="row">
               <strong>{pair === undefined ? 'Deleted' : `Version ${pair.version}`}</strong>
               <span class="quiet">
-                revision{' '}
-                {[revision, describeRevisionTime(Number(revision), past)]
-                  .filter(Boolean)
-                  .join(', ')}
+                revision {revision}
+                {timeMs !== undefined && `, ${showDateTime(timeMs)}`}
               </span>
               {pair !== undefined && pair.mod_revision !== newest?.mod_revision && (
                 <button type="button" onClick={() => onRestore(pair)}>

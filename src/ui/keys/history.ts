@@ -1,11 +1,6 @@
-/**
- * Reads a key's uncompacted history with a watch from the oldest available revision. The node's
- * samples of the last hour give the approximate time of a revision.
- */
+/** Reads a key's uncompacted history with a watch from the oldest available revision. */
 
-import type { ActivitySample } from '../../../include/dashboard.ts';
-import { callGateway, type Pair, type RangeResponse } from '../api-client.ts';
-import { showTime } from '../format.ts';
+import { callGateway, getJson, type Pair, type RangeResponse } from '../api-client.ts';
 import { CompactedError, watch } from '../watch.ts';
 
 /** Maximum changes kept, and total characters of their values. */
@@ -15,6 +10,8 @@ const CHARACTERS_MAX = 16 * 1024 * 1024;
 /** One change to a key. */
 export type Change = {
   readonly revision: string;
+  /** When it was written, in Unix milliseconds, if that is known. */
+  readonly timeMs?: number | undefined;
   /** Undefined for a deletion. */
   readonly pair: Pair | undefined;
 };
@@ -30,7 +27,7 @@ export async function readHistory(key: string): Promise<readonly Change[]> {
     try {
       const first = oldest === '1' ? undefined : await readAt(key, oldest);
       const start_revision = oldest === '1' ? oldest : String(Number(oldest) + 1);
-      return await readFrom(key, start_revision, first);
+      return await withTimes(await readFrom(key, start_revision, first));
     } catch (cause) {
       // A compaction may happen during the read.
       if (!(cause instanceof CompactedError)) throw cause;
@@ -80,17 +77,10 @@ function lengthOf(pair: Pair | undefined): number {
   return pair?.value?.length ?? 0;
 }
 
-/**
- * Describes when a revision was written, from the node's periodic samples. Returns an empty string
- * if that is unknown.
- *
- * @param past oldest first
- */
-export function describeRevisionTime(revision: number, past: readonly ActivitySample[]): string {
-  const known = past.filter((work) => work.revision !== undefined);
-  const after = known.findIndex((work) => work.revision! >= revision);
-  if (known.length === 0) return '';
-  if (after < 0) return `after ${showTime(known.at(-1)!.atSeconds)}`;
-  const until = showTime(known[after]!.atSeconds);
-  return after === 0 ? `before ${until}` : `${showTime(known[after - 1]!.atSeconds)} to ${until}`;
+/** Adds the times. The history is shown without them if they cannot be read. */
+async function withTimes(changes: readonly Change[]): Promise<readonly Change[]> {
+  if (changes.length === 0) return changes;
+  const revisions = changes.map(({ revision }) => revision).join();
+  const times = await getJson<number[]>(`times?revisions=${revisions}`).catch(() => []);
+  return changes.map((change, slot) => ({ ...change, timeMs: times[slot] || undefined }));
 }

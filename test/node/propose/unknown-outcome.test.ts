@@ -30,7 +30,8 @@ t.test('a write whose log index is reused fails with LeaderChanged', async (t) =
   const { member } = await LoneMember.start(t);
   const { responder, told } = createResponder();
   const { raft, proposals, proposer } = member;
-  const index = core.lastIndex(raft) + 1;
+  // The first write of a term follows a stamp.
+  const index = core.lastIndex(raft) + 2;
   const old = { index, term: raft.term - 1, responder, id: 1, command: put, receivedMs: 0 };
   proposals.add(old, () => t.fail('it is the only one'));
   proposer.proposeFor(responder, 2, encodeCommand(put), put);

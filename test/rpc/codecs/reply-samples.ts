@@ -117,6 +117,13 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
   reply('METRICS', FrameType.Metrics, drawMetricsReply),
   reply('OBSERVE', FrameType.Observe, drawObserveReply),
   reply('STANDING', FrameType.Standing, drawStandingReply),
+  reply('TIMES', FrameType.Times, (random) => ({
+    ...drawHeader(random),
+    revisionMin: drawCounter(random),
+    revisionMax: drawCounter(random),
+    oldestMs: drawCounter(random),
+    timesMs: Array.from({ length: random.below(4) }, () => drawCounter(random)),
+  })),
   reply('LOG_TAIL', FrameType.LogTail, drawLogTailReply),
   reply('DEFRAGMENT', FrameType.Defragment, (random) => ({
     ...drawHeader(random),

@@ -155,6 +155,9 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     const change = (text: string) =>
       page.getByRole('listitem').filter({ hasText: text }).filter({ hasText: 'revision' });
     await change('Deleted').waitFor();
+    await change('Deleted')
+      .getByText(/revision \d+, \d+ \w+ 20\d\d, \d\d:\d\d:\d\d/)
+      .waitFor();
     await change('Version 2').getByText('- "port": 80,').waitFor();
     await change('Version 2').getByText('+ "port": 81,').waitFor();
     await change('Version 1').getByRole('button', { name: 'Restore' }).click();

@@ -1,8 +1,7 @@
-/** Recognizing recipes by their keys, and estimating when a revision was written. */
+/** Recognizing recipes by their keys. */
 
 import t from 'tap';
 import type { Pair } from '../../../src/ui/api-client.ts';
-import { describeRevisionTime } from '../../../src/ui/keys/history.ts';
 import { findContended, recipeOf } from '../../../src/ui/keys/recipes.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -38,13 +37,4 @@ t.test('locks and elections are found through the keys attached to leases', asyn
     { prefix: btoa('job/'), count: 2 },
     { prefix: btoa('é/'), count: 1 },
   ]);
-});
-
-t.test('the time of a revision is bounded by the two samples around it', async (t) => {
-  const at = (seconds: number): string => new Date(seconds * 1_000).toLocaleTimeString('en-GB');
-  const past = [10, 20, 30].map((atSeconds) => ({ atSeconds, revision: atSeconds * 10 }));
-  t.equal(describeRevisionTime(250, past), `${at(20)} to ${at(30)}`);
-  t.equal(describeRevisionTime(100, past), `before ${at(10)}`);
-  t.equal(describeRevisionTime(301, past), `after ${at(30)}`);
-  t.equal(describeRevisionTime(1, []), '');
 });

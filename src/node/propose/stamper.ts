@@ -1,0 +1,81 @@
+/**
+ * Puts the leader's wall clock into the log (include/revision-times.ts).
+ *
+ * Invariant: every write follows a stamp of its own term by less than STAMP_INTERVAL_MS.
+ */
+
+import { STAMP_INTERVAL_MS, STAMP_SKEW_MS, STAMPS_VERSION } from '../../../include/kvstore.ts';
+import { EntryType, ProposeResult, Role } from '../../../include/node.ts';
+import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import * as core from '../raft/raft.ts';
+import { encodeStamp } from '../state-machine/stamp.ts';
+import { unwrapCommand } from '../state-machine/unwrap-command.ts';
+
+/** Commands that change no key, lease or user, and so need no time. */
+const UNDATED_TYPES: ReadonlySet<number> = new Set([
+  FrameType.ClusterVersion,
+  FrameType.HashCheck,
+  FrameType.LeaseCheckpoint,
+  FrameType.SessionOpen,
+  FrameType.SessionEnd,
+  FrameType.AlarmSet,
+  FrameType.Downgrade,
+]);
+
+/** What a Stamper needs from its member. */
+export type StamperOptions = {
+  readonly raft: core.Raft;
+  readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
+  /** This member's protocol version. */
+  readonly protocolVersion: number;
+};
+
+/** Appends stamps while this member leads. */
+export class Stamper {
+  readonly #options: StamperOptions;
+  /** The term of the last stamp, and its time on both clocks. */
+  #term = 0;
+  #stampedMs = 0;
+  #stampedWallMs = 0;
+
+  constructor(options: StamperOptions) {
+    this.#options = options;
+  }
+
+  /** Appends a stamp if a command needs one. The command may follow only if this is accepted. */
+  stampBefore(command: LoggedCommand): ProposeResult {
+    const { raft, clock, protocolVersion } = this.#options;
+    // A store ignores the stamps before the entry that raises its version.
+    if (command.type === FrameType.ClusterVersion) this.#term = 0;
+    const isDue = raft.term !== this.#term || clock.nowMs() - this.#stampedMs >= STAMP_INTERVAL_MS;
+    if (!isDue || protocolVersion < STAMPS_VERSION) return ProposeResult.Accepted;
+    if (UNDATED_TYPES.has(unwrapCommand(command).type)) return ProposeResult.Accepted;
+    this.checkClock();
+    return this.#stamp(clock.wallMs());
+  }
+
+  /**
+   * If the wall clock was set back since the last stamp, appends its old and its new reading. The
+   * two are out of order, which marks the times around them as uncertain. Call it periodically.
+   */
+  checkClock(): void {
+    const { raft, clock } = this.#options;
+    if (raft.role !== Role.Leader || raft.term !== this.#term) return;
+    const expectedMs = this.#stampedWallMs + clock.nowMs() - this.#stampedMs;
+    const wallMs = clock.wallMs();
+    if (wallMs >= expectedMs - STAMP_SKEW_MS) return;
+    this.#stamp(expectedMs);
+    this.#stamp(wallMs);
+  }
+
+  #stamp(wallMs: number): ProposeResult {
+    const { raft, clock } = this.#options;
+    const result = core.propose(raft, EntryType.Empty, encodeStamp(wallMs));
+    if (result !== ProposeResult.Accepted) return result;
+    this.#term = raft.term;
+    this.#stampedMs = clock.nowMs();
+    this.#stampedWallMs = wallMs;
+    return result;
+  }
+}
