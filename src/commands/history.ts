@@ -22,7 +22,7 @@ value. With --times, each line starts with the time of the write, or - if that i
 export const HISTORY_FLAGS = {
   times: {
     type: 'boolean',
-    describe: 'print when each revision was written; the default on a terminal and in JSON',
+    describe: 'print when each revision was written; the default on a terminal',
   },
 } as const satisfies Flags;
 
@@ -41,9 +41,9 @@ export function historyCommand(
     handler: async (argv) => {
       const args = commandArguments(argv);
       if (args.length !== 1) rejectArguments('history command needs 1 argument');
-      const { client, printer, style, settings } = await openInvocation(context, argv, 'history');
-      // Scripts read the other formats by position.
-      const { times = settings.format === 'json' || isTtyStream(context.terminal.output) } = argv;
+      const { client, printer, style } = await openInvocation(context, argv, 'history');
+      // Scripts rely on the output without times.
+      const { times = isTtyStream(context.terminal.output) } = argv;
       await untilInterrupted(context, async (signal) => {
         const entries = client.history(textToBytes(args[0] ?? ''));
         for await (const entry of times ? withTimes(client, entries) : entries) {

@@ -48,7 +48,7 @@ t.test('times survive a failover and a restart, and any user can read them', asy
   t.match(out, /^2020-01-10T\S+Z 2 PUT 1 "10"\n2020-01-20T\S+Z 3 PUT 2 "20"\n$/);
   for (const id of [1, 2]) t.equal((await run(`history k --times ${login}`, id)).out, out);
   t.equal((await run(`history k ${login}`)).out, '2 PUT 1 "10"\n3 PUT 2 "20"\n', 'as in 0.3');
-  t.match((await run(`history k -w json ${login}`)).out, /"time":"2020-01-10T/);
+  t.match((await run(`history k --times -w json ${login}`)).out, /"time":"2020-01-10T/);
   for (const [time, expected] of [
     [timeOf('05'), ''],
     [out.split(' ')[0], 'k\n10\n'],

@@ -44,7 +44,7 @@ export class Proposer {
     this.#stamper = new Stamper(options);
   }
 
-  /** Records in the log if the leader's clock was set back. Call it periodically. */
+  /** Records in the log if the leader's clock has jumped. Call it periodically. */
   tick(): void {
     this.#stamper.checkClock();
   }

@@ -56,15 +56,16 @@ export class Stamper {
   }
 
   /**
-   * If the wall clock was set back since the last stamp, appends its old and its new reading. The
-   * two are out of order, which marks the times around them as uncertain. Call it periodically.
+   * If the wall clock has jumped since the last stamp, appends its old and its new reading, the
+   * later one first. Stamps that are out of order mark a jump. Call it periodically.
    */
   checkClock(): void {
     const { raft, clock } = this.#options;
     if (raft.role !== Role.Leader || raft.term !== this.#term) return;
     const expectedMs = this.#stampedWallMs + clock.nowMs() - this.#stampedMs;
     const wallMs = clock.wallMs();
-    if (wallMs >= expectedMs - STAMP_SKEW_MS) return;
+    if (Math.abs(wallMs - expectedMs) <= STAMP_SKEW_MS) return;
+    if (wallMs > expectedMs) this.#stamp(wallMs);
     this.#stamp(expectedMs);
     this.#stamp(wallMs);
   }
