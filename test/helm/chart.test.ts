@@ -72,6 +72,11 @@ t.test(
   },
 );
 
+t.test('the members run under a given service account', async (t) => {
+  const { spec } = render(OWN_TLS, 'serviceAccountName=backup')['StatefulSet/db-kvorum'];
+  t.equal(spec.template.spec.serviceAccountName, 'backup');
+});
+
 t.test('without TLS and authentication there are no Secrets', async (t) => {
   const objects = render('tls.enabled=false,auth.enabled=false,config.quota-bytes=4000000000');
   t.notMatch(JSON.stringify(objects), /secret/i);

@@ -105,6 +105,9 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
+# An existing ServiceAccount for the members, such as one with an IAM role for backups to S3.
+serviceAccountName: ""
+
 podLabels: {}
 podAnnotations: {}
 extraEnv: []

@@ -43,6 +43,9 @@ spec:
         {{- end }}
     spec:
       {{- include "kvorum.podSpec" . | nindent 6 }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       {{- with $affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
