@@ -71,7 +71,8 @@ export class FaultyS3 {
     }
     const id = query.get('uploadId');
     if (id !== null) {
-      const parts = this.uploads.get(id)!;
+      const parts = this.uploads.get(id);
+      if (parts === undefined) return reject(response, 404, 'NoSuchUpload');
       if (method === 'PUT') parts[Number(query.get('partNumber')) - 1] = body;
       else this.uploads.delete(id);
       if (method !== 'POST') return response.writeHead(method === 'PUT' ? 200 : 204).end();
@@ -85,6 +86,9 @@ export class FaultyS3 {
     const content = this.objects.get(key);
     if (content === undefined) return reject(response, 404, 'NoSuchKey');
     const offset = Number(/\d+/.exec(headers.range ?? '') ?? 0);
+    const { length } = content;
+    response.setHeader('content-length', length - offset);
+    if (offset > 0) response.setHeader('content-range', `bytes ${offset}-${length - 1}/${length}`);
     return response.writeHead(offset > 0 ? 206 : 200).end(content.subarray(offset));
   }
 
@@ -109,6 +113,7 @@ export class FaultyS3 {
 /** With entities, as AWS writes it. */
 const ETAG = '<ETag>&quot;tag&quot;</ETag>';
 
-function xml(name: string, content: unknown = ''): string {
+/** Returns an XML element. */
+export function xml(name: string, content: unknown = ''): string {
   return `<${name}>${content}</${name}>`;
 }

@@ -39,16 +39,6 @@ t.test('a listing continues after 1,000 files', async (t) => {
   t.equal((await listed('n0049')).join(), names.slice(50).join());
 });
 
-t.test('a request fails if it hangs before or within its response', async (t) => {
-  const impatient = await open({ stallMsMax: 50 });
-  const stalled = /: no progress for 50 ms; check that http:.* is a reachable S3 server$/;
-  s3.fault = HANG;
-  await t.rejects(impatient.put('a', bodyOf(small)), stalled);
-  s3.fault = (_, response) => response.flushHeaders();
-  await t.rejects(impatient.list(''), stalled);
-  await t.rejects(readAll(impatient.get('small'), 1e6, ''), stalled);
-});
-
 t.test('a download that breaks continues, unless the file was replaced', async (t) => {
   for (const etag of ['"tag"', '"older"']) {
     let breakDownload = (): void => {};
@@ -72,14 +62,15 @@ t.test('a full server is named, and an upload in parts is aborted', async (t) =>
   s3.fault = FULL;
   await t.rejects(target.put('a', bodyOf(small)), full);
   await t.rejects(target.put('a', large), full);
+  t.equal(s3.uploads.size, 0);
   s3.fault = ({ method, url = '' }, response) =>
     method === 'POST' && url.includes('uploadId') && reject(response, 200, 'InternalError');
   await t.rejects(target.put('a', large), /HTTP 200: InternalError: No/);
-  t.equal(s3.uploads.size, 0);
   t.notOk(await target.has('a'));
   s3.fault = undefined;
   await target.put('a', large);
   t.equal(s3.objects.get('a')?.length, large.sizeBytes);
+  t.equal(s3.uploads.size, 0);
 });
 
 t.test('an upload in parts needs no Location if the file can be read back', async (t) => {
@@ -100,7 +91,10 @@ t.test('an upload in parts needs no Location if the file can be read back', asyn
 
 t.test('a busy server is named, or asked again', async (t) => {
   s3.fault = (_, response) => reject(response, 503, 'SlowDown');
-  await t.rejects(target.list(''), /HTTP 503; the S3 server is failing or overloaded/);
+  await t.rejects(
+    target.list(''),
+    /HTTP 503: SlowDown: No; the S3 server is failing or overloaded/,
+  );
   const warnings = t.capture(console, 'warn', () => {});
   s3.fault = ({ headers }, response) => {
     t.equal(headers['x-amz-security-token'], 'token');
@@ -108,7 +102,7 @@ t.test('a busy server is named, or asked again', async (t) => {
     return reject(response, 503, 'SlowDown');
   };
   t.ok(await (await open({})).has('small'));
-  t.equal(warnings().length, 1);
+  t.equal(warnings().length, 0);
 });
 
 t.test('a server that is not S3 is not taken for an empty target, nor followed', async (t) => {
@@ -118,4 +112,15 @@ t.test('a server that is not S3 is not taken for an empty target, nor followed',
   await t.rejects(target.list(''), /the response exceeds the limit/);
   s3.fault = ({ url }, response) => response.writeHead(307, { location: url }).end();
   await t.rejects(target.list(''), /HTTP 307: .*set AWS_REGION/);
+});
+
+// A request that has timed out may reach the server later, so no test follows this one.
+t.test('a request fails if it hangs before or within its response', async (t) => {
+  const impatient = await open({ stallMsMax: 50, retryCount: 1 });
+  const stalled = /: no progress for 50 ms; check that http:.* is a reachable S3 server$/;
+  s3.fault = HANG;
+  await t.rejects(impatient.put('a', bodyOf(small)), stalled);
+  s3.fault = (_, response) => response.flushHeaders();
+  await t.rejects(impatient.list(''), stalled);
+  await t.rejects(readAll(impatient.get('small'), 1e6, ''), stalled);
 });

@@ -1,18 +1,16 @@
 /**
- * Encrypted backup of three nodes with mutual TLS and authentication to a MinIO server on loopback,
+ * Encrypted backup of three nodes with mutual TLS and authentication to an S3 server on loopback,
  * over HTTPS with a private CA, while the leader (which uploads) and the S3 server are killed.
  */
 
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream';
+import { pipeline, Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer } from 'node:tls';
-import * as Minio from 'minio';
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
 import { parseLocation } from '../../src/backup/target/location.ts';
@@ -23,22 +21,24 @@ import { freePorts } from '../free-ports.ts';
 import { clientFlags, createSecurity, ROOT_USER } from '../lifecycle/security.ts';
 import { skipFileWithout } from '../requirements.ts';
 import { Operator, stateOf } from './fixture.ts';
+import { createS3Server, KEYS, type S3Program } from './s3-servers.ts';
 
-skipFileWithout('minio', 'age', 'age-keygen');
+const program = (process.env.TEST_S3_PROGRAM ?? 'minio') as S3Program;
+skipFileWithout(program, 'age', 'age-keygen');
 t.setTimeout(900_000);
 
 const cluster = await createCluster(t);
 const home = cluster.directory;
 const security = await createSecurity({ name: '', tls: 'mutual', hasAuth: true }, home);
 const { certFile, keyFile, trustedCaFile } = security.server;
-const [port = 0, consolePort, securePort] = await freePorts(3);
-const origin = `http://127.0.0.1:${port}`;
+const s3 = await createS3Server(program, home);
+const { port, origin, admin } = s3;
+const [securePort] = await freePorts(1);
 const secureOrigin = `https://127.0.0.1:${securePort}`;
 const aws = {
   AWS_ENDPOINT_URL_S3: secureOrigin,
   AWS_CA_BUNDLE: trustedCaFile,
-  AWS_ACCESS_KEY_ID: 'kvorum-test',
-  AWS_SECRET_ACCESS_KEY: 'a-secret-of-the-test',
+  ...KEYS,
   AWS_SESSION_TOKEN: '',
 };
 const target = `s3://backups/prod?endpoint=${secureOrigin}`;
@@ -46,43 +46,19 @@ const target = `s3://backups/prod?endpoint=${secureOrigin}`;
 // Requests are signed differently with and without TLS, so the one server is reachable both ways.
 const certificate = { cert: fs.readFileSync(certFile), key: fs.readFileSync(keyFile) };
 const terminator = createServer(certificate, (socket) => {
-  pipeline(socket, connect(port, '127.0.0.1'), socket, () => {});
+  // A server may listen before it has loaded its data.
+  if (s3.isReady()) pipeline(socket, connect(port, '127.0.0.1'), socket, () => {});
+  else socket.destroy();
 }).listen(securePort, '127.0.0.1');
 t.teardown(() => terminator.close());
 
-let minio: ChildProcess;
-async function startMinio(): Promise<void> {
-  const addresses = [`--address=127.0.0.1:${port}`, `--console-address=127.0.0.1:${consolePort}`];
-  minio = spawn('minio', ['server', '--quiet', ...addresses, join(home, 's3')], {
-    stdio: 'ignore',
-    env: {
-      PATH: process.env.PATH,
-      HOME: home,
-      MINIO_ROOT_USER: aws.AWS_ACCESS_KEY_ID,
-      MINIO_ROOT_PASSWORD: aws.AWS_SECRET_ACCESS_KEY,
-      MINIO_UPDATE: 'off',
-      MINIO_BROWSER: 'off',
-      MINIO_CALLHOME_ENABLE: 'off',
-    },
-  });
-  while (!(await fetch(`${origin}/minio/health/cluster`).catch(() => undefined))?.ok) {
-    if (minio.exitCode !== null) throw new Error(`minio exited with code ${minio.exitCode}`);
-    await sleep(50);
-  }
-}
-async function killMinio(): Promise<void> {
-  if (minio.kill('SIGKILL')) await once(minio, 'exit');
-}
-process.on('exit', () => minio.kill('SIGKILL'));
-t.teardown(killMinio);
-await startMinio();
+t.teardown(s3.kill);
+await s3.start();
 
 const open = (url: string, environment = aws) =>
   openTarget({ location: parseLocation('url', url), credentialsFile: undefined }, environment);
 const bucket = await open('s3://backups');
 t.teardown(() => bucket.close());
-const keys = { accessKey: aws.AWS_ACCESS_KEY_ID, secretKey: aws.AWS_SECRET_ACCESS_KEY };
-const admin = new Minio.Client({ endPoint: '127.0.0.1', port, useSSL: false, ...keys });
 
 const [key, otherKey] = ['key', 'other-key'].map((name) => {
   execFileSync('age-keygen', ['-o', join(home, name)], { stdio: 'ignore' });
@@ -125,7 +101,7 @@ async function historyOf(client: Client) {
 
 t.test('the S3 target names its errors, and stores a large file in parts', async (t) => {
   await t.rejects(bucket.list(''), /cannot list s3:\/\/backups\/: HTTP 404: NoSuchBucket.*create/);
-  await admin.makeBucket('backups');
+  await admin.createBucket({ Bucket: 'backups' });
   const plain = await open(`s3://backups?endpoint=${origin}`);
   t.teardown(() => plain.close());
   const bytes = randomBytes(9 * 1024 * 1024);
@@ -149,14 +125,19 @@ t.test('the S3 target names its errors, and stores a large file in parts', async
 
 t.test('a listing of more than 1,000 files is complete', async (t) => {
   const names = Array.from({ length: 1_010 }, (_, n) => String(n).padStart(4, '0'));
-  fs.mkdirSync(join(home, 'many'));
-  for (const name of names) fs.writeFileSync(join(home, 'many', name), '');
-  // MinIO unpacks the archive, which saves a request per file.
-  const archive = execFileSync('tar', ['-c', ...names.map((name) => `many/${name}`)], {
-    cwd: home,
-  });
-  const unpack = { 'X-Amz-Meta-Snowball-Auto-Extract': 'true' };
-  await admin.putObject('backups', 'many.tar', archive, archive.length, unpack);
+  const paths = names.map((name) => `many/${name}`);
+  if (program === 'minio') {
+    fs.mkdirSync(join(home, 'many'));
+    for (const path of paths) fs.writeFileSync(join(home, path), '');
+    // MinIO unpacks the archive, which saves a request per file.
+    const archive = { Key: 'many.tar', Body: execFileSync('tar', ['-c', ...paths], { cwd: home }) };
+    const unpack = { 'snowball-auto-extract': 'true' };
+    await admin.putObject({ Bucket: 'backups', ...archive, Metadata: unpack });
+  } else {
+    const empty = bodyOf(Buffer.of());
+    const put = (path: string): Promise<void> => bucket.put(path, empty);
+    await Readable.from(paths).forEach(put, { concurrency: 8 });
+  }
   const listed = await bucket.list('many/', '0004');
   t.equal(listed.map(({ name }) => name).join(), names.slice(5).join());
 });
@@ -193,14 +174,14 @@ t.test('no revision is lost when the leader and the S3 server are killed', async
   await writeMore();
   await killLeader();
   await wait();
-  await killMinio();
+  await s3.kill();
   while (
     !/Backup error: .*reachable S3 server/.test((await operator.run(`status ${atCluster}`)).out)
   ) {
     await writeMore();
   }
   await killLeader();
-  await startMinio();
+  await s3.start();
   await writeMore();
   isWriting = false;
   await writing;

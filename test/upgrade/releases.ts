@@ -11,8 +11,8 @@ import { bundleProgram } from '../runner/bundle.ts';
 /** The root of the repository. */
 export const ROOT = resolve(import.meta.dirname, '../..');
 
-/** Only 0.1 loads this package, and uses it only on a terminal. */
-const UNUSED_PACKAGE = 'pino-pretty';
+/** Former dependencies. 0.1 uses the first only on a terminal, and 0.3 the second only for S3. */
+const STUBS = { 'pino-pretty': 'export default () => {};', minio: 'export class Client {}' };
 
 /** An unpacked release. */
 export type Unpacked = {
@@ -36,9 +36,11 @@ export async function unpackRelease(name: ReleaseName): Promise<Unpacked> {
   const home = mkdtempSync(join(tmpdir(), `kvorum-${name}-`));
   process.once('exit', () => rmSync(home, { recursive: true, force: true }));
   const directory = join(home, 'release');
-  const stub = join(directory, 'node_modules', UNUSED_PACKAGE);
-  mkdirSync(stub, { recursive: true });
-  writeFileSync(join(stub, 'index.js'), 'export default () => {};\n');
+  for (const [dependency, code] of Object.entries(STUBS)) {
+    const stub = join(directory, 'node_modules', dependency);
+    mkdirSync(stub, { recursive: true });
+    writeFileSync(join(stub, 'index.js'), code);
+  }
   // Every other package, and the built web UI, is today's.
   symlinkSync(join(ROOT, 'node_modules'), join(home, 'node_modules'));
   symlinkSync(join(ROOT, 'build'), join(directory, 'build'));

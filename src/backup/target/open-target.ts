@@ -6,7 +6,7 @@ import { readS3Settings } from './s3-settings.ts';
 import type { Environment, Patience, Target } from './target.ts';
 
 /** A restore reads thousands of files, and one busy moment of the server must not end it. */
-const PATIENCE: Patience = { retryCount: 4, stallMsMax: BACKUP_STALL_MS_MAX };
+const PATIENCE: Patience = { retryCount: 7, stallMsMax: BACKUP_STALL_MS_MAX };
 
 /** Checks a target's settings without contacting it. @throws BackupError */
 export function checkTarget({ location, credentialsFile }: TargetConfig, environment: Environment) {

@@ -1,22 +1,20 @@
 /**
- * Runs calls of the `minio` library, and adds what it lacks: a timeout, a limit on the size of a
- * response, and errors with a remedy.
- *
- * The library gets fixed keys and no credentials provider, and it follows no redirect. It therefore
- * never contacts an instance metadata service. It uses the configured server, except that it
- * replaces `s3.amazonaws.com` and `s3.cn-north-1.amazonaws.com.cn` with the AWS host of the
- * configured region.
+ * Configures AWS's S3 client, and gives its errors a remedy. The client repeats requests by AWS's
+ * standard retry mode. Every option that selects a server is set here, because the client would
+ * otherwise take it from `~/.aws/config` or from the instance metadata service.
  */
 
-import * as http from 'node:http';
-import * as https from 'node:https';
-import { Client } from 'minio';
+import { STATUS_CODES } from 'node:http';
+import { S3Client } from '@aws-sdk/client-s3';
+import { createCredentialRefreshProvider } from '@aws-sdk/core/client';
+import { isThrottlingError, isTransientError } from '@smithy/core/retry';
+import type { AwsCredentialIdentity, AwsCredentialIdentityProvider, SdkError } from '@smithy/types';
 import { BackupError } from '../../../include/backup.ts';
+import { S3CredentialsError } from './s3-credentials.ts';
+import { fetchRoleCredentials, SILENT } from './s3-role-credentials.ts';
 import type { S3Settings } from './s3-settings.ts';
+import { S3Transport, type SentStatus } from './s3-transport.ts';
 import { type Patience, reasonOf } from './target.ts';
-
-/** The largest response, except for a file's content. A page of 1,000 keys has less than 1 MiB. */
-const XML_BYTES_MAX = 8 * 1024 * 1024;
 
 /** What the operator can do, by HTTP status and S3 error code. The first match decides. */
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
@@ -25,116 +23,116 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/RequestTimeTooSkewed/, "correct this machine's clock"],
   [/^3|AuthorizationHeaderMalformed/, "set AWS_REGION to the bucket's, and check the endpoint"],
   [/^40[13]|Token/, 'check the credentials, their permissions and the region'],
-  [/^(5|429)/, 'the S3 server is failing or overloaded: see its log'],
+  [/^(5|429)|InternalError|SlowDown/, 'the S3 server is failing or overloaded: see its log'],
 ];
+
+/** What the client throws. `Code` is that of the response's XML. */
+type ClientError = SdkError & { readonly Code?: string; readonly $response?: SentStatus };
+
+/** A request that failed after its retries. */
+export class S3Error extends BackupError {
+  /** False if the server rejected the request for a reason that waiting does not remove. */
+  readonly isTemporary: boolean;
+
+  constructor(message: string, isTemporary: boolean, isMissing = false) {
+    super(message.replace(/\p{Cc}/gu, ' '), isMissing ? 'missing' : undefined);
+    this.isTemporary = isTemporary;
+  }
+}
 
 /** The connections to one S3 server. */
 export class S3Session {
-  readonly #settings: S3Settings;
-  readonly #patience: Patience;
-  readonly #protocol: typeof http | typeof https;
-  readonly #agent: http.Agent;
+  readonly #origin: string;
+  readonly #stallMsMax: number;
+  readonly #client: S3Client;
+  /** Why a role's credentials were not renewed. The SDK keeps using the old ones meanwhile. */
+  #renewalFailure: string | undefined;
 
-  constructor(settings: S3Settings, patience: Patience) {
-    this.#settings = settings;
-    this.#patience = patience;
-    this.#protocol = settings.server.protocol === 'https:' ? https : http;
-    this.#agent = new this.#protocol.Agent({ keepAlive: true, ca: settings.ca });
+  constructor({ origin, isPathStyle, region, ca, credentials }: S3Settings, patience: Patience) {
+    this.#origin = origin;
+    this.#stallMsMax = patience.stallMsMax;
+    // The warning is about later versions of the SDK than those that package.json pins.
+    process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
+    const shared = {
+      region,
+      requestHandler: new S3Transport(ca, patience.stallMsMax),
+      defaultsMode: 'standard',
+      retryMode: 'standard',
+      useDualstackEndpoint: false,
+      useFipsEndpoint: false,
+    } as const;
+    this.#client = new S3Client({
+      ...shared,
+      endpoint: origin,
+      forcePathStyle: isPathStyle,
+      maxAttempts: patience.retryCount + 1,
+      // The client does not cache keys that have expired, so it reads a rotated file at once.
+      credentials:
+        credentials.kind === 'keys'
+          ? async () => ({ ...credentials.read(), expiration: new Date(0) })
+          : this.#renewing(() => fetchRoleCredentials(credentials, shared, patience)),
+      // Not all S3-compatible servers and proxies support what the defaults of these would send.
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
+      expectContinueHeader: false,
+    });
   }
 
-  /**
-   * Makes one call of the library, with the current credentials.
-   *
-   * @param what starts an error's message
-   * @param isDownload whether a successful response is a file's content, which has no size limit
-   * @throws BackupError
-   */
-  async call<T>(what: string, use: (client: Client) => Promise<T>, isDownload = false): Promise<T> {
-    const { server, isPathStyle, region, readCredentials } = this.#settings;
-    const { retryCount, stallMsMax } = this.#patience;
-    const { accessKeyId, secretAccessKey, sessionToken } = readCredentials();
-    let lastResponse: http.IncomingMessage | undefined;
-    const request = (options: http.RequestOptions, onResponse: (response: unknown) => void) => {
-      lastResponse = undefined;
-      const sent = this.#protocol.request({ ...options, timeout: stallMsMax }, (response) => {
-        lastResponse = response;
-        if (!isDownload || isRejection(response)) limitAndDrain(response);
-        onResponse(response);
-      });
-      return sent.on('timeout', () => {
-        (lastResponse ?? sent).destroy(new Error(`no progress for ${stallMsMax} ms`));
-      });
-    };
+  /** Makes calls of the client. @param what starts an error's message @throws S3Error */
+  async call<T>(what: string, use: (client: S3Client) => Promise<T>): Promise<T> {
     try {
-      return await use(
-        new Client({
-          endPoint: server.hostname.replace(/^\[|\]$/g, ''),
-          port: Number(server.port),
-          useSSL: server.protocol === 'https:',
-          pathStyle: isPathStyle,
-          region,
-          accessKey: accessKeyId,
-          secretKey: secretAccessKey,
-          sessionToken: sessionToken ?? '',
-          transport: { request: request as typeof http.request },
-          transportAgent: this.#agent,
-          retryOptions: { maximumRetryCount: retryCount },
-        }),
-      );
+      return await use(this.#client);
     } catch (cause) {
-      throw rejectionOf(what, cause, lastResponse) ?? this.failureOf(what, cause);
+      throw this.errorOf(what, cause);
     }
   }
 
-  /** Returns the error for a failure of the connection, or for a response that is not S3's. */
-  failureOf(what: string, cause: unknown): BackupError {
-    const { origin } = this.#settings.server;
-    const remedy = /certificate/.test(reasonOf(cause))
-      ? `check the certificate of ${origin}, and set AWS_CA_BUNDLE if it has a private CA`
-      : `check that ${origin} is a reachable S3 server`;
-    return new BackupError(`${what}: ${printable(reasonOf(cause))}; ${remedy}`);
+  /** Returns the error for a failed call or download. */
+  errorOf(what: string, cause: unknown): S3Error {
+    if (cause instanceof S3CredentialsError) return new S3Error(`${what}: ${cause.message}`, true);
+    const error = cause as ClientError;
+    const { Code: code, $response: { sentStatus: status = 0 } = {} } = error;
+    if (status < 300 && code === undefined) return this.#connectionError(what, cause);
+    const details = code === undefined ? [STATUS_CODES[status]] : [code, error.message];
+    const text = [`HTTP ${status}`, ...details].join(': ').replace(/[.: ]+$/, '');
+    // The response to HEAD has no code that would tell expired credentials from another fault.
+    if (this.#renewalFailure !== undefined && [400, 403].includes(status)) {
+      return new S3Error(`${what}: ${text}; ${this.#renewalFailure}`, true);
+    }
+    const [, remedy = 'check the target and its endpoint'] =
+      REMEDIES.find(([pattern]) => pattern.test(`${status} ${code}`)) ?? [];
+    const isTemporary = isThrottlingError(error) || isTransientError(error);
+    const isMissing = error.name === 'NoSuchKey' || error.name === 'NotFound';
+    return new S3Error(`${what}: ${text}; ${remedy}`, isTemporary, isMissing);
   }
 
   close(): void {
-    this.#agent.destroy();
+    this.#client.destroy();
   }
-}
 
-function isRejection({ statusCode = 0 }: http.IncomingMessage): boolean {
-  return statusCode >= 300;
-}
+  /** Returns the error for a failure of the connection, or for a response that is not S3's. */
+  #connectionError(what: string, cause: unknown): S3Error {
+    // The SDK appends advice for programmers, and its timeouts name its own options.
+    const [line = ''] = reasonOf(cause).split('\n');
+    const isStalled = line.startsWith('@smithy/node-http-handler');
+    const reason = isStalled ? `no progress for ${this.#stallMsMax} ms` : line;
+    const remedy = /certificate/.test(reason)
+      ? `check the certificate of ${this.#origin}, and set AWS_CA_BUNDLE if it has a private CA`
+      : `check that ${this.#origin} is a reachable S3 server`;
+    return new S3Error(`${what}: ${reason}; ${remedy}`, true);
+  }
 
-function limitAndDrain(response: http.IncomingMessage): void {
-  let sizeBytes = 0;
-  // Unlike `on`, this does not start the flow before the library has added its own listener.
-  response.prependListener('data', (piece: Buffer) => {
-    sizeBytes += piece.length;
-    if (sizeBytes <= XML_BYTES_MAX) return;
-    response.destroy(new Error(`the response exceeds the limit of ${XML_BYTES_MAX} bytes`));
-  });
-  // The library never reads a response whose status allows a retry, which would hold the socket.
-  setImmediate(() => response.resume());
-}
-
-/** Returns the error for a request that the server rejected, or undefined for another failure. */
-function rejectionOf(what: string, cause: unknown, response: http.IncomingMessage | undefined) {
-  if (response === undefined) return undefined;
-  const fields = cause as Readonly<Record<string, unknown>>;
-  // S3 reports a late failure in a successful response. The library throws that XML as it is.
-  const isLate = fields.Code !== undefined;
-  if (!isLate && !isRejection(response)) return undefined;
-  const code = fields.Code ?? fields.code;
-  const details = code === undefined ? [] : [code, fields.Message ?? fields.message];
-  const { statusCode } = response;
-  const text = [`HTTP ${statusCode}`, ...details].join(': ').replace(/[.: ]+$/, '');
-  const [, remedy = 'check the target and its endpoint'] =
-    REMEDIES.find(([pattern]) => pattern.test(`${statusCode} ${code}`)) ?? [];
-  // The response to HEAD has no body, so the library calls any status 404 NotFound.
-  const isMissing = code === 'NoSuchKey' || code === 'NotFound';
-  const message = `${what}: ${printable(text)}; ${remedy}`;
-  return new BackupError(message, isMissing ? 'missing' : undefined);
-}
-
-function printable(text: string): string {
-  return text.replace(/\p{Cc}/gu, ' ');
+  /** Caches credentials, and renews them before they expire or once S3 calls them expired. */
+  #renewing(fetchNew: AwsCredentialIdentityProvider): AwsCredentialIdentityProvider {
+    const renew = async (): Promise<AwsCredentialIdentity> => {
+      this.#renewalFailure = undefined;
+      try {
+        return await fetchNew();
+      } catch (cause) {
+        this.#renewalFailure = reasonOf(cause);
+        throw cause;
+      }
+    };
+    return createCredentialRefreshProvider(renew, { logger: SILENT });
+  }
 }

@@ -3,20 +3,19 @@
 import { BackupError, type S3Location } from '../../../include/backup.ts';
 import { normalizePem } from '../../base/pem.ts';
 import { readUserBytes } from '../../base/user-file.ts';
-import { parseS3Endpoint } from './location.ts';
-import { readCredentials, type S3Credentials } from './s3-credentials.ts';
+import { expectsKeys, readCredentials, type S3Credentials } from './s3-credentials.ts';
+import { readEndpoint, readRole, type S3Role } from './s3-role.ts';
 import { type Environment, reasonOf } from './target.ts';
 
 /** How to reach a bucket. */
 export type S3Settings = {
-  readonly server: URL;
+  readonly origin: string;
   /** Whether the bucket is named in the path instead of the host name. */
   readonly isPathStyle: boolean;
   readonly region: string;
   /** The CAs that verify the server's certificate. Undefined for Node's own. */
   readonly ca: Buffer | undefined;
-  /** Returns the current credentials. @throws BackupError */
-  readonly readCredentials: () => S3Credentials;
+  readonly credentials: S3Role | { readonly kind: 'keys'; readonly read: () => S3Credentials };
 };
 
 /** @throws BackupError if the region, endpoint, CA bundle or credentials are unusable */
@@ -30,18 +29,22 @@ export function readS3Settings(
   if (!/^[\w-]+$/.test(region)) {
     throw new BackupError(`S3 region "${region}": expected a name such as eu-west-1`);
   }
-  const variable = ['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'].find((name) => environment[name]);
-  const endpoint =
-    location.endpoint ?? (variable && parseS3Endpoint(variable, environment[variable]!));
-  const aws = `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
-  const server = new URL(endpoint ?? aws);
-  readCredentials(credentialsFile, environment);
+  const endpoint = location.endpoint ?? readEndpoint(environment, 'S3');
+  const domain = `${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  const origin = endpoint ?? `https://s3.${domain}`;
+  const role = expectsKeys(credentialsFile, environment)
+    ? undefined
+    : readRole(environment, endpoint === undefined ? `https://sts.${domain}` : undefined);
+  const read = (): S3Credentials => readCredentials(credentialsFile, environment);
+  if (role === undefined) read();
+  const origins = role?.kind === 'web identity' ? [origin, role.endpoint] : [origin];
+  const usesTls = origins.some((each) => each.startsWith('https:'));
   return {
-    server,
+    origin,
     isPathStyle: endpoint !== undefined,
     region,
-    ca: server.protocol === 'https:' && AWS_CA_BUNDLE ? readCa(AWS_CA_BUNDLE) : undefined,
-    readCredentials: () => readCredentials(credentialsFile, environment),
+    ca: usesTls && AWS_CA_BUNDLE ? readCa(AWS_CA_BUNDLE) : undefined,
+    credentials: role ?? { kind: 'keys', read },
   };
 }
 

@@ -1,150 +1,134 @@
 /** A backup target in S3-compatible storage. */
 
-import { createHash } from 'node:crypto';
-import type { IncomingMessage } from 'node:http';
+import type { Readable } from 'node:stream';
+import {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  type GetObjectCommandOutput,
+  HeadObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+} from '@aws-sdk/client-s3';
 import { BackupError, type S3Location } from '../../../include/backup.ts';
+import { createBackoff } from './s3-backoff.ts';
+import { contentOf, MultipartUploads, PART_BYTES, type S3Object } from './s3-multipart.ts';
 import { S3Session } from './s3-session.ts';
 import type { S3Settings } from './s3-settings.ts';
 import { type Body, type Listed, missingFile, type Patience, type Target } from './target.ts';
 
-/** A larger file is uploaded in parts of this size, which bounds the memory of an upload. */
-const PART_BYTES = 8 * 1024 * 1024;
-
-/** S3's limits on the parts of one file, and on the keys in one page of a listing. */
-const PARTS_MAX = 10_000;
+/** AWS's limit on the keys in one page of a listing. Other servers would send more. */
 const PAGE_KEYS_MAX = 1_000;
-
-const NO_LOCATION = 'BUG: failed to parse server response';
 
 /** A target under a prefix of an existing bucket. */
 export class S3Target implements Target {
   readonly url: string;
   readonly #bucket: string;
   readonly #prefix: string;
+  readonly #retryCount: number;
   readonly #session: S3Session;
+  readonly #uploads: MultipartUploads;
 
   constructor(location: S3Location, settings: S3Settings, patience: Patience) {
     this.url = location.url;
     this.#bucket = location.bucket;
     this.#prefix = location.prefix;
+    this.#retryCount = patience.retryCount;
     this.#session = new S3Session(settings, patience);
+    this.#uploads = new MultipartUploads(this.#session);
   }
 
   async put(name: string, body: Body): Promise<void> {
     const what = `cannot write ${this.url}/${name}`;
-    const key = this.#prefix + name;
-    if (body.sizeBytes > PART_BYTES) return this.#putInParts(what, key, body);
-    const bytes = body.read(0, body.sizeBytes);
-    await this.#session.call(what, (client) => client.putObject(this.#bucket, key, bytes));
+    const object = this.#objectOf(name);
+    if (body.sizeBytes > PART_BYTES) return this.#uploads.put(what, object, body);
+    const put = new PutObjectCommand({ ...object, ...contentOf(body.read(0, body.sizeBytes)) });
+    await this.#session.call(what, (client) => client.send(put));
   }
 
-  /** A download that breaks continues where it stopped, as long as each attempt makes progress. */
+  /** A download that breaks continues where it stopped. Any progress renews its retries. */
   async *get(name: string): AsyncIterable<Buffer> {
     const what = `cannot read ${this.url}/${name}`;
-    const key = this.#prefix + name;
+    let backOff = createBackoff(this.#retryCount);
     let firstEtag: string | undefined;
     for (let doneBytes = 0; ; ) {
       const offset = doneBytes;
-      const response = (await this.#session
-        .call(what, (client) => client.getPartialObject(this.#bucket, key, offset), true)
-        .catch((cause: BackupError) => {
-          throw cause.fileFault === 'missing' ? missingFile(this.url, name) : cause;
-        })) as IncomingMessage;
-      const { etag } = response.headers;
-      firstEtag ??= etag;
-      if (offset > 0 && (response.statusCode !== 206 || etag !== firstEtag)) {
-        response.destroy();
+      const { Body, ETag, ContentRange } = await this.#download(what, name, offset);
+      const content = Body as Readable;
+      if (offset === 0) firstEtag = ETag;
+      else if (ETag !== firstEtag || !ContentRange?.startsWith(`bytes ${offset}-`)) {
+        content.destroy();
         throw new BackupError(`${what}: the download broke and cannot be continued; try again`);
       }
       try {
-        for await (const piece of response as AsyncIterable<Buffer>) {
+        for await (const piece of content as AsyncIterable<Buffer>) {
           doneBytes += piece.length;
           yield piece;
         }
         return;
       } catch (cause) {
-        if (doneBytes === offset) throw this.#session.failureOf(what, cause);
+        if (doneBytes > offset) backOff = createBackoff(this.#retryCount);
+        else if (!(await backOff())) throw this.#session.errorOf(what, cause);
       }
     }
   }
 
   has(name: string): Promise<boolean> {
     const what = `cannot read ${this.url}/${name}`;
-    const key = this.#prefix + name;
-    return isFound(this.#session.call(what, (client) => client.statObject(this.#bucket, key)));
+    const head = new HeadObjectCommand(this.#objectOf(name));
+    return isFound(this.#session.call(what, (client) => client.send(head)));
   }
 
   async list(folder: string, after = ''): Promise<Listed[]> {
     const what = `cannot list ${this.url}/${folder}`;
     const prefix = this.#prefix + folder;
     const listed: Listed[] = [];
-    for (let token = ''; ; ) {
-      const start = token === '' && after !== '' ? prefix + after : '';
-      const page = await this.#session.call(what, (client) =>
-        client.listObjectsV2Query(this.#bucket, prefix, token, '/', PAGE_KEYS_MAX, start),
-      );
-      for (const { name, prefix: child, size } of page.objects) {
-        listed.push({ name: (name ?? child.slice(0, -1)).slice(prefix.length), sizeBytes: size });
+    for (let token: string | undefined; ; ) {
+      const list = new ListObjectsV2Command({
+        Bucket: this.#bucket,
+        Prefix: prefix,
+        Delimiter: '/',
+        MaxKeys: PAGE_KEYS_MAX,
+        ContinuationToken: token,
+        StartAfter: token === undefined && after !== '' ? prefix + after : undefined,
+      });
+      const page = await this.#session.call(what, (client) => client.send(list));
+      for (const { Key = '', Size = 0 } of page.Contents ?? []) {
+        listed.push({ name: Key.slice(prefix.length), sizeBytes: Size });
       }
-      if (!page.isTruncated) return listed;
-      // The library parses text that looks like a number as one.
-      const next = String(page.nextContinuationToken);
-      if (next === '' || next === token) {
+      for (const { Prefix = '' } of page.CommonPrefixes ?? []) {
+        listed.push({ name: Prefix.slice(prefix.length, -1), sizeBytes: 0 });
+      }
+      if (!page.IsTruncated) return listed;
+      if (!page.NextContinuationToken || page.NextContinuationToken === token) {
         throw new BackupError(`${what}: the server does not support ListObjectsV2`);
       }
-      token = next;
+      token = page.NextContinuationToken;
     }
   }
 
   async remove(name: string): Promise<void> {
     const what = `cannot remove ${this.url}/${name}`;
-    const key = this.#prefix + name;
-    await isFound(this.#session.call(what, (client) => client.removeObject(this.#bucket, key)));
+    const remove = new DeleteObjectCommand(this.#objectOf(name));
+    await isFound(this.#session.call(what, (client) => client.send(remove)));
   }
 
   close(): void {
     this.#session.close();
   }
 
-  /** The library's `putObject` would number the parts from 2, and never abort a failed upload. */
-  async #putInParts(what: string, objectName: string, body: Body): Promise<void> {
-    const session = this.#session;
-    const bucketName = this.#bucket;
-    const id = await session.call(what, async (client) =>
-      String(await client.initiateNewMultipartUpload(bucketName, objectName, {})),
-    );
-    // Of the library's calls below, only the one that completes the upload escapes the id.
-    const upload = { bucketName, objectName, uploadID: encodeURIComponent(id) };
-    const partBytes = Math.max(PART_BYTES, Math.ceil(body.sizeBytes / PARTS_MAX));
-    const parts: { part: number; etag: string }[] = [];
-    try {
-      for (let offset = 0; offset < body.sizeBytes; offset += partBytes) {
-        const bytes = body.read(offset, partBytes);
-        const headers = { 'Content-MD5': createHash('md5').update(bytes).digest('base64') };
-        const part = { ...upload, partNumber: parts.length + 1, headers };
-        parts.push(await session.call(what, (client) => client.uploadPart(part, bytes)));
-      }
-      await session.call(what, (client) =>
-        client.completeMultipartUpload(bucketName, objectName, id, parts).catch(allowNoLocation),
-      );
-    } catch (cause) {
-      // The server charges for the parts until the upload is aborted.
-      await session
-        .call(what, (client) =>
-          client.abortMultipartUpload(bucketName, objectName, upload.uploadID),
-        )
-        .catch(() => {});
-      throw cause;
-    }
+  #objectOf(name: string): S3Object {
+    return { Bucket: this.#bucket, Key: this.#prefix + name };
   }
-}
 
-/**
- * Ignores the library's error for a `CompleteMultipartUploadResult` that has no `Location`.
- * Only snapshots and changes are large enough for parts, and `TimelineWriter.add` reads those back.
- */
-function allowNoLocation(cause: unknown): void {
-  if (!(cause instanceof Error && cause.message === NO_LOCATION)) throw cause;
+  #download(what: string, name: string, offset: number): Promise<GetObjectCommandOutput> {
+    const range = offset > 0 ? `bytes=${offset}-` : undefined;
+    const get = new GetObjectCommand({ ...this.#objectOf(name), Range: range });
+    return this.#session
+      .call(what, (client) => client.send(get))
+      .catch((cause: BackupError) => {
+        throw cause.fileFault === 'missing' ? missingFile(this.url, name) : cause;
+      });
+  }
 }
 
 /** Waits for a call, and returns false instead of failing if its file does not exist. */

@@ -24,8 +24,8 @@ async function run({ config, dataDir, restoredFrom }: BackupWorkerData): Promise
   await runUploader({
     config,
     dataDir,
-    // The uploader repeats failed requests itself, and reports each failure.
-    target: await openTarget(config, process.env, { retryCount: 0 }),
+    // Few retries, so that a lasting failure is reported soon. The uploader then repeats its step.
+    target: await openTarget(config, process.env, { retryCount: 2 }),
     source: {
       describe: () => call('describe'),
       fingerprintAt: (index) => call('fingerprintAt', index),
