@@ -6,8 +6,10 @@ import { commandArguments } from './line/arguments.ts';
 import { type CommandContext, openInvocation } from './line/context.ts';
 import { rejectArguments } from './line/errors.ts';
 import { integerFlag } from './line/flag-values.ts';
+import { withRepeatableFlags } from './line/repeatable-flags.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
+import { flagsOf } from './server/flags.ts';
 
 /** Flags of `snapshot save`. */
 export const SNAPSHOT_SAVE_FLAGS = {
@@ -17,10 +19,22 @@ export const SNAPSHOT_SAVE_FLAGS = {
     describe: 'file format; etcd writes a snapshot that etcd can restore, without kvorum-only data',
     defaultDescription: 'kvorum',
   },
+  'backup-recipients': {
+    type: 'string',
+    array: true,
+    nargs: 1,
+    requiresArg: true,
+    describe: 'public keys (age1...) to which the snapshot is encrypted; comma-separated',
+    defaultDescription: 'no encryption',
+  },
 } as const satisfies Flags;
+
+/** Flags of `snapshot status`, which all commands that read a snapshot have. */
+export const SNAPSHOT_READ_FLAGS: Flags = flagsOf(['backup-identity-file']);
 
 /** Flags of `snapshot restore`. */
 export const SNAPSHOT_RESTORE_FLAGS = {
+  ...SNAPSHOT_READ_FLAGS,
   id: {
     type: 'string',
     valueType: 'integer',
@@ -87,6 +101,7 @@ export const SNAPSHOT_RESTORE_FLAGS = {
 
 /** Flags of `snapshot hashkv`. */
 export const SNAPSHOT_HASHKV_FLAGS = {
+  ...SNAPSHOT_READ_FLAGS,
   rev: {
     type: 'string',
     valueType: 'integer',
@@ -126,7 +141,7 @@ function saveCommand(
     command: 'save',
     describe: 'save a snapshot of one node to a file, or to stdout with -',
     builder: (yargs) =>
-      yargs
+      withRepeatableFlags(yargs, SNAPSHOT_SAVE_FLAGS)
         .usage('$0 snapshot save <file> [flags]')
         .options(SNAPSHOT_SAVE_FLAGS)
         .example('$0 snapshot save backup.db', '')
@@ -140,7 +155,13 @@ function saveCommand(
         rejectArguments(`snapshot must be requested to one selected node, not multiple [${given}]`);
       }
       const { saveSnapshot } = await import('./snapshot/save.ts');
-      await saveSnapshot(context, client, path, argv.format ?? 'kvorum');
+      await saveSnapshot(
+        context,
+        client,
+        path,
+        argv.format ?? 'kvorum',
+        argv['backup-recipients']?.join(),
+      );
     },
   };
 }
@@ -152,12 +173,14 @@ function snapshotStatusCommand(context: CommandContext): CommandModule {
     builder: (yargs) =>
       yargs
         .usage('$0 snapshot status <file> [flags]')
+        .options(SNAPSHOT_READ_FLAGS)
         .example('$0 snapshot status backup.db -w table', ''),
     handler: async (argv) => {
       const path = onlyPath(argv, 'status');
       const { printer } = await openInvocation(context, argv, 'snapshotStatus', 'node');
       const { readSnapshotStatus } = await import('./snapshot/open-snapshot.ts');
-      printer.snapshotStatus(await readSnapshotStatus(path));
+      const { withDecryptedFile } = await import('./snapshot/decrypted-file.ts');
+      printer.snapshotStatus(await withDecryptedFile(context, argv, path, readSnapshotStatus));
     },
   };
 }
@@ -199,7 +222,12 @@ function hashkvCommand(
       const path = onlyPath(argv, 'hashkv');
       const { printer } = await openInvocation(context, argv, 'snapshotHash', 'node');
       const { readSnapshotHash } = await import('./snapshot/open-snapshot.ts');
-      printer.snapshotHash(await readSnapshotHash(path, argv.rev ?? 0));
+      const { withDecryptedFile } = await import('./snapshot/decrypted-file.ts');
+      printer.snapshotHash(
+        await withDecryptedFile(context, argv, path, (file) =>
+          readSnapshotHash(file, argv.rev ?? 0),
+        ),
+      );
     },
   };
 }

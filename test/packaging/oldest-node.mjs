@@ -108,6 +108,8 @@ function checkCommands() {
     kvorum(`${root} snapshot save --format ${format} ${format}.backup`);
     kvorum(`snapshot restore ${format}.backup --id 0 --data-dir ${format}.restored`);
   }
+  kvorum(`${root} snapshot save encrypted.backup ${encryption}`);
+  kvorum('snapshot status encrypted.backup --backup-identity-file age.key');
   assert.match(kvorum('cert show'), /root/);
 }
 

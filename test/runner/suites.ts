@@ -59,7 +59,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   // Files that take more than about 4 s of CPU time, most of them to start many nodes or stores.
   integration: [
     'client/{operations/watch,recipes/transact,recipes/work-queue,values/live-view}',
-    'commands/{etcdctl-aliases,process,snapshot/snapshot,transfer/transfer,user-input}',
+    'commands/{etcdctl-aliases,process,snapshot/{encrypted,snapshot},transfer/transfer,user-input}',
     'gateway/{any-request,cancellation,streams,users,http/release}',
     'gateway/{ui/live,ui/pages,v2/keys,v2/pages}',
     'gateway/v3/{watch-order,fields/request-fields}',

@@ -24,7 +24,10 @@ const READ_BYTES = 1024 * 1024;
 
 /** Offset and value of the magic number of bbolt, etcd's database. */
 const BBOLT_MAGIC_OFFSET = 16;
-const BBOLT_MAGIC = 0xed0c_daed;
+const BBOLT_MAGIC = Buffer.from('edda0ced', 'hex');
+
+/** The start of a file that age has encrypted. */
+const AGE_MAGIC = Buffer.from('age-encryption.org/');
 
 /**
  * Opens and verifies a snapshot for a restore.
@@ -108,11 +111,22 @@ async function withPathInErrors<T>(path: string, read: () => Promise<T>): Promis
   }
 }
 
+/** Returns whether age has encrypted a file. @throws CommandError if it is unreadable */
+export function isEncryptedFile(path: string): Promise<boolean> {
+  return withPathInErrors(path, () => hasMagic(path, 0, AGE_MAGIC));
+}
+
+/** @throws CommandError if encryption hides the format */
 async function isEtcdFile(path: string): Promise<boolean> {
+  if (!(await isEncryptedFile(path))) return hasMagic(path, BBOLT_MAGIC_OFFSET, BBOLT_MAGIC);
+  const remedy = 'give `kvorum snapshot` the key in --backup-identity-file, or run `age -d` first';
+  throw new CommandError(ExitCode.BadFile, `${path}: the file is encrypted: ${remedy}`);
+}
+
+async function hasMagic(path: string, offset: number, magic: Buffer): Promise<boolean> {
   const file = await open(path, 'r');
   try {
-    const magic = await readAt(file, BBOLT_MAGIC_OFFSET, 4);
-    return magic.length === 4 && magic.readUInt32LE() === BBOLT_MAGIC;
+    return magic.equals(await readAt(file, offset, magic.length));
   } finally {
     await file.close();
   }

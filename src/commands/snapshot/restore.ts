@@ -1,5 +1,6 @@
 /** `kvorum snapshot restore FILE`: creates the data directory for a member of a new cluster. */
 
+import { dirname, resolve } from 'node:path';
 import type { ClusterConfig, NodeConfig } from '../../../include/node.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
@@ -13,6 +14,7 @@ import { type FlagReader, flagReader } from '../line/settings.ts';
 import { readCluster, readNodeId, singleNode } from '../server/conf-file.ts';
 import { readServerSettings } from '../server/flags.ts';
 import { ProgressLine, progressBar } from '../terminal/progress-line.ts';
+import { withDecryptedFile } from './decrypted-file.ts';
 import { openSnapshot } from './open-snapshot.ts';
 import { withSeekableFile } from './seekable-file.ts';
 
@@ -47,7 +49,7 @@ export async function restoreSnapshot(
   const show = (what: string, doneBytes: number, sizeBytes: number): void => {
     if (line.isTty) line.show(`${what} ${progressBar(doneBytes, sizeBytes)}`);
   };
-  await withSeekableFile(context, path, dataDir, async (file) => {
+  const restore = async (file: string): Promise<void> => {
     const { sha256, fill } = await openSnapshot(
       file,
       (done, size) => show('checking', done, size),
@@ -68,7 +70,10 @@ export async function restoreSnapshot(
     });
     line.show(describeRestored(member, clusterId, revision));
     line.end();
-  });
+  };
+  await withSeekableFile(context, path, dataDir, (file) =>
+    withDecryptedFile(context, argv, file, restore, dirname(resolve(dataDir))),
+  );
 }
 
 /** Reads the flags that describe the member to restore and its new cluster. */

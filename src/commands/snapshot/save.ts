@@ -14,12 +14,14 @@ import { type Destination, openDestination } from './destination.ts';
  * Saves a snapshot of the node at the client's only endpoint.
  *
  * @param format kvorum's format holds everything; etcd's omits what etcd does not support
+ * @param recipients age public keys separated by commas, or undefined for no encryption
  */
 export async function saveSnapshot(
   context: CommandContext,
   client: Client,
   path: string,
   format: 'kvorum' | 'etcd',
+  recipients: string | undefined,
 ): Promise<void> {
   const save = async (to: Destination, signal: AbortSignal): Promise<void> => {
     if (format === 'kvorum') return download(context, client, to, { signal });
@@ -30,7 +32,7 @@ export async function saveSnapshot(
     );
   };
   try {
-    const destination = await openDestination(context.terminal, path);
+    const destination = await open(context, path, recipients);
     try {
       await withInterruptCleanup(context, (signal) => save(destination, signal));
       await destination.commit();
@@ -43,6 +45,24 @@ export async function saveSnapshot(
     if (!(cause instanceof Error && 'syscall' in cause)) throw cause;
     throw new CommandError(ExitCode.BadFile, `could not write ${path}: ${cause.message}`);
   }
+}
+
+async function open(
+  { terminal }: CommandContext,
+  path: string,
+  recipients: string | undefined,
+): Promise<Destination> {
+  if (recipients !== undefined) {
+    const { openEncryptedDestination } = await import('./encrypted-destination.ts');
+    const keys = recipients.split(',').map((key) => key.trim());
+    return openEncryptedDestination(terminal, path, keys);
+  }
+  // Scripts that run in a member's environment rely on a file that they can read without a key.
+  if (terminal.environment.KVORUM_BACKUP_RECIPIENTS) {
+    const what = 'KVORUM_BACKUP_RECIPIENTS does not apply to this snapshot';
+    terminal.writeError(`Warning: ${what}: pass --backup-recipients to encrypt it\n`);
+  }
+  return openDestination(terminal, path);
 }
 
 async function download(

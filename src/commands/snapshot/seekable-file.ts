@@ -27,18 +27,39 @@ export async function withSeekableFile(
     rejectArguments('no snapshot on stdin: pipe one in, or name a file');
   }
   const name = path === '-' ? 'stdin' : path;
-  const createIn = (parent: string) => mkdtemp(join(parent, 'kvorum-snapshot-'));
-  const directory = await createIn(dirname(resolve(dataDir))).catch(() => createIn(tmpdir()));
+  return withTemporaryCopy(context, name, input, dirname(resolve(dataDir)), use);
+}
+
+/**
+ * Calls `use` with a private file that holds `input`, in `parent` or else in TMPDIR.
+ *
+ * @param name replaces the file's path in errors
+ */
+export async function withTemporaryCopy<T>(
+  context: CommandContext,
+  name: string,
+  input: NodeJS.ReadableStream | AsyncIterable<Uint8Array>,
+  parent: string,
+  use: (file: string) => Promise<T>,
+): Promise<T> {
+  const createIn = (folder: string) => mkdtemp(join(folder, 'kvorum-snapshot-'));
+  const directory = await createIn(parent)
+    .catch(() => createIn(tmpdir()))
+    .catch((cause: Error) => {
+      const remedy = 'set TMPDIR to a writable directory';
+      throw new CommandError(ExitCode.BadFile, `cannot copy ${name}: ${cause.message}; ${remedy}`);
+    });
   const copy = join(directory, 'snapshot');
   try {
     await withInterruptCleanup(context, (signal) =>
       pipeline(input, createWriteStream(copy), { signal }).catch((cause: Error) => {
         signal.throwIfAborted();
+        if (cause instanceof CommandError) throw cause;
         const what = `cannot copy ${name} to ${dirname(directory)}`;
         throw new CommandError(ExitCode.BadFile, `${what}: ${cause.message}`);
       }),
     );
-    await use(copy);
+    return await use(copy);
   } catch (cause) {
     if (cause instanceof CommandError) cause.message = cause.message.replaceAll(copy, name);
     throw cause;

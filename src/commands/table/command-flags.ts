@@ -44,7 +44,12 @@ import { PUT_FLAGS } from '../operations/put.ts';
 import { ROLE_FILTER_FLAGS, ROLE_GRANT_FLAGS, ROLE_REVOKE_FLAGS } from '../role.ts';
 import { SERVE_FLAGS } from '../serve.ts';
 import { SERVICE_FIND_FLAGS, SERVICE_REGISTER_FLAGS } from '../service.ts';
-import { SNAPSHOT_HASHKV_FLAGS, SNAPSHOT_RESTORE_FLAGS, SNAPSHOT_SAVE_FLAGS } from '../snapshot.ts';
+import {
+  SNAPSHOT_HASHKV_FLAGS,
+  SNAPSHOT_READ_FLAGS,
+  SNAPSHOT_RESTORE_FLAGS,
+  SNAPSHOT_SAVE_FLAGS,
+} from '../snapshot.ts';
 import { TOP_FLAGS } from '../top.ts';
 import { TXN_FLAGS } from '../txn.ts';
 import { USER_ADD_FLAGS, USER_GET_FLAGS, USER_PASSWD_FLAGS } from '../user.ts';
@@ -130,7 +135,7 @@ export const SHELL_COMMANDS: CommandTable = new Map<string, Flags>([
   ['member scale', MEMBER_SCALE_FLAGS],
   ['snapshot', NO_FLAGS],
   ['snapshot save', SNAPSHOT_SAVE_FLAGS],
-  ['snapshot status', NO_FLAGS],
+  ['snapshot status', SNAPSHOT_READ_FLAGS],
   ['snapshot restore', SNAPSHOT_RESTORE_FLAGS],
   ['snapshot hashkv', SNAPSHOT_HASHKV_FLAGS],
   ['backup', NO_FLAGS],
