@@ -6,7 +6,7 @@
  * point, whatever has been compacted since. See docs/internals/storage.md#continuous-backups.
  */
 
-import type { Entry, LogIndex } from './raft.ts';
+import type { Entry, LogIndex, NodeId, Term } from './raft.ts';
 
 /** Where backups are stored. `url` is for display, and never holds credentials. */
 export type TargetLocation =
@@ -64,6 +64,12 @@ export const BACKUP_KEEP_COUNT = 50;
 /** Milliseconds between the timestamps in a backup, and so the precision of a restore time. */
 export const BACKUP_TIME_PRECISION_MS = 100;
 
+/** Milliseconds for which a leader may stall before the times of its writes count as uncertain. */
+export const BACKUP_UNOBSERVED_MS_MAX = 5_000;
+
+/** Maximum periods with known write times in a timeline. Older ones restore only by revision. */
+export const BACKUP_TIME_SPANS_MAX = 256;
+
 /**
  * Maximum bytes of compressed changes that wait for a slow or failed backup target. Later changes
  * wait in the Raft log. If that drops them, backups resume with a new snapshot.
@@ -78,6 +84,23 @@ export const BACKUP_CHECK_MS_MAX = 5_000;
 
 /** What a restore at first start adds to the revision: more than the writes that can be lost. */
 export const FIRST_START_BUMP = 1_000_000_000;
+
+/** The position of a store at one reading of a wall clock. */
+export type TimeMark = {
+  readonly index: LogIndex;
+  readonly revision: number;
+  readonly timeMs: number;
+};
+
+/** A period in which one leader timed every write, on a clock that did not jump. */
+export type TimeSpan = {
+  /** The leader's term. Only files of that term have its times. */
+  readonly term: Term;
+  /** How far the clock jumped just before the span; 0 if it began for another reason. */
+  readonly jumpMs: number;
+  readonly from: TimeMark;
+  readonly to: TimeMark;
+};
 
 /** Consecutive log entries that had all been applied at one time. */
 export type EntryBatch = {
@@ -105,6 +128,10 @@ export type ReadChanges<Batch = ChangeBatch> = {
   readonly batches: readonly Batch[];
   /** Set if no applied entry remains: the time at which that was so. */
   readonly completeAtMs: number | undefined;
+  /** The spans of the member's last term as leader, oldest first. */
+  readonly spans: readonly TimeSpan[];
+  /** The members that have joined the cluster with a data directory. */
+  readonly members: readonly NodeId[];
 };
 
 /** The cluster that a member belongs to. */
@@ -119,6 +146,8 @@ export type SourceCluster = {
   readonly ancestors: readonly number[];
   /** At least the index of every entry that was committed before the call. */
   readonly appliedIndex: LogIndex;
+  /** The term in which the member leads. */
+  readonly term: Term;
 };
 
 /** The node that is backed up. It runs on another thread, so all calls are asynchronous. */
@@ -136,8 +165,9 @@ export type BackupSource = {
   readonly closeSnapshot: () => Promise<void>;
 };
 
-/** The newest state that can be restored. */
+/** The newest state that the configured key restores. Times are on the monotonic clock. */
 export type BackupProgress = {
+  readonly timeline: string;
   readonly index: LogIndex;
   readonly revision: number;
   /** Every write that was applied before this time is in the backup. */
@@ -147,6 +177,9 @@ export type BackupProgress = {
   /** The start of the last check that the target still has the files. */
   readonly checkedMs: number;
 };
+
+/** What can fail separately: storing new files, and removing expired ones. */
+export type BackupTask = 'upload' | 'retention';
 
 /** A backup or a restore failed. The message names the file or the target, and the cause. */
 export class BackupError extends Error {

@@ -34,6 +34,10 @@ export type BackupView = {
   readonly revision?: number;
   /** The age of the newest full snapshot. */
   readonly snapshotAgeSeconds?: number;
+  /** The timeline that the cluster writes. Omitted until it has a backup. */
+  readonly timeline?: string;
+  /** Why expired backups cannot be removed. Omitted while retention works. */
+  readonly retentionError?: string;
   /** The last error, if backups have not recovered from it. Empty while they work. */
   readonly error: string;
 };

@@ -174,6 +174,13 @@ groups:
         annotations:
           summary: More than ten backup attempts of {{ $labels.job }} failed in the last hour.
           remedy: Look for "backup target failed" in the leader's log.
+      - alert: KvorumBackupRetentionFailing
+        expr: max by (namespace, job) (kvorum_backup_retention_failing{job=~".*kvorum.*"}) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: Expired backups of {{ $labels.job }} are not removed, so the target keeps growing.
+          remedy: "`kvorum status` names the cause. Allow the members to delete files in the target."
       - alert: KvorumBackupNotRunning
         expr: max by (namespace, job) (kvorum_backup_active{job=~".*kvorum.*"}) == 0
         for: 5m
@@ -198,7 +205,7 @@ groups:
         annotations:
           summary: >-
             The newest full snapshot of {{ $labels.job }} is {{ $value | humanizeDuration }} old.
-            Restores take longer, and retention does not run.
+            Restores take longer, and the changes since cannot expire.
           remedy: See `kvorum status`. The leader's disk needs space for one compressed snapshot.
 
   - name: kvorum-certificates

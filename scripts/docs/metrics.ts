@@ -45,8 +45,22 @@ scraping and alert rules, see [Monitoring](../operate/monitoring.md).`;
 /** Returns the text of metrics.md. */
 export async function metricsPage(): Promise<string> {
   const tlsOnly = metricsText([certificateFamily({ client: undefined, peer: undefined })]);
-  const progress = { index: 1, revision: 1, currentMs: 0, snapshotMs: 0, checkedMs: 0 };
-  const backup = { target: '/', isActive: true, progress, error: 'failed', failureCount: 0 };
+  const progress = {
+    timeline: '',
+    index: 1,
+    revision: 1,
+    currentMs: 0,
+    snapshotMs: 0,
+    checkedMs: 0,
+  };
+  const backup = {
+    target: '/',
+    isActive: true,
+    progress,
+    error: 'failed',
+    retentionError: 'failed',
+    failureCount: 0,
+  };
   const backupOnly = metricsText(backupFamilies(backup, 0));
   const metrics = parse((await scrape()) + tlsOnly + backupOnly).sort((a, b) =>
     a.name < b.name ? -1 : 1,

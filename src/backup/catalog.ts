@@ -2,12 +2,12 @@
  * Reads what a target holds, and works out what can be restored from it.
  *
  * A timeline is one history of one cluster, in a folder of its own. Its id starts with the
- * cluster's random incarnation, so no two clusters write to the same folder, even with the same
- * nodes.conf.
+ * cluster's random incarnation, so clusters with the same nodes.conf have different folders.
  */
 
 import { BackupError } from '../../include/backup.ts';
 import { EMPTY_HEAD, type Head, readHead } from './format/head.ts';
+import { listLinks, withLinks } from './format/links.ts';
 import { type BackupFile, type FileKind, indexText, parseFiles } from './format/names.ts';
 import type { Target } from './target/target.ts';
 
@@ -35,7 +35,7 @@ export type Chain = {
   readonly end: BackupFile;
 };
 
-/** A span in which every revision and every time can be restored. */
+/** A part of a timeline that has no gap. */
 export type RestoreRange = {
   readonly fromRevision: number;
   readonly toRevision: number;
@@ -67,7 +67,9 @@ export async function listFiles(target: Target, id: string, kind: FileKind, from
 /** Lists a timeline's files. They include all that its head names, since that was read first. */
 export async function readTimeline(target: Target, head: TimelineHead): Promise<Timeline> {
   const snapshots = await listFiles(target, head.id, 'snapshots');
-  return { ...head, snapshots, changes: await listFiles(target, head.id, 'changes') };
+  const changes = await listFiles(target, head.id, 'changes');
+  const links = await listLinks(target, head.id);
+  return { ...head, snapshots: withLinks(snapshots, links), changes: withLinks(changes, links) };
 }
 
 /** Follows the changes after a snapshot. Files may overlap, because two leaders can upload. */
@@ -85,13 +87,13 @@ export function chainFrom(snapshot: BackupFile, all: readonly BackupFile[]): Cha
 }
 
 /** Returns what a chain can restore. The head knows for how long nothing changed after it. */
-export function rangeOf({ snapshot, end }: Chain, head: Head): RestoreRange {
-  const currentMs = end.index >= head.index ? head.currentMs : 0;
+function rangeOf({ snapshot, end }: Chain, head: Head): RestoreRange {
+  const isCurrent = end.index === head.index && head.currentMs > 0;
   return {
     fromRevision: snapshot.revision,
     toRevision: end.revision,
     fromMs: snapshot.timeMs,
-    toMs: Math.max(snapshot.timeMs, end.timeMs, currentMs),
+    toMs: Math.max(snapshot.timeMs, isCurrent ? head.currentMs : end.timeMs),
   };
 }
 
@@ -107,6 +109,28 @@ export function rangesOf({ snapshots, changes, head }: Timeline): RestoreRange[]
     reachedIndex = chain.end.index;
   }
   return ranges;
+}
+
+/** Two files whose links disagree about the log up to an entry. */
+export type Contradiction = { readonly index: number; readonly problem: string };
+
+/** Finds the changes files that belong to different histories. @param url the target's */
+export function findContradictions(url: string, changes: readonly BackupFile[]): Contradiction[] {
+  const known = new Map<string, { readonly name: string; readonly digest: number }>();
+  const found: Contradiction[] = [];
+  for (const { name, firstIndex, index: lastIndex, link } of changes) {
+    if (link === undefined) continue;
+    const compare = (index: number, digest: number): void => {
+      const key = `${link.originIndex} ${index}`;
+      const other = known.get(key) ?? { name, digest };
+      known.set(key, other);
+      if (other.digest === digest) return;
+      found.push({ index, problem: `two clusters wrote ${url}/${other.name} and ${url}/${name}` });
+    };
+    compare(firstIndex - 1, link.before);
+    compare(lastIndex, link.after);
+  }
+  return found;
 }
 
 /** Describes the files that a timeline should have and lacks. @param url the target's */

@@ -20,6 +20,11 @@ export type Clock = {
   readonly every: (periodMs: number, run: () => void) => Timer;
 };
 
+/** Returns monotonic milliseconds that are the same in all threads. */
+export function systemMs(): number {
+  return Number(process.hrtime.bigint()) / 1_000_000;
+}
+
 /** Creates a Clock backed by the system's clock and timers. */
 export function createSystemClock(): Clock {
   return {
@@ -38,9 +43,8 @@ export function createSystemClock(): Clock {
     every: (periodMs, run) => {
       let timer: NodeJS.Timeout;
       const schedule = (): void => {
-        // hrtime is system-wide, so all threads align to the same period boundaries.
-        const nowMs = Number(process.hrtime.bigint()) / 1_000_000;
-        timer = setTimeout(fire, untilNextPeriod(nowMs, periodMs)).unref();
+        // All threads align to the same period boundaries.
+        timer = setTimeout(fire, untilNextPeriod(systemMs(), periodMs)).unref();
       };
       const fire = (): void => {
         schedule();

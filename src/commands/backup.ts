@@ -1,4 +1,4 @@
-/** `kvorum backup list|verify|wait|restore|restore-prefix`: works with continuous backups. */
+/** `kvorum backup list|verify|wait|drill|restore|restore-prefix`: works with continuous backups. */
 
 import type { ArgumentsCamelCase, Argv, CommandModule } from 'yargs';
 import type { CommandContext } from './line/context.ts';
@@ -33,6 +33,12 @@ export const BACKUP_WAIT_FLAGS: Flags = {
   },
 };
 
+/** Flags of `backup drill`. */
+export const BACKUP_DRILL_FLAGS: Flags = {
+  ...flagsOf(['backup-credentials-file', 'backup-identity-file']),
+  ...BACKUP_WAIT_FLAGS,
+};
+
 const POINT_FLAGS: Flags = {
   ...BACKUP_VERIFY_FLAGS,
   revision: {
@@ -47,6 +53,11 @@ const POINT_FLAGS: Flags = {
     type: 'string',
     requiresArg: true,
     describe: 'restore the state at this time (2030-01-31T14:05:00Z), or this long ago (15m)',
+  },
+  point: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'restore exactly the state for which `backup restore` printed this token',
   },
 };
 
@@ -94,6 +105,12 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
     flags: BACKUP_WAIT_FLAGS,
     example: '--timeout 1m',
     load: async () => (await import('./backup/wait.ts')).waitForBackup,
+  },
+  drill: {
+    describe: 'restore the latest backup temporarily, and compare it with the running cluster',
+    flags: BACKUP_DRILL_FLAGS,
+    example: '/mnt/backups',
+    load: async () => (await import('./backup/drill.ts')).drillBackup,
   },
   restore: {
     describe: 'restore a backup into the data directory of a member of a new cluster',

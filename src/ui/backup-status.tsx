@@ -38,6 +38,9 @@ function summarize(backup: BackupView | undefined): readonly [level: string, tex
   if (backup === undefined) return ['quiet', 'Continuous backup is not configured.'];
   if (backup.error !== '') return ['bad', `Backups are failing: ${escapeHidden(backup.error)}`];
   if (backup.revision === undefined) return ['warning', 'The first backup is in progress.'];
+  if (backup.retentionError !== undefined) {
+    return ['warning', `Expired backups are not removed: ${escapeHidden(backup.retentionError)}`];
+  }
   return ['well', 'Continuous backup is running.'];
 }
 

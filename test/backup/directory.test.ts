@@ -195,6 +195,20 @@ t.test('retention removes old snapshots and changes, and keeps the rest restorab
   t.strictSame(await operator.restored(`backup restore ${target}`, stateOf), state);
 });
 
+t.test('a failure of retention shows in the status until it is cured', async (t) => {
+  const [, { timeline }] = await list();
+  // Not even root can remove a directory as a file.
+  const obstacle = join(target, timeline, 'changes/0000000000000000-obstacle');
+  fs.mkdirSync(obstacle);
+  const node = await cluster.start(0, flags);
+  await node.waitFor(({ event }) => event === 'old backups not removed');
+  await wait();
+  t.match(await operator.succeed('status'), /Backup retention error: cannot remove .*obstacle/);
+  fs.rmdirSync(obstacle);
+  while ((await operator.succeed('status')).includes('retention error')) await wait();
+  await cluster.stop(0);
+});
+
 t.test("another cluster with the same id does not touch the first one's backups", async (t) => {
   const before = await list();
   fs.rmSync(join(home, 'node-0'), { recursive: true });

@@ -165,7 +165,7 @@ t.test('a directory that hangs is reported as late, and does not hold up a stop'
   execFileSync('mkfifo', [pipe]);
   const system = createSystemClock();
   let aheadMs = 0;
-  const clock = { ...system, wallMs: () => system.wallMs() + aheadMs };
+  const clock = { ...system, nowMs: () => system.nowMs() + aheadMs };
   const config = readBackup(readServerSettings({ 'backup-target': join(home, 'hung') }, {}))!;
   const backups = new Backups(config, home, log, clock);
   backups.start(server.node());

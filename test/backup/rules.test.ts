@@ -2,19 +2,24 @@
 
 import { Readable } from 'node:stream';
 import t from 'tap';
+import type { Client } from '../../include/client.ts';
 import { Role } from '../../include/node.ts';
 import { EntryType } from '../../include/raft.ts';
+import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { findMissing, rangesOf, type Timeline } from '../../src/backup/catalog.ts';
 import { CHANGES_HEADER, decodeBatches, encodeBatch } from '../../src/backup/format/changes.ts';
 import { EMPTY_HEAD, readHead, writeHead } from '../../src/backup/format/head.ts';
+import { listLinks } from '../../src/backup/format/links.ts';
 import { nameFile } from '../../src/backup/format/names.ts';
 import { encodeFile, readFile } from '../../src/backup/format/stored-file.ts';
-import { chooseTimeline, planRestore } from '../../src/backup/restore/plan.ts';
+import { chooseTimeline } from '../../src/backup/restore/choose-timeline.ts';
+import { planRestore } from '../../src/backup/restore/plan.ts';
 import { verifyTimeline } from '../../src/backup/restore/verify.ts';
 import { DirectoryTarget } from '../../src/backup/target/directory.ts';
 import { readCredentials } from '../../src/backup/target/s3-credentials.ts';
 import { bodyOf } from '../../src/backup/target/target.ts';
 import { countExpired, TimelineWriter } from '../../src/backup/upload/timeline-writer.ts';
+import { GuardedWrites } from '../../src/commands/backup/guarded-writes.ts';
 import { appliedIndexOf } from '../../src/commands/backup/wait.ts';
 import { readServerSettings } from '../../src/commands/server/flags.ts';
 import { readBackup } from '../../src/server/settings/backup.ts';
@@ -29,7 +34,7 @@ function file(index: number, firstIndex = 0, isStart = false) {
 async function addFile(directory: string, content: Buffer, firstIndex = 0) {
   const target = new DirectoryTarget(directory);
   const writer = new TimelineWriter(target, '00000000000a-1', EMPTY_HEAD);
-  await writer.saveHead(0);
+  await writer.saveHead();
   const pieces: Uint8Array[] = [];
   const stored = await encodeFile([content], [], (piece) => pieces.push(piece));
   const body = bodyOf(Buffer.concat(pieces));
@@ -42,27 +47,30 @@ t.test('a first snapshot counts as a backup only once a restore can find it', as
   const { target, writer, added } = await addFile(t.testdir(), Buffer.from('snapshot'));
   t.equal(await chooseTimeline(target, undefined), undefined);
   t.equal(writer.publishedChain, undefined);
-  await writer.saveHead(0);
+  await writer.saveHead();
   t.match(await chooseTimeline(target, undefined), { id: writer.id });
   t.equal(writer.publishedChain?.end, added);
 });
 
 t.test('after a loss of files, the head still names the newest one', async (t) => {
   const { target, writer, added } = await addFile(t.testdir(), Buffer.from('snapshot'));
-  await writer.saveHead(0);
+  await writer.saveHead();
   t.ok(await writer.hasChainEnds());
   await target.remove(added.name);
   t.notOk(await writer.hasChainEnds());
   await writer.refresh();
-  await writer.saveHead(0);
+  await writer.saveHead();
   t.equal(writer.publishedChain, undefined);
   const timeline = await chooseTimeline(target, undefined);
-  t.throws(() => planRestore('', timeline!, {}), /snapshots\/.* is missing/);
+  await t.rejects(
+    planRestore({ target, identities: [] }, timeline!, {}),
+    /snapshots\/.* is missing/,
+  );
 });
 
 t.test('`backup verify` ignores a file that retention removes meanwhile', async (t) => {
   const { target, writer, added } = await addFile(t.testdir(), Buffer.from('snapshot'));
-  await writer.saveHead(0);
+  await writer.saveHead();
   const timeline = await chooseTimeline(target, undefined);
   const verify = () => verifyTimeline({ target, identities: [] }, timeline!);
   await target.remove(added.name);
@@ -78,6 +86,32 @@ t.test('a changes file with an unknown version is named', async (t) => {
     Readable.from(decodeBatches(content)).toArray(),
   );
   await t.rejects(read, /changes\/.*\.gz cannot be restored: it has format version 2/);
+});
+
+t.test('links and heads of an unknown version or shape are named', async (t) => {
+  const target = new DirectoryTarget(t.testdir());
+  await target.put('t/links/name.v2-0', bodyOf(Buffer.alloc(0)));
+  await t.rejects(listLinks(target, 't'), /name.v2-0 has format version 2/);
+  const read = (fields: object) =>
+    writeHead(target, 't', { ...EMPTY_HEAD, ...fields }).then(() => readHead(target, 't'));
+  await t.rejects(read({ extensionVersion: 2 }), /has format version 1.2/);
+  for (const fields of [{ seen: null }, { spans: [{ term: 1 }] }, { agesMs: { name: 'old' } }]) {
+    await t.rejects(read(fields), /timeline.json is truncated or altered/);
+  }
+});
+
+t.test('`backup restore-prefix` reports only the keys that it has written', async (t) => {
+  const txn = async ({ when }: { when: { key: Buffer }[] }) => {
+    if (when.length > 2) throw new KvorumError(ErrorCode.TooManyOperations);
+    return { succeeded: when.every(({ key }) => `${key}` !== 'd') };
+  };
+  const done: string[] = [];
+  const writes = new GuardedWrites({ txn } as unknown as Client, ({ key }) => done.push(`${key}`));
+  for (const key of 'abcde') {
+    await writes.add({ kind: 'delete', key: Buffer.from(key), saved: undefined, modRevision: 1 });
+  }
+  await t.rejects(writes.send(), /stopped after 2 keys: another client changed/);
+  t.strictSame(done, ['a', 'b']);
 });
 
 t.test('`backup wait` takes its goal only from a poll that reached the leader', async (t) => {
@@ -100,9 +134,13 @@ t.test('an interruption splits the ranges, and is not taken for a lost file', as
     { fromRevision: 50, toRevision: 60 },
   ]);
   t.strictSame(findMissing('', timeline), []);
-  t.match(planRestore('', timeline, { revision: 18 }).changes, { length: 1 });
-  t.throws(() => planRestore('', timeline, { revision: 42 }), /10 to 25 .* 50 to 60/);
-  t.throws(() => planRestore('', timeline, { timeMs: 30 }), /cannot restore the state at/);
+  const reader = { target: new DirectoryTarget(t.testdir()), identities: [] };
+  t.match((await planRestore(reader, timeline, { revision: 18 })).changes, { length: 1 });
+  await t.rejects(planRestore(reader, timeline, { revision: 42 }), /10 to 25 .* 50 to 60/);
+  await t.rejects(
+    planRestore(reader, timeline, { timeMs: 30 }),
+    /cannot restore the state at .* between revisions 25 and 45/,
+  );
   const lost = { ...timeline, changes: timeline.changes.toSpliced(2, 1) };
   t.match(findMissing('', lost), [/45-\* is missing: log entries 26 to 45/]);
 });

@@ -316,6 +316,19 @@ tests:
       - expr: *KvorumBackupUnreliable
         eval_time: 10m
         exp_samples: [{ labels: '{job="kvorum"}', value: 1 }]
+  - name: "KvorumBackupRetentionFailing: for ten minutes"
+    interval: 1m
+    input_series:
+      - { series: 'kvorum_backup_retention_failing{job="kvorum", instance="a"}', values: 0 1x15 }
+    promql_expr_test:
+      - expr: &KvorumBackupRetentionFailing >-
+          sum without (alertname, alertstate, severity)
+          (ALERTS{alertname="KvorumBackupRetentionFailing", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: *KvorumBackupRetentionFailing
+        eval_time: 11m
+        exp_samples: [{ labels: '{job="kvorum"}', value: 1 }]
   - name: "KvorumBackupNotRunning: the leader has no target"
     interval: 1m
     input_series:

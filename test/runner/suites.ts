@@ -22,7 +22,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   ],
   kubernetes: ['conformance/kubernetes', 'conformance/kubernetes-storage/*'],
   upgrade: ['upgrade/*'],
-  backup: ['backup/{directory,failing-target,launchers,s3,s3-credentials,s3-seaweedfs}'],
+  backup: ['backup/{directory,failing-target,launchers,s3,s3-credentials,s3-seaweedfs,timelines}'],
   lifecycle: ['lifecycle/*'],
   browser: [
     'ui/{every-page,lab,operate,overview,users}',

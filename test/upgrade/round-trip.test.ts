@@ -40,6 +40,11 @@ t.test('a round trip from 0.3 keeps every write and the history', needsHistory()
     const args = ['--endpoints', cluster.endpoints.join(), 'backup', 'wait'];
     const outcome = await runCommand(args, program === undefined ? {} : { program });
     t.equal(outcome.code, 0, outcome.errorOutput);
+    // The older release must read what today's has written, and the other way round.
+    const undo = [...args.slice(0, -1), 'restore-prefix', 'backups', '--prefix=none', '--dry-run'];
+    const how = { cwd: cluster.directory, ...(program === undefined && { program: older }) };
+    const restored = await runCommand([...undo, `--command-timeout=${REQUEST_MS}ms`], how);
+    t.equal(restored.code, 0, restored.errorOutput);
     const timelines = readdirSync(join(cluster.directory, 'backups'));
     return new Set(timelines.map((name) => name.split('-')[0]!));
   };

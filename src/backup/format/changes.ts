@@ -27,6 +27,17 @@ export function fingerprintOf({ term, data }: Entry): number {
   return crc32(data, crc32(String(term)));
 }
 
+/** Continues a running CRC-32 over the stored form of entries. */
+export function digestOfEntries(entries: readonly Entry[], digest: number): number {
+  if (entries.length === 0) return digest;
+  return digestOfBatch(encodeBatch({ entries, timeMs: 0, revision: 0 }), digest);
+}
+
+/** Like `digestOfEntries`, for all entries of an encoded batch. */
+export function digestOfBatch({ bytes }: ChangeBatch, digest: number): number {
+  return crc32(bytes.subarray(BATCH_HEADER_BYTES), digest);
+}
+
 /** Encodes consecutive entries, at least one. The batch's bytes have their own ArrayBuffer. */
 export function encodeBatch({ entries, timeMs, revision }: EntryBatch): ChangeBatch {
   let sizeBytes = 0;
@@ -96,7 +107,8 @@ function sizeOf(bytes: Buffer): number {
   return BATCH_HEADER_BYTES + sizeBytes;
 }
 
-function decodeBatch(bytes: Buffer): EntryBatch {
+/** Decodes one batch. Its entries are views of the bytes. @throws Error if it is malformed */
+export function decodeBatch(bytes: Buffer): EntryBatch {
   const firstIndex = readCounter(bytes, 4);
   const entries: Entry[] = [];
   for (let offset = BATCH_HEADER_BYTES; offset < bytes.length; ) {

@@ -3,15 +3,45 @@
  * what the timeline must contain, which reveals the loss of a snapshot or of the newest changes.
  */
 
-import { BackupError } from '../../../include/backup.ts';
+import { BackupError, type TimeMark, type TimeSpan } from '../../../include/backup.ts';
 import { bodyOf, readAll, type Target } from '../target/target.ts';
 import { newerFormat } from './changes.ts';
 
+/** Release 0.3 stops all its backups if any head in the target has a higher version. */
 const VERSION = 1;
+
+/** The version of the fields that 0.3 keeps, but neither reads nor updates. */
+const EXTENSION_VERSION = 1;
+
 const HEAD_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The fields that a head of release 0.3 lacks. */
+type Extension = {
+  /** Grows with each save, which shows without a clock that the timeline's cluster has run. */
+  readonly saveCount: number;
+  /** The state of the other timelines when this one's cluster last took over (lineage.ts). */
+  readonly seen: Readonly<Record<string, string>>;
+  /** The periods in which the times of writes are known, oldest first. */
+  readonly spans: readonly TimeSpan[];
+  /** For how long backups have run since each snapshot, by its name. */
+  readonly agesMs: Readonly<Record<string, number>>;
+  /** The states before this entry have expired or were lost. */
+  readonly prunedIndex: number;
+  /** The ids of the members that have ever joined the cluster. */
+  readonly members: readonly number[];
+};
+
+const EMPTY_EXTENSION: Extension = {
+  saveCount: 0,
+  seen: {},
+  spans: [],
+  agesMs: {},
+  prunedIndex: 0,
+  members: [],
+};
+
 /** The content of a head. */
-export type Head = {
+export type Head = Extension & {
   /** In hex, as `kvorum endpoint status` prints it. */
   readonly clusterId: string;
   /** The timeline that this one continues, after a restore or a recovery; empty if none. */
@@ -37,27 +67,45 @@ export const EMPTY_HEAD: Head = {
   newestFile: '',
   currentMs: 0,
   snapshots: [],
+  ...EMPTY_EXTENSION,
 };
+
+const EXAMPLE_MARK: TimeMark = { index: 0, revision: 0, timeMs: 0 };
+const EXAMPLE_SPAN: TimeSpan = { term: 0, jumpMs: 0, from: EXAMPLE_MARK, to: EXAMPLE_MARK };
 
 /** Reads a timeline's head. @throws BackupError */
 export async function readHead(target: Target, timeline: string): Promise<Head> {
   const name = `${timeline}/timeline.json`;
   const url = `${target.url}/${name}`;
-  const { version, ...head } = parse(await readAll(target.get(name), HEAD_BYTES_MAX, url));
+  const bytes = await readAll(target.get(name), HEAD_BYTES_MAX, url);
+  const { version, extensionVersion, ...fields } = parse(bytes);
   if (typeof version === 'number' && version > VERSION) {
     throw new BackupError(newerFormat(url, version));
   }
-  const isValid = Object.entries(EMPTY_HEAD).every(([key, example]) =>
-    Array.isArray(example) ? Array.isArray(head[key]) : typeof head[key] === typeof example,
-  );
+  if (typeof extensionVersion === 'number' && extensionVersion > EXTENSION_VERSION) {
+    throw new BackupError(newerFormat(url, `${version}.${extensionVersion}`));
+  }
+  const head = { ...EMPTY_EXTENSION, ...fields };
+  const isValid =
+    hasShape(head, EMPTY_HEAD) &&
+    head.spans.every((span) => hasShape(span, EXAMPLE_SPAN)) &&
+    Object.values(head.agesMs).every(Number.isFinite);
   if (!isValid) throw new BackupError(`${url} is truncated or altered`, 'corrupt');
   return head as Head;
 }
 
 /** Replaces a timeline's head. @throws BackupError */
 export function writeHead(target: Target, timeline: string, head: Head): Promise<void> {
-  const text = `${JSON.stringify({ version: VERSION, ...head }, undefined, 2)}\n`;
+  const versions = { version: VERSION, extensionVersion: EXTENSION_VERSION };
+  const text = `${JSON.stringify({ ...versions, ...head }, undefined, 2)}\n`;
   return target.put(`${timeline}/timeline.json`, bodyOf(Buffer.from(text)));
+}
+
+function hasShape(value: unknown, example: unknown): boolean {
+  if (Array.isArray(example)) return Array.isArray(value);
+  if (typeof value !== typeof example || value === null) return false;
+  const fields = typeof example === 'object' ? Object.entries(example!) : [];
+  return fields.every(([key, field]) => hasShape((value as Record<string, unknown>)[key], field));
 }
 
 function parse(bytes: Buffer): Record<string, unknown> {

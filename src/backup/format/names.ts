@@ -7,7 +7,7 @@
  */
 
 import type { Hash } from 'node:crypto';
-import type { LogIndex } from '../../../include/raft.ts';
+import type { LogIndex, Term } from '../../../include/raft.ts';
 import type { Listed } from '../target/target.ts';
 
 /** The two kinds of files, by the name of their folder. */
@@ -28,6 +28,21 @@ export type FileFacts = {
   /** The start of the SHA-256 of the stored bytes, in hex. */
   readonly checksum: string;
   readonly isEncrypted: boolean;
+  /** Undefined for a file that release 0.3 wrote. */
+  readonly link?: Link;
+};
+
+/** What the name of a file's link adds (links.ts). */
+export type Link = {
+  /** The term of the leader that wrote the file. */
+  readonly term: Term;
+  /** Identifies the set of public keys that the file is encrypted to; 0 for none. */
+  readonly keyId: number;
+  /** The entry at which the running digest of the log starts; 0 for a snapshot. */
+  readonly originIndex: LogIndex;
+  /** That digest before the file's first entry, and after its last. */
+  readonly before: number;
+  readonly after: number;
 };
 
 /** A file in a target. */
@@ -39,6 +54,11 @@ const NAME =
 /** Formats an index so that names sort by it. */
 export function indexText(index: LogIndex): string {
   return String(index).padStart(16, '0');
+}
+
+/** Returns the index with which the last part of a name starts. */
+export function indexOf(name: string): LogIndex {
+  return Number.parseInt(name.slice(name.lastIndexOf('/') + 1), 10);
 }
 
 /** Finishes the SHA-256 of a file, and returns the checksum for its name. */

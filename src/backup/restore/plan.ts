@@ -1,105 +1,127 @@
-/** Chooses the timeline and the files that restore a requested point. */
+/**
+ * Chooses the files that restore a requested point.
+ *
+ * Users, leases and v2 keys change without a new revision, so a revision stands for the first state
+ * that has it. A snapshot with that revision may hold a later state.
+ */
 
 import { BackupError } from '../../../include/backup.ts';
 import {
   type Chain,
   chainFrom,
+  findContradictions,
   findMissing,
   type RestoreRange,
-  rangeOf,
   rangesOf,
-  readHeads,
-  readTimeline,
   type Timeline,
-  type TimelineHead,
 } from '../catalog.ts';
 import type { BackupFile } from '../format/names.ts';
-import type { Target } from '../target/target.ts';
+import type { Reader } from '../format/stored-file.ts';
+import { findIndexAt } from './find-time.ts';
+import { formatPoint, formatTime, type RestoreGoal, type RestorePoint } from './point.ts';
 
-/** The point to restore: the latest state if neither is set. */
-export type RestoreGoal = {
-  readonly revision?: number | undefined;
-  readonly timeMs?: number | undefined;
-};
-
-/** The files to restore, in order. The last one may reach beyond the goal. */
+/** The files to restore, in order. The last one may reach beyond the point. */
 export type RestorePlan = {
   readonly timeline: string;
-  readonly goal: RestoreGoal;
+  readonly point: RestorePoint;
   readonly snapshot: BackupFile;
   readonly changes: readonly BackupFile[];
   readonly sizeBytes: number;
-  /** Equal for two plans only if they restore the same state. */
-  readonly identity: string;
 };
 
-/**
- * Returns the timeline to restore, or undefined if the target has no backups. Without an id, that
- * is the only timeline that no other has replaced.
- *
- * @throws BackupError if the id is unknown, or if the target has backups of several clusters
- */
-export async function chooseTimeline(
-  target: Target,
-  id: string | undefined,
-): Promise<Timeline | undefined> {
-  const heads = await readHeads(target);
-  const usable = heads.filter(({ head, headProblem }) => head.index > 0 || headProblem);
-  const found = usable.filter((each) => (id ? each.id === id : !isReplaced(each, heads)));
-  if (found.length === 1) return readTimeline(target, found[0]!);
-  if (usable.length === 0) return undefined;
-  const ids = (id ? usable : found).map((each) => each.id).join(', ');
-  const what = id ? `has no timeline ${id}` : 'holds backups of several clusters';
-  const remedy = `see \`kvorum backup list\`, and restore with --timeline set to one of ${ids}`;
-  throw new BackupError(`${target.url} ${what}: ${remedy}`);
+/** Plans a restore. @throws BackupError if the goal cannot be reached, or is not one state */
+export async function planRestore(
+  reader: Reader,
+  timeline: Timeline,
+  goal: RestoreGoal,
+): Promise<RestorePlan> {
+  const { url } = reader.target;
+  const { revision, timeMs } = goal;
+  const chains = timeline.snapshots.map((snapshot) => chainFrom(snapshot, timeline.changes));
+  if (revision !== undefined) {
+    const chain = chainToRevision(url, timeline, chains, { ...goal, revision });
+    return planChain(url, timeline, chain, { revision });
+  }
+  const index =
+    timeMs === undefined
+      ? (goal.index ?? latestIndex(timeline, chains))
+      : await findIndexAt(reader, timeline, timeMs);
+  if (index === undefined) throw unreachable(url, timeline, goal);
+  const chain = chains.findLast(
+    ({ snapshot, end }) => snapshot.index <= index && index <= end.index,
+  );
+  if (chain === undefined) throw unreachable(url, timeline, goal);
+  return planChain(url, timeline, chain, { index });
 }
 
-/** Returns whether a timeline ended before one began that descends from it and has backups. */
-function isReplaced({ id, head }: TimelineHead, all: readonly TimelineHead[]): boolean {
-  return all.some(
-    (next) =>
-      next.head.parent === id &&
-      next.head.createdMs > Math.max(head.createdMs, head.currentMs) &&
-      (next.head.index > 0 || isReplaced(next, all)),
+function latestIndex(
+  { head, headProblem }: Timeline,
+  chains: readonly Chain[],
+): number | undefined {
+  if (headProblem !== undefined) return undefined;
+  return chains.findLast(({ end }) => end.index >= head.index)?.end.index;
+}
+
+function chainToRevision(
+  url: string,
+  timeline: Timeline,
+  chains: readonly Chain[],
+  goal: RestoreGoal & { readonly revision: number },
+): Chain {
+  const { revision, isKeysOnly } = goal;
+  const reaching = chains.filter(
+    ({ snapshot, end }) => snapshot.revision <= revision && revision <= end.revision,
+  );
+  const exact = reaching.findLast(({ snapshot }) => isKeysOnly || snapshot.revision < revision);
+  if (exact !== undefined) return exact;
+  const [first] = reaching;
+  if (first === undefined) throw unreachable(url, timeline, goal);
+  // If backups began or resumed at this revision, the timeline never had an earlier state of it.
+  const { index } = first.snapshot;
+  if (index > timeline.head.prunedIndex && findMissing(url, timeline).length === 0) return first;
+  throw new BackupError(
+    `cannot restore revision ${revision}: the files that lead to it have expired or are missing; ` +
+      `--point ${formatPoint(timeline.id, { index })} restores its keys, with the users, leases ` +
+      `and v2 keys of ${formatTime(first.snapshot.timeMs)}`,
   );
 }
 
-/** Plans a restore. @param url the target's @throws BackupError if the goal cannot be reached */
-export function planRestore(url: string, timeline: Timeline, goal: RestoreGoal): RestorePlan {
-  const { revision, timeMs } = goal;
-  const isEnough = (file: BackupFile): boolean =>
-    file.revision >= (revision ?? Infinity) || file.timeMs > (timeMs ?? Infinity);
-  for (const snapshot of timeline.snapshots.toReversed()) {
-    const chain = chainFrom(snapshot, timeline.changes);
-    if (!reaches(chain, timeline, goal)) continue;
-    const last = [snapshot, ...chain.changes].findIndex(isEnough);
-    const changes = last < 0 ? chain.changes : chain.changes.slice(0, last);
-    const sizeBytes = changes.reduce((sum, file) => sum + file.sizeBytes, snapshot.sizeBytes);
-    const isLatest = revision === undefined && timeMs === undefined;
-    const point = isLatest ? chain.end.index : `${snapshot.index} ${revision} ${timeMs}`;
-    const identity = `${timeline.id} ${point}`;
-    return { timeline: timeline.id, goal, snapshot, changes, sizeBytes, identity };
+function planChain(
+  url: string,
+  timeline: Timeline,
+  chain: Chain,
+  point: RestorePoint,
+): RestorePlan {
+  const { snapshot } = chain;
+  const { index = Infinity, revision = Infinity } = point;
+  const isEnough = (file: BackupFile): boolean => file.revision >= revision || file.index >= index;
+  const changes = chain.changes.slice(0, [snapshot, ...chain.changes].findIndex(isEnough));
+  const lastIndex = (changes.at(-1) ?? snapshot).index;
+  const contested = findContradictions(url, timeline.changes).find(
+    (each) => each.index <= lastIndex,
+  );
+  if (contested !== undefined) {
+    throw new BackupError(
+      `${contested.problem}: restore an earlier --revision, or another --timeline`,
+    );
   }
+  const sizeBytes = changes.reduce((sum, file) => sum + file.sizeBytes, snapshot.sizeBytes);
+  return { timeline: timeline.id, point, snapshot, changes, sizeBytes };
+}
+
+function unreachable(url: string, timeline: Timeline, goal: RestoreGoal): BackupError {
+  const { id, head } = timeline;
   const ranges = rangesOf(timeline).map(describeRange).join(', and ') || 'nothing';
-  const problems = findMissing(url, timeline).map((problem) => `${problem}; `);
-  const available = `with --revision or --time, timeline ${timeline.id} can restore ${ranges}`;
-  throw new BackupError(`cannot restore ${describeGoal(goal)}: ${problems.join('')}${available}`);
+  const parts = [
+    ...findMissing(url, timeline),
+    `with --revision or --time, timeline ${id} can restore ${ranges}`,
+    ...(head.parent === '' ? [] : [`for the cluster before it, add --timeline ${head.parent}`]),
+  ];
+  return new BackupError(`cannot restore ${describeGoal(goal)}: ${parts.join('; ')}`);
 }
 
-/** Formats a time as RFC 3339, which `--time` accepts. */
-export function formatTime(timeMs: number): string {
-  return new Date(timeMs).toISOString();
-}
-
-function reaches(chain: Chain, { head, headProblem }: Timeline, goal: RestoreGoal): boolean {
-  const { revision, timeMs } = goal;
-  const { fromRevision, toRevision, fromMs, toMs } = rangeOf(chain, head);
-  if (revision !== undefined) return fromRevision <= revision && revision <= toRevision;
-  if (timeMs !== undefined) return fromMs <= timeMs && timeMs <= toMs;
-  return headProblem === undefined && chain.end.index >= head.index;
-}
-
-function describeGoal({ revision, timeMs }: RestoreGoal): string {
+function describeGoal({ index, revision, timeMs }: RestoreGoal): string {
+  if (index !== undefined) return `log entry ${index}`;
   if (revision !== undefined) return `revision ${revision}`;
   return timeMs === undefined ? 'the latest state' : `the state at ${formatTime(timeMs)}`;
 }

@@ -8,7 +8,7 @@ import { decodeConfiguration } from '../../base/configuration.ts';
 import { applyCommand, prepareCommand } from '../../node/state-machine/apply-command.ts';
 import { applyStamp } from '../../node/state-machine/stamp.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
-import type { RestoreGoal } from './plan.ts';
+import type { RestorePoint } from './point.ts';
 
 /**
  * Unflushed bytes at which the store is flushed. LMDB keeps every page that a transaction changes
@@ -24,28 +24,37 @@ const UNFLUSHED_BYTES_MAX = 1024 * 1024;
  */
 export async function replayBatch(
   store: Store,
-  { entries, timeMs, revision }: EntryBatch,
-  goal: RestoreGoal,
+  { entries, revision }: EntryBatch,
+  goal: RestorePoint,
 ): Promise<boolean> {
-  const { revision: revisionMax = Infinity, timeMs: timeMsMax = Infinity } = goal;
+  const { revision: revisionMax = Infinity, index: indexMax = Infinity } = goal;
   const nextIndex = store.applied().index + 1;
   const fresh = entries.filter(({ index }) => index >= nextIndex);
   if (fresh.length === 0) return false;
-  if (timeMs > timeMsMax) return true;
   if (fresh[0]!.index !== nextIndex) throw new Error(`it lacks log entry ${nextIndex}`);
   for (const entry of fresh) {
+    if (entry.index > indexMax) return true;
     applyEntry(store, entry, revisionMax);
     // Finishing all background work at once keeps the next entry from having to wait for it.
-    while (store.deletions.count() > 0 || store.compactedPhysically() < store.compactRevision()) {
-      if (!store.deletions.step()) store.compactStep();
-      store.deletions.takeFinished();
-      if (isFlushDue(store)) await flushStore(store);
-    }
+    if (hasBackgroundWork(store)) await finishBackgroundWork(store);
     if (isFlushDue(store)) await flushStore(store);
     if (store.revision() >= revisionMax) return true;
   }
   if (revision === 0 || revision === store.revision()) return false;
   throw new Error(`its entries lead to revision ${store.revision()} instead of ${revision}`);
+}
+
+/** Completes the deletions and the compaction that are in progress. */
+export async function finishBackgroundWork(store: Store): Promise<void> {
+  while (hasBackgroundWork(store)) {
+    if (!store.deletions.step()) store.compactStep();
+    store.deletions.takeFinished();
+    if (isFlushDue(store)) await flushStore(store);
+  }
+}
+
+function hasBackgroundWork(store: Store): boolean {
+  return store.deletions.count() > 0 || store.compactedPhysically() < store.compactRevision();
 }
 
 /** Flushes a store. One that has found corruption would skip the flush silently. */

@@ -17,9 +17,9 @@ import {
   restoreDirectory,
   restoredClusterId,
 } from '../../node/start/restore.ts';
-import { decodeBatches } from '../format/changes.ts';
 import { type Reader, readFile } from '../format/stored-file.ts';
 import type { RestorePlan } from './plan.ts';
+import { readChanges } from './read-changes.ts';
 import { flushStore, replayBatch } from './replay.ts';
 import { snapshotStreamOf } from './snapshot-stream.ts';
 
@@ -40,7 +40,9 @@ export type RestoredMember = {
 /** Returns the id of the cluster that a plan creates. Members of other plans reject each other. */
 export function clusterIdOf(plan: RestorePlan, member: RestoredMember): bigint {
   const { cluster, token, bumpRevision } = member;
-  return restoredClusterId(cluster.clusterId, Buffer.from(plan.identity), token, bumpRevision);
+  const { index, revision } = plan.point;
+  const identity = Buffer.from(`${plan.timeline} ${index ?? `revision ${revision}`}`);
+  return restoredClusterId(cluster.clusterId, identity, token, bumpRevision);
 }
 
 /**
@@ -91,21 +93,19 @@ export async function withRestoredStore<T>(
   }
 }
 
-function fillFromPlan(reader: Reader, { snapshot, changes, goal }: RestorePlan): FillStore {
+/** Returns the function that loads a plan's state into a new store. */
+export function fillFromPlan(reader: Reader, { snapshot, changes, point }: RestorePlan): FillStore {
   return async (load, path) => {
     const map = await readFile(reader, snapshot, (content) =>
       fillFromSnapshot(snapshotStreamOf(content), snapshot.fingerprint)(load, path),
     );
     const store = await openStore(locationOfMap(map, path));
     let isReached = false;
-    for (const file of changes) {
+    for (const [slot, file] of changes.entries()) {
       await readFile(reader, file, async (content) => {
         // The rest of the file is read after the goal too, because its checksum covers all of it.
-        for await (const batch of decodeBatches(content)) {
-          isReached ||= await replayBatch(store, batch, goal);
-        }
-        if (!isReached && store.applied().index !== file.index) {
-          throw new Error(`it ends at log entry ${store.applied().index}`);
+        for await (const batch of readChanges(content, file, changes[slot - 1])) {
+          if (!isReached) isReached = await replayBatch(store, batch, point);
         }
       });
     }

@@ -2,11 +2,11 @@
 
 import { BackupError } from '../../../include/backup.ts';
 import { SnapshotSummary } from '../../kvstore/snapshots/summary.ts';
-import { findMissing, type Timeline } from '../catalog.ts';
-import { decodeBatches } from '../format/changes.ts';
+import { findContradictions, findMissing, type Timeline } from '../catalog.ts';
 import { readHead } from '../format/head.ts';
-import type { BackupFile } from '../format/names.ts';
+import { type BackupFile, indexOf } from '../format/names.ts';
 import { checkFile, type Reader, readFile } from '../format/stored-file.ts';
+import { readChanges } from './read-changes.ts';
 import { snapshotStreamOf } from './snapshot-stream.ts';
 
 /**
@@ -16,12 +16,18 @@ import { snapshotStreamOf } from './snapshot-stream.ts';
  * @throws BackupError if the target fails or a key is wrong
  */
 export async function verifyTimeline(reader: Reader, timeline: Timeline): Promise<string[]> {
-  const problems = findMissing(reader.target.url, timeline);
-  for (const file of [...timeline.snapshots, ...timeline.changes]) {
-    const decode = file.firstIndex === 0 ? decodeSnapshot : decodeChanges;
+  const { url } = reader.target;
+  const contradictions = findContradictions(url, timeline.changes).map(({ problem }) => problem);
+  const problems = [...findMissing(url, timeline), ...contradictions];
+  const files = [...timeline.snapshots, ...timeline.changes];
+  for (const [slot, file] of files.entries()) {
+    const decode = async (content: AsyncIterable<Buffer>): Promise<void> => {
+      if (file.firstIndex === 0) return decodeSnapshot(content, file);
+      for await (const _ of readChanges(content, file, files[slot - 1]));
+    };
     try {
       if (file.isEncrypted && reader.identities.length === 0) await checkFile(reader, file);
-      else await readFile(reader, file, (content) => decode(content, file));
+      else await readFile(reader, file, decode);
     } catch (cause) {
       if (!(cause instanceof BackupError) || cause.fileFault === undefined) throw cause;
       if (cause.fileFault === 'missing' && (await hasExpired(reader, timeline, file))) continue;
@@ -34,11 +40,9 @@ export async function verifyTimeline(reader: Reader, timeline: Timeline): Promis
 /** Returns whether retention has removed a file since it was listed. */
 async function hasExpired({ target }: Reader, { id }: Timeline, file: BackupFile) {
   const head = await readHead(target, id).catch(() => undefined);
-  const oldest = head?.snapshots[0]?.split('/').at(-1);
+  const oldest = head?.snapshots[0];
   return (
-    oldest !== undefined &&
-    file.index <= Number.parseInt(oldest, 10) &&
-    !head?.snapshots.includes(file.name)
+    oldest !== undefined && file.index <= indexOf(oldest) && !head?.snapshots.includes(file.name)
   );
 }
 
@@ -49,13 +53,4 @@ async function decodeSnapshot(content: AsyncIterable<Buffer>, file: BackupFile):
   if (applied.index !== file.index || revision !== file.revision || hash !== file.fingerprint) {
     throw new Error('its content does not match its name');
   }
-}
-
-async function decodeChanges(content: AsyncIterable<Buffer>, file: BackupFile): Promise<void> {
-  let nextIndex = file.firstIndex;
-  for await (const { entries } of decodeBatches(content)) {
-    if (entries[0]?.index !== nextIndex) throw new Error(`it lacks log entry ${nextIndex}`);
-    nextIndex += entries.length;
-  }
-  if (nextIndex !== file.index + 1) throw new Error(`it ends at log entry ${nextIndex - 1}`);
 }

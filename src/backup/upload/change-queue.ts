@@ -5,11 +5,16 @@ import {
   type BackupConfig,
   type BackupSource,
   type ChangeBatch,
+  type SourceCluster,
+  type TimeMark,
+  type TimeSpan,
 } from '../../../include/backup.ts';
 import type { Log } from '../../../include/log.ts';
-import type { LogIndex } from '../../../include/raft.ts';
-import { CHANGES_HEADER } from '../format/changes.ts';
-import { type BackupFile, nameFile } from '../format/names.ts';
+import type { LogIndex, NodeId } from '../../../include/raft.ts';
+import type { Clock } from '../../base/clock.ts';
+import { CHANGES_HEADER, digestOfBatch } from '../format/changes.ts';
+import { keyIdOf, type LinkedFile } from '../format/links.ts';
+import { type BackupFile, type Link, nameFile } from '../format/names.ts';
 import { encodeFile } from '../format/stored-file.ts';
 
 /**
@@ -23,7 +28,12 @@ const FILE_ENTRIES = 20_000;
 const FILE_OVERHEAD_BYTES = 1024;
 
 /** A changes file in memory. */
-export type QueuedFile = { readonly file: BackupFile; readonly bytes: Buffer };
+export type QueuedFile = {
+  readonly file: LinkedFile;
+  readonly bytes: Buffer;
+  /** The queue's `doneMs` after the upload. */
+  readonly completeMs: number;
+};
 
 /** What a ChangeQueue needs. */
 export type ChangeQueueOptions = {
@@ -31,29 +41,62 @@ export type ChangeQueueOptions = {
   readonly config: Pick<BackupConfig, 'intervalMs' | 'recipients'>;
   readonly log: Log;
   readonly timeline: string;
-  /** The entry after which to start, and whether the timeline lacks it. */
-  readonly afterIndex: LogIndex;
-  readonly isStart: boolean;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly cluster: Pick<SourceCluster, 'appliedIndex' | 'term'>;
+  /** The file to continue. Without one, the changes start at the last applied entry. */
+  readonly predecessor: BackupFile | undefined;
 };
 
 /** The changes that have been read from the node but not uploaded. */
 export class ChangeQueue {
   /** No entry up to this one is left to upload. */
   doneIndex: LogIndex;
-  /** No entry that was applied before this time is left to upload. */
-  doneMs = 0;
+  /** No entry that was applied before this monotonic time is left to upload. */
+  doneMs: number = Number.NEGATIVE_INFINITY;
+  /** The same on the wall clock; 0 until it is known. */
+  doneWallMs = 0;
+  /** The members that had joined the cluster at the last read. */
+  members: readonly NodeId[] = [];
   readonly #options: ChangeQueueOptions;
   readonly #files: QueuedFile[] = [];
   #queuedBytes = 0;
   #batches: ChangeBatch[] = [];
   #readIndex: LogIndex;
   #isStart: boolean;
+  /** The link of the last file, if the next one continues its digest. */
+  #link: Link | undefined;
+  #spans: readonly TimeSpan[] = [];
+  /** The end of the last uploaded file. */
+  #uploaded: TimeMark | undefined;
+  /** The spans when the queue was last empty. */
+  #drainedSpans: readonly TimeSpan[] = [];
+  /** The start of the last read that left no entry, and of the one that began the open file. */
+  #completeMs: number = Number.NEGATIVE_INFINITY;
+  #openedMs = 0;
 
   constructor(options: ChangeQueueOptions) {
+    const { predecessor, cluster } = options;
     this.#options = options;
-    this.doneIndex = options.afterIndex;
-    this.#readIndex = options.afterIndex;
-    this.#isStart = options.isStart;
+    this.doneIndex = predecessor?.index ?? cluster.appliedIndex - 1;
+    this.#readIndex = this.doneIndex;
+    this.#isStart = predecessor === undefined;
+    this.#link = predecessor?.link;
+  }
+
+  /** Whether all that was read has been uploaded. */
+  get isEmpty(): boolean {
+    return this.#files.length + this.#batches.length === 0;
+  }
+
+  /** The leader's time spans, as far as their entries have been uploaded. */
+  get doneSpans(): readonly TimeSpan[] {
+    const end = this.#uploaded;
+    if (end === undefined) return this.#drainedSpans;
+    const begun = this.#spans.filter(({ from }) => from.index <= end.index);
+    return begun.map((span) => {
+      if (span.to.index <= end.index) return span;
+      return { ...span, to: span.from.index === end.index ? span.from : end };
+    });
   }
 
   /** The oldest file that waits. */
@@ -63,10 +106,12 @@ export class ChangeQueue {
 
   /** Removes the oldest file, after its upload. */
   shift(): void {
-    const { file, bytes } = this.#files.shift()!;
+    const { file, bytes, completeMs } = this.#files.shift()!;
     this.#queuedBytes -= bytes.length + FILE_OVERHEAD_BYTES;
     this.doneIndex = file.index;
-    this.doneMs = Math.max(this.doneMs, file.timeMs);
+    this.doneMs = completeMs;
+    this.doneWallMs = file.timeMs;
+    this.#uploaded = { index: file.index, revision: file.revision, timeMs: file.timeMs };
   }
 
   /**
@@ -76,8 +121,12 @@ export class ChangeQueue {
    */
   async collect(isUrgent: boolean): Promise<boolean> {
     if (this.#queuedBytes >= BACKUP_QUEUED_BYTES_MAX) return false;
-    const { source, config, log } = this.#options;
-    const { afterIndex, batches, completeAtMs } = await source.readChanges(this.#readIndex);
+    const { source, config, clock, cluster, log } = this.#options;
+    const nowMs = clock.nowMs();
+    const read = await source.readChanges(this.#readIndex);
+    const { afterIndex, batches, completeAtMs } = read;
+    if (read.spans[0]?.term === cluster.term) this.#spans = read.spans;
+    this.members = read.members;
     if (afterIndex !== this.#readIndex) {
       log.warn('backup interrupted', {
         reason: 'the Raft log dropped entries before their upload; a new snapshot follows',
@@ -87,7 +136,10 @@ export class ChangeQueue {
       await this.#closeFile();
       this.#batches = [];
       this.#isStart = true;
+      this.#link = undefined;
     }
+    if (completeAtMs !== undefined) this.#completeMs = nowMs;
+    if (this.#batches.length === 0) this.#openedMs = nowMs;
     this.#batches.push(...batches);
     this.#readIndex = batches.at(-1)?.lastIndex ?? afterIndex;
 
@@ -95,14 +147,18 @@ export class ChangeQueue {
     if (first !== undefined) {
       const sizeBytes = this.#batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
       const isFull = sizeBytes >= FILE_BYTES || this.#readIndex - first.firstIndex >= FILE_ENTRIES;
-      // The absolute value covers a clock that was set back.
-      const isDue = Math.abs((completeAtMs ?? first.timeMs) - first.timeMs) >= config.intervalMs;
+      // The entries that the previous leader left have waited already.
+      const isBacklog = first.firstIndex <= cluster.appliedIndex && completeAtMs !== undefined;
+      const isDue = isBacklog || nowMs - this.#openedMs >= config.intervalMs;
       if (isUrgent || isFull || isDue || this.#isStart) await this.#closeFile();
     }
     if (completeAtMs === undefined) return true;
-    if (this.#files.length + this.#batches.length === 0) {
+    if (this.isEmpty) {
       this.doneIndex = this.#readIndex;
-      this.doneMs = completeAtMs;
+      this.doneMs = nowMs;
+      this.doneWallMs = completeAtMs;
+      this.#drainedSpans = this.#spans;
+      this.#uploaded = undefined;
     }
     return false;
   }
@@ -111,7 +167,7 @@ export class ChangeQueue {
   async #closeFile(): Promise<void> {
     const count = this.#batches.findLastIndex(({ revision }) => revision > 0) + 1;
     if (count === 0) return;
-    const { config, timeline } = this.#options;
+    const { config, timeline, cluster } = this.#options;
     const batches = this.#batches.splice(0, count);
     const content = Buffer.concat([CHANGES_HEADER, ...batches.map(({ bytes }) => bytes)]);
     const pieces: Uint8Array[] = [];
@@ -121,7 +177,12 @@ export class ChangeQueue {
     const { lastIndex: index, revision, timeMs, fingerprint } = batches.at(-1)!;
     const span = { firstIndex: batches[0]!.firstIndex, isStart: this.#isStart };
     const facts = { ...stored, ...span, index, revision, timeMs, fingerprint };
-    this.#files.push({ file: nameFile(timeline, facts, bytes.length), bytes });
+    const { originIndex = span.firstIndex, after: before = 0 } = this.#link ?? {};
+    const after = batches.reduce((digest, batch) => digestOfBatch(batch, digest), before);
+    const keyId = keyIdOf(config.recipients);
+    this.#link = { term: cluster.term, keyId, originIndex, before, after };
+    const file = { ...nameFile(timeline, facts, bytes.length), link: this.#link };
+    this.#files.push({ file, bytes, completeMs: this.#completeMs });
     this.#queuedBytes += bytes.length + FILE_OVERHEAD_BYTES;
     this.#isStart = false;
   }

@@ -11,7 +11,8 @@ import { BackupError, type BackupSource, type SourceCluster } from '../../../inc
 import type { Clock } from '../../base/clock.ts';
 import { SnapshotFileWriter } from '../../client/operations/snapshot-file.ts';
 import { SnapshotSummary } from '../../kvstore/snapshots/summary.ts';
-import { type BackupFile, nameFile } from '../format/names.ts';
+import { keyIdOf, type LinkedFile } from '../format/links.ts';
+import { nameFile } from '../format/names.ts';
 import { encodeFile } from '../format/stored-file.ts';
 import { type Body, reasonOf } from '../target/target.ts';
 
@@ -20,7 +21,7 @@ const FREE_BYTES_MIN = 256 * 1024 * 1024;
 
 /** A snapshot that waits for its upload. */
 export type SpooledSnapshot = {
-  readonly file: BackupFile;
+  readonly file: LinkedFile;
   readonly body: Body;
   /** Frees the disk space. */
   readonly close: () => void;
@@ -64,8 +65,11 @@ export async function spoolSnapshot(options: SpoolOptions): Promise<SpooledSnaps
     const { applied, revision, hash: fingerprint } = summary.finish();
     const position = { index: applied.index, firstIndex: 0, isStart: false, revision, timeMs };
     const body = bodyOfFile(file);
+    const facts = { ...stored, ...position, fingerprint };
+    const keyId = keyIdOf(options.recipients);
+    const link = { term: cluster.term, keyId, originIndex: 0, before: 0, after: 0 };
     return {
-      file: nameFile(options.timeline, { ...stored, ...position, fingerprint }, body.sizeBytes),
+      file: { ...nameFile(options.timeline, facts, body.sizeBytes), link },
       body,
       close: () => fs.closeSync(file),
     };

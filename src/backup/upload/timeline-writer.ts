@@ -1,105 +1,36 @@
-/** Adds files to the cluster's timeline, keeps its head current, and applies retention. */
+/**
+ * Adds files to the cluster's timeline, keeps its head current, and applies retention.
+ *
+ * A snapshot's age is the time for which backups have run since, on the leaders' monotonic clocks.
+ * It never exceeds the true age, so no wall clock can make a snapshot expire early.
+ */
 
 import {
+  BACKUP_TIME_SPANS_MAX,
   type BackupConfig,
   BackupError,
-  type BackupSource,
-  type SourceCluster,
+  type TimeSpan,
 } from '../../../include/backup.ts';
-import type { LogIndex } from '../../../include/raft.ts';
-import { type Chain, chainFrom, listFiles, readHeads, type TimelineHead } from '../catalog.ts';
-import { EMPTY_HEAD, type Head, writeHead } from '../format/head.ts';
-import { type BackupFile, byIndex } from '../format/names.ts';
+import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { type Chain, chainFrom, listFiles } from '../catalog.ts';
+import { type Head, writeHead } from '../format/head.ts';
+import { listLinks, nameLink, withLinks } from '../format/links.ts';
+import { type BackupFile, byIndex, indexOf } from '../format/names.ts';
 import { checkFile } from '../format/stored-file.ts';
 import type { Body, Target } from '../target/target.ts';
 
-const NO_INCARNATION =
-  'backups wait until every member runs kvorum 0.3 or later and no downgrade is in progress';
+/** Maximum members that a head notes. Only the founding ones matter, which come first. */
+const MEMBERS_NOTED_MAX = 256;
 
-/** An open timeline, and where its changes continue. */
-export type OpenedTimeline = {
-  readonly writer: TimelineWriter;
-  readonly cluster: SourceCluster;
-  /** The last entry that the timeline has, if the node's log continues from there. */
-  readonly resumeIndex: LogIndex | undefined;
-};
+type Retention = Pick<BackupConfig, 'keepMs' | 'keepCount'>;
 
-/**
- * Opens the cluster's timeline. A new one begins if there is none, or if the node's history has
- * diverged from it, as after a rollback of all data directories.
- *
- * @param restoredFrom the timeline that the node's data directory was restored from, or empty
- * @throws BackupError
- */
-export async function openTimeline(
-  target: Target,
-  source: BackupSource,
-  restoredFrom: string,
-  nowMs: number,
-): Promise<OpenedTimeline> {
-  const describe = async (): Promise<SourceCluster> => {
-    const cluster = await source.describe();
-    if (cluster === undefined) throw new BackupError(NO_INCARNATION);
-    return cluster;
-  };
-  const heads = await readHeads(target);
-  const described = await describe();
-  const { incarnation, clusterId, directories } = described;
-  const identity = { clusterId: clusterId.toString(16), directories };
-  const number = lastNumberOf(incarnation, heads);
-  const own = heads.find(({ id }) => id === prefixOf(incarnation) + number);
-  if (own !== undefined) {
-    const writer = new TimelineWriter(target, own.id, { ...own.head, ...identity });
-    const tip = await writer.findTip();
-    // Only a read that starts after the listing is sure to include all that the listing shows.
-    const cluster = await describe();
-    const isApplied = (tip?.index ?? 0) <= cluster.appliedIndex;
-    const isChanges = tip !== undefined && tip.firstIndex > 0;
-    const found = isApplied && isChanges ? await source.fingerprintAt(tip.index) : undefined;
-    if (isApplied && found === undefined) return { writer, cluster, resumeIndex: undefined };
-    if (isApplied && found === tip?.fingerprint)
-      return { writer, cluster, resumeIndex: tip?.index };
-  }
-  const parent = own?.id ?? findParent(heads, described, restoredFrom);
-  const head = { ...EMPTY_HEAD, ...identity, parent, createdMs: nowMs };
-  const writer = new TimelineWriter(target, prefixOf(incarnation) + (number + 1), head);
-  await writer.saveHead(0);
-  return { writer, cluster: await describe(), resumeIndex: undefined };
-}
-
-function prefixOf(incarnation: number): string {
-  return `${incarnation.toString(16).padStart(12, '0')}-`;
-}
-
-/** Returns the number of a cluster's newest timeline, or 0 if it has none. */
-function lastNumberOf(incarnation: number, heads: readonly TimelineHead[]): number {
-  const prefix = prefixOf(incarnation);
-  const own = heads.filter(({ id }) => id.startsWith(prefix));
-  return Math.max(0, ...own.map(({ id }) => Number(id.slice(prefix.length))));
-}
-
-/** Returns the timeline that a cluster's first one continues, or empty if there is none. */
-function findParent(
-  heads: readonly TimelineHead[],
-  { directories, ancestors }: SourceCluster,
-  restoredFrom: string,
-): string {
-  const shared = heads.findLast(({ head }) =>
-    head.directories.some((d) => directories.includes(d)),
-  );
-  if (shared !== undefined) return shared.id;
-  for (const ancestor of ancestors.toReversed()) {
-    if (restoredFrom.startsWith(prefixOf(ancestor))) break;
-    const number = lastNumberOf(ancestor, heads);
-    if (number > 0) return prefixOf(ancestor) + number;
-  }
-  return restoredFrom;
-}
+/** What a leader has learned since it saved the head. The spans are those of its own term. */
+export type HeadUpdate = Partial<Pick<Head, 'currentMs' | 'spans' | 'members'>>;
 
 /** Returns how many of the oldest snapshots retention removes. The newest always stays. */
 export function countExpired(
   snapshots: readonly Pick<BackupFile, 'timeMs'>[],
-  { keepMs, keepCount }: Pick<BackupConfig, 'keepMs' | 'keepCount'>,
+  { keepMs, keepCount }: Retention,
   nowMs: number,
 ): number {
   // The oldest time to keep is restored from the last snapshot before it.
@@ -107,10 +38,10 @@ export function countExpired(
   return Math.max(0, byAge, snapshots.length - keepCount);
 }
 
-/** Whether neither the snapshot nor the end of a chain is older than those of an earlier one. */
-function isAsRecent(chain: Chain | undefined, earlier: Chain): boolean {
-  if (chain === undefined) return false;
-  return byIndex(chain.snapshot, earlier.snapshot) >= 0 && chain.end.index >= earlier.end.index;
+/** Replaces the spans of one term, and drops those that can no longer be restored. */
+function mergeSpans({ spans, prunedIndex }: Head, own: readonly TimeSpan[]): TimeSpan[] {
+  const all = [...spans.filter(({ term }) => term !== own[0]?.term), ...own];
+  return all.filter(({ to }) => to.index >= prunedIndex).slice(-BACKUP_TIME_SPANS_MAX);
 }
 
 /** The writer of one timeline. All methods fail with BackupError, and can then be repeated. */
@@ -119,16 +50,29 @@ export class TimelineWriter {
   /** The newest snapshot and the changes that continue it. */
   chain: Chain | undefined;
   readonly #target: Target;
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  /** When each snapshot had the age 0, by its name. */
+  #takenMs: Map<string, number>;
   #head: Head;
   /** Whether the stored head names a chain. Restores ignore a timeline without such a head. */
   #isPublished: boolean;
   #hasLostFiles = false;
+  /** A snapshot that has not been read back yet. It must not make an older one expire. */
+  #unverifiedName = '';
   #snapshots: BackupFile[] = [];
   /** The changes from the newest snapshot on. */
   #changes: BackupFile[] = [];
   #steps: Promise<unknown> = Promise.resolve();
 
-  constructor(target: Target, id: string, head: Head) {
+  constructor(
+    target: Target,
+    id: string,
+    head: Head,
+    clock: Pick<Clock, 'nowMs'> = createSystemClock(),
+  ) {
+    const ages = Object.entries(head.agesMs);
+    this.#takenMs = new Map(ages.map(([name, ageMs]) => [name, clock.nowMs() - ageMs]));
+    this.#clock = clock;
     this.#target = target;
     this.id = id;
     this.#head = head;
@@ -140,6 +84,22 @@ export class TimelineWriter {
     return this.#head.currentMs;
   }
 
+  /** The snapshots, oldest first. */
+  get snapshots(): readonly BackupFile[] {
+    return this.#snapshots;
+  }
+
+  /** Returns the monotonic time from which a snapshot ages. An unknown one starts now. */
+  takenMs({ name }: BackupFile): number {
+    return this.#takenMs.get(name) ?? this.#clock.nowMs();
+  }
+
+  /** Returns the snapshots that retention removes. */
+  expired(retention: Retention): BackupFile[] {
+    const times = this.#snapshots.map((file) => ({ timeMs: this.takenMs(file) }));
+    return this.#snapshots.slice(0, countExpired(times, retention, this.#clock.nowMs()));
+  }
+
   /** The chain, once a restore can find it. */
   get publishedChain(): Chain | undefined {
     return this.#isPublished ? this.chain : undefined;
@@ -148,12 +108,17 @@ export class TimelineWriter {
   /** Lists the files again, and so notices those that were removed by others. */
   refresh(): Promise<void> {
     return this.#serialize(async () => {
-      const snapshots = await listFiles(this.#target, this.id, 'snapshots');
-      this.#changes = await listFiles(this.#target, this.id, 'changes', snapshots.at(-1)?.index);
-      this.#snapshots = snapshots;
+      const listed = await listFiles(this.#target, this.id, 'snapshots');
+      const snapshots = listed.filter(({ name }) => name !== this.#unverifiedName);
+      const fromIndex = snapshots.at(-1)?.index;
+      const changes = await listFiles(this.#target, this.id, 'changes', fromIndex);
+      const links = await listLinks(this.#target, this.id, fromIndex);
+      this.#changes = withLinks(changes, links);
+      this.#snapshots = withLinks(snapshots, links);
+      this.#takenMs = new Map(snapshots.map((file) => [file.name, this.takenMs(file)]));
       const before = this.chain;
       this.#follow();
-      if (before !== undefined && !isAsRecent(this.chain, before)) this.#hasLostFiles = true;
+      if (before !== undefined && !this.#isAsRecentAs(before)) this.#hasLostFiles = true;
       // If the target was emptied, the head is gone too.
       if (this.chain === undefined) this.#isPublished = false;
     });
@@ -201,6 +166,8 @@ export class TimelineWriter {
   /** Stores a file and verifies it by reading it back. */
   async add(file: BackupFile, body: Body): Promise<void> {
     const target = this.#target;
+    const isKnown = this.#snapshots.some(({ name }) => name === file.name);
+    if (file.firstIndex === 0 && !isKnown) this.#unverifiedName = file.name;
     await target.put(file.name, body);
     try {
       await checkFile({ target }, file);
@@ -211,22 +178,30 @@ export class TimelineWriter {
     await this.#serialize(async () => {
       const files = file.firstIndex === 0 ? this.#snapshots : this.#changes;
       if (!files.some(({ name }) => name === file.name)) files.push(file);
+      if (file.name === this.#unverifiedName) this.#unverifiedName = '';
       files.sort(byIndex);
       this.#follow();
     });
   }
 
-  /** Records the files in the head. @param currentMs the chain has all writes before this time */
-  saveHead(currentMs: number): Promise<void> {
+  /** Records the files in the head. */
+  saveHead({ spans = [], members = [], ...update }: HeadUpdate = {}): Promise<void> {
     return this.#serialize(async () => {
       const end = this.chain?.end;
       // After a loss of files, the head keeps its index. Otherwise a restore would take an older
       // state for the latest one.
       const isNewest = end !== undefined && end.index >= this.#head.index;
-      const head = {
+      const nowMs = this.#clock.nowMs();
+      const ages = [...this.#takenMs].map(([name, takenMs]) => [name, Math.floor(nowMs - takenMs)]);
+      const head: Head = {
         ...this.#head,
         ...(isNewest ? { index: end.index, newestFile: end.name } : {}),
-        currentMs: Math.max(this.#head.currentMs, currentMs),
+        ...update,
+        members: [...new Set([...this.#head.members, ...members])].slice(0, MEMBERS_NOTED_MAX),
+        saveCount: this.#head.saveCount + 1,
+        prunedIndex: this.#prunedIndex(),
+        spans: mergeSpans(this.#head, spans),
+        agesMs: Object.fromEntries(ages),
         snapshots: this.#snapshots.map(({ name }) => name),
       };
       await writeHead(this.#target, this.id, head);
@@ -236,26 +211,48 @@ export class TimelineWriter {
   }
 
   /** Removes expired snapshots, and then the files that no remaining snapshot needs. */
-  async prune(retention: Pick<BackupConfig, 'keepMs' | 'keepCount'>, nowMs: number): Promise<void> {
+  async prune(retention: Retention): Promise<void> {
     await this.refresh();
-    const oldest = this.#snapshots[countExpired(this.#snapshots, retention, nowMs)];
+    const expired = this.#snapshots.splice(0, this.expired(retention).length);
+    const [oldest] = this.#snapshots;
     if (oldest === undefined) return;
-    const expired = this.#snapshots.splice(0, this.#snapshots.indexOf(oldest));
-    await this.saveHead(0);
-    for (const { name } of expired) await this.#target.remove(name);
-    for (const kind of ['snapshots', 'changes']) {
+    // A full target has no space for the head until files are removed.
+    if (expired.length > 0) await this.saveHead().catch(() => {});
+    for (const { name, link } of expired) {
+      await this.#target.remove(name);
+      if (link !== undefined) await this.#target.remove(nameLink({ name, link }));
+    }
+    for (const kind of ['snapshots', 'changes', 'links']) {
       const folder = `${this.id}/${kind}/`;
       // Names start with an index. This also removes the drafts of interrupted uploads.
       for (const { name } of await this.#target.list(folder)) {
-        const isObsolete = /^\d{16}-/.test(name) && Number.parseInt(name, 10) < oldest.index;
+        const isObsolete = /^\d{16}-/.test(name) && indexOf(name) < oldest.index;
         if (isObsolete) await this.#target.remove(folder + name);
       }
     }
+    if (expired.length === 0) return;
     await this.refresh();
-    await this.saveHead(0);
+    await this.saveHead();
+  }
+
+  /** Returns `Head.prunedIndex`, which rises when the oldest snapshot is gone. */
+  #prunedIndex(): number {
+    const [named] = this.#head.snapshots;
+    const index = this.#snapshots[0]?.index ?? 0;
+    return named !== undefined && indexOf(named) < index ? index : this.#head.prunedIndex;
+  }
+
+  /** Whether neither the snapshot nor the end of the chain is older than in an earlier chain. */
+  #isAsRecentAs({ snapshot, end }: Chain): boolean {
+    const { chain } = this;
+    if (chain === undefined || chain.end.index < end.index) return false;
+    const isKept = this.#snapshots.some(({ name }) => name === snapshot.name);
+    return isKept || byIndex(chain.snapshot, snapshot) >= 0;
   }
 
   #follow(): void {
+    for (const file of this.#snapshots) this.#takenMs.set(file.name, this.takenMs(file));
+    this.#snapshots.sort((a, b) => a.index - b.index || this.takenMs(a) - this.takenMs(b));
     const newest = this.#snapshots.at(-1);
     this.#changes = this.#changes.filter(({ index }) => index >= (newest?.index ?? 0));
     this.chain = newest && chainFrom(newest, this.#changes);

@@ -1,11 +1,12 @@
 /**
- * Backs up a node for as long as it leads. Three loops run concurrently:
+ * Backs up a node for as long as it leads. Four loops run concurrently:
  *
  *   collect     reads applied entries from the node into a bounded queue of files
  *   changes     uploads those files in order, keeps the timeline's head current, and checks that
  *               the stored files still exist
  *   snapshots   takes one on schedule, after a loss of files, or when the newest does not connect
- *               to the changes
+ *               to the changes or needs another key
+ *   retention   removes expired files, also while uploads fail because the target is full
  *
  * A failed step is reported and repeated. The node never waits for any of this. A deposed leader
  * may still upload, which is harmless: it has only committed entries, and files have unique names.
@@ -14,94 +15,52 @@
  * thus tells a later leader whether the whole timeline belongs to its own history.
  */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   BACKUP_CHECK_MS_MAX,
   type BackupConfig,
   BackupError,
   type BackupProgress,
-  type BackupSource,
 } from '../../../include/backup.ts';
-import type { Log } from '../../../include/log.ts';
-import type { Clock } from '../../base/clock.ts';
-import { bodyOf, reasonOf, type Target } from '../target/target.ts';
+import type { Chain } from '../catalog.ts';
+import { hasKey, keyIdOf } from '../format/links.ts';
+import { bodyOf } from '../target/target.ts';
 import { ChangeQueue } from './change-queue.ts';
+import { OtherWriter } from './claims.ts';
+import { type OpenedTimeline, type OpenOptions, openTimeline } from './open-timeline.ts';
+import { Retries, type RetryOptions } from './retries.ts';
 import { spoolSnapshot } from './spool-snapshot.ts';
-import { type OpenedTimeline, openTimeline } from './timeline-writer.ts';
 
 /** Milliseconds between the polls of a loop that has nothing to do. */
 const POLL_MS = 100;
 
-/** An idle cluster rewrites its head this often, which proves that the target works. */
-const HEARTBEAT_MS = 60_000;
-
 /** Milliseconds between listings, which find the loss of any file that a restore needs. */
 const REFRESH_MS = 10 * 60_000;
 
-/** The pause after a failure doubles up to these limits. A snapshot is costly to repeat. */
-const RETRY_MS_MIN = 250;
-const RETRY_MS_MAX = { changes: 4_000, snapshots: 60_000 } as const;
-type Loop = keyof typeof RETRY_MS_MAX;
-
 /** What an uploader needs. */
-export type UploaderOptions = {
-  readonly config: BackupConfig;
-  readonly target: Target;
-  readonly source: BackupSource;
-  readonly dataDir: string;
-  /** The timeline that the data directory was restored from, or empty. */
-  readonly restoredFrom: string;
-  readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
-  readonly log: Log;
-  /** Ends the backup, after one attempt to upload the remaining changes. */
-  readonly stop: AbortSignal;
-  readonly onProgress: (progress: BackupProgress | undefined) => void;
-  /** Receives each failure, and an empty text once all failed steps have succeeded. */
-  readonly onError: (error: string) => void;
-};
+export type UploaderOptions = OpenOptions &
+  RetryOptions & {
+    readonly config: BackupConfig;
+    readonly dataDir: string;
+    readonly onProgress: (progress: BackupProgress | undefined) => void;
+  };
 
-/** Runs until `stop` aborts. A snapshot in progress is then abandoned: end the thread. */
+/**
+ * Runs until `stop` aborts or the timeline has another writer. Work in progress is then abandoned:
+ * end the thread. If the member still leads, the next uploader chooses the timeline again.
+ */
 export async function runUploader(options: UploaderOptions): Promise<void> {
-  const { target, source, restoredFrom, clock, log } = options;
+  const { target, log, onProgress } = options;
   const retries = new Retries(options);
-  const opened = await retries.run('changes', () =>
-    openTimeline(target, source, restoredFrom, clock.wallMs()),
-  );
+  const opened = await retries.run('changes', () => openTimeline(options));
   if (opened === undefined) return;
-  const isResumed = opened.resumeIndex !== undefined;
+  const isResumed = opened.predecessor !== undefined;
   log.info('backup started', { target: target.url, timeline: opened.writer.id, isResumed });
-  await new Uploader(options, opened, retries).run();
-}
-
-/** Repeats failed steps, and reports their errors. */
-class Retries {
-  readonly #options: UploaderOptions;
-  readonly #errors: Map<Loop, string> = new Map();
-
-  constructor(options: UploaderOptions) {
-    this.#options = options;
-  }
-
-  /** Whether the last attempt of a loop failed. */
-  isFailing(loop: Loop): boolean {
-    return this.#errors.has(loop);
-  }
-
-  /** Repeats a step until it succeeds. Returns undefined if it fails after the stop. */
-  async run<T>(loop: Loop, step: () => Promise<T>): Promise<T | undefined> {
-    const { stop, onError } = this.#options;
-    for (let pauseMs = RETRY_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX[loop])) {
-      try {
-        const result = await step();
-        if (this.#errors.delete(loop) && this.#errors.size === 0) onError('');
-        return result;
-      } catch (cause) {
-        if (stop.aborted) return undefined;
-        this.#errors.set(loop, reasonOf(cause));
-        onError(reasonOf(cause));
-        await sleep(pauseMs, undefined, { signal: stop }).catch(() => {});
-      }
-    }
+  try {
+    await new Uploader(options, opened, retries).run();
+  } catch (cause) {
+    if (!(cause instanceof OtherWriter)) throw cause;
+    onProgress(undefined);
+    log.info('backup timeline has another writer', { file: cause.message });
   }
 }
 
@@ -110,50 +69,62 @@ class Uploader {
   readonly #opened: OpenedTimeline;
   readonly #retries: Retries;
   readonly #queue: ChangeQueue;
+  readonly #keyId: number;
   #isCollecting = true;
   /** The index of a snapshot that waits for the changes before it. */
   #awaitedIndex = 0;
   /** Whether files were lost since the last snapshot was stored. */
   #needsSnapshot = false;
+  /** Every write before this time can be restored. All times here are monotonic. */
   #currentMs: number;
-  #headSavedMs = Number.NEGATIVE_INFINITY;
-  /** Whether a file was uploaded since the head was saved. */
-  #isHeadStale = false;
   #refreshedMs: number;
-  /** The start of the last successful check of the stored files, as a wall-clock time. */
+  /** The start of the last check of the stored files after which the head was saved. */
   #checkedMs = 0;
   #nextCheckMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: UploaderOptions, opened: OpenedTimeline, retries: Retries) {
-    const { writer, cluster, resumeIndex } = opened;
     this.#options = options;
     this.#opened = opened;
     this.#retries = retries;
-    this.#currentMs = writer.currentMs;
+    this.#keyId = keyIdOf(options.config.recipients);
+    this.#currentMs = this.#estimate(opened.writer.currentMs);
     this.#refreshedMs = options.clock.nowMs();
-    this.#queue = new ChangeQueue({
-      ...options,
-      timeline: writer.id,
-      afterIndex: resumeIndex ?? cluster.appliedIndex - 1,
-      isStart: resumeIndex === undefined,
-    });
+    this.#queue = new ChangeQueue({ ...options, ...opened, timeline: opened.writer.id });
   }
 
   async run(): Promise<void> {
+    await this.#queue.collect(false);
     const changes = Promise.all([this.#collect(), this.#uploadChanges()]);
-    await Promise.race([changes, this.#uploadSnapshots().then(() => changes)]);
+    const others = Promise.all([this.#uploadSnapshots(), this.#applyRetention()]);
+    await Promise.race([changes, others.then(() => changes)]);
   }
 
-  /** Whether the newest snapshot and its changes reach everything that has been uploaded. */
+  /** Converts a stored time. One in the future shows a wrong clock, and counts as old. */
+  #estimate(wallMs: number): number {
+    const { clock } = this.#options;
+    return clock.nowMs() - Math.abs(clock.wallMs() - wallMs);
+  }
+
+  /** Whether the configured key restores everything that has been uploaded. */
   get #isRestorable(): boolean {
-    return (this.#opened.writer.chain?.end.index ?? -1) >= this.#queue.doneIndex;
+    const { chain } = this.#opened.writer;
+    return this.#hasKey(chain) && chain.end.index >= this.#queue.doneIndex;
+  }
+
+  #hasKey(chain: Chain | undefined): chain is Chain {
+    if (chain === undefined || !hasKey(chain.snapshot, this.#keyId)) return false;
+    return chain.changes.every((file) => hasKey(file, this.#keyId));
+  }
+
+  #pause(): Promise<void> {
+    return this.#retries.pause(POLL_MS);
   }
 
   async #collect(): Promise<void> {
     const { stop } = this.#options;
     const queue = this.#queue;
     while (!stop.aborted) {
-      if (!(await queue.collect(this.#awaitedIndex > queue.doneIndex))) await sleep(POLL_MS);
+      if (!(await queue.collect(this.#awaitedIndex > queue.doneIndex))) await this.#pause();
     }
     while (await queue.collect(true));
     this.#isCollecting = false;
@@ -163,46 +134,55 @@ class Uploader {
     const { clock, log } = this.#options;
     const queue = this.#queue;
     while (this.#isCollecting || queue.next !== undefined) {
-      const isHeadDue = clock.nowMs() - this.#headSavedMs >= HEARTBEAT_MS;
-      if (queue.next === undefined && !isHeadDue && clock.nowMs() < this.#nextCheckMs) {
+      if (queue.next === undefined && clock.nowMs() < this.#nextCheckMs) {
         this.#report();
-        await sleep(POLL_MS);
+        await this.#pause();
       } else if ((await this.#retries.run('changes', () => this.#uploadNext())) === undefined) {
         log.warn('backup stopped before its last changes', { lastIndex: queue.doneIndex });
         return;
       }
     }
+    // The head then covers the time up to the stop.
+    await this.#retries.run('changes', () => this.#uploadNext());
   }
 
   /** Uploads the next changes file, if there is one, and then the head. */
   async #uploadNext(): Promise<true> {
     const { clock, config } = this.#options;
-    const { writer } = this.#opened;
+    const { writer, claims } = this.#opened;
     const queue = this.#queue;
-    await this.#checkFiles();
-    if (queue.next !== undefined) {
-      await writer.add(queue.next.file, bodyOf(queue.next.bytes));
+    const { next } = queue;
+    const nowMs = clock.nowMs();
+    const isCheckDue = nowMs >= this.#nextCheckMs || this.#retries.isFailing('changes');
+    if (isCheckDue || next === undefined) await claims.check();
+    if (isCheckDue) await this.#checkFiles(nowMs);
+    if (next !== undefined) {
+      await claims.claim(next.file);
+      await writer.add(next.file, bodyOf(next.bytes));
       queue.shift();
-      this.#isHeadStale = true;
     }
-    const headAgeMs = clock.nowMs() - this.#headSavedMs;
-    const mayWait = queue.next !== undefined && headAgeMs < config.intervalMs;
-    if ((this.#isHeadStale && !mayWait) || headAgeMs >= HEARTBEAT_MS) {
-      await writer.saveHead(this.#advance());
-      this.#headSavedMs = clock.nowMs();
-      this.#isHeadStale = false;
+    // `backup wait` also waits for the head to cover the time at which it started.
+    const coveredMs = queue.isEmpty ? Math.min(nowMs, queue.doneMs) : nowMs;
+    if (isCheckDue || queue.next === undefined) await this.#saveHead();
+    if (isCheckDue) {
+      this.#checkedMs = Math.max(this.#checkedMs, coveredMs);
+      this.#nextCheckMs = nowMs + Math.min(config.intervalMs, BACKUP_CHECK_MS_MAX);
     }
     this.#report();
     return true;
   }
 
-  /** Checks the stored files if that is due. @throws BackupError once, if some were lost */
-  async #checkFiles(): Promise<void> {
-    const { clock, config, target } = this.#options;
+  #saveHead(): Promise<void> {
+    const { doneSpans: spans, doneWallMs: currentMs, members } = this.#queue;
+    const isCurrent = this.#isRestorable && currentMs > 0;
+    return this.#opened.writer.saveHead({ spans, members, ...(isCurrent && { currentMs }) });
+  }
+
+  /** Checks the stored files. @throws BackupError once, if some were lost */
+  async #checkFiles(nowMs: number): Promise<void> {
+    const { target } = this.#options;
     const { writer } = this.#opened;
-    const [nowMs, wallMs] = [clock.nowMs(), clock.wallMs()];
     const isFailing = this.#retries.isFailing('changes');
-    if (!isFailing && nowMs < this.#nextCheckMs) return;
     // A target that has failed may have come back with other content.
     if (isFailing || nowMs - this.#refreshedMs >= REFRESH_MS || !(await writer.hasChainEnds())) {
       await writer.refresh();
@@ -210,68 +190,73 @@ class Uploader {
     }
     if (writer.takeLoss()) {
       this.#needsSnapshot = true;
-      this.#currentMs = writer.chain?.end.timeMs ?? 0;
+      this.#currentMs = this.#estimate(writer.chain?.end.timeMs ?? 0);
       this.#report();
       const what = `files were removed from ${target.url}/${writer.id}`;
       throw new BackupError(`${what}; a new snapshot follows, but find out what removed them`);
     }
-    this.#checkedMs = wallMs;
-    this.#nextCheckMs = nowMs + Math.min(config.intervalMs, BACKUP_CHECK_MS_MAX);
   }
 
   async #uploadSnapshots(): Promise<void> {
     const { clock, config, stop } = this.#options;
     while (!stop.aborted) {
-      const ageMs = clock.wallMs() - (this.#opened.writer.chain?.snapshot.timeMs ?? 0);
+      const { writer } = this.#opened;
+      const ageMs = writer.chain ? clock.nowMs() - writer.takenMs(writer.chain.snapshot) : 0;
       const isDue =
         this.#needsSnapshot || !this.#isRestorable || ageMs >= config.snapshotIntervalMs;
       if (isDue && !this.#retries.isFailing('changes')) await this.#uploadSnapshot();
-      await sleep(POLL_MS);
+      await this.#pause();
     }
   }
 
   async #uploadSnapshot(): Promise<void> {
-    const { clock, config, log, stop } = this.#options;
-    const { writer, cluster } = this.#opened;
+    const { config, log, stop } = this.#options;
+    const { writer, claims, cluster } = this.#opened;
     const spool = { ...this.#options, cluster, timeline: writer.id, recipients: config.recipients };
     const snapshot = await this.#retries.run('snapshots', () => spoolSnapshot(spool));
     if (snapshot === undefined) return;
     const { file, body } = snapshot;
     try {
       this.#awaitedIndex = file.index;
-      while (this.#queue.doneIndex < file.index && !stop.aborted) await sleep(POLL_MS);
+      while (this.#queue.doneIndex < file.index && !stop.aborted) await this.#pause();
       if (stop.aborted) return;
       await this.#retries.run('snapshots', async () => {
+        await claims.claim(file);
         await writer.add(file, body);
         this.#needsSnapshot = false;
-        await writer.saveHead(this.#advance());
+        await this.#saveHead();
         log.info('backup snapshot stored', { revision: file.revision, bytes: file.sizeBytes });
       });
     } finally {
       snapshot.close();
     }
-    // If this fails, the next snapshot must still be taken, so it is not repeated before then.
-    await writer.prune(config, clock.wallMs()).catch((cause: unknown) => {
-      log.error('old backups not removed', { reason: reasonOf(cause) });
-    });
   }
 
-  /** Returns the time up to which every write can be restored. */
-  #advance(): number {
-    if (this.#isRestorable) this.#currentMs = Math.max(this.#currentMs, this.#queue.doneMs);
-    return this.#currentMs;
+  async #applyRetention(): Promise<void> {
+    const { config, stop } = this.#options;
+    const { writer, claims } = this.#opened;
+    // The first run finishes one that an earlier leader began.
+    for (let isFirst = true; !stop.aborted; isFirst = false) {
+      if (isFirst || writer.expired(config).length > 0) {
+        await this.#retries.run('retention', () => claims.check().then(() => writer.prune(config)));
+      }
+      await this.#pause();
+    }
   }
 
   #report(): void {
-    const chain = this.#opened.writer.publishedChain;
-    this.#options.onProgress(
-      chain && {
-        index: chain.end.index,
-        revision: chain.end.revision,
-        currentMs: Math.max(this.#advance(), chain.snapshot.timeMs),
-        snapshotMs: chain.snapshot.timeMs,
-        checkedMs: this.#checkedMs,
-      },
-    );
+    const { writer } = this.#opened;
+    const chain = writer.publishedChain;
+    if (!this.#hasKey(chain)) return this.#options.onProgress(undefined);
+    const { doneMs } = this.#queue;
+    if (this.#isRestorable && Number.isFinite(doneMs)) this.#currentMs = doneMs;
+    this.#options.onProgress({
+      timeline: writer.id,
+      index: chain.end.index,
+      revision: chain.end.revision,
+      currentMs: this.#currentMs,
+      snapshotMs: writer.takenMs(chain.snapshot),
+      checkedMs: this.#checkedMs,
+    });
   }
 }

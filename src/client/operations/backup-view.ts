@@ -24,12 +24,16 @@ export function backupViewOf(
     const ageSeconds = numberOf(sample, 'kvorum_backup_age_seconds');
     const revision = numberOf(sample, 'kvorum_backup_revision');
     const snapshotAgeSeconds = numberOf(sample, 'kvorum_backup_snapshot_age_seconds');
+    const [timeline] = labelsOf(sample, 'kvorum_backup_timeline_info', 'timeline');
+    const [retentionError] = labelsOf(sample, 'kvorum_backup_retention_error_info', 'error');
     return {
       target,
       nodeId: status.nodeId,
       ...(ageSeconds === undefined ? {} : { ageSeconds }),
       ...(revision === undefined ? {} : { revision }),
       ...(snapshotAgeSeconds === undefined ? {} : { snapshotAgeSeconds }),
+      ...(timeline === undefined ? {} : { timeline }),
+      ...(retentionError === undefined ? {} : { retentionError }),
       error: labelsOf(sample, 'kvorum_backup_error_info', 'error')[0] ?? '',
     };
   }

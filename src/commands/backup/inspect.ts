@@ -4,12 +4,14 @@ import type { ArgumentsCamelCase } from 'yargs';
 import { BackupError } from '../../../include/backup.ts';
 import {
   findMissing,
+  type RestoreRange,
   rangesOf,
   readHeads,
   readTimeline,
   type Timeline,
 } from '../../backup/catalog.ts';
-import { formatTime } from '../../backup/restore/plan.ts';
+import { formatTime } from '../../backup/restore/point.ts';
+import { gapsBetween, trustedSpans } from '../../backup/restore/time-spans.ts';
 import { verifyTimeline } from '../../backup/restore/verify.ts';
 import type { Target } from '../../backup/target/target.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
@@ -86,24 +88,38 @@ function recordOf(timeline: Timeline) {
       revision,
       time: formatTime(timeMs),
     })),
-    ranges: rangesOf(timeline).map(({ fromRevision, toRevision, fromMs, toMs }) => ({
-      fromRevision,
-      toRevision,
-      fromTime: formatTime(fromMs),
-      toTime: formatTime(toMs),
-    })),
+    ranges: rangesOf(timeline).map(recordOfRange),
+    uncertain: uncertainRanges(timeline).map(recordOfRange),
   };
 }
 
+/** Returns the periods that no leader's clock covers, or that a clock repeated. */
+function uncertainRanges(timeline: Timeline): RestoreRange[] {
+  return gapsBetween(trustedSpans(timeline)).map(({ from, to }) => ({
+    fromRevision: from.revision,
+    toRevision: to.revision,
+    fromMs: Math.min(from.timeMs, to.timeMs),
+    toMs: Math.max(from.timeMs, to.timeMs),
+  }));
+}
+
+function recordOfRange({ fromRevision, toRevision, fromMs, toMs }: RestoreRange) {
+  return { fromRevision, toRevision, fromTime: formatTime(fromMs), toTime: formatTime(toMs) };
+}
+
 function describe(record: ReturnType<typeof recordOf>): string {
-  const { timeline, clusterId, parent, snapshots, sizeBytes, ranges } = record;
+  const { timeline, clusterId, parent, snapshots, sizeBytes, ranges, uncertain } = record;
   const origin = `cluster ${clusterId}${parent === '' ? '' : `, continues ${parent}`}`;
   const amount = `snapshots: ${snapshots.length}, ${formatByteSize(sizeBytes)} in all`;
+  const doubts = uncertain.length > 0 ? `Uncertain times:\n${drawRanges(uncertain)}` : '';
+  return `Timeline ${timeline} (${origin}), ${amount}\n${drawRanges(ranges)}${doubts}`;
+}
+
+function drawRanges(ranges: readonly ReturnType<typeof recordOfRange>[]): string {
   const rows = ranges.map(({ fromRevision, toRevision, fromTime, toTime }) => [
     `${fromRevision} to ${toRevision}`,
     fromTime,
     toTime,
   ]);
-  const table = drawTable(['revisions', 'from', 'to'], rows);
-  return `Timeline ${timeline} (${origin}), ${amount}\n${table}`;
+  return drawTable(['revisions', 'from', 'to'], rows);
 }

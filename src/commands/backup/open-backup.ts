@@ -2,13 +2,10 @@
 
 import type { ArgumentsCamelCase } from 'yargs';
 import { BackupError } from '../../../include/backup.ts';
+import type { Timeline } from '../../backup/catalog.ts';
 import type { Reader } from '../../backup/format/stored-file.ts';
-import {
-  chooseTimeline,
-  planRestore,
-  type RestoreGoal,
-  type RestorePlan,
-} from '../../backup/restore/plan.ts';
+import { chooseTimeline } from '../../backup/restore/choose-timeline.ts';
+import { parsePoint, type RestoreGoal } from '../../backup/restore/point.ts';
 import { openTarget } from '../../backup/target/open-target.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { parseDuration } from '../../base/go-duration.ts';
@@ -71,12 +68,34 @@ export async function withBackup(
   }
 }
 
-/** Plans the restore that `--timeline`, `--revision` and `--time` ask for. @throws BackupError */
-export async function readPlan({ target }: Reader, argv: ArgumentsCamelCase): Promise<RestorePlan> {
-  const goal = readGoal(argv.revision as number | undefined, argv.time as string | undefined);
-  const timeline = await chooseTimeline(target, argv.timeline as string | undefined);
+/** What the flags ask to restore. */
+export type Selection = { readonly id: string | undefined; readonly goal: RestoreGoal };
+
+/** Reads `--point`, or `--timeline`, `--revision` and `--time`. @throws CommandError */
+export function readSelection(argv: ArgumentsCamelCase): Selection {
+  const { point: token, timeline, revision, time } = argv;
+  if (token === undefined) {
+    const goal = readGoal(revision as number | undefined, time as string | undefined);
+    return { id: timeline as string | undefined, goal };
+  }
+  if ((timeline ?? revision ?? time) !== undefined) {
+    rejectArguments('--point names an exact state: omit --timeline, --revision and --time');
+  }
+  const parsed = parsePoint(String(token));
+  if (parsed !== undefined) return { id: parsed.timeline, goal: parsed.point };
+  const expected = 'a token that `backup restore` printed, such as 9472fb9df34f-1@1200';
+  return rejectArguments(`--point ${JSON.stringify(token)}: expected ${expected}`);
+}
+
+/** Like `chooseTimeline`, but an empty target is an error too. @throws BackupError */
+export async function requireTimeline(
+  { target }: Reader,
+  id: string | undefined,
+  timeMs?: number,
+): Promise<Timeline> {
+  const timeline = await chooseTimeline(target, id, timeMs);
   if (timeline === undefined) throw noBackups(target.url);
-  return planRestore(target.url, timeline, goal);
+  return timeline;
 }
 
 /** Returns the error for an empty target. */

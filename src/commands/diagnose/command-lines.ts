@@ -3,6 +3,7 @@
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { MemberRecord } from '../../../include/node.ts';
+import { formatPoint } from '../../backup/restore/point.ts';
 import { parseMemberUrl, shownUrls } from '../../base/member-urls.ts';
 import { parseNodesConf } from '../../node/peers/nodes-conf.ts';
 import { CONFLICT_NAME } from '../../node/start/standing-files.ts';
@@ -184,10 +185,10 @@ export function restoreLines(
   machine: Machine | undefined,
   members: readonly MemberRecord[],
 ): string[] {
-  const { kind, location, timeline, revision, isEncrypted } = archive;
+  const { kind, location, timeline, lastIndex: index, isEncrypted } = archive;
   const needsIdentity = isEncrypted && !caller.backupFlags.includes('--backup-identity-file');
   const backupFlags: Word[] = [
-    ...['--timeline', timeline, '--revision', String(revision), ...caller.backupFlags],
+    ...['--point', formatPoint(timeline, { index }), ...caller.backupFlags],
     ...(needsIdentity ? ['--backup-identity-file', { variable: 'IDENTITY_FILE' }] : []),
   ];
   const from = ['kvorum', kind, 'restore', location, ...(kind === 'backup' ? backupFlags : [])];

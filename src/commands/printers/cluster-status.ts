@@ -61,10 +61,17 @@ export function printClusterStatus(
   if (backup !== undefined) output(describeBackup(backup));
 }
 
-function describeBackup({ target, revision, ageSeconds, error }: BackupView): string {
+function describeBackup(backup: BackupView): string {
+  const { target, timeline, revision, ageSeconds, error, retentionError } = backup;
   const newest = `last good backup ${Math.round(ageSeconds ?? 0)} s ago, revision ${revision}`;
   const state = ageSeconds === undefined ? 'no good backup is known' : newest;
-  return `Backup to ${target}: ${state}\n${error === '' ? '' : `Backup error: ${error}\n`}`;
+  const lines = [
+    [`to ${target}`, state],
+    ['timeline', timeline],
+    ['error', error],
+    ['retention error', retentionError],
+  ];
+  return lines.map(([name, text]) => (text ? `Backup ${name}: ${text}\n` : '')).join('');
 }
 
 function cells(row: Row): string[] {
@@ -118,6 +125,8 @@ function printFields(output: Output, row: Row, backup: BackupView | undefined): 
   field('BackupAgeSeconds', backup?.ageSeconds);
   field('BackupRevision', backup?.revision);
   field('BackupError', backup?.error || undefined);
+  field('BackupTimeline', backup?.timeline);
+  field('BackupRetentionError', backup?.retentionError);
   field('Error', row.error === '' ? undefined : row.error);
   output('\n');
 }

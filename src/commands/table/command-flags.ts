@@ -1,6 +1,7 @@
 /** The names and flags of all commands, for Tab completion and "did you mean" suggestions. */
 
 import {
+  BACKUP_DRILL_FLAGS,
   BACKUP_LIST_FLAGS,
   BACKUP_PREFIX_FLAGS,
   BACKUP_RESTORE_FLAGS,
@@ -142,6 +143,7 @@ export const SHELL_COMMANDS: CommandTable = new Map<string, Flags>([
   ['backup list', BACKUP_LIST_FLAGS],
   ['backup verify', BACKUP_VERIFY_FLAGS],
   ['backup wait', BACKUP_WAIT_FLAGS],
+  ['backup drill', BACKUP_DRILL_FLAGS],
   ['backup restore', BACKUP_RESTORE_FLAGS],
   ['backup restore-prefix', BACKUP_PREFIX_FLAGS],
   ['downgrade', NO_FLAGS],

@@ -4,7 +4,8 @@ import { parentPort, workerData } from 'node:worker_threads';
 import type { BackupSource } from '../../../include/backup.ts';
 import { openTarget } from '../../backup/target/open-target.ts';
 import { runUploader } from '../../backup/upload/uploader.ts';
-import { createSystemClock } from '../../base/clock.ts';
+import { createSystemClock, systemMs } from '../../base/clock.ts';
+import { createRandom, generateSeed } from '../../base/random.ts';
 import { createThreadLog } from '../threads/frontend-thread.ts';
 import type { BackupWorkerData, FromBackupThread, ToBackupThread } from './messages.ts';
 
@@ -20,7 +21,12 @@ parentPort?.on('message', (message: ToBackupThread) => {
 
 void run(workerData as BackupWorkerData);
 
-async function run({ config, dataDir, restoredFrom }: BackupWorkerData): Promise<void> {
+async function run({
+  config,
+  dataDir,
+  restoredFrom,
+  clockOffsetMs,
+}: BackupWorkerData): Promise<void> {
   await runUploader({
     config,
     dataDir,
@@ -35,11 +41,12 @@ async function run({ config, dataDir, restoredFrom }: BackupWorkerData): Promise
       closeSnapshot: () => call('closeSnapshot'),
     },
     restoredFrom,
-    clock: createSystemClock(),
+    clock: { ...createSystemClock(), nowMs: () => systemMs() + clockOffsetMs },
+    random: createRandom(generateSeed()),
     log: createThreadLog(),
     stop: stopping.signal,
     onProgress: (progress) => post({ kind: 'progress', progress }),
-    onError: (error) => post({ kind: 'error', error }),
+    onError: (task, error) => post({ kind: 'error', task, error }),
   });
   // Ends this thread only, with any snapshot upload that is still in progress.
   process.exit(0);

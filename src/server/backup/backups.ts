@@ -12,13 +12,14 @@ import {
   type BackupConfig,
   type BackupProgress,
   type BackupSource,
+  type BackupTask,
   type ReadChanges,
 } from '../../../include/backup.ts';
 import type { Log } from '../../../include/log.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
 import { Role } from '../../../include/node.ts';
 import { reasonOf } from '../../backup/target/target.ts';
-import { type Clock, createSystemClock, type Timer } from '../../base/clock.ts';
+import { type Clock, createSystemClock, systemMs, type Timer } from '../../base/clock.ts';
 import { startThread } from '../../base/thread.ts';
 import { ChangeFeed } from '../../node/change-feed.ts';
 import type { Node } from '../../node/node.ts';
@@ -47,6 +48,7 @@ const LATE =
 type Thread = {
   readonly worker: Worker;
   readonly feed: ChangeFeed;
+  readonly term: number;
   readonly startedMs: number;
   readonly ended: Promise<void>;
   isStopping: boolean;
@@ -62,6 +64,7 @@ export class Backups {
   #thread: Thread | undefined;
   #progress: BackupProgress | undefined;
   #error = '';
+  #retentionError = '';
   #failureCount = 0;
   #restartMs = 0;
   #loggedMs: number | undefined;
@@ -69,7 +72,7 @@ export class Backups {
   constructor(config: BackupConfig, dataDir: string, log: Log, clock: Clock = createSystemClock()) {
     const path = join(dataDir, TIMELINE_NAME);
     const restoredFrom = existsSync(path) ? readFileSync(path, 'utf8') : '';
-    this.#data = { config, dataDir, restoredFrom };
+    this.#data = { config, dataDir, restoredFrom, clockOffsetMs: clock.nowMs() - systemMs() };
     this.#log = log;
     this.#clock = clock;
   }
@@ -93,9 +96,10 @@ export class Backups {
       isActive,
       progress: isActive ? this.#progress : undefined,
       error: isActive ? this.#currentError() : '',
+      retentionError: isActive ? this.#retentionError : '',
       failureCount: this.#failureCount,
     };
-    return backupFamilies(state, this.#clock.wallMs());
+    return backupFamilies(state, this.#clock.nowMs());
   }
 
   #tick({ member }: Node): void {
@@ -103,9 +107,10 @@ export class Backups {
     this.#feed.mark();
     const isLeader = member.raft.role === Role.Leader && !member.isStopped;
     const thread = this.#thread;
+    const isSameTerm = thread?.feed === this.#feed && thread.term === member.raft.term;
     if (thread === undefined) {
       if (isLeader && this.#clock.nowMs() >= this.#restartMs) this.#startThread(this.#feed);
-    } else if (!thread.isStopping && (!isLeader || thread.feed !== this.#feed)) {
+    } else if (!thread.isStopping && !(isLeader && isSameTerm)) {
       void this.#stopThread(thread);
     }
     if (isLeader) this.#logError();
@@ -115,7 +120,7 @@ export class Backups {
   #currentError(): string {
     if (this.#error !== '' || this.#thread === undefined) return this.#error;
     const sinceMs = Math.max(this.#thread.startedMs, this.#progress?.currentMs ?? 0);
-    return this.#clock.wallMs() - sinceMs > this.#data.config.intervalMs + LATE_MS ? LATE : '';
+    return this.#clock.nowMs() - sinceMs > this.#data.config.intervalMs + LATE_MS ? LATE : '';
   }
 
   #logError(): void {
@@ -135,18 +140,20 @@ export class Backups {
       workerData: this.#data,
       resourceLimits: WORKER_LIMITS,
     });
+    const { term } = feed.member.raft;
     const source = createNodeSource(feed, this.#clock);
     this.#progress = undefined;
     this.#error = '';
+    this.#retentionError = '';
     this.#loggedMs = undefined;
     worker.on('message', (message: FromBackupThread) => {
       if (message.kind === 'call') void serve(worker, source, message);
       else if (message.kind === 'progress') this.#progress = message.progress;
-      else if (message.kind === 'error') this.#setError(message.error);
+      else if (message.kind === 'error') this.#setError(message.task, message.error);
       else this.#log[message.level](message.event, message.fields);
     });
     worker.on('error', (cause) => {
-      this.#setError(reasonOf(cause));
+      this.#setError('upload', reasonOf(cause));
       this.#restartMs = this.#clock.nowMs() + RESTART_MS;
     });
     const ended = new Promise<void>((resolve) => {
@@ -155,10 +162,16 @@ export class Backups {
         resolve(source.closeSnapshot());
       });
     });
-    this.#thread = { worker, feed, startedMs: this.#clock.wallMs(), ended, isStopping: false };
+    this.#thread = { worker, feed, term, startedMs: this.#clock.nowMs(), ended, isStopping: false };
   }
 
-  #setError(error: string): void {
+  #setError(task: BackupTask, error: string): void {
+    if (task === 'retention') {
+      const isNew = error !== '' && this.#retentionError === '';
+      if (isNew) this.#log.error('old backups not removed', { reason: error });
+      this.#retentionError = error;
+      return;
+    }
     this.#error = error;
     if (error !== '') this.#failureCount += 1;
     // A short failure may be over before the next tick.

@@ -7,7 +7,8 @@ import { type BackupConfig, BackupError, FIRST_START_BUMP } from '../../../inclu
 import type { NodeConfig } from '../../../include/node.ts';
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import type { Reader } from '../../backup/format/stored-file.ts';
-import { chooseTimeline, planRestore, type RestorePlan } from '../../backup/restore/plan.ts';
+import { chooseTimeline } from '../../backup/restore/choose-timeline.ts';
+import { planRestore, type RestorePlan } from '../../backup/restore/plan.ts';
 import { checkTarget, openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
@@ -88,7 +89,7 @@ function unidentifiedError({ id, address, port }: NodeConfig): BackupError {
 async function planLatest(target: Target): Promise<RestorePlan | BackupError | undefined> {
   try {
     const timeline = await chooseTimeline(target, undefined);
-    return timeline && planRestore(target.url, timeline, {});
+    return timeline && (await planRestore({ target, identities: [] }, timeline, {}));
   } catch (cause) {
     if (cause instanceof BackupError) return cause;
     throw cause;

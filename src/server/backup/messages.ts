@@ -1,6 +1,11 @@
 /** The start-up data of the backup thread, and the messages between it and the node's thread. */
 
-import type { BackupConfig, BackupProgress, BackupSource } from '../../../include/backup.ts';
+import type {
+  BackupConfig,
+  BackupProgress,
+  BackupSource,
+  BackupTask,
+} from '../../../include/backup.ts';
 import type { Log, LogFields } from '../../../include/log.ts';
 
 /** Start-up data for the backup thread. */
@@ -9,6 +14,8 @@ export type BackupWorkerData = {
   readonly dataDir: string;
   /** The timeline that the data directory was restored from, or empty. */
   readonly restoredFrom: string;
+  /** What the node's monotonic clock is ahead of `systemMs`. */
+  readonly clockOffsetMs: number;
 };
 
 /** A call of a BackupSource method. */
@@ -23,7 +30,7 @@ export type SourceCall = {
 export type FromBackupThread =
   | SourceCall
   | { readonly kind: 'progress'; readonly progress: BackupProgress | undefined }
-  | { readonly kind: 'error'; readonly error: string }
+  | { readonly kind: 'error'; readonly task: BackupTask; readonly error: string }
   | { readonly kind: 'event'; level: keyof Log; event: string; fields: LogFields };
 
 /** Messages to the backup thread. */

@@ -14,15 +14,20 @@ export type BackupState = {
   readonly progress: BackupProgress | undefined;
   /** Empty while backups work. */
   readonly error: string;
+  /** Empty while expired files can be removed. */
+  readonly retentionError: string;
   readonly failureCount: number;
 };
 
-/** Returns the metrics of a member that has a backup target. */
+/** Returns the metrics of a member that has a backup target. @param nowMs monotonic */
 export function backupFamilies(state: BackupState, nowMs: number): MetricFamily[] {
-  const { target, isActive, progress, error, failureCount } = state;
+  const { target, isActive, progress, error, retentionError, failureCount } = state;
   const ageOf = (timeMs: number | undefined) =>
     timeMs === undefined ? [] : Math.max(0, nowMs - timeMs) / 1_000;
-  const errors = error === '' ? [] : [error.slice(0, ERROR_LENGTH_MAX)];
+  const errorSamples = (text: string) =>
+    text === ''
+      ? []
+      : [{ labels: [['error', text.slice(0, ERROR_LENGTH_MAX)] as const], value: 1 }];
   return [
     gauge('kvorum_backup_info', 'Always 1; the label is the backup target.', [
       { labels: [['target', target]], value: 1 },
@@ -32,7 +37,22 @@ export function backupFamilies(state: BackupState, nowMs: number): MetricFamily[
     gauge(
       'kvorum_backup_error_info',
       'Present while backups are failing; the label is the last error.',
-      errors.map((text) => ({ labels: [['error', text]], value: 1 })),
+      errorSamples(error),
+    ),
+    gauge(
+      'kvorum_backup_retention_failing',
+      'Whether this member fails to remove expired backups.',
+      retentionError !== '',
+    ),
+    gauge(
+      'kvorum_backup_retention_error_info',
+      'Present while expired backups cannot be removed; the label is the last error.',
+      errorSamples(retentionError),
+    ),
+    gauge(
+      'kvorum_backup_timeline_info',
+      'Present once there is a backup; the label is the timeline that this member writes.',
+      progress === undefined ? [] : [{ labels: [['timeline', progress.timeline]], value: 1 }],
     ),
     counter('kvorum_backup_failures_total', 'Failed backup attempts.', failureCount),
     gauge(
@@ -42,7 +62,7 @@ export function backupFamilies(state: BackupState, nowMs: number): MetricFamily[
     ),
     gauge(
       'kvorum_backup_snapshot_age_seconds',
-      'Age of the newest full snapshot in the backup target.',
+      'Time for which backups have run since the newest full snapshot.',
       ageOf(progress?.snapshotMs),
     ),
     gauge(

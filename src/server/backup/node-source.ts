@@ -13,13 +13,17 @@ import type { ChangeFeed } from '../../node/change-feed.ts';
 import type { Member } from '../../node/member/member.ts';
 import { NO_FLOW_CONTROL } from '../../node/respond/responder.ts';
 
+const DEPOSED = 'this member is no longer the leader';
+
 /** Creates the source for one backup thread. Call `closeSnapshot` when that thread has ended. */
 export function createNodeSource(feed: ChangeFeed, clock: Pick<Clock, 'nowMs'>): BackupSource {
   const { member } = feed;
+  const { term } = member.raft;
   let snapshot: SnapshotPipe | undefined;
   return {
     describe: async () => {
       await readLinearizably(member);
+      if (member.raft.term !== term) throw new Error(DEPOSED);
       const { index: appliedIndex, configuration } = member.store.applied();
       const { incarnations } = configuration;
       return (
@@ -28,7 +32,8 @@ export function createNodeSource(feed: ChangeFeed, clock: Pick<Clock, 'nowMs'>):
           clusterVersion: member.store.clusterVersion(),
           incarnation: incarnations.cluster,
           directories: incarnations.members.map(({ incarnation }) => incarnation),
-          ancestors: member.standing.ancestors.map(({ history }) => history),
+          ancestors: feed.ancestors(),
+          term,
           appliedIndex,
         }
       );
@@ -58,7 +63,7 @@ function readLinearizably(member: Member): Promise<void> {
       ...NO_FLOW_CONTROL,
       principal: CLUSTER,
       respond: () => resolve(),
-      redirect: () => reject(new Error('this member is no longer the leader')),
+      redirect: () => reject(new Error(DEPOSED)),
     } as const;
     handleRead(
       member,

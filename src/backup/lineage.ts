@@ -1,0 +1,102 @@
+/**
+ * How the timelines of a target are related, and which one is current. Pure.
+ *
+ * Clocks do not decide this. A leader that opens a timeline notes the state of all other heads. Its
+ * timeline follows another for as long as that one's head stays the same. Two timelines that were
+ * written at the same time never follow each other.
+ */
+
+import type { SourceCluster } from '../../include/backup.ts';
+import type { Random } from '../base/random.ts';
+import { formatIncarnation } from '../node/standing/own-incarnation.ts';
+import type { TimelineHead } from './catalog.ts';
+import type { Head } from './format/head.ts';
+
+/** What a head notes of a timeline that was written at the same time. */
+const CONCURRENT = 'concurrent';
+
+/** Maximum timelines that a head notes. It does not follow older ones. */
+const SEEN_MAX = 1_000;
+
+/** Two copies that leave a timeline together would meet again if both took the next number. */
+const SKIPPED_NUMBERS_MAX = 100;
+
+/** Returns the timelines of one history, in the order of their creation. */
+export function timelinesOf(history: number, heads: readonly TimelineHead[]): TimelineHead[] {
+  const own = heads.filter(({ id }) => id.startsWith(formatIncarnation(history)));
+  return own.sort((one, other) => numberOf(one) - numberOf(other));
+}
+
+/** Returns the id for another timeline of a history. */
+export function nextTimelineId(
+  history: number,
+  heads: readonly TimelineHead[],
+  random: Random,
+): string {
+  const last = timelinesOf(history, heads).at(-1);
+  const number = last === undefined ? 1 : numberOf(last) + 1 + random.below(SKIPPED_NUMBERS_MAX);
+  return `${formatIncarnation(history)}-${number}`;
+}
+
+/**
+ * Returns the timeline of a cluster's nearest ancestor that has one, or empty.
+ *
+ * @param restoredFrom the timeline that the member's data directory was restored from, or empty
+ */
+export function findParent(
+  heads: readonly TimelineHead[],
+  { ancestors, directories }: Pick<SourceCluster, 'ancestors' | 'directories'>,
+  restoredFrom: string,
+): string {
+  // A force by 0.3 and a downgrade to 0.2 record no ancestor, but keep the data directories.
+  const unrecorded = heads.filter(({ head }) =>
+    head.directories.some((d) => directories.includes(d)),
+  );
+  const recorded = ancestors
+    .filter((history) => !restoredFrom.startsWith(formatIncarnation(history)))
+    .flatMap((history) => timelinesOf(history, heads));
+  return [...recorded, ...unrecorded].at(-1)?.id ?? restoredFrom;
+}
+
+/** Returns `Head.seen` for a leader that opens the timeline `own`, or a new one. */
+export function noteOthers(heads: readonly TimelineHead[], own?: TimelineHead): Head['seen'] {
+  const others = heads.filter(({ id }) => id !== own?.id).slice(-SEEN_MAX);
+  return Object.fromEntries(
+    others.map((other) => {
+      const isOrdered = own === undefined || follows(own, other) || follows(other, own);
+      return [other.id, isOrdered ? stateOf(other.head) : CONCURRENT];
+    }),
+  );
+}
+
+/** Returns the other timelines with backups that have the same first ancestor. */
+export function relativesOf(own: TimelineHead, heads: readonly TimelineHead[]): TimelineHead[] {
+  const parents = new Map(heads.map(({ id, head }) => [id, head.parent]));
+  const rootOf = (id: string): string => {
+    const path = new Set([id]);
+    for (const each of path) path.add(parents.get(each) || each);
+    return [...path].at(-1)!;
+  };
+  const root = rootOf(own.id);
+  return heads.filter(({ id, head }) => id !== own.id && head.index > 0 && rootOf(id) === root);
+}
+
+/** Returns whether a related cluster took over after a timeline was last written. */
+export function isReplaced(own: TimelineHead, heads: readonly TimelineHead[]): boolean {
+  return relativesOf(own, heads).some((relative) => follows(relative, own));
+}
+
+function follows({ head: later }: TimelineHead, { id, head }: TimelineHead): boolean {
+  if (later.saveCount > 0) return later.seen[id] === stateOf(head);
+  // Release 0.3 records only times.
+  return later.createdMs > Math.max(head.createdMs, head.currentMs);
+}
+
+/** Release 0.3 does not count its saves, but changes the time. */
+function stateOf({ saveCount, index, currentMs }: Head): string {
+  return `${saveCount} ${index} ${currentMs}`;
+}
+
+function numberOf({ id }: TimelineHead): number {
+  return Number(id.split('-')[1]);
+}

@@ -1,0 +1,76 @@
+/**
+ * Finds the log entry that was the last at a time. That is known only if a span covers it, and
+ * all such spans agree. Even a gap without writes proves nothing: it looks the same as a restart
+ * with a clock that is ahead.
+ */
+
+import { BackupError, type TimeMark, type TimeSpan } from '../../../include/backup.ts';
+import type { LogIndex } from '../../../include/raft.ts';
+import type { Timeline } from '../catalog.ts';
+import { decodeBatches } from '../format/changes.ts';
+import type { BackupFile } from '../format/names.ts';
+import { type Reader, readFile } from '../format/stored-file.ts';
+import { formatPoint, formatTime } from './point.ts';
+import { type Bounds, covers, gapsBetween, trustedSpans, UNKNOWN_TERM } from './time-spans.ts';
+
+/**
+ * Returns the last entry at a time, or undefined if the time is outside the timeline.
+ *
+ * @throws BackupError if the state at that time is uncertain, or a file cannot be read
+ */
+export async function findIndexAt(
+  reader: Reader,
+  timeline: Timeline,
+  timeMs: number,
+): Promise<LogIndex | undefined> {
+  const spans = trustedSpans(timeline);
+  // Nothing else shows on which side of a jump a snapshot was taken.
+  const snapshots = timeline.snapshots.filter((file) => {
+    const around = timeline.head.spans.filter(
+      (span) => span.from.index <= file.index && file.index <= span.to.index,
+    );
+    return around.length <= 1;
+  });
+  const found: Bounds[] = [];
+  for (const span of spans.filter((each) => covers(each, timeMs))) {
+    found.push(await searchSpan(reader, { ...timeline, snapshots }, span, timeMs));
+  }
+  const isCovered = found.length > 0;
+  if (!isCovered) found.push(...gapsBetween(spans).filter((gap) => covers(gap, timeMs)));
+  const marks = found.flatMap(({ from, to }) => [from, to]).sort((a, b) => a.index - b.index);
+  const [from, to] = [marks[0], marks.at(-1)];
+  if (from === undefined || to === undefined) return undefined;
+  if (isCovered && from.index === to.index) return from.index;
+  if (to.index <= (timeline.snapshots[0]?.index ?? Infinity) && isCovered) return undefined;
+  const [earlier, later] = [from, to].map(({ index }) => formatPoint(timeline.id, { index }));
+  throw new BackupError(
+    `cannot restore the state at ${formatTime(timeMs)}: it is between revisions ${from.revision} ` +
+      `and ${to.revision}, where a restart, a failover, a clock jump or missing files left times ` +
+      `uncertain; use --revision, or --point ${earlier} or --point ${later} for either side`,
+  );
+}
+
+/** Narrows a span to a time, with the files that the span's own leader wrote. */
+async function searchSpan(
+  reader: Reader,
+  { snapshots, changes }: Timeline,
+  span: TimeSpan,
+  timeMs: number,
+): Promise<Bounds> {
+  const isOwn = ({ link }: BackupFile): boolean => (link?.term ?? UNKNOWN_TERM) === span.term;
+  let { from } = span;
+  const advance = (mark: TimeMark): void => {
+    const isWithin = mark.index > from.index && mark.index <= span.to.index;
+    if (isWithin && mark.timeMs <= timeMs) from = mark;
+  };
+  for (const file of [...changes, ...snapshots].filter(isOwn)) advance(file);
+  if (from.index === span.to.index) return { from, to: from };
+  const next = changes.find((file) => isOwn(file) && file.index > from.index);
+  if (next === undefined) return { from, to: span.to };
+  await readFile(reader, next, async (content) => {
+    for await (const { entries, ...batch } of decodeBatches(content)) {
+      if (batch.revision > 0) advance({ ...batch, index: entries.at(-1)?.index ?? 0 });
+    }
+  });
+  return { from, to: next.firstIndex <= from.index + 1 ? from : next };
+}
