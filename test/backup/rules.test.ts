@@ -23,6 +23,7 @@ import { GuardedWrites } from '../../src/commands/backup/guarded-writes.ts';
 import { appliedIndexOf } from '../../src/commands/backup/wait.ts';
 import { readServerSettings } from '../../src/commands/server/flags.ts';
 import { readBackup } from '../../src/server/settings/backup.ts';
+import { unpackRecord } from '../released/recorded-files.ts';
 
 /** A file whose revision and time equal its last index. */
 function file(index: number, firstIndex = 0, isStart = false) {
@@ -143,6 +144,19 @@ t.test('an interruption splits the ranges, and is not taken for a lost file', as
   );
   const lost = { ...timeline, changes: timeline.changes.toSpliced(2, 1) };
   t.match(findMissing('', lost), [/45-\* is missing: log entries 26 to 45/]);
+});
+
+t.test('a backup of 0.3, which has no spans or links, restores by time and revision', async (t) => {
+  const target = new DirectoryTarget(`${unpackRecord(t, '0.3', 'files')}/target`);
+  const timeline = (await chooseTimeline(target, undefined))!;
+  const plan = (goal: object) => planRestore({ target, identities: [] }, timeline, goal);
+  const { fromMs, toMs } = rangesOf(timeline)[0]!;
+  t.match(await plan({ timeMs: fromMs }), { point: { index: 3 }, changes: { length: 0 } });
+  t.match(await plan({ timeMs: toMs }), { point: { index: 37 }, changes: { length: 1 } });
+  const { index = 0 } = (await plan({ timeMs: toMs - 1 })).point;
+  t.ok(index > 3 && index < 37, 'a time within a file');
+  await t.rejects(plan({ timeMs: toMs + 1 }), /can restore revisions 1 to 19/);
+  for (const revision of [1, 19]) t.match(await plan({ revision }), { point: { revision } });
 });
 
 t.test('retention keeps the snapshot that the oldest kept time needs', async (t) => {
