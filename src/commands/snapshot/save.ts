@@ -1,5 +1,6 @@
 /** `kvorum snapshot save FILE`: saves one node's state to a file, a device or stdout. */
 
+import { statSync } from 'node:fs';
 import type { Client, SnapshotOptions } from '../../../include/client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
@@ -32,14 +33,19 @@ export async function saveSnapshot(
     );
   };
   try {
-    const destination = await open(context, path, recipients);
-    try {
-      await withInterruptCleanup(context, (signal) => save(destination, signal));
-      await destination.commit();
-    } finally {
-      await destination.close();
-    }
-    if (!destination.isStdout) context.terminal.write(`Snapshot saved at ${path}\n`);
+    // Opening a pipe blocks until it has a reader, so an interrupt must still end the process.
+    const isPipe = path !== '-' && statSync(path, { throwIfNoEntry: false })?.isFIFO() === true;
+    const pipe = isPipe ? await open(context, path, recipients) : undefined;
+    await withInterruptCleanup(context, async (signal) => {
+      const destination = pipe ?? (await open(context, path, recipients));
+      try {
+        await save(destination, signal);
+        await destination.commit();
+      } finally {
+        await destination.close();
+      }
+      if (!destination.isStdout) context.terminal.write(`Snapshot saved at ${path}\n`);
+    });
   } catch (cause) {
     if (cause instanceof KvorumError) throw new CommandError(ExitCode.Interrupted, cause.message);
     if (!(cause instanceof Error && 'syscall' in cause)) throw cause;

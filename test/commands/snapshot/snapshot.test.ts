@@ -1,8 +1,10 @@
 /** `kvorum snapshot save`, `status` and `restore`, and their errors. */
 
+import { readdirSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { SNAPSHOT_HEADER_BYTES } from '../../../src/client/operations/snapshot-file.ts';
 import { createNode } from '../../../src/kvorum.ts';
@@ -196,6 +198,17 @@ t.test('an interrupted snapshot leaves no file', async (t) => {
   t.equal((await running.ended).exitCode, 130);
   t.strictSame(await readdir(directory), []);
   t.ok(await node.client.put('a', '1'), 'the node serves on');
+});
+
+t.test('save handles interrupts before it creates its file', async (t) => {
+  const node = await startOneNode(t);
+  const directory = await temporaryDirectory(t);
+  const running = node.start(['snapshot', 'save', join(directory, 'backup')]);
+  while (running.listenedTimes() === 0) await nextIteration();
+  t.strictSame(readdirSync(directory), []);
+  running.interrupt();
+  t.equal((await running.ended).exitCode, 130);
+  t.strictSame(readdirSync(directory), []);
 });
 
 t.test('an embedded client can save a snapshot', async (t) => {
