@@ -79,9 +79,10 @@ export class ChangeFeed {
 
   /** Returns the histories that this one was forced or restored from, oldest first. */
   ancestors(): number[] {
-    const { standing, raft } = this.member;
-    if (standing.ancestors.length > 0) return standing.ancestors.map(({ history }) => history);
-    // The directory of a member that was added after a force names none, but its log may.
+    const { standing, raft, incarnationGuard } = this.member;
+    const { ancestors } = incarnationGuard;
+    if (ancestors.length > 0) return ancestors.map(({ history }) => history);
+    // If the forced member has left, the log may still name them.
     const histories = new Set<number>();
     for (let index = raft.log.startIndex + 1; index <= lastIndexOf(raft.log); index += 1) {
       const { type, data } = entryAt(raft.log, index);

@@ -7,6 +7,7 @@ import t, { type Test } from 'tap';
 import { NodeProcess } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { Operator } from './fixture.ts';
+import { targetIn } from './targets.ts';
 
 t.setTimeout(900_000);
 
@@ -31,7 +32,7 @@ async function serve(t: Test, line: string, use: () => Promise<unknown>): Promis
 }
 
 t.test('`kvorum etcd` backs up, and restores at first start or from a command', async (t) => {
-  const target = join(home, 'etcd-backups');
+  const target = targetIn(home, 'etcd-backups');
   const [peer, client] = [peerPort, clientPort].map((port) => `http://127.0.0.1:${port}`);
   const member = `--name=a --initial-cluster=a=${peer} --initial-advertise-peer-urls=${peer}`;
   const urls = `--listen-client-urls=${client} --advertise-client-urls=${client}`;
@@ -55,7 +56,7 @@ t.test('`kvorum etcd` backs up, and restores at first start or from a command', 
 });
 
 t.test('a forced cluster continues the timeline that it was forced from', async (t) => {
-  const target = join(home, 'forced-backups');
+  const target = targetIn(home, 'forced-backups');
   const conf = join(home, 'forced.conf');
   fs.writeFileSync(conf, `0 127.0.0.1 ${peerPort}\n1 127.0.0.1 ${clientPort}\n`);
   const member = (id: number): string =>
@@ -82,7 +83,7 @@ t.test('a forced cluster continues the timeline that it was forced from', async 
 });
 
 t.test('`kvorum dev` backs up, and a delete can be undone', async (t) => {
-  const target = join(home, 'dev-backups');
+  const target = targetIn(home, 'dev-backups');
   fs.writeFileSync(join(home, 'nodes.conf'), `0 127.0.0.1 ${peerPort} client=${clientPort}\n`);
   await serve(t, `dev --data-dir=dev --backup-target=${target}`, async () => {
     await operator.succeed('backup wait');

@@ -1,13 +1,18 @@
-/** A backup target in memory, with the faults that a test switches on. */
+/** A backup target in memory or on S3 (targets.ts), with the faults that a test switches on. */
 
 import { BackupError } from '../../include/backup.ts';
 import { type Listed, missingFile, type Target } from '../../src/backup/target/target.ts';
+import { IS_S3, openUrl } from './targets.ts';
 
 const TARGET_URL = 'memory';
+
+const bucket = IS_S3 ? await openUrl('s3://backups') : undefined;
+let targetCount = 0;
 
 /** The files that several processes share. */
 export class MemoryFiles {
   readonly files: Map<string, Buffer> = new Map();
+  readonly #prefix = `${++targetCount}/`;
   /** Returns whether a server's request fails. */
   fails: (method: string, name: string) => boolean = () => false;
   /** Returns whether a server's listing omits a folder's files, like a stale cache. */
@@ -21,7 +26,12 @@ export class MemoryFiles {
   /** Opens the target. Faults affect only a server, whose requests each wait for `gate`. */
   open(gate?: () => Promise<void>): Target {
     const { files } = this;
-    const request = async <T>(method: string, name: string, run: () => T): Promise<T> => {
+    const prefix = this.#prefix;
+    const request = async <T>(
+      method: string,
+      name: string,
+      run: () => T | Promise<T>,
+    ): Promise<T> => {
       await gate?.();
       if (gate && this.fails(method, name)) throw new BackupError(`cannot ${method} ${name}`);
       return run();
@@ -29,18 +39,28 @@ export class MemoryFiles {
     return {
       url: TARGET_URL,
       put: (name, body) =>
-        request('put', name, () => void files.set(name, body.read(0, body.sizeBytes))),
+        request('put', name, async () => {
+          files.set(name, body.read(0, body.sizeBytes));
+          await bucket?.put(prefix + name, body);
+        }),
       async *get(name) {
         const bytes = await request('get', name, () => files.get(name));
+        if (bucket !== undefined) return yield* bucket.get(prefix + name);
         if (bytes === undefined) throw missingFile(TARGET_URL, name);
         yield bytes;
       },
-      has: (name) => request('has', name, () => files.has(name)),
+      has: (name) => request('has', name, () => bucket?.has(prefix + name) ?? files.has(name)),
       list: (folder, after = '') =>
         request('list', folder, () =>
-          gate && this.hides(folder) ? [] : this.#list(folder, after),
+          gate && this.hides(folder)
+            ? []
+            : (bucket?.list(prefix + folder, after) ?? this.#list(folder, after)),
         ),
-      remove: (name) => request('remove', name, () => void files.delete(name)),
+      remove: (name) =>
+        request('remove', name, async () => {
+          files.delete(name);
+          await bucket?.remove(prefix + name);
+        }),
       close: () => {},
     };
   }

@@ -6,13 +6,14 @@ import t from 'tap';
 import { createCluster, nextPoll } from '../cluster/processes.ts';
 import { clientFlags, createSecurity, ROOT_USER } from '../lifecycle/security.ts';
 import { Operator, stateOf } from './fixture.ts';
+import { moveTimeline, targetIn } from './targets.ts';
 
 t.setTimeout(900_000);
 
 const IDS = [0, 1, 2];
 const cluster = await createCluster(t);
 const home = cluster.directory;
-const target = join(home, 'backups');
+const target = targetIn(home, 'backups');
 const security = await createSecurity({ name: '', tls: 'mutual', hasAuth: true }, home);
 const { certFile, keyFile, trustedCaFile } = security.server;
 const files = { cert: certFile, key: keyFile, 'trusted-ca': trustedCaFile };
@@ -89,7 +90,7 @@ t.test("commands for a running cluster use only that cluster's own timeline", as
     await createCluster(t, { size: 1 }),
     await createCluster(t, { size: 1 }),
   ];
-  const shared = join(production.directory, 'backups');
+  const shared = targetIn(production.directory, 'backups');
   const backup = [`--backup-target=${shared}`, '--backup-interval=100ms'];
   const [atProduction, atDrill] = [production, drill].map(
     ({ endpoints }) =>
@@ -116,12 +117,12 @@ t.test("commands for a running cluster use only that cluster's own timeline", as
     exitCode: 6,
     err: /restores revision 2, but the cluster backed up 3/,
   });
-  fs.rmSync(join(shared, own.timeline), { recursive: true });
+  await moveTimeline(shared, own.timeline);
   t.match(await atProduction.run(`backup restore-prefix ${shared} --prefix db`), {
     exitCode: 6,
     err: /--timeline/,
   });
-  fs.renameSync(join(shared, other.timeline), join(shared, own.timeline));
+  await moveTimeline(shared, other.timeline, own.timeline);
   t.match(await atProduction.run(`backup drill ${shared}`), {
     exitCode: 6,
     err: /revision 3 with hash \d+, but the cluster has \d+/,
@@ -130,7 +131,8 @@ t.test("commands for a running cluster use only that cluster's own timeline", as
 
 t.test('a member that was added after a force continues the old timeline', async (t) => {
   const forced = await createCluster(t, { size: 2 });
-  const backup = ['--backup-target=backups', '--backup-interval=100ms'];
+  const shared = targetIn(forced.directory, 'backups');
+  const backup = [`--backup-target=${shared}`, '--backup-interval=100ms'];
   const at = new Operator(home, {
     KVORUM_ENDPOINTS: forced.endpoints[0]!,
     KVORUM_COMMAND_TIMEOUT: '60s',
@@ -138,7 +140,8 @@ t.test('a member that was added after a force continues the old timeline', async
   await Promise.all([0, 1].map((id) => forced.start(id, backup)));
   for (const line of ['put a 1', 'backup wait']) await at.succeed(line);
   for (const id of [0, 1]) await forced.kill(id);
-  await forced.start(0, ['--force-new-cluster']);
+  // After a bump, the new member gets a snapshot, which does not name the old history.
+  await forced.start(0, ['--force-new-cluster', '--bump-revision=1000', '--mark-compacted']);
   const { id, port } = await forced.choosePlace();
   await at.succeed(`member add added --peer-urls http://127.0.0.1:${port}`);
   await forced.start(id, backup);
@@ -146,6 +149,6 @@ t.test('a member that was added after a force continues the old timeline', async
   const hasStarted = (): boolean =>
     forced.node(id).lines.some(({ event }) => event === 'backup started');
   while (!hasStarted()) await admin.moveLeader(id).then(nextPoll, nextPoll);
-  const [old, next] = await list(join(forced.directory, 'backups'));
+  const [old, next] = await list(shared);
   t.equal(next.parent, old.timeline);
 });

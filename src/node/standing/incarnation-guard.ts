@@ -9,6 +9,7 @@
 
 import type { Log } from '../../../include/log.ts';
 import {
+  type Ancestor,
   type Conflict,
   ConflictKind,
   FaultKind,
@@ -106,6 +107,14 @@ export class IncarnationGuard {
   /** Whether this directory or that of a peer has been used without incarnations. */
   get hasUpgradedDirectory(): boolean {
     return this.#own.isUpgraded || [...this.#peers.values()].some((peer) => peer.isUpgraded);
+  }
+
+  /** The ancestors of this history. A member that was added later knows them from its peers. */
+  get ancestors(): readonly Ancestor[] {
+    const { ancestors, history } = this.#options.standing;
+    const peers = [...this.#peers.values()].filter(({ cluster }) => cluster === history);
+    const known = [ancestors, ...peers.map(({ evidence }) => evidence.ancestors)];
+    return known.find(({ length }) => length > 0) ?? [];
   }
 
   /** Returns whether a peer's current directory had no data when this member first met it. */
