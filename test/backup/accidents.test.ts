@@ -142,8 +142,34 @@ t.test('a time in an outage is refused only if the times of writes were lost', a
   );
   await t.rejects(
     restoreOutage(() => cluster.addRole('c'), true),
-    /revisions 3 and 3.*@4 or .*@6/,
+    /revisions 3 and 3.*@6 or .*@9/,
   );
+});
+
+for (const aheadMs of [0, 5_000, -5_000]) {
+  t.test(`stamps date an outage before a restart, with a jump of ${aheadMs} ms`, async (t) => {
+    const { site, cluster, storage } = await setUp(t);
+    storage.fails = () => true;
+    const { hash } = cluster.put('wanted');
+    const timeMs = await site.pass(1_000);
+    cluster.aheadMs = aheadMs;
+    cluster.put('mistake');
+    await site.pass(10_000);
+    cluster.start();
+    storage.fails = () => false;
+    await site.wait(cluster);
+    if (aheadMs === 0) t.equal(await site.restore({ timeMs }), hash);
+    else await t.rejects(site.restore({ timeMs }), /between revisions 1 and 3/);
+  });
+}
+
+t.test('a restore has the writes that a leader made right before it stalled', async (t) => {
+  const { site, cluster } = await setUp(t);
+  const { hash } = cluster.put('wanted');
+  const timeMs = site.stall(2_000);
+  cluster.put('mistake');
+  await site.wait(cluster);
+  t.equal(await site.restore({ timeMs }), hash);
 });
 
 t.test('a revision is its first state, until the files that lead to it expire', async (t) => {
@@ -155,8 +181,8 @@ t.test('a revision is its first state, until the files that lead to it expire', 
     t.equal(await site.restore({ revision }), hash);
   }
   await site.pass(3_000);
-  await t.rejects(site.restore({ revision }), /have expired .* --point \S+@3 restores its keys/);
-  t.equal(await site.restore({ index: 3 }), later.hash);
+  await t.rejects(site.restore({ revision }), /have expired .* --point \S+@4 restores its keys/);
+  t.equal(await site.restore({ index: 4 }), later.hash);
   t.equal(await site.restore({ revision, isKeysOnly: true }), later.hash);
 });
 

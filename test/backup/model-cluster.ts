@@ -1,4 +1,4 @@
-/** A cluster that is reduced to its leader's log and store, with the real feed and uploader. */
+/** A cluster reduced to its leader's log and store, with the real stamps, feed and uploader. */
 
 import type {
   BackupConfig,
@@ -8,7 +8,7 @@ import type {
 } from '../../include/backup.ts';
 import { AuthAction } from '../../include/kvstore.ts';
 import { NO_LOG } from '../../include/log.ts';
-import { Role } from '../../include/node.ts';
+import { NO_NODE, Role } from '../../include/node.ts';
 import { type Entry, EntryType } from '../../include/raft.ts';
 import { FrameType, type LoggedCommand, PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { applyEntry } from '../../src/backup/restore/replay.ts';
@@ -19,7 +19,9 @@ import type { Random } from '../../src/base/random.ts';
 import type { Store } from '../../src/kvstore/store.ts';
 import { ChangeFeed } from '../../src/node/change-feed.ts';
 import type { Member } from '../../src/node/member/member.ts';
-import { appendEntry, createLog, type Log } from '../../src/node/raft/log.ts';
+import { Stamper } from '../../src/node/propose/stamper.ts';
+import { appendEntry, createLog, entryAt, type Log, lastIndexOf } from '../../src/node/raft/log.ts';
+import type { Raft } from '../../src/node/raft/raft.ts';
 import { encodeCommand } from '../../src/rpc/codecs/command.ts';
 import { createNodeSource } from '../../src/server/backup/node-source.ts';
 import { putOf } from '../kvstore/store-requests.ts';
@@ -74,6 +76,7 @@ export class ModelCluster {
   readonly #log: Log;
   readonly #clock: Pick<Clock, 'nowMs' | 'wallMs'>;
   #feed: ChangeFeed | undefined;
+  #stamper: Stamper | undefined;
   #thread: Thread | undefined;
 
   constructor(site: Site, store: Store, incarnation: number, history: readonly Moment[]) {
@@ -106,6 +109,13 @@ export class ModelCluster {
     const data = encodeConfiguration({ voters: [0], outgoing: [], learners: [] });
     this.#apply({ index, term, type: EntryType.Configuration, data });
     const raft = { role: Role.Leader, term, log: this.#log, configuration: {} };
+    const limits = { transferTarget: NO_NODE, settings: { uncommittedBytesMax: Infinity } };
+    const leader = { ...raft, ...limits, uncommittedBytes: 0 } as Raft;
+    this.#stamper = new Stamper({
+      raft: leader,
+      clock: this.#clock,
+      protocolVersion: PROTOCOL_VERSION,
+    });
     const logTrim = { holdAfter: () => {} };
     const member = { raft, logTrim, store: this.#store, options: { clock: this.#clock } };
     this.#feed = new ChangeFeed(member as unknown as Member);
@@ -133,6 +143,10 @@ export class ModelCluster {
   }
 
   #write(command: LoggedCommand): Moment {
+    this.#stamper?.stampBefore(command);
+    while (this.history.length < lastIndexOf(this.#log)) {
+      this.#apply(entryAt(this.#log, this.history.length + 1));
+    }
     const { index, term } = this.latest.entry;
     this.#apply({ index: index + 1, term, type: EntryType.Command, data: encodeCommand(command) });
     return this.latest;
@@ -140,7 +154,7 @@ export class ModelCluster {
 
   #apply(entry: Entry, timeMs: number = this.#site.clock.wallMs()): void {
     const store = this.#store;
-    appendEntry(this.#log, entry);
+    if (entry.index > lastIndexOf(this.#log)) appendEntry(this.#log, entry);
     applyEntry(store, entry);
     this.history.push({ entry, timeMs, revision: store.revision(), hash: store.hash() });
   }

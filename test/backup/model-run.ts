@@ -28,6 +28,7 @@ const ACCIDENTS: Readonly<Record<string, Accident>> = {
   killInUpload: ({ random }, cluster) => {
     cluster.requestsLeft = random.below(20);
   },
+  stall: ({ site, random }) => site.stall(random.below(8) * 1_000),
   outage: ({ site }) => {
     site.storage.fails = () => true;
   },

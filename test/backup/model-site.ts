@@ -86,6 +86,12 @@ export class ModelSite implements Site {
     return this.clock.wallMs() - durationMs / 2;
   }
 
+  /** Like `pass`, but no leader runs meanwhile. */
+  stall(durationMs: number): number {
+    this.#manual.advance(durationMs);
+    return this.clock.wallMs() - durationMs / 2;
+  }
+
   /** Does what `kvorum backup wait` does, and returns the cluster's timeline. */
   async wait(cluster: ModelCluster): Promise<string> {
     const startMs = this.clock.nowMs();

@@ -1,16 +1,23 @@
 /**
- * Finds the log entry that was the last at a time. That is known only if a span covers it, and
- * all such spans agree. Even a gap without writes proves nothing: it looks the same as a restart
- * with a clock that is ahead.
+ * Finds the log entry that was the last at a time. That is known if a span covers it, and all
+ * such spans agree. If a leader ended before it could store its span, its stamps in the log count
+ * instead. A gap without writes proves nothing: it looks the same as a restart with a clock that is
+ * ahead.
  */
 
-import { BackupError, type TimeMark, type TimeSpan } from '../../../include/backup.ts';
+import {
+  BackupError,
+  type EntryBatch,
+  type TimeMark,
+  type TimeSpan,
+} from '../../../include/backup.ts';
 import type { LogIndex } from '../../../include/raft.ts';
 import type { Timeline } from '../catalog.ts';
 import { decodeBatches } from '../format/changes.ts';
 import type { BackupFile } from '../format/names.ts';
 import { type Reader, readFile } from '../format/stored-file.ts';
 import { formatPoint, formatTime } from './point.ts';
+import { StampSearch } from './stamp-search.ts';
 import { type Bounds, covers, gapsBetween, trustedSpans, UNKNOWN_TERM } from './time-spans.ts';
 
 /**
@@ -36,7 +43,12 @@ export async function findIndexAt(
     found.push(await searchSpan(reader, { ...timeline, snapshots }, span, timeMs));
   }
   const isCovered = found.length > 0;
-  if (!isCovered) found.push(...gapsBetween(spans).filter((gap) => covers(gap, timeMs)));
+  const gaps = isCovered ? [] : gapsBetween(spans).filter((gap) => covers(gap, timeMs));
+  if (gaps.length === 1 && gaps[0]!.isLeaderChange) {
+    const index = await searchGap(reader, timeline, gaps[0]!, timeMs);
+    if (index !== undefined) return index;
+  }
+  found.push(...gaps);
   const marks = found.flatMap(({ from, to }) => [from, to]).sort((a, b) => a.index - b.index);
   const [from, to] = [marks[0], marks.at(-1)];
   if (from === undefined || to === undefined) return undefined;
@@ -67,10 +79,39 @@ async function searchSpan(
   if (from.index === span.to.index) return { from, to: from };
   const next = changes.find((file) => isOwn(file) && file.index > from.index);
   if (next === undefined) return { from, to: span.to };
-  await readFile(reader, next, async (content) => {
-    for await (const { entries, ...batch } of decodeBatches(content)) {
-      if (batch.revision > 0) advance({ ...batch, index: entries.at(-1)?.index ?? 0 });
-    }
+  // A leader that stalls marks its batch late, but has stamped the writes in time.
+  const search = new StampSearch({ from, to: span.to }, span.term, timeMs);
+  await readBatches(reader, next, ({ entries, ...batch }) => {
+    if (batch.revision > 0) advance({ ...batch, index: entries.at(-1)?.index ?? 0 });
+    for (const entry of entries) search.read(entry);
   });
+  advance({ ...from, index: search.index });
   return { from, to: next.firstIndex <= from.index + 1 ? from : next };
+}
+
+/** Returns the last entry at a time between two spans, if the stamps there leave no doubt. */
+async function searchGap(
+  reader: Reader,
+  { changes }: Timeline,
+  gap: Bounds,
+  timeMs: number,
+): Promise<LogIndex | undefined> {
+  const search = new StampSearch(gap, UNKNOWN_TERM, timeMs);
+  for (const file of changes) {
+    if (file.index <= gap.from.index || file.firstIndex > gap.to.index) continue;
+    await readBatches(reader, file, ({ entries }) => {
+      for (const entry of entries) search.read(entry);
+    });
+  }
+  return search.isCertain ? search.index : undefined;
+}
+
+function readBatches(
+  reader: Reader,
+  file: BackupFile,
+  visit: (batch: EntryBatch) => void,
+): Promise<void> {
+  return readFile(reader, file, async (content) => {
+    for await (const batch of decodeBatches(content)) visit(batch);
+  });
 }

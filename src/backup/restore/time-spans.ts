@@ -10,6 +10,9 @@ export const UNKNOWN_TERM = 0;
 /** Two positions between which the times of writes are unknown. */
 export type Bounds = Pick<TimeSpan, 'from' | 'to'>;
 
+/** The period between two spans. Under one leader, it is a stall or a jump of the clock. */
+export type Gap = Bounds & { readonly isLeaderChange: boolean };
+
 /** Returns the trusted spans in log order. They overlap in time if a clock was set back. */
 export function trustedSpans(timeline: Timeline): TimeSpan[] {
   const spans = [...withoutExcursions(timeline.head.spans), ...impliedSpans(timeline)];
@@ -17,8 +20,14 @@ export function trustedSpans(timeline: Timeline): TimeSpan[] {
 }
 
 /** Returns what lies between each span and the next. */
-export function gapsBetween(spans: readonly TimeSpan[]): Bounds[] {
-  return spans.slice(1).map((span, slot) => ({ from: spans[slot]!.to, to: span.from }));
+export function gapsBetween(spans: readonly TimeSpan[]): Gap[] {
+  return spans
+    .slice(1)
+    .map((span, slot) => ({
+      from: spans[slot]!.to,
+      to: span.from,
+      isLeaderChange: spans[slot]!.term !== span.term,
+    }));
 }
 
 /** Returns whether a time is within two marks. */

@@ -8,17 +8,14 @@ import { chooseTimeline } from '../../backup/restore/choose-timeline.ts';
 import { parsePoint, type RestoreGoal } from '../../backup/restore/point.ts';
 import { openTarget } from '../../backup/target/open-target.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
-import { parseDuration } from '../../base/go-duration.ts';
 import { readBackupTarget } from '../../server/settings/backup.ts';
 import { commandArguments } from '../line/arguments.ts';
 import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
+import { readTimeFlag } from '../line/time-flag.ts';
 import { readServerSettings } from '../server/flags.ts';
 import { Progress, ProgressLine } from '../terminal/progress-line.ts';
-
-/** RFC 3339. The zone is required, because members may be restored in different ones. */
-const TIME = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
 /** An open target. */
 export type OpenBackup = {
@@ -106,12 +103,5 @@ export function noBackups(url: string): BackupError {
 function readGoal(revision: number | undefined, time: string | undefined): RestoreGoal {
   if (time === undefined) return { revision };
   if (revision !== undefined) rejectArguments('give --revision or --time, not both');
-  const day = TIME.exec(time)?.[1];
-  const timeMs = day ? Date.parse(time) : Date.now() - Math.abs(parseDuration(time) ?? Number.NaN);
-  // Date.parse turns 30 February into a day in March.
-  if (Math.abs(timeMs) < 8e15 && (!day || new Date(day).toISOString().startsWith(day))) {
-    return { timeMs };
-  }
-  const expected = 'a time with its zone, such as 2030-01-31T14:05:00Z, or an age such as 15m';
-  return rejectArguments(`--time ${JSON.stringify(time)}: expected ${expected}`);
+  return { timeMs: readTimeFlag(time) };
 }

@@ -9,19 +9,7 @@ import { EntryType, ProposeResult, Role } from '../../../include/node.ts';
 import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import * as core from '../raft/raft.ts';
-import { encodeStamp } from '../state-machine/stamp.ts';
-import { unwrapCommand } from '../state-machine/unwrap-command.ts';
-
-/** Commands that change no key, lease or user, and so need no time. */
-const UNDATED_TYPES: ReadonlySet<number> = new Set([
-  FrameType.ClusterVersion,
-  FrameType.HashCheck,
-  FrameType.LeaseCheckpoint,
-  FrameType.SessionOpen,
-  FrameType.SessionEnd,
-  FrameType.AlarmSet,
-  FrameType.Downgrade,
-]);
+import { encodeStamp, isDated } from '../state-machine/stamp.ts';
 
 /** What a Stamper needs from its member. */
 export type StamperOptions = {
@@ -34,10 +22,11 @@ export type StamperOptions = {
 /** Appends stamps while this member leads. */
 export class Stamper {
   readonly #options: StamperOptions;
-  /** The term of the last stamp, and its time on both clocks. */
+  /** The term of the last stamp, and the monotonic time from which a write needs another. */
   #term = 0;
-  #stampedMs = 0;
-  #stampedWallMs = 0;
+  #dueMs = 0;
+  /** The last stamp's wall time minus its monotonic time. */
+  #offsetMs = 0;
 
   constructor(options: StamperOptions) {
     this.#options = options;
@@ -47,10 +36,10 @@ export class Stamper {
   stampBefore(command: LoggedCommand): ProposeResult {
     const { raft, clock, protocolVersion } = this.#options;
     // A store ignores the stamps before the entry that raises its version.
-    if (command.type === FrameType.ClusterVersion) this.#term = 0;
-    const isDue = raft.term !== this.#term || clock.nowMs() - this.#stampedMs >= STAMP_INTERVAL_MS;
-    if (!isDue || protocolVersion < STAMPS_VERSION) return ProposeResult.Accepted;
-    if (UNDATED_TYPES.has(unwrapCommand(command).type)) return ProposeResult.Accepted;
+    if (command.type === FrameType.ClusterVersion) this.#dueMs = 0;
+    const isDue = raft.term !== this.#term || clock.nowMs() >= this.#dueMs;
+    if (!isDue || protocolVersion < STAMPS_VERSION || !isDated(command))
+      return ProposeResult.Accepted;
     this.checkClock();
     return this.#stamp(clock.wallMs());
   }
@@ -62,7 +51,7 @@ export class Stamper {
   checkClock(): void {
     const { raft, clock } = this.#options;
     if (raft.role !== Role.Leader || raft.term !== this.#term) return;
-    const expectedMs = this.#stampedWallMs + clock.nowMs() - this.#stampedMs;
+    const expectedMs = clock.nowMs() + this.#offsetMs;
     const wallMs = clock.wallMs();
     if (Math.abs(wallMs - expectedMs) <= STAMP_SKEW_MS) return;
     if (wallMs > expectedMs) this.#stamp(wallMs);
@@ -72,11 +61,12 @@ export class Stamper {
 
   #stamp(wallMs: number): ProposeResult {
     const { raft, clock } = this.#options;
+    const nowMs = clock.nowMs();
     const result = core.propose(raft, EntryType.Empty, encodeStamp(wallMs));
     if (result !== ProposeResult.Accepted) return result;
     this.#term = raft.term;
-    this.#stampedMs = clock.nowMs();
-    this.#stampedWallMs = wallMs;
+    this.#dueMs = nowMs + STAMP_INTERVAL_MS;
+    this.#offsetMs = wallMs - nowMs;
     return result;
   }
 }
