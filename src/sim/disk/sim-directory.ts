@@ -97,6 +97,7 @@ export class SimDirectory {
       checkInPlace: () => {},
       setLogAside: (own) => {
         metadata.own = own;
+        if (this.#disk.paths().length === 0) return undefined;
         for (const file of this.#disk.paths()) this.#disk.lose(file);
         this.onSetAside();
         return `${path}/set-aside`;
