@@ -7,7 +7,7 @@ import t, { type Test } from 'tap';
 import { NodeProcess } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { Operator } from './fixture.ts';
-import { targetIn } from './targets.ts';
+import { TARGET_VARIABLES, targetIn } from './targets.ts';
 
 t.setTimeout(900_000);
 
@@ -15,6 +15,7 @@ const home = fs.mkdtempSync(join(tmpdir(), 'kvorum-'));
 t.teardown(() => fs.rmSync(home, { recursive: true }));
 const [peerPort, clientPort] = await freePorts(2);
 const operator = new Operator(home, {
+  ...TARGET_VARIABLES,
   KVORUM_ENDPOINTS: `127.0.0.1:${peerPort}`,
   KVORUM_COMMAND_TIMEOUT: '60s',
 });

@@ -11,6 +11,9 @@ import type { S3Program } from './s3-servers.ts';
 
 export const IS_S3 = Boolean(process.env.S3);
 
+/** The variables that a command needs to reach the targets. Servers inherit them. */
+export const TARGET_VARIABLES: Record<string, string> = {};
+
 const opened: Target[] = [];
 
 if (IS_S3) {
@@ -24,7 +27,8 @@ if (IS_S3) {
   });
   await server.start();
   await server.admin.createBucket({ Bucket: 'backups' });
-  Object.assign(process.env, KEYS, { AWS_ENDPOINT_URL_S3: server.origin });
+  Object.assign(TARGET_VARIABLES, KEYS, { AWS_ENDPOINT_URL_S3: server.origin });
+  Object.assign(process.env, TARGET_VARIABLES);
 }
 
 /** Returns the URL of a target. */

@@ -6,7 +6,7 @@ import t from 'tap';
 import { createCluster, nextPoll } from '../cluster/processes.ts';
 import { clientFlags, createSecurity, ROOT_USER } from '../lifecycle/security.ts';
 import { Operator, stateOf } from './fixture.ts';
-import { moveTimeline, targetIn } from './targets.ts';
+import { moveTimeline, TARGET_VARIABLES, targetIn } from './targets.ts';
 
 t.setTimeout(900_000);
 
@@ -26,6 +26,7 @@ const flags = [
   ...[`--backup-target=${target}`, '--backup-interval=200ms'],
 ];
 const operator = new Operator(home, {
+  ...TARGET_VARIABLES,
   KVORUM_ENDPOINTS: cluster.endpoints.join(),
   KVORUM_COMMAND_TIMEOUT: '60s',
 });
@@ -94,7 +95,11 @@ t.test("commands for a running cluster use only that cluster's own timeline", as
   const backup = [`--backup-target=${shared}`, '--backup-interval=100ms'];
   const [atProduction, atDrill] = [production, drill].map(
     ({ endpoints }) =>
-      new Operator(home, { KVORUM_ENDPOINTS: endpoints.join(), KVORUM_COMMAND_TIMEOUT: '60s' }),
+      new Operator(home, {
+        ...TARGET_VARIABLES,
+        KVORUM_ENDPOINTS: endpoints.join(),
+        KVORUM_COMMAND_TIMEOUT: '60s',
+      }),
   ) as [Operator, Operator];
   await production.start(0, backup);
   for (const line of ['backup wait', 'put db prod', 'backup wait'])
@@ -134,6 +139,7 @@ t.test('a member that was added after a force continues the old timeline', async
   const shared = targetIn(forced.directory, 'backups');
   const backup = [`--backup-target=${shared}`, '--backup-interval=100ms'];
   const at = new Operator(home, {
+    ...TARGET_VARIABLES,
     KVORUM_ENDPOINTS: forced.endpoints[0]!,
     KVORUM_COMMAND_TIMEOUT: '60s',
   });
