@@ -33,15 +33,15 @@ export function Logs({ members, columns }: LogsProps) {
       <p class="quiet">
         Each member's log. Entries known to be committed are filled. <i class="mark commit" />{' '}
         commit index, <i class="mark applied" /> applied index.
-        {shown.some(({ isSessions }) => isSessions) && ' +N stands for N client session entries.'}
+        {shown.some(({ isFolded }) => isFolded) && ' +N stands for N time or session entries.'}
       </p>
       <table class="logs">
         <thead>
           <tr>
             <th scope="col">Index</th>
-            {shown.map(({ first, isSessions }) => (
+            {shown.map(({ first, isFolded }) => (
               <th key={first} scope="col">
-                {isSessions ? '…' : first}
+                {isFolded ? '…' : first}
               </th>
             ))}
           </tr>
@@ -67,7 +67,7 @@ export function columnsOf(width: number): number {
   return Math.max(3, Math.min(16, space / ENTRY_WIDTH));
 }
 
-/** Draws a member's entry in a column, or the number of its session entries there. */
+/** Draws a member's entry in a column, or the number of its folded entries there. */
 function Cell({ column, member }: { column: LogColumn; member: RaftMemberView }) {
   const { log, commitIndex, appliedIndex } = member;
   const isInside = (index: number): boolean => index >= column.first && index <= column.last;
@@ -76,13 +76,14 @@ function Cell({ column, member }: { column: LogColumn; member: RaftMemberView })
   if (entry === undefined) return <td />;
   const { index, term } = entry;
   const isCommitted = index <= commitIndex;
-  const text = column.isSessions ? `session entries (${entries.length})` : showName(entry.text);
-  const classes = [termClass(term), !isCommitted && 'open', column.isSessions && 'sessions'];
+  const text = column.isFolded
+    ? `time or session entries (${entries.length})`
+    : showName(entry.text);
+  const classes = [termClass(term), !isCommitted && 'open', column.isFolded && 'sessions'];
   return (
     <td title={`${text}: term ${term}, ${isCommitted ? 'committed' : 'not committed'}`}>
       <span class={`entry-box ${classes.filter(Boolean).join(' ')}`}>
-        {!column.isSessions && <small>{term}</small>}{' '}
-        {column.isSessions ? `+${entries.length}` : text}
+        {!column.isFolded && <small>{term}</small>} {column.isFolded ? `+${entries.length}` : text}
       </span>
       {isInside(commitIndex) && <i class="mark commit" />}
       {isInside(appliedIndex) && <i class="mark applied" />}

@@ -13,7 +13,7 @@ function draw(width: number, ...logs: readonly string[]): string {
     }),
   }));
   return logColumns(members, width)
-    .map(({ first, last, isSessions }) => (isSessions ? `${first}-${last}` : first))
+    .map(({ first, last, isFolded }) => (isFolded ? `${first}-${last}` : first))
     .join(' ');
 }
 
