@@ -21,13 +21,11 @@ export function trustedSpans(timeline: Timeline): TimeSpan[] {
 
 /** Returns what lies between each span and the next. */
 export function gapsBetween(spans: readonly TimeSpan[]): Gap[] {
-  return spans
-    .slice(1)
-    .map((span, slot) => ({
-      from: spans[slot]!.to,
-      to: span.from,
-      isLeaderChange: spans[slot]!.term !== span.term,
-    }));
+  return spans.slice(1).map((span, slot) => ({
+    from: spans[slot]!.to,
+    to: span.from,
+    isLeaderChange: spans[slot]!.term !== span.term,
+  }));
 }
 
 /** Returns whether a time is within two marks. */
