@@ -52,10 +52,17 @@ export async function readHeads(target: Target): Promise<TimelineHead[]> {
       heads.push({ id, head: await readHead(target, id), headProblem: undefined });
     } catch (cause) {
       if (!(cause instanceof BackupError) || cause.fileFault === undefined) throw cause;
+      // SeaweedFS, like a file system, still lists the folders of a timeline whose files are gone.
+      if (cause.fileFault === 'missing' && !(await hasFiles(target, id))) continue;
       heads.push({ id, head: EMPTY_HEAD, headProblem: cause.message });
     }
   }
   return heads.sort((one, other) => one.head.createdMs - other.head.createdMs);
+}
+
+async function hasFiles(target: Target, id: string): Promise<boolean> {
+  const snapshots = await listFiles(target, id, 'snapshots');
+  return snapshots.length > 0 || (await listFiles(target, id, 'changes')).length > 0;
 }
 
 /** Lists a timeline's files of one kind that end at `fromIndex` or later. @throws BackupError */

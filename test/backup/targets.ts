@@ -44,7 +44,7 @@ export async function openUrl(url: string): Promise<Target> {
   return target;
 }
 
-/** Gives a timeline another id, or removes it. */
+/** Gives a timeline another id, or removes it. Its empty folders may stay. */
 export async function moveTimeline(url: string, from: string, to?: string): Promise<void> {
   const target = await openUrl(url);
   const names = ['timeline.json'];
@@ -56,5 +56,4 @@ export async function moveTimeline(url: string, from: string, to?: string): Prom
     if (to !== undefined) await target.put(`${to}/${name}`, bodyOf(bytes));
     await target.remove(`${from}/${name}`);
   }
-  if (!IS_S3) rmSync(join(url, from), { recursive: true });
 }
