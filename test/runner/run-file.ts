@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { CPU_TIME_FD } from './cpu-time.ts';
@@ -55,7 +56,8 @@ export async function runFile(
   environment: NodeJS.ProcessEnv,
 ): Promise<FileResult> {
   const startedMs = performance.now();
-  const env = { TAP_TIMEOUT: String(TAP_TIMEOUT_SECONDS), ...environment };
+  // tap would remove a test's directory before the teardown has stopped the servers that use it.
+  const env = { TAP_TIMEOUT: String(TAP_TIMEOUT_SECONDS), TAP_SAVE_FIXTURE: '1', ...environment };
   const starter = environment.TEST_TAP === undefined ? [] : [START_FILE];
   const args = [...nodeFlagsOf(path), ...starter, path];
   // Linux shares the CPU between sessions first, where autogroups are enabled. In a session of its
@@ -77,6 +79,7 @@ export async function runFile(
   const [code, signal] = await once(child, 'close');
   clearTimeout(timer);
   running.delete(child);
+  removeFixtures(path, cwd);
   const seconds = (performance.now() - startedMs) / 1000;
   const [tap = '', stderr = '', cpuTime = ''] = outputs.map((pieces) => pieces.join(''));
 
@@ -90,6 +93,13 @@ export async function runFile(
   const report = failed === 0 ? '' : [failuresIn(tap), tail(stderr), ending].join('\n');
   const cpuSeconds = cpuTime === '' ? undefined : Number(cpuTime);
   return { path, passed, failed, skips, report, seconds, cpuSeconds };
+}
+
+/** Removes the directories that `t.testdir` has created, which are named after the file. */
+function removeFixtures(path: string, cwd: string): void {
+  for (const name of globSync(`.tap/fixtures/${path.replaceAll('/', '-')}*`, { cwd })) {
+    rmSync(join(cwd, name), { recursive: true, force: true, maxRetries: 5 });
+  }
 }
 
 /** Returns an array that receives the stream's text as it arrives. */
