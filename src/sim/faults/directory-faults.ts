@@ -10,7 +10,7 @@ import { type CoreMessage, MessageType, Role } from '../../../include/node.ts';
 import { ConnectionRole, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import type { Random } from '../../base/random.ts';
 import { lastIndex } from '../../node/raft/raft.ts';
-import { committedConfiguration } from '../../node/standing/evidence.ts';
+import { committedConfiguration, isStoreBlank } from '../../node/standing/evidence.ts';
 import { writeHello } from '../../rpc/codecs/connection.ts';
 import { writeIntroduction } from '../../rpc/codecs/introduction.ts';
 import { writeMessage } from '../../rpc/codecs/raft.ts';
@@ -172,7 +172,8 @@ function connectAsEarlierCluster(targets: FaultTargets, random: Random): string 
   const process = clients()[0]?.process;
   if (!absent || !target || !raft || !process) return undefined;
   const identity = committedConfiguration(raft).incarnations?.cluster;
-  if (identity === undefined) return undefined;
+  // A member without client data rightly yields to that cluster. The recovery simulator covers it.
+  if (identity === undefined || isStoreBlank(target.node!.member.store)) return undefined;
 
   const wire = network.dialerFor(process)('', target.options.port);
   wire.on('error', () => {});
