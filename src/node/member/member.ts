@@ -259,6 +259,7 @@ export class Member {
     return new Membership({
       ...this.options,
       learnersMax: this.options.limits.learnersMax,
+      isStillEmpty: (id) => this.incarnationGuard.isStillEmpty(id),
       transfers: this.transfers,
       applied: () => this.store.applied().configuration,
       header: () => this.header(this.store.revision()),

@@ -50,6 +50,8 @@ const JOINER_WAIT_MS = 5_000;
 
 /** What a Membership needs from its member. */
 export type MembershipOptions = {
+  /** Such a peer loses its vote at a restart, so no change may rely on it for a majority. */
+  readonly isStillEmpty: (id: NodeId) => boolean;
   readonly raft: core.Raft;
   readonly clock: Clock;
   readonly log: Log;
@@ -287,7 +289,8 @@ export class Membership {
   }
 
   #health(): Health {
-    const { raft, transport } = this.#options;
+    const { raft, transport, isStillEmpty } = this.#options;
+    const { voters } = raft.configuration;
     const online = new Set([raft.id]);
     for (const { id, isOnline } of transport.peers()) {
       const claim = raft.progress.get(id)?.claim;
@@ -295,7 +298,7 @@ export class Membership {
     }
     const status = core.raftStatus(raft);
     return {
-      isHealthy: (id) => online.has(id),
+      isHealthy: (id) => online.has(id) && !(voters.includes(id) && isStillEmpty(id)),
       isInSync: (id) => online.has(id) && hasCaughtUp(status, id),
     };
   }

@@ -122,6 +122,13 @@ export class IncarnationGuard {
     return this.#peers.get(peer)?.hasStartedEmpty ?? false;
   }
 
+  /** On the leader, returns whether a peer has neither shown nor acknowledged any entry. */
+  isStillEmpty(peer: NodeId): boolean {
+    const known = this.#peers.get(peer);
+    if (known === undefined || known.incarnation === NO_INCARNATION) return false;
+    return !showsData(known) && this.#options.raft.progress.get(peer)?.match === 0;
+  }
+
   /** Returns whether the log has caught up with a leader whose cluster admits no directories. */
   hasCaughtUpUnrecorded(): boolean {
     const { raft } = this.#options;

@@ -21,7 +21,7 @@ import {
   Relation,
 } from '../../../include/node.ts';
 import { protocolVersionOf } from '../../../include/release.ts';
-import { ErrorCode, FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, MemberStepKind, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { healthProbe } from '../../../src/base/health-probe.ts';
 import { createLmdbLocation, storeFileOf } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
@@ -227,6 +227,25 @@ t.test('a joining member with a term but no members is not taken for a founder',
   incarnationGuard.handleIntroduction(0, { ...leader, evidence, recorded: 9 }, true);
   t.ok(standing.own.isRejoining);
   t.notOk(raft.isDiverged);
+});
+
+t.test('a removal does not rely on a voter that has stored nothing', async (t) => {
+  const cluster = await startThree(t);
+  const leader = await cluster.leader();
+  const [empty, removed] = ALL.filter((id) => id !== leader);
+  const { raft, incarnationGuard, membership } = memberOf(cluster, leader);
+  const shown = memberOf(cluster, empty).incarnationGuard.introduce(leader);
+  const evidence = { ...shown.evidence, commitIndex: 0 };
+  incarnationGuard.handleIntroduction(empty, { ...shown, cluster: NO_INCARNATION, evidence }, true);
+  const progress = raft.progress.get(empty);
+  const { match } = progress;
+  progress.match = 0;
+  const codes = [];
+  const responder = { ...NO_FLOW_CONTROL, reject: (_, code) => codes.push(code) };
+  const steps = [{ kind: MemberStepKind.Remove, id: removed }];
+  membership.change(responder, 1, { steps, force: false });
+  progress.match = match;
+  t.strictSame(codes, [ErrorCode.NotEnoughStarted]);
 });
 
 t.test('the alarm of a store ends with it', async (t) => {
