@@ -166,6 +166,10 @@ const EXTENDING = `
 `;
 
 async function checkTypes(t: Test, { directory }: Unpacked): Promise<void> {
+  // These internals of 0.3 use the types of a former dependency, and are no part of its API.
+  for (const path of globSync(join(directory, 'src/backup/target/{s3,s3-session}.ts'))) {
+    writeFileSync(path, `// @ts-nocheck\n${readFileSync(path, 'utf8')}`);
+  }
   const files = [join(ROOT, 'src/gateway/ui/files.d.ts')];
   for (const entry of ['kvorum', 'raft']) {
     files.push(join(directory, `check-${entry}.ts`));
