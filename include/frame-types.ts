@@ -108,6 +108,8 @@ export const FrameType = {
   Times: 0x57,
   /** A member tells all peers why it is unfit to lead, or that it is fit again. */
   Fitness: 0x5e,
+  /** A member tells all peers the IP addresses of the members that have host names. */
+  Locations: 0x5f,
 } as const;
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
@@ -147,6 +149,7 @@ const SINCE_VERSION: ReadonlyMap<number, number> = new Map([
   [FrameType.Forward, 6],
   [FrameType.Committed, 6],
   [FrameType.Standing, 7],
+  [FrameType.Locations, 7],
   [FrameType.Times, 7],
 ]);
 

@@ -144,12 +144,19 @@ export type AsCommand = {
   readonly command: Command | OnceCommand;
 };
 
-/** A member's report to the leader: an alarm to propose, its hash, used tokens, or its health. */
+/** A member's report: an alarm to propose, its hash, used tokens, its health, or IP addresses. */
 export type MemberReport =
   | { readonly type: typeof FrameType.AlarmSet; readonly body: AlarmRequest }
   | { readonly type: typeof FrameType.HashReport; readonly body: HashReport }
   | { readonly type: typeof FrameType.TokenUses; readonly body: TokenUses }
-  | { readonly type: typeof FrameType.Fitness; readonly body: FitnessReport };
+  | { readonly type: typeof FrameType.Fitness; readonly body: FitnessReport }
+  | {
+      readonly type: typeof FrameType.Locations;
+      readonly body: { readonly locations: readonly PeerLocation[] };
+    };
+
+/** The IP address at which a member currently answers. */
+export type PeerLocation = { readonly id: NodeId; readonly ip: string };
 
 /** The condition of a member's data and disk, sent to all its peers. */
 export type FitnessReport = {

@@ -93,7 +93,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const traffic = new ClientTraffic(counts, options.connectionsMax);
   const healthCounts = new HealthCounts(options.clock);
   const counted = { meters, traffic, healthCounts, siblings, streams };
-  const operatorPages = createPages({ node, methods, release, ...counted });
+  const operatorPages = createPages({ node, methods, release, clock: options.clock, ...counted });
   const { callers } = meters;
   const sources = { node, callers, streams, siblings, faults: options.faults };
   const ui = options.hasUi === true ? createUiPages(sources) : undefined;

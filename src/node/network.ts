@@ -10,6 +10,7 @@
  * Raft core as a hint, because a process that dies drops both at once.
  */
 
+import { lookup } from 'node:dns/promises';
 import type { Duplex } from 'node:stream';
 import type { Limits } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
@@ -48,6 +49,7 @@ import { clientSideLimits } from '../rpc/connections/limits.ts';
 import { createMemoryPair } from '../rpc/connections/memory-pair.ts';
 import { PeerLink } from '../rpc/connections/peer-link.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
+import { isHostName } from '../rpc/connections/remote-name.ts';
 import { type Listener, listen, type Server } from '../rpc/connections/server.ts';
 import { FlushQueue } from '../rpc/frames/flush-queue.ts';
 import { receiveSnapshot } from '../rpc/snapshots/receiver.ts';
@@ -64,6 +66,7 @@ import { serveClient } from './admit/client-connection.ts';
 import { Forwarder } from './admit/forwarder.ts';
 import type { Member } from './member/member.ts';
 import { networkFamilies } from './metrics/network-families.ts';
+import { PeerLocator } from './peers/locator.ts';
 import { type DialAddress, PeerRoute } from './peers/peer-route.ts';
 import { peerAddressesOf, wasRemoved } from './peers/roster.ts';
 import { Traffic } from './peers/traffic.ts';
@@ -132,6 +135,9 @@ export class Network {
   readonly #options: NetworkOptions;
   readonly #flushQueue: FlushQueue;
   readonly #peers: Map<NodeId, Peer> = new Map();
+  readonly #locator: PeerLocator;
+  /** Whether the peers dial this member by a host name. */
+  #isNamed = false;
   #isOpen = false;
   readonly #stopped = new AbortController();
   /** The dialer for peer connections. Set when the network opens. */
@@ -146,6 +152,15 @@ export class Network {
   constructor(options: NetworkOptions) {
     this.#options = options;
     this.#flushQueue = new FlushQueue(options.clock);
+    this.#locator = new PeerLocator({
+      selfId: options.selfId,
+      peers: this.#peers,
+      isNamed: () => this.#isNamed,
+      listenIp: () => this.#server?.ip,
+      resolve: resolveHost,
+      clock: options.clock,
+      log: options.log,
+    });
     const traffic = new Traffic(options.clock);
     this.transport = {
       traffic,
@@ -231,6 +246,8 @@ export class Network {
       onMessage: this.#receive,
       onReport: (from, report) => {
         if (report.type === FrameType.TokenUses) gate.recordTokenUses(report.body.digests);
+        else if (report.type === FrameType.Locations)
+          this.#locator.receive(from, report.body.locations);
         else member.handleReport(from, report);
       },
       onPeerLost: (id, reason) => this.#hintLost(id, reason),
@@ -289,6 +306,7 @@ export class Network {
   async close(): Promise<void> {
     const others = this.#alternativeMembers();
     this.#stopped.abort();
+    this.#locator.close();
     this.transport.traffic.stop();
     for (const { link } of this.#peers.values()) link.close();
     const server = this.#server;
@@ -311,9 +329,13 @@ export class Network {
     return records.map(({ id, address, port }) => ({ leaderId: id, address, port }));
   }
 
-  /** Returns a dialer that uses TLS if the route's current address needs it. */
-  #openStreamOn(route: PeerRoute): OpenStream {
-    return (address, port) => this.#dialer!.open(address, port, route.current.isSecure);
+  /**
+   * Returns a dialer that uses TLS if the route's current address needs it. While the peer's link
+   * is online, the dialer connects to the same IP address, whatever DNS answers.
+   */
+  #openStreamTo(id: NodeId, route: PeerRoute): OpenStream {
+    return (address, port, ip = this.#peers.get(id)?.link.ips?.remote) =>
+      this.#dialer!.open(address, port, route.current.isSecure, ip);
   }
 
   #dialLeader(id: NodeId, callbacks: DialCallbacks): Connection {
@@ -329,7 +351,7 @@ export class Network {
       timeoutMs: PEER_SILENCE_MAX_MS,
       clock,
       flushQueue: this.#flushQueue,
-      openStream: this.#openStreamOn(route),
+      openStream: this.#openStreamTo(id, route),
     };
     return dial(options, callbacks);
   }
@@ -353,7 +375,10 @@ export class Network {
     }
     for (const record of members) {
       const { id } = record;
-      if (id === selfId) continue;
+      if (id === selfId) {
+        this.#isNamed = peerAddressesOf(record).some(({ address }) => isHostName(address));
+        continue;
+      }
       const isLearner = learners.includes(id);
       const known = this.#peers.get(id);
       const addresses = this.#addressesOf(record);
@@ -390,7 +415,7 @@ export class Network {
       clock,
       random,
       flushQueue: this.#flushQueue,
-      openStream: this.#openStreamOn(route),
+      openStream: this.#openStreamTo(id, route),
       log,
       introducer: this.#introducer(),
       onMessage: this.#receive,
@@ -399,7 +424,10 @@ export class Network {
           this.#options.onRestored?.(restoredId);
       },
       onRejected: (_id, error) => this.#handleRejection(error),
-      onOnline: (peer) => this.#member?.peerReachable(peer),
+      onOnline: (peer) => {
+        this.#locator.announce();
+        this.#member?.peerReachable(peer);
+      },
       onOffline: (peer, reason, error) => {
         this.#handleRejection(error);
         this.#hintLost(peer, reason);
@@ -486,7 +514,7 @@ export class Network {
             ...peer.route.current,
             clock,
             flushQueue: this.#flushQueue,
-            openStream: this.#openStreamOn(peer.route),
+            openStream: this.#openStreamTo(to, peer.route),
             protocolVersion,
             versionMin: this.#versionMin(),
             meta: reader.applied,
@@ -514,4 +542,9 @@ export class Network {
     ended(true);
     onDone(true, index);
   }
+}
+
+async function resolveHost(host: string): Promise<string[]> {
+  const found = await lookup(host, { all: true }).catch(() => []);
+  return found.map(({ address }) => address);
 }

@@ -18,7 +18,7 @@ import { Trust } from './secure-context.ts';
 import { credentialFiles, type FileSettings } from './server-side.ts';
 
 /** Opens a plaintext stream to a host or a `unix:PATH`. */
-export type OpenPlain = (address: string, port: number) => Duplex;
+export type OpenPlain = (address: string, port: number, ip?: string) => Duplex;
 
 /** The names of the client library's options in error messages. */
 export const LIBRARY_SETTINGS: FileSettings = {
@@ -67,9 +67,9 @@ export class TlsDialer {
   }
 
   /** Opens a stream. Implements OpenStream of src/rpc/connections/dial.ts. */
-  readonly open = (address: string, port: number): Duplex => {
+  readonly open = (address: string, port: number, ip?: string): Duplex => {
     const endpoint = `${address} ${port}`;
-    const plain = this.#openPlain(address, port);
+    const plain = this.#openPlain(address, port, ip);
     if (this.#plaintextEndpoints.delete(endpoint)) return plain;
     const stream: TLSSocket = nodeTls().connect({
       socket: plain as Socket,

@@ -97,13 +97,13 @@ export class PeerDialer {
   }
 
   /** @param isSecure whether the peer's URL is `https`; if undefined, the TLS settings decide */
-  readonly open = (address: string, port: number, isSecure?: boolean): Duplex => {
-    if (!(isSecure ?? this.#isSecureByDefault)) return this.#openPlain(address, port);
+  readonly open = (address: string, port: number, isSecure?: boolean, ip?: string): Duplex => {
+    if (!(isSecure ?? this.#isSecureByDefault)) return this.#openPlain(address, port, ip);
     // As in etcd, a member without peer settings trusts the system's CAs and has no certificate.
     this.#tls ??= new TlsDialer({}, PEER_FLAGS, this.#openPlain, this.#environment, {
       isPeer: true,
     });
-    return this.#tls.open(address, port);
+    return this.#tls.open(address, port, ip);
   };
 
   /** Releases the credentials. */

@@ -401,6 +401,19 @@ const reports: Sample<unknown>[] = [
     isCutRefused: true,
   }),
   sample({
+    name: 'LOCATIONS',
+    type: FrameType.Locations,
+    draw: (random) => ({
+      locations: Array.from({ length: random.below(4) }, (_, id) => ({
+        id,
+        ip: `10.0.0.${random.below(256)}`,
+      })),
+    }),
+    write: (writer, _id, body) => writeReport(writer, { type: FrameType.Locations, body }),
+    decode: (buffer, start, end) => decodeReport(FrameType.Locations, buffer, start, end).body,
+    isCutRefused: true,
+  }),
+  sample({
     name: 'FITNESS',
     type: FrameType.Fitness,
     draw: (random) => ({

@@ -3,10 +3,13 @@
  * timeout fails the check, since it means that the node's event loop or process is stalled.
  *
  *   /livez    serializable_read: this member can read its own state
- *   /readyz   data_corruption, linearizable_read, non_learner, serializable_read, disk_writable
+ *   /readyz   data_corruption, linearizable_read, non_learner, serializable_read, disk_writable,
+ *             peers_reached
  *
- * etcd has no disk_writable. /readyz lists it only when it fails, so a ready member responds
- * exactly as etcd does. /livez ignores the disk, because a restart does not repair it.
+ * A probe reports on its own member, so another member's alarm does not fail it.
+ *
+ * etcd lacks the last two checks. /readyz lists them only when they fail, so a ready member
+ * responds as etcd does. /livez ignores the disk, because a restart does not repair it.
  *
  * Each check also has its own subpath. `?exclude=CHECK` skips a check, and `?verbose` lists each.
  */
@@ -14,20 +17,28 @@
 import { LIVE_TIMEOUT_MS, READY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { FrameType, sinceVersion } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
+import type { Clock } from '../../base/clock.ts';
+import { isHostName } from '../../rpc/connections/remote-name.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { isStalled, probeRead } from '../v3/probe.ts';
 import { type Exchange, respondText, respondWith, TEXT_TYPE } from './exchange.ts';
 import type { HealthCounts } from './health-counts.ts';
 
 /** Runs one health check. Rejects with the reason if it fails. */
-type Check = (node: NodeClient) => Promise<void>;
+type Check = (node: NodeClient, uptimeMs: number) => Promise<void>;
+
+/** Milliseconds for which a restarted member waits for its peers; CoreDNS caches for 30 s. */
+const STALE_DNS_MS = 40_000;
+
+/** The checks that etcd does not have. */
+const OWN_CHECKS = ['disk_writable', 'peers_reached'];
 
 const CHECKS: Readonly<Record<string, Check>> = {
   data_corruption: async (node) => {
-    const { alarms } = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
-    if (alarms.some(({ kind }) => kind === AlarmKind.Corrupt)) {
+    const { alarms, nodeId } = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
+    if (alarms.some((alarm) => alarm.nodeId === nodeId && alarm.kind === AlarmKind.Corrupt)) {
       throw new Error('alarm activated: CORRUPT');
     }
   },
@@ -41,6 +52,17 @@ const CHECKS: Readonly<Record<string, Check>> = {
     const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
     if (isStalled(status)) throw new Error('alarm activated: STALLED');
   },
+  // Members of 0.3 pass on no IP addresses. If a rollout stopped the last of them before the
+  // replaced pods could resolve each other, the cluster would lose its quorum.
+  peers_reached: async (node, uptimeMs) => {
+    if (uptimeMs >= STALE_DNS_MS) return;
+    const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
+    if (status.clusterVersion >= sinceVersion(FrameType.Locations)) return;
+    const missing = status.peers.find(
+      ({ isOnline, isLearner, address }) => !isOnline && !isLearner && isHostName(address),
+    );
+    if (missing !== undefined) throw new Error(`${missing.address} has not been reached yet`);
+  },
 };
 
 /** The checks of each endpoint. */
@@ -51,7 +73,7 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
     'linearizable_read',
     'non_learner',
     'serializable_read',
-    'disk_writable',
+    ...OWN_CHECKS,
   ],
 };
 
@@ -59,14 +81,17 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
 export function healthPages(
   node: NodeClient,
   counts: HealthCounts,
+  clock: Pick<Clock, 'nowMs'>,
 ): [path: string, page: (exchange: Exchange) => void][] {
+  const startedMs = clock.nowMs();
+  const run = (name: string): Promise<void> => CHECKS[name]!(node, clock.nowMs() - startedMs);
   const pages: [string, (exchange: Exchange) => void][] = [
     ['/health', (exchange) => void handleHealth(node, counts, exchange)],
   ];
   for (const [path, names] of Object.entries(PAGES)) {
     const type = path.slice(1);
     const handlerFor = (some: readonly string[]) => (exchange: Exchange) =>
-      void handleChecks(node, some, exchange, (...check) => counts.checked(type, ...check));
+      void handleChecks(run, some, exchange, (...check) => counts.checked(type, ...check));
     pages.push([path, handlerFor(names)]);
     for (const name of names) pages.push([`${path}/${name}`, handlerFor([name])]);
   }
@@ -74,7 +99,7 @@ export function healthPages(
 }
 
 async function handleChecks(
-  node: NodeClient,
+  run: (name: string) => Promise<void>,
   names: readonly string[],
   exchange: Exchange,
   onChecked: (name: string, isPassed: boolean) => void,
@@ -84,7 +109,7 @@ async function handleChecks(
   const selected = names.filter((name) => !excluded.includes(name));
   const results = await Promise.all(
     selected.map((name) =>
-      CHECKS[name]!(node).then(
+      run(name).then(
         () => '',
         (error: unknown) => (error instanceof Error ? error.message : String(error)),
       ),
@@ -93,7 +118,7 @@ async function handleChecks(
   const lines = selected.map((name, slot) => {
     const reason = results[slot]!;
     onChecked(name, reason === '');
-    if (reason === '' && name === 'disk_writable' && names.length > 1) return '';
+    if (reason === '' && OWN_CHECKS.includes(name) && names.length > 1) return '';
     return reason === '' ? `[+]${name} ok\n` : `[-]${name} failed: ${reason}\n`;
   });
   const isPassed = results.every((reason) => reason === '');
@@ -125,7 +150,9 @@ async function unhealthyReason(
 ): Promise<string> {
   try {
     const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
-    const names = listAlarms(status).map(({ kind }) => ALARM_KIND_NAMES[kind]);
+    const names = listAlarms(status)
+      .filter(({ nodeId }) => !isSerializable || nodeId === status.nodeId)
+      .map(({ kind }) => ALARM_KIND_NAMES[kind]);
     const alarm = names.find((name) => !excluded.includes(name));
     if (alarm !== undefined) return `ALARM ${alarm}`;
     if (status.leader === NO_NODE && !isSerializable) return 'RAFT NO LEADER';

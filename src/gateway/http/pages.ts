@@ -4,6 +4,7 @@
  */
 
 import type { EtcdRelease } from '../../../include/gateway.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Methods } from '../calls/methods.ts';
 import { type Exchange, respondWith } from './exchange.ts';
 import { healthPages } from './health-pages.ts';
@@ -24,6 +25,7 @@ export type Pages = ReadonlyMap<string, Page>;
 /** The data sources of the operator endpoints. */
 export type PageSources = MetricsSources & {
   readonly methods: Methods;
+  readonly clock: Clock;
 };
 
 const JSON_TYPE = { 'content-type': 'application/json' };
@@ -44,7 +46,7 @@ export function createPages(sources: PageSources): Pages {
     methods: ['GET', 'HEAD'],
     handle: createMetricsPage(sources),
   });
-  for (const [path, handle] of healthPages(node, healthCounts)) get(path, handle);
+  for (const [path, handle] of healthPages(node, healthCounts, sources.clock)) get(path, handle);
   pages.set('/config/local/log', {
     methods: ['PUT'],
     handle: (exchange) => handleLogLevel(node, exchange),

@@ -1,9 +1,14 @@
 /**
- * Codecs for the reports that members send to the leader about themselves.
+ * Codecs for the reports that members send to each other.
  * See docs/internals/protocol.md#peer-messages.
  */
 
-import { type FitnessReport, FrameType, type MemberReport } from '../../../include/rpc.ts';
+import {
+  type FitnessReport,
+  FrameType,
+  type MemberReport,
+  type PeerLocation,
+} from '../../../include/rpc.ts';
 import { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import { putAlarmRequest, readAlarmRequest } from './alarm.ts';
@@ -18,7 +23,8 @@ export function isReportType(type: number): type is MemberReport['type'] {
     type === FrameType.AlarmSet ||
     type === FrameType.HashReport ||
     type === FrameType.TokenUses ||
-    type === FrameType.Fitness
+    type === FrameType.Fitness ||
+    type === FrameType.Locations
   );
 }
 
@@ -37,6 +43,9 @@ export function writeReport(writer: FrameWriter, report: MemberReport): void {
       break;
     case FrameType.Fitness:
       putFitness(writer, report.body);
+      break;
+    case FrameType.Locations:
+      putLocations(writer, report.body.locations);
       break;
   }
   writer.end();
@@ -65,6 +74,8 @@ function readReport(type: MemberReport['type']): MemberReport {
       return { type, body: readDigests(body) };
     case FrameType.Fitness:
       return { type, body: readFitness() };
+    case FrameType.Locations:
+      return { type, body: { locations: readLocations() } };
   }
 }
 
@@ -86,4 +97,17 @@ function readFitness(): FitnessReport {
     hasQuorum: body.flag('has quorum'),
     latencyMs: body.u64('latency'),
   };
+}
+
+function putLocations(writer: FrameWriter, locations: readonly PeerLocation[]): void {
+  writer.u8(locations.length);
+  for (const { id, ip } of locations) {
+    writer.node(id);
+    writer.text(ip);
+  }
+}
+
+function readLocations(): PeerLocation[] {
+  const length = body.u8('locations');
+  return Array.from({ length }, () => ({ id: body.node('member'), ip: body.text('ip') }));
 }

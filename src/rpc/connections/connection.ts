@@ -15,6 +15,7 @@
  *     |--close(), end, error-------------------------------------^
  */
 
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import {
   CLOSE_LINGER_MS,
@@ -149,6 +150,12 @@ export class Connection {
   /** Whether the connection has ended: it delivers and accepts no more frames. */
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** The IP addresses of both ends, if this is an established TCP connection. */
+  get ips(): { readonly local: string; readonly remote: string } | undefined {
+    const { localAddress: local, remoteAddress: remote } = this.#socket as Partial<Socket>;
+    return local === undefined || remote === undefined ? undefined : { local, remote };
   }
 
   /** Bytes of frames that the kernel has not taken yet. */

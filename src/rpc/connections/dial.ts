@@ -43,15 +43,16 @@ const BLANK_LINE_STAMP = 0x0d0a_0d0a;
  * with its `error` event. Data arrives in later event-loop iterations.
  *
  * @param address host name or IP address
+ * @param ip where to connect, in place of resolving `address`
  */
-export type OpenStream = (address: string, port: number) => Duplex;
+export type OpenStream = (address: string, port: number, ip?: string) => Duplex;
 
 /** Opens a plaintext stream over TCP or a Unix domain socket. */
-export const openTcp: OpenStream = (host, port) => {
+export const openTcp: OpenStream = (host, port, ip) => {
   const path = unixPath(host);
   if (path !== undefined) return connect({ path });
   const keepAlive = { keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
-  return connect({ host, port, noDelay: true, ...keepAlive });
+  return connect({ host: ip ?? host, port, noDelay: true, ...keepAlive });
 };
 
 /** The node to connect to, and how this side identifies itself. */
@@ -60,6 +61,8 @@ export type DialOptions = {
   readonly address: string;
   /** 1 to 65535; 0 for a Unix domain socket. */
   readonly port: number;
+  /** Where to connect, in place of resolving `address`. */
+  readonly ip?: string | undefined;
   /** The HELLO to send. A cluster id of 0n or a target of NO_NODE accepts any. */
   readonly hello: Hello;
   /** The lowest protocol version that the node must support; by default, any. */
@@ -101,7 +104,7 @@ export function dial(options: DialOptions, callbacks: DialCallbacks): Connection
   assert(isSocket || options.port > 0, 'a TCP port is at least 1', options.port);
   assert(options.port <= 0xffff, 'a port fits in 16 bits', options.port);
   const { clock, flushQueue, limits, timeoutMs, openStream = openTcp } = options;
-  const socket = openStream(options.address, options.port);
+  const socket = openStream(options.address, options.port, options.ip);
   const remote = remoteName(options.address, options.port);
   const connection = new Connection(socket, remote, limits, clock, flushQueue);
   const timer = clock.after(timeoutMs, () => {

@@ -140,6 +140,11 @@ export class PeerLink {
     return this.#isOnline;
   }
 
+  /** The IP addresses of both ends, while the link is online over TCP. */
+  get ips(): Connection['ips'] {
+    return this.#isOnline ? this.#connection!.ips : undefined;
+  }
+
   /** The protocol version in the peer's latest HELLO; 0 before the first connection. */
   get peerVersion(): number {
     return this.#peerVersion;
@@ -228,8 +233,12 @@ export class PeerLink {
     if (this.#isOnline) this.#connection!.flush();
   }
 
-  /** Dials immediately, skipping the backoff. Call it when the peer is known to be up. */
-  wake(): void {
+  /**
+   * Dials immediately, skipping the backoff. Call it when the peer is known to be up.
+   *
+   * @param ip where to connect in this one attempt, in place of resolving the peer's name
+   */
+  wake(ip?: string): void {
     if (this.#isClosed || !this.#isStarted) return;
     if (this.#isOnline) {
       // If the peer has restarted, the ping makes it reset the stale connection.
@@ -238,8 +247,8 @@ export class PeerLink {
     }
     this.#failedAttempts = 0;
     const isFresh = this.#options.clock.nowMs() - this.#dialledMs < RECONNECT_MIN_MS;
-    if (this.#connection !== undefined && isFresh) return;
-    this.#dial();
+    if (this.#connection !== undefined && isFresh && ip === undefined) return;
+    this.#dial(ip);
   }
 
   /** Closes the link permanently, without calling any callback. */
@@ -253,10 +262,10 @@ export class PeerLink {
     connection?.close();
   }
 
-  #dial(): void {
+  #dial(ip?: string): void {
     const { selfId, peerId, clusterId, clock, flushQueue, openStream } = this.#options;
     const { address, port } = this.#options.route?.current ?? this.#options;
-    this.#remote = remoteName(address, port);
+    this.#remote = remoteName(ip ?? address, port);
     this.#backoffTimer?.cancel();
     this.#backoffTimer = undefined;
     const previous = this.#connection;
@@ -278,6 +287,7 @@ export class PeerLink {
       {
         address,
         port,
+        ip,
         hello,
         versionMin,
         limits,

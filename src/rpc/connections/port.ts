@@ -75,6 +75,13 @@ export class Port {
     return bound !== null && typeof bound === 'object' ? bound.port : port;
   }
 
+  /** The IP address listened on, unless it is a wildcard. */
+  get ip(): string | undefined {
+    const bound = this.#net.address();
+    if (bound === null || typeof bound !== 'object') return undefined;
+    return ['0.0.0.0', '::'].includes(bound.address) ? undefined : bound.address;
+  }
+
   /** Stops listening. Resolves when all accepted connections have closed. */
   close(): Promise<void> {
     this.#acceptor?.close();

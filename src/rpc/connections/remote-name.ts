@@ -3,7 +3,7 @@
  * `unix://PATH`.
  */
 
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { unixPath } from './unix-path.ts';
 
 /** The prefix of an IPv4-mapped IPv6 address (RFC 4291 2.5.5.2). */
@@ -14,6 +14,11 @@ export function remoteName(address: string, port: number): string {
   const path = unixPath(address);
   if (path !== undefined) return `unix://${path}`;
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+}
+
+/** Returns whether an address must be resolved, unlike an IP address or a Unix domain socket. */
+export function isHostName(address: string): boolean {
+  return isIP(address) === 0 && unixPath(address) === undefined;
 }
 
 /** Returns a socket's remote IP address. An IPv4 client of a dual-stack port appears as IPv4. */

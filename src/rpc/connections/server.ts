@@ -200,6 +200,11 @@ export class Server {
     return this.#port;
   }
 
+  /** The IP address of the first port, unless it is a wildcard. */
+  get ip(): string | undefined {
+    return this.#ports.get(this.#options)!.ip;
+  }
+
   /** The number of open connections, of any role. */
   get connectionCount(): number {
     return this.#connections.size;

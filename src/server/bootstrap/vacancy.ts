@@ -75,7 +75,7 @@ export async function probeReplicas(
     timeoutMs: PROBE_TIMEOUT_MS,
     clock,
     flushQueue: new FlushQueue(clock),
-    openStream: dialer.open,
+    openStream: (host: string, port: number) => dialer.open(host, port),
   };
   const probe = (url: ServerUrl): Promise<Probed> =>
     new Promise((resolve) => {

@@ -85,10 +85,10 @@ class PartitionableDialer {
     this.#nodes = nodes;
   }
 
-  readonly open: OpenStream = (address, port) => {
+  readonly open: OpenStream = (address, port, ip) => {
     const to = this.#nodes.find((node) => node.address === address && node.port === port)?.id;
     if (to !== undefined && this.#blocked.includes(to)) return openFailingStream();
-    const stream = openTcp(address, port);
+    const stream = openTcp(address, port, ip);
     this.#streams.set(stream, to);
     stream.once('close', () => this.#streams.delete(stream));
     return stream;

@@ -13,6 +13,7 @@ import { TEXT_TYPE } from '../../../src/gateway/http/exchange.ts';
 import { METRICS_TEXT_TYPE } from '../../../src/gateway/http/metrics-text.ts';
 import type { NodeOptions } from '../../../src/node/node.ts';
 import { nextTick } from '../../cluster/processes.ts';
+import { GrowingCluster } from '../../node/growing-cluster.ts';
 import { LoneMember } from '../../node/lone-member.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { during, openGateway, startHung } from '../ask-gateway.ts';
@@ -185,6 +186,29 @@ t.test('a corrupt member fails /health and /readyz', async (t) => {
   const text = '{"health":"false","reason":"ALARM CORRUPT"}\n';
   t.strictSame(await page('/health'), { status: 503, text });
   t.match(await page('/readyz'), { status: 503, text: /data_corruption failed/ });
+});
+
+t.test("another member's alarm fails no probe", async (t) => {
+  const cluster = await GrowingCluster.start(t);
+  const client = cluster.client();
+  const { added } = await client.addMember({
+    address: '127.0.0.1',
+    port: await cluster.choosePort(),
+  });
+  const { member } = cluster.nodes.get(0)!;
+  const page = await openGateway(t, `127.0.0.1:${cluster.ports.get(0)}`, member.options.clusterId);
+  const nodeId = added[0]!;
+  for (const kind of [AlarmKind.Corrupt, AlarmKind.NoSpace]) {
+    member.maintenance.handleReport(nodeId, {
+      type: FrameType.AlarmSet,
+      body: { nodeId, kind, action: AlarmAction.Raise },
+    });
+  }
+  while ((await client.alarms()).alarms.length < 2) await nextTick();
+  for (const path of ['/livez', '/readyz', '/health?serializable=true']) {
+    t.equal((await page(path)).status, 200, path);
+  }
+  t.equal((await page('/health')).status, 503, 'the check for alerting reports it');
 });
 
 t.test('health and metrics endpoints time out with 503 if the node hangs', async (t) => {
