@@ -5,7 +5,7 @@
 #                            TLS=1 generates certificates and enables TLS
 #   make test                run the quick suite; T=test/rpc selects tests, and UPDATE=1
 #                            regenerates the expected output of text scripts
-#   make test-all            run the quick suite and all slow suites
+#   make test-all            run the quick suite, all slow suites and make test-extended
 #   make test-slow           run all slow suites; make test-NAME runs one of: integration,
 #                            cluster, exhaustive, mutations, system, etcd, kubernetes, browser,
 #                            docs, packaging, upgrade, lifecycle, backup, helm
@@ -143,9 +143,9 @@ test: $(deps) $(pages)
 	@$(run_tests) $(if $(T),'$(T)')
 
 test-all: target/kvorum build/.libraries
-	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) quick slow
+	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) quick slow extended
 
-test-packaging test-slow: test-%: target/kvorum build/.libraries
+test-packaging test-helm test-extended test-slow: test-%: target/kvorum build/.libraries
 	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) $*
 
 test-%: $(deps) $(pages)

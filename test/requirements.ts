@@ -41,7 +41,11 @@ export function needsAll(requirements: Readonly<Record<string, boolean>>): SkipO
 
 /** Ends a test file whose set-up needs a missing program. Call it before any test. */
 export function skipFileWithout(...programs: readonly string[]): void {
-  const options = needs(...programs);
+  skipFile(needs(...programs));
+}
+
+/** Ends a test file if a requirement of its set-up is not met. Call it before any test. */
+export function skipFile(options: SkipOptions): void {
   if (options.skip === false) return;
   t.pass('all tests of this file', options);
   t.end();

@@ -18,13 +18,20 @@ export type MachineTimes = {
   readonly total: number;
 };
 
+let measuredSeconds: number | undefined;
+
+/** Sets the time to report, for a test whose processes are not all waited for. */
+export function overrideCpuTime(seconds: number | undefined): void {
+  measuredSeconds = seconds;
+}
+
 /** Writes the CPU seconds of this process and of its ended children to CPU_TIME_FD, if known. */
 export function reportCpuTime(): void {
   try {
     const stat = readFileSync('/proc/self/stat', 'latin1');
     // utime, stime, cutime and cstime. The command's name, in parentheses, may contain spaces.
     const ticks = stat.slice(stat.lastIndexOf(')')).split(' ').slice(12, 16).map(Number);
-    writeSync(CPU_TIME_FD, String(sum(ticks) / TICKS_PER_SECOND));
+    writeSync(CPU_TIME_FD, String(measuredSeconds ?? sum(ticks) / TICKS_PER_SECOND));
   } catch {
     // This is not Linux, or the runner has exited.
   }

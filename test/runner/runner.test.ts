@@ -6,7 +6,7 @@ import t from 'tap';
 import { importsOf } from '../tidy/imports.ts';
 import { readSources } from '../tidy/source.ts';
 import { runFile } from './run-file.ts';
-import { listTestFiles, QUICK, ROOT, SUITES, selectFiles } from './suites.ts';
+import { EXTENDED, listTestFiles, QUICK, ROOT, SUITES, selectFiles } from './suites.ts';
 
 const HEAD = `
   import t from '${import.meta.resolve('tap')}';
@@ -58,7 +58,7 @@ t.test("a file's CPU time includes its child processes", async (t) => {
 
 t.test('the suites hold every test file once, and none is empty', async (t) => {
   t.strictSame(SUITES.flatMap((suite) => selectFiles([suite])).sort(), listTestFiles());
-  t.strictSame(selectFiles([QUICK, 'slow']).sort(), listTestFiles());
+  t.strictSame(selectFiles([QUICK, 'slow', EXTENDED]).sort(), listTestFiles());
   t.throws(() => selectFiles(['test/nothing']), /no test matches/);
 });
 

@@ -6,11 +6,15 @@ import { matchesGlob, resolve } from 'node:path';
 /** The suite of `make test`: every file that no slow suite claims. */
 export const QUICK = 'quick';
 
+/** The suite that only `make test-all` runs: `slow`, and therefore CI, leaves it out. */
+export const EXTENDED = 'extended';
+
 /**
  * The slow suites, as patterns below test/ without `.test.ts`. The first match decides. Suites with
  * long files come first, because files are started in this order, after the LONGEST.
  */
 const SLOW: Readonly<Record<string, readonly string[]>> = {
+  [EXTENDED]: ['**/*-extended'],
   mutations: ['sim/mutations'],
   packaging: ['packaging/*'],
   helm: ['helm/*', 'server/bootstrap/replica'],
@@ -137,7 +141,7 @@ export function nodeFlagsOf(path: string): readonly string[] {
 /**
  * Returns the files that the arguments select, each once.
  *
- * @param selectors each a suite's name, `slow` for all slow suites, a file, a folder or a glob
+ * @param selectors each a suite's name, `slow` for CI's slow suites, a file, a folder or a glob
  * @throws Error if a selector matches no test file
  */
 export function selectFiles(selectors: readonly string[]): string[] {
@@ -152,7 +156,7 @@ export function selectFiles(selectors: readonly string[]): string[] {
 }
 
 function isSelected(path: string, selector: string): boolean {
-  if (selector === 'slow') return suiteOf(path) !== QUICK;
+  if (selector === 'slow') return ![QUICK, EXTENDED].includes(suiteOf(path));
   if (SUITES.includes(selector)) return suiteOf(path) === selector;
   const pattern = selector.replace(/^\.\/|\/$/g, '');
   return matchesGlob(path, pattern) || path.startsWith(`${pattern}/`);

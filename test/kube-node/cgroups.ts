@@ -1,0 +1,55 @@
+/** A control group in each of the machine's hierarchies, which contains one isolated test. */
+
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { until } from './processes.ts';
+
+/** Where Linux mounts the hierarchies. */
+export const CGROUP_ROOT = '/sys/fs/cgroup';
+
+/** A group, and the arguments of mount(8) for its hierarchy. */
+export type Cgroup = {
+  readonly path: string;
+  readonly mountPoint: string;
+  readonly type: string;
+  readonly options: string;
+};
+
+/** Creates a group in each hierarchy. */
+export function createCgroups(name: string): Cgroup[] {
+  const own = rowsOf('/proc/self/cgroup', ':');
+  return rowsOf('/proc/self/mounts', ' ').flatMap(
+    ([, mountPoint = '', type = '', options = '']) => {
+      if (!type.startsWith('cgroup') || !mountPoint.startsWith(CGROUP_ROOT)) return [];
+      const controllers = options.split(',');
+      // In version 2, a group that has processes cannot delegate controllers, so the root is used.
+      const row = own.find(([, names = '']) => controllers.includes(names.split(',')[0]!));
+      const parent = join(mountPoint, row?.[2] ?? '');
+      const path = join(parent, name);
+      fs.mkdirSync(path);
+      for (const file of controllers.includes('cpuset') ? ['cpuset.cpus', 'cpuset.mems'] : []) {
+        fs.writeFileSync(join(path, file), fs.readFileSync(join(parent, file)));
+      }
+      return [{ path, mountPoint, type, options }];
+    },
+  );
+}
+
+/** Returns the CPU time of all processes that ran in the groups, if version 2 is mounted. */
+export function cpuSecondsOf(cgroups: readonly Cgroup[]): number | undefined {
+  const unified = cgroups.find(({ type }) => type === 'cgroup2');
+  return unified && Number(rowsOf(join(unified.path, 'cpu.stat'), ' ')[0]![1]) / 1e6;
+}
+
+/** Removes a group and those below it, once their processes have exited. */
+export async function removeCgroup(path: string): Promise<void> {
+  for (const entry of fs.readdirSync(path, { withFileTypes: true })) {
+    if (entry.isDirectory()) await removeCgroup(join(path, entry.name));
+  }
+  await until(`the removal of ${path}`, () => fs.promises.rmdir(path).then(() => true));
+}
+
+function rowsOf(path: string, separator: string): string[][] {
+  const lines = fs.readFileSync(path, 'utf8').trim().split('\n');
+  return lines.map((line) => line.split(separator));
+}

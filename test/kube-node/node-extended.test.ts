@@ -1,0 +1,21 @@
+/** Checks the harness itself, so that its faults can be told from those of the chart. */
+
+import { join } from 'node:path';
+import t from 'tap';
+import { skipFileWithout } from '../requirements.ts';
+import { KUBERNETES_PROGRAMS, startKubernetes } from './cluster.ts';
+import { buildImage } from './images.ts';
+import { isolate } from './isolate.ts';
+import { run, until } from './processes.ts';
+import { PAUSE_IMAGE } from './runtime.ts';
+
+skipFileWithout(...KUBERNETES_PROGRAMS);
+const directory = await isolate((home) => buildImage(join(home, 'image')));
+
+t.test('a pod reaches a Service by its name', async (t) => {
+  await startKubernetes(join(directory, 'image'));
+  const server = '/bin/busybox httpd -f -h /etc';
+  await run(`kubectl run web --image ${PAUSE_IMAGE} --port 80 --expose --command -- ${server}`);
+  const get = 'kubectl exec web -- busybox wget -qO- http://web.default/hostname';
+  t.equal(await until('a response', () => run(get)), 'web\n');
+});
