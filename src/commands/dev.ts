@@ -8,13 +8,14 @@ import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import { CommandError, ExitCode } from './line/errors.ts';
 import { type Flags, flagReader } from './line/settings.ts';
-import { flagsOf, readServerSettings } from './server/flags.ts';
+import { CHECK_CONFIG_FLAG, flagsOf, readServerSettings } from './server/flags.ts';
 
 const SHARED_FLAGS = flagsOf(SETTING_NAMES.filter((name) => settingOf(name).isServeOnly !== true));
 
 /** Flags of `kvorum dev`. */
 export const DEV_FLAGS: Flags = {
   tls: { type: 'boolean', describe: 'Use TLS on all ports, with generated certificates' },
+  'check-config': CHECK_CONFIG_FLAG,
   ...SHARED_FLAGS,
   'listen-dns': { ...SHARED_FLAGS['listen-dns'], defaultDescription: `127.0.0.1:${DNS_DEV_PORT}` },
 };
@@ -33,6 +34,7 @@ export function devCommand(context: CommandContext): CommandModule {
       yargs.usage(USAGE).options(DEV_FLAGS).example('$0 dev', '').example('$0 dev --tls', ''),
     handler: async (argv) => {
       rejectPositionals(argv);
+      if (argv['check-config'] === true) return checkDev(argv, context);
       const { runDev } = await import('./server/run-dev.ts');
       const { terminal } = context;
       const { environment } = terminal;
@@ -43,6 +45,25 @@ export function devCommand(context: CommandContext): CommandModule {
       await runDev(readServerSettings({ ...argv, ...flags }, environment), terminal, clientFlags);
     },
   };
+}
+
+async function checkDev(
+  argv: Readonly<Record<string, unknown>>,
+  { terminal }: CommandContext,
+): Promise<void> {
+  const { printConfigCheck } = await import('./server/check-config.ts');
+  const { readDevConfigs } = await import('./server/dev-config.ts');
+  const { environment } = terminal;
+  const settings = readServerSettings(argv, environment);
+  if (!wantsTls(argv, environment))
+    return printConfigCheck(readDevConfigs(settings, terminal), terminal);
+  const flags = (await import('./cert/development.ts')).devTlsFlags(settings);
+  const configs = readDevConfigs(readServerSettings({ ...argv, ...flags }, environment), terminal);
+  // The certificates do not exist until the start issues them.
+  await printConfigCheck(
+    configs.map((config) => ({ ...config, tls: undefined })),
+    terminal,
+  );
 }
 
 /** Reads `--tls` or its variable. @throws CommandError for a word that is not a boolean */

@@ -76,7 +76,12 @@ export async function etcdCommand(args: readonly string[], context: CommandConte
     return write(`etcd Version: ${ETCD_VERSION}\nkvorum Version: ${RELEASE}\n`);
   }
   const { readEtcdConfig } = await import('./etcd/server-config.ts');
-  const { withOwnUrls } = await import('./etcd/own-urls.ts');
+  const { withOwnUrls, withUnresolvedOwnUrls } = await import('./etcd/own-urls.ts');
+  if (parseBoolean(optionOf(options.given, 'check-config'))) {
+    const { printConfigCheck } = await import('./server/check-config.ts');
+    const config = readEtcdConfig(await withUnresolvedOwnUrls(options), context.terminal);
+    return printConfigCheck([config], context.terminal);
+  }
   const given = await withOwnUrls(options.given);
   const config = readEtcdConfig({ ...options, given }, context.terminal);
   const { runServer } = await import('./server/run-server.ts');

@@ -5,7 +5,7 @@ import { SETTING_NAMES } from '../server/settings/table.ts';
 import { rejectPositionals } from './line/arguments.ts';
 import type { CommandContext } from './line/context.ts';
 import { type Flags, flagReader } from './line/settings.ts';
-import { flagsOf, readServerSettings } from './server/flags.ts';
+import { CHECK_CONFIG_FLAG, flagsOf, readServerSettings } from './server/flags.ts';
 
 /** Flags of `kvorum serve`. */
 export const SERVE_FLAGS: Flags = {
@@ -16,6 +16,7 @@ export const SERVE_FLAGS: Flags = {
     describe: 'YAML config file; its keys are the names of the other server flags',
     group: 'Config file',
   },
+  'check-config': { ...CHECK_CONFIG_FLAG, group: 'Config file' },
   ...flagsOf(SETTING_NAMES),
 };
 
@@ -59,6 +60,10 @@ async function serve(
     path === undefined ? undefined : (await import('./server/config-file.ts')).readConfigFile(path);
   const { readServeConfig } = await import('./server/serve-config.ts');
   const config = readServeConfig(readServerSettings(argv, environment, file), terminal);
+  if (argv['check-config'] === true) {
+    const { printConfigCheck } = await import('./server/check-config.ts');
+    return printConfigCheck([config], terminal);
+  }
   const { runServer } = await import('./server/run-server.ts');
   const { showOwnJoining } = await import('./terminal/member-progress.ts');
   await runServer(config, terminal, {

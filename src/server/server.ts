@@ -15,11 +15,12 @@ import type { OpenStream } from '../rpc/connections/dial.ts';
 import { End, openEnd } from '../rpc/connections/memory-pair.ts';
 import { createStateVersionMemory } from '../rpc/connections/state-version.ts';
 import { awaitFounding } from './await-founding.ts';
-import { keepEnablingAuth, readRootLogin } from './bootstrap/enable-auth.ts';
+import { keepEnablingAuth } from './bootstrap/enable-auth.ts';
 import { announceMember, findIdentity } from './bootstrap/identity.ts';
-import { markDataDir, prepareDataDir } from './etcd-import/data-dir.ts';
+import { checkConfig } from './check-config.ts';
+import { createDataDir, markDataDir, prepareDataDir } from './etcd-import/data-dir.ts';
 import type { ServerLog } from './log/log.ts';
-import { type NodeStart, openJwt, openNode } from './open-node.ts';
+import { type NodeStart, openNode } from './open-node.ts';
 import type { StartObserver } from './start-observer.ts';
 import { checkPortsFree } from './threads/busy-ports.ts';
 import { createFrontends, gatewayListeners, generateSecret } from './threads/frontends.ts';
@@ -64,16 +65,16 @@ type Run = {
  * @throws ServerError, NodeFault, StoreError, KvorumError (as rejection); nothing is left running
  */
 export async function startServer(given: ServerConfig, host: ServerHost): Promise<Server> {
-  const jwt = await openJwt(given.auth.jwt);
-  const rootLogin = readRootLogin(given);
+  const { jwt, rootLogin, warnings } = await checkConfig(given);
   if (!given.gateway.isOptional) await checkPortsFree(gatewayListeners(given));
-  if (given.backup) await (await import('./backup/first-start.ts')).checkBackupConfig(given.backup);
   const prepared = await withCertificates(await prepareDataDir(given, host), given.dataDir);
   const identity = await findOrRestoreIdentity(prepared, host);
   const config = await withPeerPort(prepared);
+  // A log file may be inside the data directory.
+  createDataDir(config.dataDir);
   const ownLog = await openLog(config, identity.id);
   const log = ownLog?.log ?? host.log ?? NO_LOG;
-  for (const warning of config.warnings) log.warn(warning);
+  for (const warning of warnings) log.warn(warning);
   host.onStarting?.(log, () => ownLog?.reopen());
   const start: NodeStart = {
     config,

@@ -70,7 +70,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'kvstore/{long-keys,lmdb/corruption,lmdb/key-corruption,map/long-keys,map/sorted-entries}',
     '{kvstore/lmdb,node/maintenance}/defragment*',
     'kvstore/{reads/long-reads,snapshots/snapshot,writes/session}',
-    'commands/{etcdctl-scripts,revision-times}',
+    'commands/{etcdctl-scripts,revision-times,server/check-config}',
     'gateway/etcd-behaviour',
     'sim/lab/laboratory',
     'node/{cancellation,corruption,embed,large,wal/crash}',

@@ -33,10 +33,9 @@ export async function createDevCertificates(
   settings: ServerSettings,
   terminal: Terminal,
 ): Promise<DevCertificates> {
-  const given = (['cert-file', 'key-file', 'trusted-ca-file'] as const).find(settings.isGiven);
-  if (given !== undefined) rejectArguments(`--tls creates its own certificates: remove --${given}`);
+  const flags = devTlsFlags(settings);
   const { nodes } = readDevCluster(settings);
-  const dir = join(settings.get('data-dir'), 'certs');
+  const dir = directoryOf(settings);
   const silent = { ...terminal, write: () => {} };
   const nowMs = Date.now();
   if (!certificateExists(dir, AUTHORITY)) {
@@ -46,15 +45,25 @@ export async function createDevCertificates(
   const issueOptions = { dir, force: true, validity: { nowMs, days: CERTIFICATE_DAYS } };
   const hosts = nodes.map(({ address }) => address).join();
   await issueCertificates(silent, { ...issueOptions, server: NODES, hosts });
-  const caFile = certificatePath(dir, AUTHORITY);
-  const flags = {
-    'cert-file': certificatePath(dir, NODES),
-    'key-file': keyPath(dir, NODES),
-    'trusted-ca-file': caFile,
-  };
-  const clientFlags = ` --cacert ${caFile}`;
+  const clientFlags = ` --cacert ${certificatePath(dir, AUTHORITY)}`;
   if (!settings.get('client-cert-auth')) return { flags, clientFlags };
   await issueCertificates(silent, { ...issueOptions, client: CLIENT });
   const certFlags = ` --cert ${certificatePath(dir, CLIENT)} --key ${keyPath(dir, CLIENT)}`;
   return { flags, clientFlags: `${clientFlags}${certFlags}` };
+}
+
+/** Returns the nodes' TLS flags without creating their files. @throws CommandError */
+export function devTlsFlags(settings: ServerSettings): DevCertificates['flags'] {
+  const given = (['cert-file', 'key-file', 'trusted-ca-file'] as const).find(settings.isGiven);
+  if (given !== undefined) rejectArguments(`--tls creates its own certificates: remove --${given}`);
+  const dir = directoryOf(settings);
+  return {
+    'cert-file': certificatePath(dir, NODES),
+    'key-file': keyPath(dir, NODES),
+    'trusted-ca-file': certificatePath(dir, AUTHORITY),
+  };
+}
+
+function directoryOf(settings: ServerSettings): string {
+  return join(settings.get('data-dir'), 'certs');
 }

@@ -51,7 +51,7 @@ const SECTION_FLAG =
   /^(?:peer-)?(?:(?:client-)?(?:cert|key)-file|client-cert-auth|trusted-ca-file|auto-tls)$/;
 
 /** Flags that act on the program itself, and are not settings of the file. */
-const COMMAND_LINE_ONLY = ['version', 'config-file'];
+const COMMAND_LINE_ONLY = ['version', 'config-file', 'check-config'];
 
 /** Accepted but without effect: only a peer's certificate is checked against its address. */
 const WITHOUT_EFFECT = 'client-transport-security.skip-client-san-verification';

@@ -9,6 +9,7 @@
  */
 
 import { type SettingName, settingOf } from '../../server/settings/table.ts';
+import { CHECK_CONFIG_FLAG } from '../server/flags.ts';
 
 /** The type of a flag's value. A list flag may be repeated. */
 export type FlagKind = 'string' | 'list' | 'boolean' | 'integer' | 'duration';
@@ -173,6 +174,7 @@ const GENERAL: [string, EtcdFlag][] = [
       'Enable the feature gate CompactHashCheck',
     ],
     ['unsafe-no-fsync', 'false', 'Acknowledge writes without fsync; a power failure loses them'],
+    ['check-config', 'false', CHECK_CONFIG_FLAG.describe],
     ['version', 'false', 'Print the version and exit'],
   ]),
 ];

@@ -79,8 +79,8 @@ function readEnvironment(
   for (const [variable, value = ''] of Object.entries(environment)) {
     if (!variable.startsWith(PREFIX) || value === '') continue;
     const name = flagNameOf(variable);
-    // Many images keep the installed release in ETCD_VERSION.
-    const flag = name === 'version' ? undefined : ETCD_FLAGS.get(name);
+    // Many images keep the installed release in ETCD_VERSION. --check-config has no variable.
+    const flag = name === 'version' || name === 'check-config' ? undefined : ETCD_FLAGS.get(name);
     const where = `${variable} in the environment`;
     if (flag === undefined || variable !== variable.toUpperCase()) {
       const isForeign = SERVICE_LINK.test(variable) || OTHER_PROGRAM.test(variable);
@@ -108,6 +108,7 @@ async function readFileInstead(
 ): Promise<EtcdOptions> {
   const file = await readConfigFile(path);
   const given = new Map(file.given);
+  if (flags.has('check-config')) given.set('check-config', optionOf(flags, 'check-config'));
   // Only the command line requires this flag along with --listen-client-urls.
   given.set('advertise-client-urls', optionOf(given, 'advertise-client-urls'));
   const variables = Object.keys(environment).filter(

@@ -5,6 +5,7 @@
 
 import { lookup } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ServerUrl } from '../../../include/server.ts';
@@ -12,7 +13,7 @@ import { hasMemberData } from '../../server/etcd-import/layout.ts';
 import { formatUrl } from '../../server/urls.ts';
 import type { GivenFlags } from './go-flags.ts';
 import { readInitialFlags } from './initial-cluster.ts';
-import { dataDirOf, optionOf } from './options.ts';
+import { dataDirOf, type EtcdOptions, optionOf } from './options.ts';
 
 /** The default of `--initial-cluster`. For a member with a name, etcd treats it as unset. */
 const DEFAULT_CLUSTER = 'default=http://localhost:2380';
@@ -23,14 +24,25 @@ const PEER_FLAG = 'initial-advertise-peer-urls';
 const RESOLVE_WAIT_MS = 30_000;
 const RESOLVE_RETRY_MS = 1_000;
 
-/** Returns the addresses of a host name, or none if it does not resolve. */
-export type Resolve = (host: string) => Promise<readonly string[]>;
+/** Returns the addresses of a host name, none if it does not resolve, or undefined if unknown. */
+export type Resolve = (host: string) => Promise<readonly string[] | undefined>;
 
 /** Completes the flags of `kvorum etcd`. @throws CommandError (as rejection) */
-export async function withOwnUrls(given: GivenFlags): Promise<GivenFlags> {
+export async function withOwnUrls(given: GivenFlags, resolve?: Resolve): Promise<GivenFlags> {
   const all = withDefaultHost(given);
   // A member that has data ignores --initial-cluster, so its restart must not wait for DNS.
-  return hasMemberData(dataDirOf(all)) ? all : withResolvedPeerUrls(all);
+  return hasMemberData(dataDirOf(all)) ? all : withResolvedPeerUrls(all, resolve);
+}
+
+/** Like `withOwnUrls`, but makes no DNS query. Assumes that host names match, and warns of that. */
+export async function withUnresolvedOwnUrls(options: EtcdOptions): Promise<EtcdOptions> {
+  const warnings = new Set(options.warnings);
+  const given = await withOwnUrls(options.given, async (host) => {
+    if (isIP(host) !== 0) return [host];
+    warnings.add(`${host} was not resolved: --${PEER_FLAG} may not match --initial-cluster`);
+    return undefined;
+  });
+  return { given, warnings: [...warnings] };
 }
 
 /**
@@ -95,6 +107,7 @@ async function isSameUrl(a: ServerUrl, b: ServerUrl, resolve: Resolve): Promise<
   if (a.port !== b.port || a.isSecure !== b.isSecure) return false;
   if (a.host === b.host) return true;
   const [first, second] = await Promise.all([resolve(a.host), resolve(b.host)]);
+  if (first === undefined || second === undefined) return true;
   return first.some((address) => second.includes(address));
 }
 

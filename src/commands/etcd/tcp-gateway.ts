@@ -14,7 +14,9 @@ import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { listen as openPort } from '../../gateway/connections/listen.ts';
 import { openTcp } from '../../rpc/connections/dial.ts';
 import type { CommandContext } from '../line/context.ts';
+import { parseBoolean } from '../line/flag-values.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
+import { CHECK_CONFIG_FLAG, CONFIG_VALID } from '../server/flags.ts';
 import type { EtcdFlag } from './flags.ts';
 import { parseGoFlags } from './go-flags.ts';
 import { startupError } from './options.ts';
@@ -24,6 +26,7 @@ const FLAGS: ReadonlyMap<string, EtcdFlag> = new Map([
   ['endpoints', flag('string', '127.0.0.1:2379', 'members to forward connections to')],
   ['listen-addr', flag('string', '127.0.0.1:23790', 'address to listen on for clients')],
   ['retry-delay', flag('duration', '1m0s', 'how long an unreachable member is skipped')],
+  ['check-config', flag('boolean', 'false', CHECK_CONFIG_FLAG.describe)],
 ]);
 
 /** Timeout for connecting to a member, in milliseconds. etcd relies on the OS timeout. */
@@ -37,6 +40,8 @@ export type TcpGatewayPlan = {
   readonly remotes: readonly Endpoint[];
   readonly listen: Endpoint;
   readonly retryMs: number;
+  /** True if the gateway must not start, because of `--check-config`. */
+  readonly isCheckOnly?: boolean;
 };
 
 function flag(kind: EtcdFlag['kind'], initial: string, text: string): EtcdFlag {
@@ -55,6 +60,7 @@ export function readTcpGateway([word, ...args]: readonly string[]): TcpGatewayPl
     remotes: option('endpoints').split(',').map(parseEndpoint),
     listen: parseEndpoint(option('listen-addr')),
     retryMs: parseGoDuration(option('retry-delay')),
+    ...(parseBoolean(option('check-config')) && { isCheckOnly: true }),
   };
 }
 
@@ -64,6 +70,7 @@ export async function runTcpGateway(
   context: CommandContext,
 ): Promise<void> {
   const plan = readTcpGateway(args);
+  if (plan.isCheckOnly) return context.terminal.write(CONFIG_VALID);
   await withInterruptCleanup(context, async (signal) => {
     const { stop } = await startTcpGateway(plan, createSystemClock());
     const names = plan.remotes.map(({ name }) => name).join(', ');

@@ -17,6 +17,15 @@ export type FileSettings = ReadonlyMap<SettingName, GivenSetting>;
 /** What Kubernetes puts in KVORUM_CLIENT_PORT if there is a Service named kvorum-client. */
 const SERVICE_LINK = /^(tcp|udp|sctp):\/\//;
 
+/** `--check-config`. It has no variable and no key, which would keep a service from starting. */
+export const CHECK_CONFIG_FLAG = {
+  type: 'boolean',
+  describe: 'Validate the settings and the files that they name, then exit without starting',
+} as const;
+
+/** What `--check-config` prints on success. */
+export const CONFIG_VALID = 'The configuration is valid\n';
+
 /** Returns the flags for these settings, under their help headings. */
 export function flagsOf(names: readonly SettingName[]): Flags {
   return Object.fromEntries(names.map((name) => [name, flagOf(name)]));

@@ -40,10 +40,15 @@ export async function openAuditFile(
     const file = await open(path, 'a', FILE_MODE);
     return new AuditFile(settings, clock, log, file, (await file.stat()).size);
   } catch (cause) {
-    const what = `cannot be opened as the audit log (${reasonOf(cause)})`;
-    const remedy = 'give a file in a directory that the node may write to';
-    throw new NodeFault(FaultKind.Configuration, what, { path, remedy, cause });
+    throw auditFileFault(path, cause);
   }
+}
+
+/** Returns the fault for an audit log that cannot be opened. */
+export function auditFileFault(path: string, cause: unknown): NodeFault {
+  const what = `cannot be opened as the audit log (${reasonOf(cause)})`;
+  const remedy = 'give a file in a directory that the node may write to';
+  return new NodeFault(FaultKind.Configuration, what, { path, remedy, cause });
 }
 
 /** An open audit log. */

@@ -270,7 +270,7 @@ function restrictToOwner(path: string): boolean {
 }
 
 /** Returns the directory's identity, if it has one. Throws if that is another member's. */
-function checkIdentity(path: string, options: DataDirectoryOptions): Identity | undefined {
+export function checkIdentity(path: string, options: Identity): Identity | undefined {
   const identity = readIdentity(path);
   if (identity === undefined) return undefined;
   if (identity.clusterId !== options.clusterId || identity.nodeId !== options.nodeId) {

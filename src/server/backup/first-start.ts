@@ -17,14 +17,28 @@ import type { MemberIdentity } from '../bootstrap/join.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { countRunning, createProbe, findOtherCluster } from './probe-peers.ts';
 
-/** Checks the keys and credentials without contacting the target. @throws ServerError */
-export async function checkBackupConfig(backup: BackupConfig): Promise<void> {
+/**
+ * Checks the keys and credentials without contacting the target.
+ *
+ * @returns warnings
+ * @throws ServerError (as rejection)
+ */
+export async function checkBackupConfig(backup: BackupConfig): Promise<string[]> {
   try {
     checkTarget(backup, process.env);
-    if (backup.recipients.length === 0) return;
+    if (backup.recipients.length === 0) return [];
     (await import('../../backup/format/encryption.ts')).checkRecipients(backup.recipients);
   } catch (cause) {
     throw cause instanceof BackupError ? new ServerError(cause.message) : cause;
+  }
+  if (!backup.restoresAtFirstStart || backup.identityFile === undefined) return [];
+  try {
+    (await import('../../backup/format/encryption.ts')).readIdentities(backup.identityFile);
+    return [];
+  } catch (cause) {
+    // Only a restore needs the private key, so an operator may keep it off the server until then.
+    if (!(cause instanceof BackupError)) throw cause;
+    return [`--backup-auto-restore would fail: ${cause.message}`];
   }
 }
 

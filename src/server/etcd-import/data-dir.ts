@@ -1,9 +1,10 @@
 /** Finds the node's directory within a data directory. The import's code is loaded on demand. */
 
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { Log } from '../../../include/log.ts';
 import type { ServerConfig } from '../../../include/server.ts';
-import { hasFiles } from '../../node/start/directory-files.ts';
+import { hasFiles, makeDirectory, unusableFault } from '../../node/start/directory-files.ts';
 import type { StartObserver } from '../start-observer.ts';
 import {
   checkAnchor,
@@ -38,14 +39,31 @@ export async function prepareDataDir(
   return prepared;
 }
 
-async function findOrImport(config: ServerConfig, observer: StartObserver): Promise<ServerConfig> {
-  const { dataDir, etcdImport } = config;
+/** Returns the directory that the node will run in. Changes nothing. @throws ServerError */
+export function findNodeDir({ dataDir, etcdImport }: ServerConfig): string {
   const oldNodeDir = findOldNodeDir(dataDir);
   const nodeDir = oldNodeDir ?? nodeDirOf(dataDir);
-  const prepared = { ...config, dataDir: nodeDir };
   // Any server opens a directory that `kvorum etcd` or a restore with etcd's flags has made.
-  if (etcdImport === undefined) return isNodeDir(nodeDir) ? prepared : config;
+  if (etcdImport === undefined) return isNodeDir(nodeDir) ? nodeDir : dataDir;
   if (oldNodeDir !== undefined) checkAnchor(dataDir, oldNodeDir);
+  return nodeDir;
+}
+
+/** Creates the node's directory if it is missing. @throws NodeFault */
+export function createDataDir(nodeDir: string): void {
+  const path = resolve(nodeDir);
+  try {
+    makeDirectory(path);
+  } catch (cause) {
+    throw unusableFault(path, cause);
+  }
+}
+
+async function findOrImport(config: ServerConfig, observer: StartObserver): Promise<ServerConfig> {
+  const { dataDir, etcdImport } = config;
+  const nodeDir = findNodeDir(config);
+  const prepared = { ...config, dataDir: nodeDir };
+  if (etcdImport === undefined) return prepared;
   const { token, walDir = walDirOf(dataDir) } = etcdImport;
   const hasDatabase = existsSync(databaseOf(dataDir));
   if (isNodeDir(nodeDir)) {

@@ -27,8 +27,7 @@ export class LogFile {
       this.#descriptor = openSync(path, 'a');
       this.#sizeBytes = fstatSync(this.#descriptor).size;
     } catch (cause) {
-      const reason = `cannot open the log file ${path} (${reasonOf(cause)})`;
-      throw new ServerError(`${reason}: choose a file in a writable directory`);
+      throw logFileError(path, cause);
     }
   }
 
@@ -92,6 +91,12 @@ export class LogFile {
     this.#droppedLines = 0;
     log.info('log file reopened', { path: this.path, droppedLines });
   }
+}
+
+/** Returns the error for a log file that cannot be opened. */
+export function logFileError(path: string, cause: unknown): ServerError {
+  const reason = `cannot open the log file ${path} (${reasonOf(cause)})`;
+  return new ServerError(`${reason}: choose a file in a writable directory`);
 }
 
 function reasonOf(cause: unknown): string {
