@@ -13,7 +13,7 @@ import { findNodeId, parseAnyMemberId, parseMemberId } from './line/member-ids.t
 import { withRepeatableFlags } from './line/repeatable-flags.ts';
 import type { Flags } from './line/settings.ts';
 import { rejectSubcommand } from './line/subcommands.ts';
-import { type Scale, scaleMembers } from './operations/scale.ts';
+import { explainAbsentCluster, type Scale, scaleMembers } from './operations/scale.ts';
 import type { MemberChanged } from './printers/printer.ts';
 import { awaitVoters } from './terminal/member-progress.ts';
 
@@ -110,6 +110,14 @@ export const MEMBER_SCALE_FLAGS = {
     type: 'string',
     requiresArg: true,
     describe: 'peer URL of any pod of the StatefulSet, as http://NAME-ORDINAL.DOMAIN:PORT',
+  },
+  'pods-file': {
+    type: 'string',
+    valueType: 'file',
+    requiresArg: true,
+    describe:
+      "current pods' host names, comma-separated; no cluster is needed if this file is missing " +
+      'and no pod runs, or if one or two pods stay and the last is down',
   },
 } as const satisfies Flags;
 
@@ -318,6 +326,9 @@ function scaleCommand(context: CommandContext): ScaleModule {
         .example('$0 member scale 5 --peer-urls http://kv-0.kv-peers:7001', ''),
     handler: async (argv) => {
       const scale = readScale(commandArguments(argv, 2), argv['peer-urls']);
+      const path = argv['pods-file'];
+      const reason = path === undefined ? path : await explainAbsentCluster(scale, path);
+      if (reason !== undefined) return context.terminal.writeError(`No change: ${reason}\n`);
       const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
       await scaleMembers(client, scale, (reply, removed) => {
         const done: MemberChanged[] = [

@@ -1,15 +1,25 @@
 /** Makes the membership match a number of replicas, for `kvorum member scale`. */
 
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChangedMembersReply, Client, Member, MemberChange } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { ordinalIn, type ReplicaName, replicaHosts } from '../../base/replica-names.ts';
+import { readUserFile } from '../../base/user-file.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 
 /** How often, and at which interval, a change is tried while another one is in progress. */
 const ATTEMPTS_MAX = 150;
 const RETRY_MS = 200;
+
+/** How often the voters are checked: one that has just restarted may still be connecting. */
+const VOTER_CHECKS_MAX = 25;
+
+/** Milliseconds in which a running replica accepts a connection. */
+const CONNECT_TIMEOUT_MS = 5_000;
 
 /** A set of replicas and the size that it should have. */
 export type Scale = { readonly name: ReplicaName; readonly port: number; readonly count: number };
@@ -36,43 +46,84 @@ export function planScale(
 }
 
 /**
- * Checks that each voter that stays responds. A StatefulSet restarts a pod for an upgrade even if
- * another pod is down, which can lose the quorum.
+ * Returns why the pods may change although no cluster responds, or undefined if one must respond.
  *
- * @throws CommandError (as rejection)
+ * @param path of a file with the comma-separated host names of the current pods
+ * @throws UserFileError (as rejection)
  */
-export async function checkVoters(
-  client: {
-    readonly status: (options: { endpoint: string }) => Promise<{ readonly nodeId: number }>;
-  },
+export async function explainAbsentCluster(
+  { name, port, count }: Scale,
+  path: string,
+): Promise<string | undefined> {
+  const hosts = replicaHosts(name, count);
+  if (!existsSync(path)) {
+    const listening = await Promise.all(hosts.map((host) => isListening(host, port)));
+    return listening.includes(true) ? undefined : 'the StatefulSet does not exist yet';
+  }
+  const current = readUserFile(path, { what: 'the list of pods' }).trim();
+  // In a larger cluster, the other pods have a quorum without the last one.
+  if (count > 2 || current !== hosts.join()) return undefined;
+  const last = hosts[count - 1]!;
+  if (await isListening(last, port)) return undefined;
+  return `the number of pods stays, and a rollout first replaces ${last}, which is down`;
+}
+
+async function isListening(host: string, port: number): Promise<boolean> {
+  const socket = connect({ host, port });
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) });
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.destroy();
+  }
+}
+
+/**
+ * Returns the endpoints of the offline voters that make a rollout unsafe. A StatefulSet restarts a
+ * pod even if another one is down. But it begins with the last pod and waits until that is ready,
+ * so the last voter may be down, as it is after a failed upgrade, unless voters are also removed.
+ */
+export function findMissingVoters(
   members: readonly Pick<Member, 'id' | 'address' | 'port' | 'isLearner'>[],
+  onlineIds: readonly number[],
   { name, count }: Scale,
+): string[] {
+  const voters = members
+    .filter(({ isLearner }) => !isLearner)
+    .map((member) => ({ ...member, ordinal: ordinalIn(name, member.address) ?? -1 }));
+  const last = Math.max(0, ...voters.map(({ ordinal }) => ordinal));
+  return voters
+    .filter(({ id, ordinal }) => ordinal < Math.min(count, last) && !onlineIds.includes(id))
+    .map(({ address, port }) => formatEndpoint(address, port));
+}
+
+/** Uses a member's view of its peers, because DNS may still have a pod's previous address. */
+async function checkVoters(
+  client: Pick<Client, 'status'>,
+  members: readonly Member[],
+  scale: Scale,
 ): Promise<void> {
-  const probes = members
-    .filter(({ address, isLearner }) => !isLearner && (ordinalIn(name, address) ?? 0) < count)
-    .map(async ({ id, address, port }) => {
-      const endpoint = formatEndpoint(address, port);
-      try {
-        // A stale DNS record may lead to another member.
-        const { nodeId } = await client.status({ endpoint });
-        if (nodeId === id) return [];
-        return [`the voter at ${endpoint} does not respond (member ${nodeId} responds instead)`];
-      } catch (cause) {
-        if (!(cause instanceof KvorumError)) throw cause;
-        return [`the voter at ${endpoint} does not respond (${cause.message})`];
-      }
-    });
-  const failures = (await Promise.all(probes)).flat();
-  if (failures.length === 0) return;
-  const remedy =
-    'restarting another pod could lose the quorum, so repair this first, or keep the number ' +
-    "of replicas and skip the check with Helm's --no-hooks";
-  throw new CommandError(ExitCode.Error, `${failures.join('; ')}: ${remedy}`);
+  for (let check = 1; ; check += 1) {
+    const { nodeId, peers } = await client.status();
+    const onlineIds = [nodeId, ...peers.flatMap(({ id, isOnline }) => (isOnline ? id : []))];
+    const missing = findMissingVoters(members, onlineIds, scale);
+    if (missing.length === 0) return;
+    if (check === VOTER_CHECKS_MAX) {
+      const what = missing.map((endpoint) => `the voter at ${endpoint} does not respond`);
+      const remedy =
+        'restarting another pod could lose the quorum, so repair this first, or keep the number ' +
+        "of replicas and skip the check with Helm's --no-hooks";
+      throw new CommandError(ExitCode.Error, `${what.join('; ')}: ${remedy}`);
+    }
+    await sleep(RETRY_MS);
+  }
 }
 
 /**
  * Adds and removes members until they match. The leader's safety checks apply to each change.
- * Fails first, even if no change is due, if a voter that stays is down.
+ * Fails first, even if no change is due, if a voter is down that a rollout needs.
  *
  * @param onChanged receives the reply to each change, and the ids that it removed
  * @throws CommandError, KvorumError (as rejection)

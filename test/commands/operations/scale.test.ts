@@ -1,10 +1,16 @@
 /** The plans and the arguments of `kvorum member scale`. test/helm/ runs it against a cluster. */
 
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
 import t from 'tap';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { parseReplicaName } from '../../../src/base/replica-names.ts';
 import { ExitCode } from '../../../src/commands/line/errors.ts';
-import { checkVoters, planScale } from '../../../src/commands/operations/scale.ts';
+import {
+  explainAbsentCluster,
+  findMissingVoters,
+  planScale,
+} from '../../../src/commands/operations/scale.ts';
 import { runCommand } from '../fake-terminal.ts';
 
 const name = parseReplicaName('kv-0.peers')!;
@@ -27,21 +33,36 @@ t.test('members outside the set are left alone', async (t) => {
   t.throws(() => plan(1, 'db-0.peers'), /no member has a host name like kv-0.peers/);
 });
 
-t.test('each voter that stays must respond', async (t) => {
-  const members = [0, 1, 2, 3].map((ordinal) => {
-    return { id: ordinal, address: `kv-${ordinal}.peers`, port: 7001, isLearner: ordinal === 1 };
+t.test('each voter that a rollout needs must be online', async (t) => {
+  const ids = [0, 1, 2, 3];
+  const members = ids.map((id) => {
+    return { id, address: `kv-${id}.peers`, port: 7001, isLearner: id === 1 };
   });
-  const check = (down: number, nodeIds = [0, 1, 2, 3]): Promise<void> => {
-    const status = async ({ endpoint }: { endpoint: string }) => {
-      if (endpoint === `kv-${down}.peers:7001`) throw new KvorumError(ErrorCode.BadEndpoint);
-      return { nodeId: nodeIds[Number(endpoint['kv-'.length])]! };
-    };
-    return checkVoters({ status }, members, { name, port: 7001, count: 3 });
-  };
-  await t.rejects(check(0), /voter at kv-0.peers:7001 does not respond .*--no-hooks/);
-  await t.rejects(check(3, [0, 1, 0, 3]), /kv-2.peers:7001 does not .*member 0 responds instead/);
-  await t.resolves(check(1), 'a learner may be down');
-  await t.resolves(check(3), 'so may a voter that is to be removed');
+  const missing = (down: number, count: number): string[] =>
+    findMissingVoters(members, ids.toSpliced(down, 1), { name, port: 7001, count });
+  t.strictSame(missing(0, 4), ['kv-0.peers:7001']);
+  t.strictSame(missing(2, 4), ['kv-2.peers:7001']);
+  t.strictSame(missing(1, 4), [], 'a learner may be down');
+  t.strictSame(missing(3, 3), [], 'so may a voter that is to be removed');
+  t.strictSame(missing(3, 4), [], 'so may the voter that is replaced first');
+  t.strictSame(missing(2, 3), ['kv-2.peers:7001'], 'but not while another one is removed');
+});
+
+t.test('no cluster is needed before the install, or to repair the only pod', async (t) => {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const directory = t.testdir({ one: '127.0.0.1\n', three: '127.0.0.1,127.0.1.1,127.0.2.1' });
+  const name = { prefix: '127.0.', ordinal: 0, suffix: '.1' };
+  const explain = (count: number, file: string): Promise<string | undefined> =>
+    explainAbsentCluster({ name, port, count }, join(directory, file));
+  t.equal(await explain(1, 'missing'), undefined, 'a pod runs');
+  t.equal(await explain(1, 'one'), undefined);
+  await once(server.close(), 'close');
+  t.match(await explain(1, 'missing'), 'does not exist yet');
+  t.match(await explain(1, 'one'), 'first replaces 127.0.0.1');
+  t.equal(await explain(1, 'three'), undefined, 'members must be removed');
+  t.equal(await explain(3, 'three'), undefined, 'two of three pods must respond');
 });
 
 t.test('bad arguments are rejected before any request', async (t) => {
