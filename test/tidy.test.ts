@@ -150,10 +150,10 @@ t.test('canary: an import from a higher layer, and an unlisted submodule', async
     'src/kvstore/lmdb/trees.ts:1: kvstore/lmdb climbs to kvstore/writes',
   ]);
   t.strictSame(climb('src/kvstore/writes/txn.ts', '../map/arena.ts'), []);
-  t.strictSame(climb('src/commands/get.ts', './run.ts'), [
-    'src/commands/get.ts:1: commands/. climbs to commands/run.ts',
+  t.strictSame(climb('src/commands/keys/get.ts', '../run.ts'), [
+    'src/commands/keys/get.ts:1: commands/keys climbs to commands/run.ts',
   ]);
-  t.strictSame(climb('src/commands/run.ts', './get.ts'), []);
+  t.strictSame(climb('src/commands/run.ts', './keys/get.ts'), []);
   t.strictSame(climb('src/kvstore/attic/box.ts', '../map/arena.ts'), [
     'src/kvstore/attic/box.ts: kvstore has no room attic',
   ]);

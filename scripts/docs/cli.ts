@@ -1,6 +1,5 @@
 /** The CLI reference: the help of every command. */
 
-import { ETCD_HELP } from '../../src/commands/etcd.ts';
 import {
   type CommandHelp,
   flagDescription,
@@ -12,6 +11,7 @@ import {
 import { COMMON_FLAGS, groupCommands, programHelp } from '../../src/commands/help/program-help.ts';
 import type { Flags } from '../../src/commands/line/settings.ts';
 import { run } from '../../src/commands/run.ts';
+import { ETCD_HELP } from '../../src/commands/running/etcd.ts';
 import { addCommands } from '../../src/commands/table/commands.ts';
 import { createTerminal } from '../../src/commands/terminal/terminal.ts';
 import { isSettingName } from '../../src/server/settings/table.ts';

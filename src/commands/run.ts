@@ -89,7 +89,7 @@ async function parse(args: readonly string[], context: CommandContext): Promise<
   if (args[0] === ETCD_COMMAND) {
     // `kvorum etcd` parses its flags in Go's style, without yargs.
     checkText(args);
-    const { etcdCommand } = await import('./etcd.ts');
+    const { etcdCommand } = await import('./running/etcd.ts');
     return etcdCommand(args.slice(1), context);
   }
   if (ETCDCTL_COMMANDS.includes(args[0] ?? '')) {

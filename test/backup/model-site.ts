@@ -8,7 +8,7 @@ import { planRestore } from '../../src/backup/restore/plan.ts';
 import type { RestoreGoal } from '../../src/backup/restore/point.ts';
 import { fillFromPlan } from '../../src/backup/restore/restore.ts';
 import { createRandom, type Random } from '../../src/base/random.ts';
-import { requireTimeline } from '../../src/commands/backup/open-backup.ts';
+import { requireTimeline } from '../../src/commands/backups/backup/open-backup.ts';
 import { locationOfMap } from '../../src/kvstore/snapshots/restore.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';

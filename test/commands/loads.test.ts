@@ -47,9 +47,10 @@ function nameOf(path: string): string {
   return package_ ?? relative(ROOT, path);
 }
 
-const SOME_COMMANDS = ['put', 'get', 'del', 'txn', 'lease', 'serve', 'dev'].map(
-  (word) => `src/commands/${word}.ts`,
-);
+const SOME_COMMANDS = [
+  ...['put', 'get', 'del', 'txn', 'lease'].map((word) => `src/commands/keys/${word}.ts`),
+  ...['serve', 'dev'].map((word) => `src/commands/running/${word}.ts`),
+];
 
 /** The commands among what is loaded. */
 function commandsOf(loads: readonly string[]): string[] {
@@ -58,7 +59,7 @@ function commandsOf(loads: readonly string[]): string[] {
 
 t.test('get loads the client and the parser, but no server code or other command', async (t) => {
   const { loads } = await start(['get', 'a']);
-  t.strictSame(commandsOf(loads), ['src/commands/get.ts']);
+  t.strictSame(commandsOf(loads), ['src/commands/keys/get.ts']);
   t.ok(loads.includes('src/client/connect.ts'));
   t.ok(loads.includes('yargs'));
   t.strictSame(
@@ -77,7 +78,7 @@ t.test('get loads the client and the parser, but no server code or other command
 
 t.test('cert show does not load the library that creates certificates', async (t) => {
   const { loads } = await start(['cert', 'show', '--dir', directory]);
-  t.ok(loads.includes('src/commands/cert/show.ts'));
+  t.ok(loads.includes('src/commands/security/cert/show.ts'));
   t.strictSame(
     loads.filter((name) => /^(@peculiar|tsyringe|reflect-metadata)/.test(name)),
     [],
@@ -103,7 +104,8 @@ t.test('a busy client port is found before anything is started or written', asyn
   t.notOk(existsSync(dataDir));
 
   t.ok(loads.includes('src/server/server.ts'));
-  const otherSource = /^src\/((gateway|dns)\/(?!.*listen)|kvstore\/|commands\/(get|put|serve)\.ts)/;
+  const otherSource =
+    /^src\/((gateway|dns)\/(?!.*listen)|kvstore\/|commands\/(keys|running\/serve))/;
   t.strictSame(
     loads.filter((name) => otherSource.test(name) || /^(yargs|yaml)/.test(name)),
     [],

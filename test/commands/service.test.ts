@@ -40,7 +40,7 @@ t.test('service', async (t) => {
   });
 
   await t.test('each kind of health check reports why it failed', async (t) => {
-    const { checksOf } = await import('../../src/commands/service/checks.ts');
+    const { checksOf } = await import('../../src/commands/coordination/service/checks.ts');
     const signal = AbortSignal.timeout(5_000);
     const trouble = async (flags: Parameters<typeof checksOf>[0]) =>
       (await Promise.all(checksOf(flags, 1).map((check) => check(signal).catch(String))))[0];

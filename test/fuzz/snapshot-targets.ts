@@ -14,8 +14,8 @@ import {
   SNAPSHOT_HEADER_BYTES,
   SnapshotFileWriter,
 } from '../../src/client/operations/snapshot-file.ts';
+import { openSnapshot } from '../../src/commands/backups/snapshot/open-snapshot.ts';
 import { CommandError, ExitCode } from '../../src/commands/line/errors.ts';
-import { openSnapshot } from '../../src/commands/snapshot/open-snapshot.ts';
 import { SnapshotImport } from '../../src/kvstore/snapshots/import.ts';
 import { END_BYTES, END_MARK, PAIR_HEADER_BYTES } from '../../src/kvstore/snapshots/stream.ts';
 import { openStore } from '../../src/kvstore/store.ts';

@@ -2,8 +2,8 @@
 
 import { NodeFault } from '../../include/node.ts';
 import type { Random } from '../../src/base/random.ts';
+import { readTransaction } from '../../src/commands/keys/txn/script.ts';
 import { CommandError } from '../../src/commands/line/errors.ts';
-import { readTransaction } from '../../src/commands/txn/script.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { readOrRefuse, type Target } from './target.ts';
 

@@ -5,7 +5,7 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
-import { COMPLETION_SCRIPTS } from '../../src/commands/completion.ts';
+import { COMPLETION_SCRIPTS } from '../../src/commands/tools/completion.ts';
 import { runCommand } from '../cluster/processes.ts';
 import { SHELL_COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';

@@ -84,7 +84,7 @@ export async function readEtcdctl(
     return { answer: `${program} version: ${ETCD_VERSION}\nAPI version: ${api}\n` };
   }
   if (command === 'completion') {
-    const { completionScript } = await import('../completion.ts');
+    const { completionScript } = await import('../tools/completion.ts');
     return { answer: completionScript(args.slice(place + 1), program) };
   }
   const subcommand = `${command} ${args[nextPlace]}`;

@@ -1,7 +1,7 @@
 /** Rewrites a command line of etcdctl v2 (ETCDCTL_API=2) with the flags of etcdctl v3. */
 
+import { V2_FLAGS, V2_SUBCOMMANDS } from '../keys/v2/subcommands.ts';
 import { type Flags, GLOBAL_FLAGS } from '../line/settings.ts';
-import { V2_FLAGS, V2_SUBCOMMANDS } from '../v2/subcommands.ts';
 import { positionalPlaces, rewriteFlags, takeFlags } from './words.ts';
 
 /** The global flags that only etcdctl v2 has. */

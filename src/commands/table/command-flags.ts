@@ -7,30 +7,35 @@ import {
   BACKUP_RESTORE_FLAGS,
   BACKUP_VERIFY_FLAGS,
   BACKUP_WAIT_FLAGS,
-} from '../backup.ts';
-import { CERT_INIT_FLAGS, CERT_ISSUE_FLAGS, CERT_RENEW_FLAGS, CERT_SHOW_FLAGS } from '../cert.ts';
-import { CHECK_FLAGS, CHECK_PERF_FLAGS } from '../check.ts';
-import { CLUSTER_HEALTH_FLAGS } from '../cluster-health.ts';
-import { COMPACTION_FLAGS } from '../compaction.ts';
-import { COMPLETION_SCRIPTS } from '../completion.ts';
-import { DEFRAG_FLAGS } from '../defrag.ts';
-import { DEV_FLAGS } from '../dev.ts';
-import { DIAGNOSE_FLAGS } from '../diagnose.ts';
-import { DOWNGRADE_FLAGS } from '../downgrade.ts';
-import { ELECT_FLAGS } from '../elect.ts';
-import { ENDPOINT_FLAGS, ENDPOINT_HASHKV_FLAGS } from '../endpoint.ts';
-import { ETCD_COMMAND_FLAGS } from '../etcd.ts';
-import { EXPORT_FLAGS } from '../export.ts';
-import { GET_COMMAND_FLAGS } from '../get.ts';
-import { HISTORY_FLAGS } from '../history.ts';
-import { IMPORT_FLAGS } from '../import.ts';
-import { INIT_FLAGS } from '../init.ts';
-import { LEASE_KEEP_ALIVE_FLAGS, LEASE_TIMETOLIVE_FLAGS } from '../lease.ts';
+} from '../backups/backup.ts';
+import { EXPORT_FLAGS } from '../backups/export.ts';
+import { IMPORT_FLAGS } from '../backups/import.ts';
+import { MAKE_MIRROR_FLAGS } from '../backups/make-mirror.ts';
+import { MIGRATE_FLAGS } from '../backups/migrate.ts';
+import {
+  SNAPSHOT_HASHKV_FLAGS,
+  SNAPSHOT_READ_FLAGS,
+  SNAPSHOT_RESTORE_FLAGS,
+  SNAPSHOT_SAVE_FLAGS,
+} from '../backups/snapshot.ts';
+import { ELECT_FLAGS } from '../coordination/elect.ts';
+import { LOCK_FLAGS } from '../coordination/lock.ts';
+import { SERVICE_FIND_FLAGS, SERVICE_REGISTER_FLAGS } from '../coordination/service.ts';
+import { GET_COMMAND_FLAGS } from '../keys/get.ts';
+import { HISTORY_FLAGS } from '../keys/history.ts';
+import { LEASE_KEEP_ALIVE_FLAGS, LEASE_TIMETOLIVE_FLAGS } from '../keys/lease.ts';
+import { DEL_FLAGS } from '../keys/operations/deletion.ts';
+import { PUT_FLAGS } from '../keys/operations/put.ts';
+import { TXN_FLAGS } from '../keys/txn.ts';
+import { V2_FLAGS, V2_SUBCOMMANDS } from '../keys/v2/subcommands.ts';
+import { WATCH_FLAGS } from '../keys/watch.ts';
 import type { Flags } from '../line/settings.ts';
 import { ETCD_COMMAND } from '../line/special-commands.ts';
 import type { CommandTable, CommandTables } from '../line/tab-completion.ts';
-import { LOCK_FLAGS } from '../lock.ts';
-import { MAKE_MIRROR_FLAGS } from '../make-mirror.ts';
+import { COMPACTION_FLAGS } from '../maintenance/compaction.ts';
+import { DEFRAG_FLAGS } from '../maintenance/defrag.ts';
+import { DIAGNOSE_FLAGS } from '../maintenance/diagnose.ts';
+import { DOWNGRADE_FLAGS } from '../membership/downgrade.ts';
 import {
   MEMBER_ADD_FLAGS,
   MEMBER_CHANGE_FLAGS,
@@ -38,24 +43,24 @@ import {
   MEMBER_LIST_FLAGS,
   MEMBER_SCALE_FLAGS,
   MEMBER_UPDATE_FLAGS,
-} from '../member.ts';
-import { MIGRATE_FLAGS } from '../migrate.ts';
-import { DEL_FLAGS } from '../operations/deletion.ts';
-import { PUT_FLAGS } from '../operations/put.ts';
-import { ROLE_FILTER_FLAGS, ROLE_GRANT_FLAGS, ROLE_REVOKE_FLAGS } from '../role.ts';
-import { SERVE_FLAGS } from '../serve.ts';
-import { SERVICE_FIND_FLAGS, SERVICE_REGISTER_FLAGS } from '../service.ts';
+} from '../membership/member.ts';
+import { CHECK_FLAGS, CHECK_PERF_FLAGS } from '../monitoring/check.ts';
+import { CLUSTER_HEALTH_FLAGS } from '../monitoring/cluster-health.ts';
+import { ENDPOINT_FLAGS, ENDPOINT_HASHKV_FLAGS } from '../monitoring/endpoint.ts';
+import { TOP_FLAGS } from '../monitoring/top.ts';
+import { DEV_FLAGS } from '../running/dev.ts';
+import { ETCD_COMMAND_FLAGS } from '../running/etcd.ts';
+import { INIT_FLAGS } from '../running/init.ts';
+import { SERVE_FLAGS } from '../running/serve.ts';
 import {
-  SNAPSHOT_HASHKV_FLAGS,
-  SNAPSHOT_READ_FLAGS,
-  SNAPSHOT_RESTORE_FLAGS,
-  SNAPSHOT_SAVE_FLAGS,
-} from '../snapshot.ts';
-import { TOP_FLAGS } from '../top.ts';
-import { TXN_FLAGS } from '../txn.ts';
-import { USER_ADD_FLAGS, USER_GET_FLAGS, USER_PASSWD_FLAGS } from '../user.ts';
-import { V2_FLAGS, V2_SUBCOMMANDS } from '../v2/subcommands.ts';
-import { WATCH_FLAGS } from '../watch.ts';
+  CERT_INIT_FLAGS,
+  CERT_ISSUE_FLAGS,
+  CERT_RENEW_FLAGS,
+  CERT_SHOW_FLAGS,
+} from '../security/cert.ts';
+import { ROLE_FILTER_FLAGS, ROLE_GRANT_FLAGS, ROLE_REVOKE_FLAGS } from '../security/role.ts';
+import { USER_ADD_FLAGS, USER_GET_FLAGS, USER_PASSWD_FLAGS } from '../security/user.ts';
+import { COMPLETION_SCRIPTS } from '../tools/completion.ts';
 
 const NO_FLAGS: Flags = {};
 

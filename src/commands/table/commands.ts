@@ -12,120 +12,181 @@ type AddCommand = (parser: Argv, context: CommandContext) => Promise<Argv>;
 
 /** Command loaders by name. help/program-help.ts assigns each to a topic. */
 const COMMANDS: ReadonlyMap<string, AddCommand> = new Map([
-  ['put', async (to, context) => to.command((await import('../put.ts')).putCommand(context))],
-  ['get', async (to, context) => to.command((await import('../get.ts')).getCommand(context))],
-  ['del', async (to, context) => to.command((await import('../del.ts')).delCommand(context))],
-  ['txn', async (to, context) => to.command((await import('../txn.ts')).txnCommand(context))],
-  ['watch', async (to, context) => to.command((await import('../watch.ts')).watchCommand(context))],
-  ['lease', async (to, context) => to.command((await import('../lease.ts')).leaseCommand(context))],
+  ['put', async (to, context) => to.command((await import('../keys/put.ts')).putCommand(context))],
+  ['get', async (to, context) => to.command((await import('../keys/get.ts')).getCommand(context))],
+  ['del', async (to, context) => to.command((await import('../keys/del.ts')).delCommand(context))],
+  ['txn', async (to, context) => to.command((await import('../keys/txn.ts')).txnCommand(context))],
+  [
+    'watch',
+    async (to, context) => to.command((await import('../keys/watch.ts')).watchCommand(context)),
+  ],
+  [
+    'lease',
+    async (to, context) => to.command((await import('../keys/lease.ts')).leaseCommand(context)),
+  ],
   [
     'history',
-    async (to, context) => to.command((await import('../history.ts')).historyCommand(context)),
+    async (to, context) => to.command((await import('../keys/history.ts')).historyCommand(context)),
   ],
-  ['lock', async (to, context) => to.command((await import('../lock.ts')).lockCommand(context))],
-  ['elect', async (to, context) => to.command((await import('../elect.ts')).electCommand(context))],
+  [
+    'lock',
+    async (to, context) =>
+      to.command((await import('../coordination/lock.ts')).lockCommand(context)),
+  ],
+  [
+    'elect',
+    async (to, context) =>
+      to.command((await import('../coordination/elect.ts')).electCommand(context)),
+  ],
   [
     'service',
-    async (to, context) => to.command((await import('../service.ts')).serviceCommand(context)),
+    async (to, context) =>
+      to.command((await import('../coordination/service.ts')).serviceCommand(context)),
   ],
   [
     'export',
-    async (to, context) => to.command((await import('../export.ts')).exportCommand(context)),
+    async (to, context) =>
+      to.command((await import('../backups/export.ts')).exportCommand(context)),
   ],
   [
     'import',
-    async (to, context) => to.command((await import('../import.ts')).importCommand(context)),
+    async (to, context) =>
+      to.command((await import('../backups/import.ts')).importCommand(context)),
   ],
   [
     'make-mirror',
     async (to, context) =>
-      to.command((await import('../make-mirror.ts')).makeMirrorCommand(context)),
+      to.command((await import('../backups/make-mirror.ts')).makeMirrorCommand(context)),
   ],
   [
     'migrate',
-    async (to, context) => to.command((await import('../migrate.ts')).migrateCommand(context)),
+    async (to, context) =>
+      to.command((await import('../backups/migrate.ts')).migrateCommand(context)),
   ],
   [
     'compaction',
     async (to, context) =>
-      to.command((await import('../compaction.ts')).compactionCommand(context)),
+      to.command((await import('../maintenance/compaction.ts')).compactionCommand(context)),
   ],
   [
     'status',
-    async (to, context) => to.command((await import('../status.ts')).statusCommand(context)),
+    async (to, context) =>
+      to.command((await import('../monitoring/status.ts')).statusCommand(context)),
   ],
   [
     'diagnose',
-    async (to, context) => to.command((await import('../diagnose.ts')).diagnoseCommand(context)),
+    async (to, context) =>
+      to.command((await import('../maintenance/diagnose.ts')).diagnoseCommand(context)),
   ],
-  ['top', async (to, context) => to.command((await import('../top.ts')).topCommand(context))],
+  [
+    'top',
+    async (to, context) => to.command((await import('../monitoring/top.ts')).topCommand(context)),
+  ],
   [
     'log-level',
-    async (to, context) => to.command((await import('../log-level.ts')).logLevelCommand(context)),
+    async (to, context) =>
+      to.command((await import('../monitoring/log-level.ts')).logLevelCommand(context)),
   ],
   [
     'endpoint',
-    async (to, context) => to.command((await import('../endpoint.ts')).endpointCommand(context)),
+    async (to, context) =>
+      to.command((await import('../monitoring/endpoint.ts')).endpointCommand(context)),
   ],
   [
     'cluster-health',
     async (to, context) =>
-      to.command((await import('../cluster-health.ts')).clusterHealthCommand(context)),
+      to.command((await import('../monitoring/cluster-health.ts')).clusterHealthCommand(context)),
   ],
-  ['check', async (to, context) => to.command((await import('../check.ts')).checkCommand(context))],
-  ['auth', async (to, context) => to.command((await import('../auth.ts')).authCommand(context))],
-  ['user', async (to, context) => to.command((await import('../user.ts')).userCommand(context))],
-  ['role', async (to, context) => to.command((await import('../role.ts')).roleCommand(context))],
+  [
+    'check',
+    async (to, context) =>
+      to.command((await import('../monitoring/check.ts')).checkCommand(context)),
+  ],
+  [
+    'auth',
+    async (to, context) => to.command((await import('../security/auth.ts')).authCommand(context)),
+  ],
+  [
+    'user',
+    async (to, context) => to.command((await import('../security/user.ts')).userCommand(context)),
+  ],
+  [
+    'role',
+    async (to, context) => to.command((await import('../security/role.ts')).roleCommand(context)),
+  ],
   [
     'member',
-    async (to, context) => to.command((await import('../member.ts')).memberCommand(context)),
+    async (to, context) =>
+      to.command((await import('../membership/member.ts')).memberCommand(context)),
   ],
-  ['alarm', async (to, context) => to.command((await import('../alarm.ts')).alarmCommand(context))],
+  [
+    'alarm',
+    async (to, context) =>
+      to.command((await import('../maintenance/alarm.ts')).alarmCommand(context)),
+  ],
   [
     'session',
-    async (to, context) => to.command((await import('../session.ts')).sessionCommand(context)),
+    async (to, context) =>
+      to.command((await import('../maintenance/session.ts')).sessionCommand(context)),
   ],
   [
     'snapshot',
-    async (to, context) => to.command((await import('../snapshot.ts')).snapshotCommand(context)),
+    async (to, context) =>
+      to.command((await import('../backups/snapshot.ts')).snapshotCommand(context)),
   ],
   [
     'backup',
-    async (to, context) => to.command((await import('../backup.ts')).backupCommand(context)),
+    async (to, context) =>
+      to.command((await import('../backups/backup.ts')).backupCommand(context)),
   ],
   [
     'defrag',
-    async (to, context) => to.command((await import('../defrag.ts')).defragCommand(context)),
+    async (to, context) =>
+      to.command((await import('../maintenance/defrag.ts')).defragCommand(context)),
   ],
   [
     'downgrade',
-    async (to, context) => to.command((await import('../downgrade.ts')).downgradeCommand(context)),
+    async (to, context) =>
+      to.command((await import('../membership/downgrade.ts')).downgradeCommand(context)),
   ],
   [
     'move-leader',
     async (to, context) =>
-      to.command((await import('../move-leader.ts')).moveLeaderCommand(context)),
+      to.command((await import('../membership/move-leader.ts')).moveLeaderCommand(context)),
   ],
-  ['v2', async (to, context) => to.command((await import('../v2.ts')).v2Command(context))],
+  ['v2', async (to, context) => to.command((await import('../keys/v2.ts')).v2Command(context))],
   [
     'shell',
     async (to, context) => {
       const { COMMAND_TABLES } = await import('./command-flags.ts');
-      return to.command((await import('../shell.ts')).shellCommand(context, COMMAND_TABLES));
+      return to.command((await import('../tools/shell.ts')).shellCommand(context, COMMAND_TABLES));
     },
   ],
-  ['cert', async (to, context) => to.command((await import('../cert.ts')).certCommand(context))],
-  ['init', async (to, context) => to.command((await import('../init.ts')).initCommand(context))],
-  ['serve', async (to, context) => to.command((await import('../serve.ts')).serveCommand(context))],
-  ['dev', async (to, context) => to.command((await import('../dev.ts')).devCommand(context))],
+  [
+    'cert',
+    async (to, context) => to.command((await import('../security/cert.ts')).certCommand(context)),
+  ],
+  [
+    'init',
+    async (to, context) => to.command((await import('../running/init.ts')).initCommand(context)),
+  ],
+  [
+    'serve',
+    async (to, context) => to.command((await import('../running/serve.ts')).serveCommand(context)),
+  ],
+  [
+    'dev',
+    async (to, context) => to.command((await import('../running/dev.ts')).devCommand(context)),
+  ],
   [
     'completion',
     async (to, context) =>
-      to.command((await import('../completion.ts')).completionCommand(context)),
+      to.command((await import('../tools/completion.ts')).completionCommand(context)),
   ],
   [
     'version',
-    async (to, context) => to.command((await import('../version.ts')).versionCommand(context)),
+    async (to, context) =>
+      to.command((await import('../tools/version.ts')).versionCommand(context)),
   ],
   [
     ETCD_COMMAND,

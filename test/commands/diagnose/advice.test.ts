@@ -4,10 +4,14 @@ import { execFileSync } from 'node:child_process';
 import t from 'tap';
 import { type Configuration, ConflictKind, MemberGoal } from '../../../include/node.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { type Advice, diagnose } from '../../../src/commands/diagnose/advice.ts';
-import { shellLine } from '../../../src/commands/diagnose/command-lines.ts';
-import { BLANK_SOURCE, type Caller, type Source } from '../../../src/commands/diagnose/facts.ts';
-import { formatReport } from '../../../src/commands/diagnose/format-report.ts';
+import { type Advice, diagnose } from '../../../src/commands/maintenance/diagnose/advice.ts';
+import { shellLine } from '../../../src/commands/maintenance/diagnose/command-lines.ts';
+import {
+  BLANK_SOURCE,
+  type Caller,
+  type Source,
+} from '../../../src/commands/maintenance/diagnose/facts.ts';
+import { formatReport } from '../../../src/commands/maintenance/diagnose/format-report.ts';
 
 const CALLER: Caller = {
   conf: undefined,

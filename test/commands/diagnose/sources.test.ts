@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
-import type { JsonReport } from '../../../src/commands/diagnose/report-file.ts';
+import type { JsonReport } from '../../../src/commands/maintenance/diagnose/report-file.ts';
 import { RELEASE_NAMES, type ReleaseName, recordPath } from '../../released/releases.ts';
 import { runCommand } from '../fake-terminal.ts';
 import { startOneNode } from '../one-node.ts';

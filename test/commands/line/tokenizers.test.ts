@@ -3,12 +3,12 @@
 import { Readable } from 'node:stream';
 import t from 'tap';
 import { bytesToText, textToBytes } from '../../../src/base/byte-text.ts';
+import { readFileLines } from '../../../src/commands/backups/transfer/file-lines.ts';
 import { tokenizeEtcdctlLine } from '../../../src/commands/line/etcdctl-tokenizer.ts';
 import { tokenizeShellLine } from '../../../src/commands/line/shell-tokenizer.ts';
 import { completeWords } from '../../../src/commands/line/tab-completion.ts';
 import { PROGRAM_COMMANDS, SHELL_COMMANDS } from '../../../src/commands/table/command-flags.ts';
 import { LineQueue } from '../../../src/commands/terminal/line-queue.ts';
-import { readFileLines } from '../../../src/commands/transfer/file-lines.ts';
 
 const lines: readonly (readonly [
   line: string,

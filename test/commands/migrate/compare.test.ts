@@ -7,7 +7,7 @@ import {
   compareSides,
   DIFFERENCES_MAX,
   type ReadPage,
-} from '../../../src/commands/migrate/compare.ts';
+} from '../../../src/commands/backups/migrate/compare.ts';
 
 function pair(key: string, facts: Partial<KeyValue> = {}): KeyValue {
   const numbers = { createRevision: 2, modRevision: 3, version: 2, lease: 0n };

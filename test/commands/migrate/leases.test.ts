@@ -1,8 +1,8 @@
 /** Lease mirroring in a migration: no lease ends at the destination before its keys are deleted. */
 
 import t from 'tap';
-import { LeaseMirror } from '../../../src/commands/migrate/leases.ts';
-import type { Side, SideLease } from '../../../src/commands/migrate/side.ts';
+import { LeaseMirror } from '../../../src/commands/backups/migrate/leases.ts';
+import type { Side, SideLease } from '../../../src/commands/backups/migrate/side.ts';
 
 /** Leases that are there until they are revoked, and what was done with them. */
 function leaseHome(leases: Record<string, SideLease>) {

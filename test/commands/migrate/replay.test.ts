@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
-import { REPLAY_WRITES_MAX, replayOf } from '../../../src/commands/migrate/replay.ts';
-import type { Write } from '../../../src/commands/migrate/side.ts';
+import { REPLAY_WRITES_MAX, replayOf } from '../../../src/commands/backups/migrate/replay.ts';
+import type { Write } from '../../../src/commands/backups/migrate/side.ts';
 
 const NUMBERS = { createRevision: 0, modRevision: 9, version: 0, lease: 0n };
 

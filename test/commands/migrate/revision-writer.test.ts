@@ -3,9 +3,9 @@
 import t from 'tap';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { RevisionWriter } from '../../../src/commands/migrate/revision-writer.ts';
-import type { Guard, Side, TxnOutcome, Write } from '../../../src/commands/migrate/side.ts';
-import { isTransient } from '../../../src/commands/transfer/retry.ts';
+import { RevisionWriter } from '../../../src/commands/backups/migrate/revision-writer.ts';
+import type { Guard, Side, TxnOutcome, Write } from '../../../src/commands/backups/migrate/side.ts';
+import { isTransient } from '../../../src/commands/backups/transfer/retry.ts';
 import { UnavailableError } from '../../../src/server/discovery/registry.ts';
 
 /** What happens to a write on its way. */

@@ -10,7 +10,7 @@ import {
   explainAbsentCluster,
   findMissingVoters,
   planScale,
-} from '../../../src/commands/operations/scale.ts';
+} from '../../../src/commands/membership/scale.ts';
 import { runCommand } from '../fake-terminal.ts';
 
 const name = parseReplicaName('kv-0.peers')!;

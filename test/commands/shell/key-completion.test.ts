@@ -2,8 +2,11 @@
 
 import t from 'tap';
 import { tokenizeShellLine } from '../../../src/commands/line/shell-tokenizer.ts';
-import { COMPLETED_KEYS_MAX, completeLine } from '../../../src/commands/shell/key-completion.ts';
 import { SHELL_COMMANDS } from '../../../src/commands/table/command-flags.ts';
+import {
+  COMPLETED_KEYS_MAX,
+  completeLine,
+} from '../../../src/commands/tools/shell/key-completion.ts';
 import { startOneNode } from '../one-node.ts';
 
 t.test('Tab completes keys', async (t) => {

@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import type { Transaction } from '../../../include/client.ts';
+import { readTransaction } from '../../../src/commands/keys/txn/script.ts';
 import { CommandError } from '../../../src/commands/line/errors.ts';
-import { readTransaction } from '../../../src/commands/txn/script.ts';
 import { startOneNode } from '../one-node.ts';
 
 /** Reads a script. */

@@ -1,0 +1,42 @@
+/** Finds the timeline of a running cluster, so that another cluster's data never reaches it. */
+
+import type { OperatorClient } from '../../../../include/client.ts';
+import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
+import { readHeads } from '../../../backup/catalog.ts';
+import { timelinesOf } from '../../../backup/lineage.ts';
+import { timelineNeeded } from '../../../backup/restore/choose-timeline.ts';
+import type { Target } from '../../../backup/target/target.ts';
+import { createSystemClock } from '../../../base/clock.ts';
+import { backupViewOf } from '../../../client/operations/backup-view.ts';
+import { ClusterMonitor } from '../../../client/operations/cluster-monitor.ts';
+import { noBackups } from './open-backup.ts';
+
+/**
+ * Returns the timeline that the leader reports. Without that, as for a user who may not read
+ * metrics, it is the only timeline of the cluster's history.
+ *
+ * @throws BackupError if the target has no such timeline, or several; KvorumError
+ */
+export async function findOwnTimeline(client: OperatorClient, target: Target): Promise<string> {
+  const view = backupViewOf(await new ClusterMonitor(client, createSystemClock()).poll());
+  if (view?.timeline !== undefined) return view.timeline;
+  const heads = await readHeads(target);
+  if (heads.length === 0) throw noBackups(target.url);
+  const { clusterId } = await client.status();
+  const history = await readHistory(client);
+  const candidates = history === undefined ? heads : timelinesOf(history, heads);
+  const own = candidates.filter(({ head }) => head.clusterId === clusterId.toString(16));
+  if (own.length === 1) return own[0]!.id;
+  if (own.length === 0) throw timelineNeeded(`${target.url} has no backup of this cluster`, heads);
+  throw timelineNeeded(`several timelines in ${target.url} may be this cluster's`, own);
+}
+
+/** Returns undefined for a member of release 0.3, which does not report its history. */
+async function readHistory(client: OperatorClient): Promise<number | undefined> {
+  try {
+    return (await client.standing()).history;
+  } catch (cause) {
+    if (cause instanceof KvorumError && cause.code === ErrorCode.ClusterTooOld) return undefined;
+    throw cause;
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * `kvorum backup restore-prefix`: makes a prefix of a running cluster what it was in a backup.
+ *
+ * The backup is restored into a temporary store, and so verified, before the first write. Writes go
+ * in transactions that fail if a key has changed since it was compared. Running the command again
+ * does only what is left.
+ */
+
+import { tmpdir } from 'node:os';
+import type { ArgumentsCamelCase } from 'yargs';
+import { planRestore } from '../../../backup/restore/plan.ts';
+import { withRestoredStore } from '../../../backup/restore/restore.ts';
+import { textToBytes } from '../../../base/byte-text.ts';
+import { type CommandContext, openInvocation } from '../../line/context.ts';
+import { rejectArguments } from '../../line/errors.ts';
+import { goQuote } from '../../printers/go-quote.ts';
+import { GuardedWrites } from './guarded-writes.ts';
+import { readSelection, requireTimeline, withBackup } from './open-backup.ts';
+import { findOwnTimeline } from './own-timeline.ts';
+import { type Difference, findDifferences } from './prefix-differences.ts';
+
+/** How each kind of difference is printed. */
+const SIGNS = { create: '+', update: '~', delete: '-', skip: '!' } as const;
+
+/** Prints the differences, and removes them unless this is a dry run. */
+export async function restorePrefix(context: CommandContext, argv: ArgumentsCamelCase) {
+  if (typeof argv.prefix !== 'string') rejectArguments('backup restore-prefix needs --prefix');
+  const prefix = textToBytes(argv.prefix);
+  const isDryRun = argv['dry-run'] === true;
+  const { terminal } = context;
+  const { client } = await openInvocation(context, argv, undefined);
+  await withBackup(context, argv, async ({ reader, readerFor, line, signal }) => {
+    const { id, goal } = readSelection(argv);
+    // Fail before the download if the cluster cannot be reached or read.
+    await client.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true });
+    const chosen = id || (await findOwnTimeline(client, reader.target));
+    const timeline = await requireTimeline(reader, chosen);
+    const plan = await planRestore(reader, timeline, { ...goal, isKeysOnly: true });
+    await withRestoredStore(readerFor(plan.sizeBytes), plan, tmpdir(), async (store) => {
+      line.clear();
+      const counts = { create: 0, update: 0, delete: 0, skip: 0 };
+      const print = ({ kind, key }: Difference): void =>
+        terminal.write(`${SIGNS[kind]} ${goQuote(key)}\n`);
+      const writes = new GuardedWrites(client, print);
+      const onlyMissing = argv['only-missing'] === true;
+      for await (const difference of findDifferences(store, client, prefix, onlyMissing)) {
+        signal.throwIfAborted();
+        const { kind } = difference;
+        counts[kind] += 1;
+        if (isDryRun) print(difference);
+        else await writes.add(difference);
+        if (counts[kind] % 1_000 === 0) await terminal.drained();
+      }
+      await writes.send();
+      const done = `${counts.create} created, ${counts.update} updated, ${counts.delete} deleted`;
+      const skipped = counts.skip > 0 ? `, ${counts.skip} skipped as their lease has ended` : '';
+      const title = isDryRun ? 'Dry run for' : 'Restored';
+      terminal.write(`${title} revision ${store.revision()}: ${done}${skipped}\n`);
+    });
+  });
+}

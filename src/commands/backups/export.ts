@@ -1,0 +1,99 @@
+/** `kvorum export`: writes all pairs under a prefix, at one revision, as JSON lines. */
+
+import type { CommandModule, InferredOptionTypes } from 'yargs';
+import type { Client } from '../../../include/client.ts';
+import type { KeyValue } from '../../../include/kvstore.ts';
+import { textToBytes } from '../../base/byte-text.ts';
+import { commandArguments } from '../line/arguments.ts';
+import { type CommandContext, openInvocation } from '../line/context.ts';
+import { rejectArguments } from '../line/errors.ts';
+import { integerFlag } from '../line/flag-values.ts';
+import { untilInterrupted } from '../line/interrupts.ts';
+import type { Flags } from '../line/settings.ts';
+import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
+import { isTtyStream } from '../terminal/terminal.ts';
+import { type RecordLease, writeRecord } from './transfer/pair-record.ts';
+
+/** Flags of `kvorum export`. */
+export const EXPORT_FLAGS = {
+  prefix: { type: 'string', requiresArg: true, describe: 'export only keys with this prefix' },
+  rev: {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe: 'revision to export; the current revision if omitted',
+  },
+} as const satisfies Flags;
+
+const USAGE = `$0 export [flags] > file
+
+Writes one JSON object per key to stdout, such as {"key":"a","value":"10"}. Bytes that are not \
+valid UTF-8 are written as {"base64":"..."}. A key that is attached to a lease also has the ID \
+and TTL of the lease. Progress and a summary go to stderr.`;
+
+/** Creates the `kvorum export` command. */
+export function exportCommand(
+  context: CommandContext,
+): CommandModule<object, InferredOptionTypes<typeof EXPORT_FLAGS>> {
+  return {
+    command: 'export',
+    describe: 'export keys and values as JSON lines',
+    builder: (yargs) =>
+      yargs.usage(USAGE).options(EXPORT_FLAGS).example('$0 export --prefix app/ > app.jsonl', ''),
+    handler: async (argv) => {
+      if (commandArguments(argv).length > 0) rejectArguments('export command accepts no arguments');
+      const revision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
+      const prefix = textToBytes(argv.prefix ?? '');
+      const { client } = await openInvocation(context, argv, undefined);
+      await untilInterrupted(context, (signal) =>
+        exportPairs(context, client, prefix, revision, signal),
+      );
+    },
+  };
+}
+
+async function exportPairs(
+  { terminal }: CommandContext,
+  client: Client,
+  prefix: Buffer,
+  revision: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const leases = new Map<bigint, RecordLease | undefined>();
+  const fetchLeases = async (pairs: readonly KeyValue[]): Promise<void> => {
+    const ids = new Set(pairs.map(({ lease }) => lease));
+    const unknown = [...ids].filter((id) => id !== 0n && !leases.has(id));
+    const found = await Promise.all(unknown.map((id) => fetchLease(client, id)));
+    for (const [slot, id] of unknown.entries()) leases.set(id, found[slot]);
+  };
+
+  const line = new ProgressLine(terminal);
+  const progress = new Progress(line);
+  const total = line.isTty ? await countPairs(client, prefix, revision) : undefined;
+  let count = 0;
+  let shown = total?.revision ?? revision;
+  for await (const page of client.pages(prefix, { prefix: true, revision: shown })) {
+    shown = page.revision;
+    await fetchLeases(page.kvs);
+    if (isTtyStream(terminal.output)) line.clear();
+    for (const pair of page.kvs) terminal.write(writeRecord(pair, leases.get(pair.lease)));
+    count += page.kvs.length;
+    await terminal.drained();
+    progress.show(count, total?.count, KEYS);
+    signal.throwIfAborted();
+  }
+  line.end();
+  terminal.writeError(`exported ${count} keys at revision ${shown}\n`);
+}
+
+/** Counts the pairs and returns the revision used. Revision 0 means the latest. */
+async function countPairs(client: Client, prefix: Buffer, revision: number) {
+  const found = await client.range(prefix, { prefix: true, revision, countOnly: true });
+  return { count: found.count, revision: revision === 0 ? found.revision : revision };
+}
+
+/** Returns the lease's granted TTL, or undefined if it is gone; its keys then have no lease. */
+async function fetchLease(client: Client, id: bigint): Promise<RecordLease | undefined> {
+  const { ttlSeconds, grantedTtlSeconds } = await client.leaseTimeToLive(id);
+  return ttlSeconds < 0 ? undefined : { id, ttlSeconds: grantedTtlSeconds };
+}

@@ -1,0 +1,297 @@
+/**
+ * `kvorum import [file]`: loads pairs from the JSON of `kvorum export`, etcdctl or Consul.
+ *
+ * The whole input is checked before anything is written. Pairs are then written in transactions,
+ * several in flight at once. Two writes to the same key are never in flight together, so the last
+ * line for a key wins. Running the import again only writes the same pairs again.
+ */
+
+import type { CommandModule, InferredOptionTypes } from 'yargs';
+import type { Client } from '../../../include/client.ts';
+import { ErrorCode, KvorumError } from '../../../include/errors.ts';
+import { REQUEST_BYTES_MAX, TXN_OPS_MAX } from '../../../include/kvstore.ts';
+import { formatByteSize } from '../../base/byte-size.ts';
+import { encodingNamed } from '../../base/user-text.ts';
+import { commandArguments } from '../line/arguments.ts';
+import { type CommandContext, openInvocation } from '../line/context.ts';
+import { CommandError, exitCodeOf, rejectArguments } from '../line/errors.ts';
+import { untilInterrupted } from '../line/interrupts.ts';
+import type { Flags } from '../line/settings.ts';
+import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import {
+  type ImportedPair,
+  type ImportOptions,
+  ImportReader,
+  LEASED_KEYS,
+} from './transfer/import-reader.ts';
+import type { PairRecord, RecordLease } from './transfer/pair-record.ts';
+import { Rereadable } from './transfer/rereadable.ts';
+import { BATCH_BYTES, keyName, WriteBatch } from './transfer/write-batch.ts';
+
+/** Flags of `kvorum import`. */
+export const IMPORT_FLAGS = {
+  'dry-run': {
+    type: 'boolean',
+    describe: 'check the input and count its keys, without connecting to a cluster',
+  },
+  encoding: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'encoding of input without a byte order mark, such as windows-1252; UTF-8 if omitted',
+  },
+  'leased-keys': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'skip or detach (make permanent) the keys whose lease has no TTL in the input',
+  },
+} as const satisfies Flags;
+
+type ImportFlags = InferredOptionTypes<typeof IMPORT_FLAGS>;
+
+/** Maximum number of transactions in flight. */
+const BATCHES_MAX = 8;
+
+/** Number of keys between two progress messages. */
+const PROGRESS_KEYS = 100_000;
+
+const USAGE = `$0 import [flags] [file]
+
+Reads the output of \`kvorum export\`, \`etcdctl get -w json\` or \`consul kv export\`, or a JSON \
+array of objects with key and value, from the file or from stdin. Nothing is written unless the \
+whole input is valid. Leases that do not exist are granted with their original ID and full TTL. \
+After a failure, run the import again: it rewrites the same keys. Progress and a summary go to \
+stderr.`;
+
+/** Creates the `kvorum import` command. */
+export function importCommand(context: CommandContext): CommandModule<object, ImportFlags> {
+  return {
+    command: 'import',
+    describe: 'import keys and values from JSON',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(IMPORT_FLAGS)
+        .example('$0 export --prefix app/ > app.jsonl', '')
+        .example('$0 import --dry-run app.jsonl', '')
+        .example('$0 import app.jsonl', ''),
+    handler: async (argv) => {
+      const { terminal } = context;
+      const [path, ...rest] = commandArguments(argv);
+      if (rest.length > 0) rejectArguments('import command needs at most 1 argument');
+      const options = readOptions(argv);
+      const opened = argv['dry-run'] ? undefined : await openInvocation(context, argv, undefined);
+      const source = path ?? terminal.input;
+      if (source === undefined)
+        rejectArguments('import command needs a file argument inside kvorum shell');
+      const input = new Rereadable(source);
+      await untilInterrupted(context, (signal) => {
+        const job = { terminal, input, options, signal };
+        const running = opened === undefined ? dryRun(job) : importPairs(job, opened.client);
+        return running.finally(() => input.close());
+      });
+    },
+  };
+}
+
+function readOptions({ encoding: label, 'leased-keys': choice }: ImportFlags): ImportOptions {
+  const encoding = label === undefined ? undefined : encodingNamed(label);
+  if (label !== undefined && encoding === undefined) {
+    rejectArguments(`--encoding ${label}: expected a name such as utf-8, utf-16le or windows-1252`);
+  }
+  const leasedKeys = LEASED_KEYS.find((each) => each === choice);
+  if (choice !== leasedKeys) rejectArguments(`--leased-keys ${choice}: expected skip or detach`);
+  return { encoding, leasedKeys };
+}
+
+type ImportJob = {
+  readonly terminal: Terminal;
+  readonly input: Rereadable;
+  readonly options: ImportOptions;
+  readonly signal: AbortSignal;
+};
+
+/** Reads and validates the whole input, and prints its warnings. @throws CommandError */
+async function checkInput(
+  { terminal, input, options, signal }: ImportJob,
+  willImport: boolean,
+): Promise<{ readonly count: number; readonly largest: ImportedPair | undefined }> {
+  const reader = new ImportReader(options);
+  const line = new ProgressLine(terminal);
+  const progress = new Progress(line);
+  let count = 0;
+  let largest: ImportedPair | undefined;
+  try {
+    for await (const pairs of reader.read(input.first(willImport, signal))) {
+      for (const pair of pairs) if (sizeOf(pair) > sizeOf(largest)) largest = pair;
+      count += pairs.length;
+      progress.show(count, undefined, KEYS);
+    }
+  } finally {
+    line.clear();
+  }
+  for (const warning of reader.warnings()) terminal.writeError(`Warning: ${warning}\n`);
+  return { count, largest };
+}
+
+async function dryRun(job: ImportJob): Promise<void> {
+  const { writeError } = job.terminal;
+  const { count, largest } = await checkInput(job, false);
+  if (largest !== undefined && sizeOf(largest) > REQUEST_BYTES_MAX) {
+    const limit = `the default --max-request-bytes of ${REQUEST_BYTES_MAX}`;
+    writeError(`Warning: line ${largest.line}: ${sizeOf(largest)} bytes exceed ${limit}\n`);
+  }
+  writeError(`would import ${count} keys; nothing was written\n`);
+}
+
+async function importPairs(job: ImportJob, client: Client): Promise<void> {
+  const { terminal, input, options, signal } = job;
+  const importer = new Importer(client);
+  const line = new ProgressLine(terminal);
+  try {
+    const { largest } = await checkInput(job, true);
+    if (largest !== undefined && sizeOf(largest) > BATCH_BYTES) await checkSize(client, largest);
+    const progress = new Progress(line);
+    let readBytes = 0;
+    const counted = async function* (): AsyncGenerator<Buffer> {
+      for await (const chunk of input.again()) {
+        readBytes += chunk.length;
+        yield chunk;
+      }
+    };
+    let nextReportCount = PROGRESS_KEYS;
+    for await (const pairs of new ImportReader(options).read(counted())) {
+      for (const pair of pairs) {
+        signal.throwIfAborted();
+        await importer.add(pair, pair.line);
+      }
+      if (readBytes > 0) progress.show(readBytes, input.sizeBytes, formatByteSize);
+      if (line.isTty || importer.writtenCount < nextReportCount) continue;
+      terminal.writeError(`imported ${importer.writtenCount} keys so far\n`);
+      nextReportCount += PROGRESS_KEYS;
+    }
+    await importer.finish();
+  } finally {
+    await importer.settle();
+    const { writtenCount, batchCount } = importer;
+    line.end();
+    terminal.writeError(`imported ${writtenCount} keys in ${batchCount} transactions\n`);
+  }
+}
+
+/** Tests a pair against the cluster's request limit, in a transaction branch that never runs. */
+async function checkSize(client: Client, { key, value, line }: ImportedPair): Promise<void> {
+  await client.txn({ otherwise: [{ put: key, value }] }).catch((error: unknown) => {
+    throw explainFailure(error, linesText(line, line));
+  });
+}
+
+function sizeOf(pair: PairRecord | undefined): number {
+  return pair === undefined ? 0 : pair.key.length + pair.value.length;
+}
+
+/** A transaction in flight. */
+type PendingTxn = { readonly keys: ReadonlySet<string>; readonly ended: Promise<void> };
+
+/** Writes pairs in batches, with several transactions in flight. */
+class Importer {
+  writtenCount = 0;
+  batchCount = 0;
+  readonly #client: Client;
+  readonly #inFlight: Set<PendingTxn> = new Set();
+  readonly #leases: Map<bigint, Promise<void>> = new Map();
+  #batch: WriteBatch = newBatch();
+  /** Lease grants that the current batch must wait for. */
+  #granted: Promise<void>[] = [];
+  #firstLine = 0;
+  #lastLine = 0;
+  #failure: unknown;
+
+  constructor(client: Client) {
+    this.#client = client;
+  }
+
+  /** Adds a pair to the current batch. May reject with the failure of an earlier batch. */
+  async add({ key, value, lease }: PairRecord, lineNumber: number): Promise<void> {
+    const sizeBytes = key.length + value.length;
+    if (!this.#batch.fits([{ key, sizeBytes }])) await this.#send();
+    const name = keyName(key);
+    while ([...this.#inFlight].some(({ keys }) => keys.has(name))) await this.#awaitOne();
+    if (this.#batch.count === 0) this.#firstLine = lineNumber;
+    this.#lastLine = lineNumber;
+    if (lease !== undefined) this.#granted.push(this.#ensureLease(lease, lineNumber));
+    this.#batch.add(key, sizeBytes, { put: key, value, lease: lease?.id ?? 0n });
+  }
+
+  /** Sends the last batch and waits for all transactions. */
+  async finish(): Promise<void> {
+    await this.#send();
+    while (this.#inFlight.size > 0) await this.#awaitOne();
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Waits for the transactions in flight, ignoring failures. */
+  async settle(): Promise<void> {
+    await Promise.all([...this.#inFlight].map(({ ended }) => ended));
+  }
+
+  async #send(): Promise<void> {
+    const batch = this.#batch;
+    if (batch.count === 0) return;
+    const granted = this.#granted;
+    const place = linesText(this.#firstLine, this.#lastLine);
+    this.#batch = newBatch();
+    this.#granted = [];
+    while (this.#inFlight.size >= BATCHES_MAX) await this.#awaitOne();
+    const ended = Promise.all(granted)
+      .then(() => batch.write(this.#client))
+      .then(
+        () => {
+          this.writtenCount += batch.count;
+          this.batchCount += 1;
+        },
+        (error: unknown) => {
+          this.#failure ??= explainFailure(error, place);
+        },
+      );
+    const pending = { keys: batch.keys, ended };
+    this.#inFlight.add(pending);
+    void ended.then(() => this.#inFlight.delete(pending));
+  }
+
+  async #awaitOne(): Promise<void> {
+    await Promise.race([...this.#inFlight].map(({ ended }) => ended));
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Grants the lease unless it already exists. */
+  #ensureLease({ id, ttlSeconds }: RecordLease, lineNumber: number): Promise<void> {
+    let granted = this.#leases.get(id);
+    if (granted === undefined) {
+      granted = this.#client.grantLease(ttlSeconds, { id }).then(
+        () => {},
+        (error: unknown) => {
+          const alreadyExists =
+            error instanceof KvorumError && error.code === ErrorCode.LeaseExists;
+          if (!alreadyExists) throw explainFailure(error, linesText(lineNumber, lineNumber));
+        },
+      );
+      granted.catch(() => {}); // reported by the batch that needs the lease
+      this.#leases.set(id, granted);
+    }
+    return granted;
+  }
+}
+
+function newBatch(): WriteBatch {
+  return new WriteBatch({ operationsMax: TXN_OPS_MAX, bytesMax: BATCH_BYTES });
+}
+
+function linesText(first: number, last: number): string {
+  return first === last ? `line ${first}` : `lines ${first} to ${last}`;
+}
+
+function explainFailure(error: unknown, place: string): unknown {
+  if (!(error instanceof KvorumError)) return error;
+  return new CommandError(exitCodeOf(error), `${place}: ${error.message}`);
+}

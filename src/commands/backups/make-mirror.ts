@@ -1,0 +1,169 @@
+/**
+ * `kvorum make-mirror <destination>`: copies the keys under a prefix to another cluster, then
+ * replicates their changes until interrupted.
+ *
+ * Source: etcdctl make-mirror.
+ */
+
+import type { ArgumentsCamelCase, CommandModule, InferredOptionTypes } from 'yargs';
+import { TXN_OPS_MAX } from '../../../include/kvstore.ts';
+import { textToBytes } from '../../base/byte-text.ts';
+import type { FileSettings } from '../../tls/server-side.ts';
+import { commandArguments } from '../line/arguments.ts';
+import { type CommandContext, completeLogin, openClient, openInvocation } from '../line/context.ts';
+import { rejectArguments } from '../line/errors.ts';
+import { integerFlag } from '../line/flag-values.ts';
+import { untilInterrupted } from '../line/interrupts.ts';
+import { type Flags, readLogin, type Settings } from '../line/settings.ts';
+import { readTls } from '../line/tls-flags.ts';
+import { Mirror } from './transfer/mirror.ts';
+
+/** Flags of `kvorum make-mirror`. */
+export const MAKE_MIRROR_FLAGS = {
+  prefix: { type: 'string', requiresArg: true, describe: 'mirror only keys with this prefix' },
+  'dest-prefix': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'replace --prefix with this prefix in the destination keys',
+  },
+  'no-dest-prefix': { type: 'boolean', describe: 'remove --prefix from the destination keys' },
+  'dest-cacert': {
+    type: 'string',
+    valueType: 'file',
+    requiresArg: true,
+    describe: 'CA bundle used to verify the certificates of the destination cluster',
+  },
+  'dest-cert': {
+    type: 'string',
+    valueType: 'file',
+    requiresArg: true,
+    describe: 'TLS client certificate for the destination cluster',
+  },
+  'dest-key': {
+    type: 'string',
+    valueType: 'file',
+    requiresArg: true,
+    describe: 'private key file for --dest-cert',
+  },
+  'dest-insecure-transport': {
+    type: 'boolean',
+    describe: 'allow plaintext connections to the destination; =false enables TLS',
+    defaultDescription: 'true',
+  },
+  'dest-user': {
+    type: 'string',
+    requiresArg: true,
+    describe: 'destination user as name[:password]; prompts for the password if omitted',
+  },
+  'dest-password': { type: 'string', requiresArg: true, describe: 'password for --dest-user' },
+  rev: {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe: 'skip the initial copy and replicate changes from this revision on',
+  },
+  'max-txn-ops': {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe: 'maximum number of operations per transaction on the destination',
+    defaultDescription: String(TXN_OPS_MAX),
+  },
+} as const satisfies Flags;
+
+/** Flag names that error messages use for the destination's TLS files. */
+const DESTINATION_FILES: FileSettings = {
+  certFile: '--dest-cert',
+  keyFile: '--dest-key',
+  trustedCaFile: '--dest-cacert',
+  crlFile: '--dest-crl',
+};
+
+/** Interval between reports of the number of keys mirrored, in milliseconds. */
+const REPORT_MS = 30_000;
+
+const USAGE = `$0 make-mirror [flags] <destination>
+
+Copies keys to the destination endpoints, then replicates their changes until Ctrl-C. Leases \
+are not copied, and other keys in the destination are kept. Prints the number of keys mirrored \
+so far every 30 seconds.`;
+
+type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>>;
+
+/** Creates the `kvorum make-mirror` command. */
+export function makeMirrorCommand(
+  context: CommandContext,
+): CommandModule<object, InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>> {
+  return {
+    command: 'make-mirror',
+    describe: 'continuously replicate keys to another cluster',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(MAKE_MIRROR_FLAGS)
+        .example('$0 make-mirror --prefix app/ 10.0.1.10:7001,10.0.1.11:7001', ''),
+    handler: async (argv) => {
+      const args = commandArguments(argv);
+      if (args.length !== 1) rejectArguments('make-mirror takes one destination argument');
+      const prefix = textToBytes(argv.prefix ?? '');
+      const destinationPrefix = readDestinationPrefix(argv, prefix);
+      const startRevision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
+      const operationsMax = readOperationsMax(argv);
+      const { client, settings } = await openInvocation(context, argv, undefined);
+      const endpoints = (args[0] ?? '').split(',');
+      const destinationSettings = await completeLogin(context, {
+        ...settings,
+        ...readDestination(argv),
+      });
+      const mirror = new Mirror({
+        source: client,
+        destination: openClient(context, destinationSettings, endpoints, DESTINATION_FILES),
+        prefix,
+        destinationPrefix,
+        startRevision,
+        operationsMax,
+        onWarning: (text) => context.terminal.writeError(`${text}\n`),
+      });
+      await runReporting(context, mirror);
+    },
+  };
+}
+
+async function runReporting(context: CommandContext, mirror: Mirror): Promise<void> {
+  const report = setInterval(() => {
+    context.terminal.write(`${mirror.writtenCount}\n`);
+    context.terminal.flush();
+  }, REPORT_MS);
+  try {
+    await untilInterrupted(context, (signal) => mirror.run(signal));
+  } finally {
+    clearInterval(report);
+  }
+}
+
+/** Reads the destination's TLS settings and login. The source's credentials are never reused. */
+function readDestination(argv: Argv): Pick<Settings, 'tls' | 'login' | 'token'> {
+  const tls = readTls((name) =>
+    name === 'insecure-skip-tls-verify' ? undefined : argv[`dest-${name}`],
+  );
+  const login = readLogin({ user: argv['dest-user'], password: argv['dest-password'] }, {});
+  return { tls, login, token: undefined };
+}
+
+function readDestinationPrefix(argv: Argv, prefix: Buffer): Buffer {
+  const given = argv['dest-prefix'];
+  const isNone = argv['no-dest-prefix'] ?? false;
+  if (given !== undefined && isNone) {
+    const what = '`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time';
+    rejectArguments(`${what}, choose one.`);
+  }
+  if (isNone) return Buffer.alloc(0);
+  return given === undefined ? prefix : textToBytes(given);
+}
+
+function readOperationsMax(argv: Argv): number {
+  const given = argv['max-txn-ops'];
+  if (given === undefined) return TXN_OPS_MAX;
+  const count = integerFlag('max-txn-ops')(given);
+  return count > 0 ? count : rejectArguments('--max-txn-ops must be 1 or more');
+}

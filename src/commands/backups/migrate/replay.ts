@@ -1,0 +1,88 @@
+/**
+ * Builds the transaction that reproduces a revision: the same keys, changed in the same order.
+ *
+ * A transaction allows TXN_OPS_MAX operations, but a revision can have more events, after a range
+ * deletion, a lease expiry or a nested transaction. Deletions of adjacent keys are merged into
+ * range deletions, and if there are still too many writes, they go into nested transactions.
+ */
+
+import {
+  EventKind,
+  NO_RANGE_END,
+  TXN_OPS_MAX,
+  type WatchEvent,
+} from '../../../../include/kvstore.ts';
+import { keyAfter, type Side, type Write } from './side.ts';
+
+/** Operations per nested transaction. Half of TXN_OPS_MAX is left for the enclosing one. */
+const GROUP_WRITES_MAX = TXN_OPS_MAX / 2;
+
+/** Maximum number of writes for one revision, after adjacent deletions are merged. */
+export const REPLAY_WRITES_MAX: number = GROUP_WRITES_MAX * GROUP_WRITES_MAX;
+
+/**
+ * Returns the writes that reproduce a revision. The destination must be in the state that the
+ * source had just before that revision.
+ *
+ * @returns undefined if there are too many writes
+ */
+export async function replayOf(
+  events: readonly WatchEvent[],
+  countKeys: Side['countKeys'],
+): Promise<readonly Write[] | undefined> {
+  if (events.length <= TXN_OPS_MAX) return events.map(writeOf);
+  const puts = events.filter(({ kind }) => kind === EventKind.Put).map(({ kv }) => kv.key);
+  /** Returns true if the range holds only the `count` deleted keys and no key that is put. */
+  const isAll = async (first: Buffer, last: Buffer, count: number): Promise<boolean> => {
+    const isBetween = (key: Buffer): boolean =>
+      Buffer.compare(first, key) <= 0 && Buffer.compare(key, last) <= 0;
+    return !puts.some(isBetween) && (await countKeys(first, last)) === count;
+  };
+  const writes: Write[] = [];
+  for (const run of runsOf(events)) {
+    for (const write of await mergeDeletions(run, isAll)) writes.push(write);
+    if (writes.length > REPLAY_WRITES_MAX) return undefined;
+  }
+  if (writes.length <= TXN_OPS_MAX) return writes;
+  const groups: Write[] = [];
+  for (let start = 0; start < writes.length; start += GROUP_WRITES_MAX) {
+    groups.push({ kind: 'group', writes: writes.slice(start, start + GROUP_WRITES_MAX) });
+  }
+  return groups;
+}
+
+function writeOf({ kind, kv }: WatchEvent): Write {
+  if (kind === EventKind.Put) return { kind: 'put', pair: kv };
+  return { kind: 'delete', key: kv.key, rangeEnd: NO_RANGE_END };
+}
+
+/** Splits events into single puts and runs of deletions in ascending key order. */
+function runsOf(events: readonly WatchEvent[]): WatchEvent[][] {
+  const runs: WatchEvent[][] = [];
+  let last: WatchEvent | undefined;
+  for (const event of events) {
+    const continuesRun =
+      last?.kind === EventKind.Delete &&
+      event.kind === EventKind.Delete &&
+      Buffer.compare(last.kv.key, event.kv.key) < 0;
+    if (continuesRun) runs.at(-1)?.push(event);
+    else runs.push([event]);
+    last = event;
+  }
+  return runs;
+}
+
+/** Merges a run of deletions into ranges, halving it until no range contains other keys. */
+async function mergeDeletions(
+  run: readonly WatchEvent[],
+  isAll: (first: Buffer, last: Buffer, count: number) => Promise<boolean>,
+): Promise<readonly Write[]> {
+  const [first, last] = [run[0], run.at(-1)];
+  if (first === undefined || last === undefined || run.length === 1) return run.map(writeOf);
+  if (await isAll(first.kv.key, last.kv.key, run.length)) {
+    return [{ kind: 'delete', key: first.kv.key, rangeEnd: keyAfter(last.kv.key) }];
+  }
+  const middle = run.length >> 1;
+  const left = await mergeDeletions(run.slice(0, middle), isAll);
+  return [...left, ...(await mergeDeletions(run.slice(middle), isAll))];
+}

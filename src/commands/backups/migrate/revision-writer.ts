@@ -1,0 +1,119 @@
+/**
+ * Writes the source's revisions to the destination.
+ *
+ * Writes are pipelined if the destination applies them in the order sent. Each transaction is
+ * guarded by comparisons ("ties"). It does nothing unless the last key of the preceding revision
+ * has that mod revision. It also does nothing if it was already applied, so a write with an unknown
+ * outcome can safely be retried.
+ */
+
+import { EventKind, TXN_OPS_MAX, type WatchEvent } from '../../../../include/kvstore.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import { REPLAY_WRITES_MAX, replayOf } from './replay.ts';
+import type { Guard, Side, Write } from './side.ts';
+
+/** Maximum bytes of keys and values in flight, unless a single revision is larger. */
+const IN_FLIGHT_BYTES_MAX = 1024 * 1024;
+
+/** All events of one revision. */
+export type Revision = readonly WatchEvent[];
+
+/** The remedy when the destination can no longer converge with the source. */
+const REMEDY = 'restore a new snapshot of the source and run migrate again';
+
+/** Builds the error for a migration that cannot continue, including the remedy. */
+export function cannotFollow(reason: string): CommandError {
+  return new CommandError(ExitCode.Error, `${reason}: ${REMEDY}`);
+}
+
+/** Builds the error for an unexpected revision: another writer, or an expired lease. */
+export function foreignWrite(expected: number, found: number): CommandError {
+  const what = `the destination is at revision ${found} instead of ${expected}`;
+  return cannotFollow(`${what}, so another client is writing to it`);
+}
+
+/** Writes revisions to the destination in order, each exactly once. */
+export class RevisionWriter {
+  /** The destination's last known revision. */
+  revision = 0;
+  readonly #side: Side;
+  /** True if the destination may be ahead of `revision`. */
+  #isStale = true;
+
+  constructor(side: Side) {
+    this.#side = side;
+  }
+
+  /** Reads the destination's revision unless it is already known. */
+  async refreshRevision(): Promise<void> {
+    if (this.#isStale) this.revision = await this.#side.revision();
+    this.#isStale = false;
+  }
+
+  /**
+   * Writes the first of these revisions that the destination lacks, and possibly some after it.
+   * After a failure, the caller retries with the same revisions.
+   */
+  async write(revisions: readonly Revision[]): Promise<void> {
+    await this.refreshRevision();
+    const left = revisions.filter((events) => numberOf(events) > this.revision);
+    const pipelined = left.slice(0, countPipelined(left, this.#side.writesInFlightMax));
+    const writes = await Promise.all(pipelined.map((events) => this.#writesOf(events)));
+    this.#isStale = true;
+    const results = await Promise.allSettled(
+      pipelined.map((events, slot) => {
+        return this.#side.write(writes[slot] ?? [], guardsOf(events, pipelined[slot - 1]));
+      }),
+    );
+    for (const result of results) {
+      if (result.status === 'rejected') throw result.reason;
+      const { succeeded, revision } = result.value;
+      if (!succeeded) return; // a guard failed; the next call rereads the revision
+      if (revision !== this.revision + 1) throw foreignWrite(this.revision + 1, revision);
+      this.revision = revision;
+    }
+    this.#isStale = false;
+  }
+
+  async #writesOf(events: Revision): Promise<readonly Write[]> {
+    const writes = await replayOf(events, this.#side.countKeys);
+    if (writes !== undefined) return writes;
+    const what = `revision ${numberOf(events)} exceeds the limit of ${REPLAY_WRITES_MAX} writes`;
+    throw cannotFollow(what);
+  }
+}
+
+/** Returns the revision number of a group of events. */
+export function numberOf(events: Revision): number {
+  return events[0]?.kv.modRevision ?? 0;
+}
+
+/** Returns how many of the leading revisions can be in flight together. */
+function countPipelined(revisions: readonly Revision[], countMax: number): number {
+  let bytes = 0;
+  for (const [slot, events] of revisions.entries()) {
+    for (const { kv } of events) bytes += kv.key.length + kv.value.length;
+    if (slot === 0) continue;
+    // A deletion leaves no key to guard on, and a large revision depends on the current keys.
+    const before = revisions[slot - 1];
+    const canBeGuarded = before?.at(-1)?.kind === EventKind.Put && before.length <= TXN_OPS_MAX;
+    const isFull = slot >= countMax || bytes > IN_FLIGHT_BYTES_MAX || events.length > TXN_OPS_MAX;
+    if (isFull || !canBeGuarded) return slot;
+  }
+  return revisions.length;
+}
+
+/** Returns the guards that apply a revision only once and only after its predecessor. */
+function guardsOf(events: Revision, before: Revision | undefined): readonly Guard[] {
+  const guards: Guard[] = [];
+  const [first, last] = [events[0], before?.at(-1)];
+  if (first?.kind === EventKind.Put) {
+    guards.push({ key: first.kv.key, operator: '<', modRevision: first.kv.modRevision });
+  } else if (first !== undefined) {
+    guards.push({ key: first.kv.key, operator: '>', modRevision: 0 });
+  }
+  if (last !== undefined) {
+    guards.push({ key: last.kv.key, operator: '=', modRevision: last.kv.modRevision });
+  }
+  return guards;
+}

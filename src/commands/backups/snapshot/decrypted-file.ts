@@ -1,0 +1,54 @@
+/** Lets the commands that read a snapshot read an encrypted one. */
+
+import { createReadStream, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { reasonOf } from '../../../backup/target/target.ts';
+import type { CommandContext } from '../../line/context.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import { withInterruptCleanup } from '../../line/interrupts.ts';
+import { readServerSettings } from '../../server/flags.ts';
+import { isEncryptedFile } from './open-snapshot.ts';
+import { withTemporaryCopy } from './seekable-file.ts';
+
+/**
+ * Calls `use` with `path`, or with a decrypted copy if the file is encrypted and a key is given.
+ *
+ * @param parent the directory for the copy
+ * @throws CommandError
+ */
+export async function withDecryptedFile<T>(
+  context: CommandContext,
+  argv: Readonly<Record<string, unknown>>,
+  path: string,
+  use: (file: string) => Promise<T>,
+  parent: string = tmpdir(),
+): Promise<T> {
+  const keyFile = readServerSettings(argv, context.terminal.environment).get(
+    'backup-identity-file',
+  );
+  if (keyFile === undefined || !(await isEncryptedFile(path))) return use(path);
+  return withTemporaryCopy(context, path, decrypted(path, keyFile), parent, (copy) =>
+    withInterruptCleanup(context, (signal) => {
+      // `use` cannot be cancelled, and a second interrupt kills the process.
+      signal.addEventListener('abort', () => rmSync(copy, { force: true }));
+      return use(copy).catch((cause: unknown) => {
+        signal.throwIfAborted();
+        throw cause;
+      });
+    }),
+  );
+}
+
+async function* decrypted(path: string, keyFile: string): AsyncIterable<Uint8Array> {
+  const { decrypt, readIdentities } = await import('../../../backup/format/encryption.ts');
+  const input = createReadStream(path);
+  try {
+    yield* decrypt(input, readIdentities(keyFile));
+  } catch (cause) {
+    const remedy = 'check --backup-identity-file, and that the snapshot is complete and unaltered';
+    const what = `cannot decrypt ${path}: ${reasonOf(cause)}`;
+    throw new CommandError(ExitCode.BadFile, `${what}; ${remedy}`);
+  } finally {
+    input.destroy();
+  }
+}

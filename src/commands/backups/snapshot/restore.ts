@@ -1,0 +1,144 @@
+/** `kvorum snapshot restore FILE`: creates the data directory for a member of a new cluster. */
+
+import { dirname, resolve } from 'node:path';
+import type { ClusterConfig, NodeConfig } from '../../../../include/node.ts';
+import { nodeOf } from '../../../node/peers/nodes-conf.ts';
+import { firstConfiguration } from '../../../node/peers/roster.ts';
+import { restoreDirectory, restoredClusterId } from '../../../node/start/restore.ts';
+import { createLayout, isDowngradeLink } from '../../../server/etcd-import/layout.ts';
+import type { ServerSettings } from '../../../server/settings/settings.ts';
+import { checkBump } from '../../line/check-bump.ts';
+import type { CommandContext } from '../../line/context.ts';
+import { rejectArguments } from '../../line/errors.ts';
+import { type FlagReader, flagReader } from '../../line/settings.ts';
+import { readCluster, readNodeId, singleNode } from '../../server/conf-file.ts';
+import { readServerSettings } from '../../server/flags.ts';
+import { ProgressLine, progressBar } from '../../terminal/progress-line.ts';
+import { withDecryptedFile } from './decrypted-file.ts';
+import { openSnapshot } from './open-snapshot.ts';
+import { withSeekableFile } from './seekable-file.ts';
+
+/** A new cluster, and the member to restore. */
+type Members = { readonly cluster: ClusterConfig; readonly self: NodeConfig };
+
+/** etcd's flags that describe the members. */
+const MEMBER_FLAGS = ['name', 'initial-cluster', 'initial-advertise-peer-urls'];
+
+/** The parsed flags of `snapshot restore`. */
+export type RestoreArguments = {
+  readonly bumpRevision: number;
+  readonly marksCompacted: boolean;
+  /** All flags, as yargs parsed them. */
+  readonly argv: Readonly<Record<string, unknown>>;
+};
+
+/**
+ * Restores a snapshot. Nothing is written until the file has been verified.
+ *
+ * @throws CommandError, NodeFault, StoreError (as rejection)
+ */
+export async function restoreSnapshot(
+  context: CommandContext,
+  path: string,
+  { bumpRevision, marksCompacted, argv }: RestoreArguments,
+): Promise<void> {
+  checkBump(bumpRevision, marksCompacted);
+  const member = await readRestoredMember(context, argv);
+  const { dataDir, cluster, nodeId } = member;
+  const line = new ProgressLine(context.terminal);
+  const show = (what: string, doneBytes: number, sizeBytes: number): void => {
+    if (line.isTty) line.show(`${what} ${progressBar(doneBytes, sizeBytes)}`);
+  };
+  const restore = async (file: string): Promise<void> => {
+    const { sha256, fill } = await openSnapshot(
+      file,
+      (done, size) => show('checking', done, size),
+      argv['skip-hash-check'] === true,
+    );
+    const clusterId = restoredClusterId(cluster.clusterId, sha256, member.token, bumpRevision);
+    const { revision } = await restoreDirectory({
+      dataDir,
+      createLayout: member.createLayout,
+      mayRemain: member.mayRemain,
+      nodeId,
+      bornId: cluster.clusterId,
+      clusterId,
+      bumpRevision,
+      marksCompacted,
+      configuration: firstConfiguration(cluster.nodes),
+      fill: fill((done, size) => show('restoring', done, size)),
+    });
+    line.show(describeRestored(member, clusterId, revision));
+    line.end();
+  };
+  await withSeekableFile(context, path, dataDir, (file) =>
+    withDecryptedFile(context, argv, file, restore, dirname(resolve(dataDir))),
+  );
+}
+
+/** Reads the flags that describe the member to restore and its new cluster. */
+export async function readRestoredMember(
+  { terminal, isEtcdctl = false }: CommandContext,
+  argv: RestoreArguments['argv'],
+) {
+  const flag = flagReader(argv, terminal.environment);
+  const settings = readServerSettings(argv, terminal.environment);
+  const isEtcdMember = namesEtcdMember(flag, settings, isEtcdctl);
+  const { cluster, self } = isEtcdMember
+    ? await readEtcdMembers(argv, flag)
+    : readNativeMembers(argv, settings);
+  const hasEtcdDefault = isEtcdctl && isEtcdMember && !settings.isGiven('data-dir');
+  return {
+    dataDir: hasEtcdDefault ? `${self.name}.etcd` : settings.get('data-dir'),
+    createLayout: isEtcdMember ? createLayout : undefined,
+    mayRemain: isDowngradeLink,
+    cluster,
+    nodeId: self.id,
+    token: flag('initial-cluster-token') ?? '',
+  };
+}
+
+/** Returns the line that reports a finished restore. */
+export function describeRestored(
+  { dataDir, nodeId }: { readonly dataDir: string; readonly nodeId: number },
+  clusterId: bigint,
+  revision: number,
+): string {
+  const cluster = clusterId.toString(16).padStart(16, '0');
+  return `Restored ${dataDir}: node ${nodeId} of cluster ${cluster}, revision ${revision}`;
+}
+
+/** Returns true if the member is described by etcd's flags or their defaults, not by nodes.conf. */
+function namesEtcdMember(flag: FlagReader, settings: ServerSettings, isEtcdctl: boolean): boolean {
+  if (flag('initial-cluster') !== undefined) return true;
+  if (settings.isGiven('id') || settings.isGiven('conf')) return false;
+  return isEtcdctl || MEMBER_FLAGS.some((name) => flag(name) !== undefined);
+}
+
+/** Reads the members from nodes.conf, or describes a single node. */
+function readNativeMembers(argv: RestoreArguments['argv'], settings: ServerSettings): Members {
+  const single = singleNode(settings);
+  if (single !== undefined) return single;
+  if (argv.listen !== undefined)
+    rejectArguments('--listen applies only to a single node without a nodes.conf');
+  const cluster = readCluster(settings);
+  return { cluster, self: nodeOf(cluster, readNodeId(settings)) };
+}
+
+async function readEtcdMembers(argv: RestoreArguments['argv'], flag: FlagReader): Promise<Members> {
+  if (argv.id !== undefined || argv.conf !== undefined) {
+    rejectArguments('--initial-cluster cannot be combined with --id or --conf');
+  }
+  if (argv.listen !== undefined)
+    rejectArguments("--listen does not apply to etcd's members: use --initial-advertise-peer-urls");
+  const { initialCluster, readInitialFlags } = await import('../../etcd/initial-cluster.ts');
+  const { optionOf } = await import('../../etcd/options.ts');
+  const { withResolvedPeerUrls } = await import('../../etcd/own-urls.ts');
+  const flags = new Map<string, string>();
+  for (const name of [...MEMBER_FLAGS, 'initial-cluster-token']) {
+    const value = flag(name);
+    if (value !== undefined) flags.set(name, value);
+  }
+  const given = await withResolvedPeerUrls(flags);
+  return initialCluster(readInitialFlags((name) => optionOf(given, name)));
+}

@@ -1,0 +1,92 @@
+/** `kvorum snapshot save FILE`: saves one node's state to a file, a device or stdout. */
+
+import { statSync } from 'node:fs';
+import type { Client, SnapshotOptions } from '../../../../include/client.ts';
+import { KvorumError } from '../../../../include/rpc.ts';
+import { formatByteSize } from '../../../base/byte-size.ts';
+import { createSystemClock } from '../../../base/clock.ts';
+import type { CommandContext } from '../../line/context.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import { withInterruptCleanup } from '../../line/interrupts.ts';
+import { Progress, ProgressLine, progressBar } from '../../terminal/progress-line.ts';
+import { type Destination, openDestination } from './destination.ts';
+
+/**
+ * Saves a snapshot of the node at the client's only endpoint.
+ *
+ * @param format kvorum's format holds everything; etcd's omits what etcd does not support
+ * @param recipients age public keys separated by commas, or undefined for no encryption
+ */
+export async function saveSnapshot(
+  context: CommandContext,
+  client: Client,
+  path: string,
+  format: 'kvorum' | 'etcd',
+  recipients: string | undefined,
+): Promise<void> {
+  const save = async (to: Destination, signal: AbortSignal): Promise<void> => {
+    if (format === 'kvorum') return download(context, client, to, { signal });
+    const { saveDatabase } = await import('../../../etcd/store/export.ts');
+    const { memberIdOf } = await import('../../../gateway/calls/member-id.ts');
+    await saveDatabase(createSystemClock(), memberIdOf, (format) =>
+      download(context, client, to, { signal, format }),
+    );
+  };
+  try {
+    // Opening a pipe blocks until it has a reader, so an interrupt must still end the process.
+    const isPipe = path !== '-' && statSync(path, { throwIfNoEntry: false })?.isFIFO() === true;
+    const pipe = isPipe ? await open(context, path, recipients) : undefined;
+    await withInterruptCleanup(context, async (signal) => {
+      const destination = pipe ?? (await open(context, path, recipients));
+      try {
+        await save(destination, signal);
+        await destination.commit();
+      } finally {
+        await destination.close();
+      }
+      if (!destination.isStdout) context.terminal.write(`Snapshot saved at ${path}\n`);
+    });
+  } catch (cause) {
+    if (cause instanceof KvorumError) throw new CommandError(ExitCode.Interrupted, cause.message);
+    if (!(cause instanceof Error && 'syscall' in cause)) throw cause;
+    throw new CommandError(ExitCode.BadFile, `could not write ${path}: ${cause.message}`);
+  }
+}
+
+async function open(
+  { terminal }: CommandContext,
+  path: string,
+  recipients: string | undefined,
+): Promise<Destination> {
+  if (recipients !== undefined) {
+    const { openEncryptedDestination } = await import('./encrypted-destination.ts');
+    const keys = recipients.split(',').map((key) => key.trim());
+    return openEncryptedDestination(terminal, path, keys);
+  }
+  // Scripts that run in a member's environment rely on a file that they can read without a key.
+  if (terminal.environment.KVORUM_BACKUP_RECIPIENTS) {
+    const what = 'KVORUM_BACKUP_RECIPIENTS does not apply to this snapshot';
+    terminal.writeError(`Warning: ${what}: pass --backup-recipients to encrypt it\n`);
+  }
+  return openDestination(terminal, path);
+}
+
+async function download(
+  { terminal }: CommandContext,
+  client: Client,
+  destination: Destination,
+  options: SnapshotOptions,
+): Promise<void> {
+  const { dbSizeInUseBytes } = await client.status();
+  const line = new ProgressLine(terminal);
+  const progress = new Progress(line);
+  let doneBytes = 0;
+  const saved = await client.snapshot(async (piece) => {
+    await destination.write(piece);
+    doneBytes += piece.length;
+    progress.show(doneBytes, Math.max(dbSizeInUseBytes, doneBytes), formatByteSize);
+  }, options);
+  const { revision, nodeId, sizeBytes } = saved;
+  line.show(`${progressBar(sizeBytes, sizeBytes)}, revision ${revision} of node ${nodeId}`);
+  line.end();
+}

@@ -1,0 +1,42 @@
+/** Retries operations while a cluster is unavailable. */
+
+import { setTimeout as wait } from 'node:timers/promises';
+import { KvorumError, Retry } from '../../../../include/errors.ts';
+import { UnavailableError } from '../../../server/discovery/registry.ts';
+
+/** Delay between retries, in milliseconds. */
+const RETRY_PAUSE_MS = 500;
+
+/** Options for `retryTransient`. */
+export type RetryOptions = {
+  /** The cluster's name in messages. */
+  readonly serverName: string;
+  readonly signal: AbortSignal;
+  /** Called once when a transient failure starts, and once when it ends. */
+  readonly onWarning: (text: string) => void;
+};
+
+/** Returns true if an error from kvorum's client or from an HTTP API is transient. */
+export function isTransient(error: unknown): error is Error {
+  if (error instanceof UnavailableError) return true;
+  return error instanceof KvorumError && error.retry !== Retry.Never;
+}
+
+/** Runs `attempt`, retrying transient failures until it succeeds or `signal` aborts. */
+export async function retryTransient<T>(
+  { serverName, signal, onWarning }: RetryOptions,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  for (let failedCount = 0; ; failedCount += 1) {
+    signal.throwIfAborted();
+    try {
+      const result = await attempt();
+      if (failedCount > 0) onWarning(`${serverName} is available again`);
+      return result;
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      if (failedCount === 0) onWarning(`${serverName} is unavailable: ${error.message}`);
+      await wait(RETRY_PAUSE_MS, undefined, { signal }).catch(() => {}); // the loop handles abort
+    }
+  }
+}

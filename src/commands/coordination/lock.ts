@@ -1,0 +1,132 @@
+/** `kvorum lock <name> [command...]`: holds a lock until interrupted, or while a command runs. */
+
+import type { CommandModule, InferredOptionTypes } from 'yargs';
+import type { HeldLock } from '../../../include/recipes.ts';
+import { textToBytes } from '../../base/byte-text.ts';
+import { createLock } from '../../client/recipes/lock.ts';
+import { commandArguments } from '../line/arguments.ts';
+import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
+import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
+import { integerFlag } from '../line/flag-values.ts';
+import { whenAborted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
+import type { Flags } from '../line/settings.ts';
+import { runChild } from '../terminal/child-command.ts';
+
+/** Flags of `kvorum lock`. */
+export const LOCK_FLAGS = {
+  ttl: {
+    type: 'string',
+    valueType: 'seconds',
+    requiresArg: true,
+    describe: 'TTL in seconds: the lock is released this long after its holder crashes',
+    defaultDescription: '10',
+  },
+} as const satisfies Flags;
+
+const USAGE = `$0 lock [flags] <name> [-- command...]
+
+Without a command, acquires the lock, prints its key and holds it until Ctrl-C.
+
+With a command, runs the command while holding the lock and exits with its exit code. The \
+command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVORUM_LOCK_TOKEN.`;
+
+/** Creates the `kvorum lock` command. */
+export function lockCommand(
+  context: CommandContext,
+): CommandModule<object, InferredOptionTypes<typeof LOCK_FLAGS>> {
+  return {
+    command: 'lock',
+    describe: 'acquire a distributed lock, or run a command under it',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(LOCK_FLAGS)
+        .example('$0 lock deploy', '')
+        .example('$0 lock deploy --ttl 30 -- sh -c \'echo "token $KVORUM_LOCK_TOKEN"\'', ''),
+    handler: async (argv) => {
+      const [name, ...command] = commandArguments(argv);
+      if (name === undefined) {
+        return rejectArguments(
+          'lock takes a lock name argument and an optional command to execute',
+        );
+      }
+      const ttlSeconds = integerFlag('ttl')(argv.ttl ?? '10');
+      const invocation = await openInvocation(context, argv, 'range');
+      const lock = createLock(invocation.client, textToBytes(name), { ttlSeconds });
+      // Keep an interrupt handler installed until the lock is released. Otherwise an interrupt
+      // would kill the process and leave the lock held.
+      await withInterruptCleanup(context, async (signal) => {
+        const held = await lock.acquire({ signal }).catch((error: unknown) => {
+          throw signal.aborted ? cancelled() : error;
+        });
+        if (command.length === 0) await hold(context, invocation, held, signal);
+        else await runHolding(context, held, command, signal);
+      });
+    },
+  };
+}
+
+/** Returns the error for an interrupted wait for a lock or for leadership. */
+export function cancelled(): CommandError {
+  return new CommandError(ExitCode.Error, 'context canceled');
+}
+
+async function hold(
+  { terminal }: CommandContext,
+  { client, printer, style }: Invocation,
+  held: HeldLock,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    printer.range(await client.range(held.key), style);
+    terminal.flush();
+    await whenAborted(AbortSignal.any([signal, held.lost]));
+    if (!signal.aborted) throw new CommandError(ExitCode.Error, 'session expired');
+  } finally {
+    await release(held);
+  }
+}
+
+async function runHolding(
+  context: CommandContext,
+  held: HeldLock,
+  words: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const environment = {
+    ETCD_LOCK_KEY: held.key.toString(),
+    ETCD_LOCK_REV: String(held.revision),
+    KVORUM_LOCK_TOKEN: String(held.token),
+  };
+  try {
+    if (signal.aborted) throw cancelled();
+    // From here on, the child command decides how to handle an interrupt.
+    const failure = await whileChildRuns(context, (ended) =>
+      runChild({
+        words,
+        terminal: context.terminal,
+        environment,
+        input: context.terminal.input === undefined ? 'ignore' : 'inherit',
+        signal: AbortSignal.any([ended, held.lost]),
+      }),
+    );
+    if (held.lost.aborted) {
+      throw new CommandError(
+        ExitCode.Error,
+        'session expired: the lock was lost and the command was sent SIGTERM',
+      );
+    }
+    if (failure !== undefined) throw new CommandError(failure.exitCode, failure.text);
+  } finally {
+    await release(held);
+  }
+}
+
+/** Releases the lock. Errors are ignored if the lock was already lost. */
+async function release(held: HeldLock): Promise<void> {
+  try {
+    await held.release();
+  } catch (error) {
+    if (!held.lost.aborted) throw error;
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * Keeps a service registered while it is healthy.
+ *
+ *   unregistered --checks pass--> registered --checks fail for deregisterAfterMs--> unregistered
+ *                                     '--lease lost--> unregistered until the next passing check
+ */
+
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Client } from '../../../../include/client.ts';
+import type { Registration, ServiceEndpoint } from '../../../../include/recipes.ts';
+import { registerService } from '../../../client/recipes/services.ts';
+import { type Check, runChecks } from './checks.ts';
+
+/** Check interval while a starting service has not been healthy yet, in milliseconds. */
+const STARTING_MS = 200;
+
+/** Maximum wait for deregistration, in milliseconds. The lease expires on its own anyway. */
+const DEREGISTER_TIMEOUT_MS = 2_000;
+
+/** The service to register and its health checks. */
+export type KeepOptions = {
+  readonly client: Client;
+  /** The service's name in messages. `name` is the full name given to `registerService`. */
+  readonly title: string;
+  readonly name: string;
+  readonly endpoint: ServiceEndpoint;
+  readonly ttlSeconds: number;
+  /** Health checks. With none, the service counts as healthy. */
+  readonly checks: readonly Check[];
+  /** Interval between checks, which is also their timeout. */
+  readonly intervalMs: number;
+  /** How long checks may fail before the service is deregistered. */
+  readonly deregisterAfterMs: number;
+  /** Receives one line for each state change. */
+  readonly tell: (line: string) => void;
+};
+
+/** Keeps the service registered while healthy until `signal` aborts, then deregisters it. */
+export async function keepRegistered(options: KeepOptions, signal: AbortSignal): Promise<void> {
+  const { title, endpoint, checks, intervalMs, deregisterAfterMs, tell } = options;
+  let registration: Registration | undefined;
+  let wasHealthy = false;
+  let failedMs: number | undefined;
+  let lastError = '';
+  while (!signal.aborted) {
+    const timeout = AbortSignal.timeout(Math.max(intervalMs, STARTING_MS));
+    const failure = await runChecks(checks, AbortSignal.any([signal, timeout]));
+    if (signal.aborted) break;
+    if (registration?.lost.aborted === true) registration = undefined;
+    if (failure === undefined) {
+      wasHealthy = true;
+      failedMs = undefined;
+      if (registration === undefined) {
+        const result = await register(options);
+        if (typeof result !== 'string') {
+          registration = result;
+          tell(`${title} is registered at ${endpoint.address}`);
+        } else if (result !== lastError) tell(`${title} cannot be registered: ${result}`);
+        lastError = typeof result === 'string' ? result : '';
+      }
+    } else {
+      failedMs ??= performance.now();
+      if (registration !== undefined && performance.now() - failedMs >= deregisterAfterMs) {
+        await deregister(registration);
+        registration = undefined;
+        tell(`${title} is deregistered: ${failure}`);
+      }
+    }
+    const isOver =
+      registration === undefined ? signal : AbortSignal.any([signal, registration.lost]);
+    const pauseMs = wasHealthy ? intervalMs : Math.min(intervalMs, STARTING_MS);
+    await pause(pauseMs, undefined, { signal: isOver }).catch(() => undefined);
+  }
+  if (registration !== undefined) await deregister(registration);
+}
+
+/** Registers the service. Returns the registration, or the error message on failure. */
+async function register(options: KeepOptions): Promise<Registration | string> {
+  const { client, name, endpoint, ttlSeconds } = options;
+  try {
+    return await registerService(client, name, endpoint, { ttlSeconds });
+  } catch (cause) {
+    return cause instanceof Error ? cause.message : String(cause);
+  }
+}
+
+async function deregister(registration: Registration): Promise<void> {
+  const waiting = new AbortController();
+  const late = pause(DEREGISTER_TIMEOUT_MS, undefined, { signal: waiting.signal }).catch(
+    () => undefined,
+  );
+  await Promise.race([registration.deregister().catch(() => undefined), late]);
+  waiting.abort();
+}

@@ -1,0 +1,49 @@
+/** `kvorum put <key> [value]`: writes a pair. Reads the value from stdin if it is omitted. */
+
+import type { CommandModule, InferredOptionTypes } from 'yargs';
+import { commandArguments } from '../line/arguments.ts';
+import { type CommandContext, openInvocation } from '../line/context.ts';
+import { rejectArguments } from '../line/errors.ts';
+import { PUT_FLAGS, readPut, VALUE_NEEDED } from './operations/put.ts';
+
+/** Explains how to pass values that could be mistaken for a missing value. */
+const VALUE_HINT = "use '' for an empty value, and -- before a value that starts with a dash";
+
+const USAGE = `$0 put [flags] <key> [value]
+
+Reads the value from stdin if it is omitted. Use '' for an empty value, and -- before a value \
+that starts with a dash.`;
+
+/** Creates the `kvorum put` command. */
+export function putCommand(
+  context: CommandContext,
+): CommandModule<object, InferredOptionTypes<typeof PUT_FLAGS>> {
+  return {
+    command: 'put',
+    describe: 'set the value of a key',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(PUT_FLAGS)
+        .example('$0 put app/mode blue', '')
+        .example('$0 put app/hosts < /etc/hosts', ''),
+    handler: async (argv) => {
+      const { key, value, options } = readPut(commandArguments(argv), argv);
+      const { client, printer, style } = await openInvocation(context, argv, 'put');
+      const reply = await client.put(key, value ?? (await readInput(context)), options);
+      printer.put(reply, style);
+    },
+  };
+}
+
+async function readInput(context: CommandContext): Promise<Buffer> {
+  const input = context.terminal.input;
+  if (input === undefined)
+    return rejectArguments('put command needs 2 arguments inside kvorum shell');
+  const chunks: Buffer[] = [];
+  for await (const chunk of input) chunks.push(Buffer.from(chunk));
+  const value = Buffer.concat(chunks);
+  // A failed command earlier in a pipeline also yields empty input, which must not blank the key.
+  if (value.length === 0) rejectArguments(`${VALUE_NEEDED}; ${VALUE_HINT}`);
+  return value;
+}

@@ -1,0 +1,69 @@
+/** `kvorum watch [key] [range_end] [-- command...]`: prints changes as they happen. */
+
+import type { CommandModule, InferredOptionTypes } from 'yargs';
+import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
+import { CommandError, ExitCode } from '../line/errors.ts';
+import { untilInterrupted } from '../line/interrupts.ts';
+import type { Flags } from '../line/settings.ts';
+import { readWatch, WATCH_LINE_FLAGS, type WatchSpec } from './watch/arguments.ts';
+import { watchLines } from './watch/lines.ts';
+import { printWatch } from './watch/print.ts';
+
+/** Flags of `kvorum watch`. */
+export const WATCH_FLAGS = {
+  ...WATCH_LINE_FLAGS,
+  interactive: {
+    alias: 'i',
+    type: 'boolean',
+    describe: 'read watch requests from stdin, one per line',
+  },
+} as const satisfies Flags;
+
+const USAGE = `$0 watch [flags] [key] [range_end] [-- command...]
+
+A command after -- runs for each event. Its environment has ETCD_WATCH_REVISION and the quoted \
+values ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE.
+
+With -i, each line of stdin is either \`watch [flags] key [range_end] [-- command...]\` or \
+\`progress\`.`;
+
+/** Creates the `kvorum watch` command. */
+export function watchCommand(
+  context: CommandContext,
+): CommandModule<object, InferredOptionTypes<typeof WATCH_FLAGS>> {
+  return {
+    command: 'watch',
+    describe: 'watch a key, a range or a prefix for changes',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(WATCH_FLAGS)
+        .example('$0 watch app/ --prefix', '')
+        .example('$0 watch app/mode -- sh -c \'echo "$ETCD_WATCH_VALUE"\'', ''),
+    handler: async (argv) => {
+      const isInteractive = argv.interactive ?? false;
+      const wanted = isInteractive ? undefined : readWatch(argv, context.terminal.environment);
+      const invocation = await openInvocation(context, argv, 'watch');
+      await untilInterrupted(context, (signal) =>
+        wanted === undefined
+          ? watchLines(context, invocation, signal)
+          : watchOne(context, invocation, wanted, signal),
+      );
+    },
+  };
+}
+
+async function watchOne(
+  context: CommandContext,
+  invocation: Invocation,
+  { key, options, command }: WatchSpec,
+  signal: AbortSignal,
+): Promise<void> {
+  const watcher = invocation.client.watch(key, options);
+  signal.addEventListener('abort', () => watcher.close());
+  const ending = await printWatch(context, invocation, watcher, command);
+  signal.throwIfAborted();
+  if (ending === 'cancelled') {
+    throw new CommandError(ExitCode.Interrupted, 'watch is canceled by the server');
+  }
+}

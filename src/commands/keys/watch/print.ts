@@ -1,0 +1,60 @@
+/** Prints a watch's responses and runs a command for each event. */
+
+import { WatchError, type Watcher } from '../../../../include/client.ts';
+import { ERRORS, ErrorCode } from '../../../../include/errors.ts';
+import type { WatchEvent } from '../../../../include/kvstore.ts';
+import type { CommandContext, Invocation } from '../../line/context.ts';
+import { ExitCode, ReportedFailure } from '../../line/errors.ts';
+import { goQuote } from '../../printers/go-quote.ts';
+import { eventName } from '../../printers/watch-printer.ts';
+import { runChild } from '../../terminal/child-command.ts';
+
+/** How a watch ended: closed by the user, or cancelled by the server. */
+export type WatchEnding = 'closed' | 'cancelled';
+
+/**
+ * Prints a watch's responses until it ends.
+ *
+ * @param command run for each event; empty for none
+ * @throws ReportedFailure if the command fails
+ */
+export async function printWatch(
+  { terminal }: CommandContext,
+  { printer, style }: Invocation,
+  watcher: Watcher,
+  command: readonly string[],
+): Promise<WatchEnding> {
+  try {
+    for await (const response of watcher) {
+      if (response.events.length === 0) terminal.write(`progress notify: ${response.revision}\n`);
+      printer.watch(response, style);
+      await terminal.drained();
+      if (command.length === 0) continue;
+      for (const event of response.events) await runForEvent(terminal, command, event);
+    }
+    return 'closed';
+  } catch (error) {
+    if (!(error instanceof WatchError)) throw error;
+    printer.watchCancelled(error.compactRevision);
+    terminal.writeError(`watch was canceled (${ERRORS.get(ErrorCode.Compacted)?.text})\n`);
+    return 'cancelled';
+  }
+}
+
+async function runForEvent(
+  terminal: CommandContext['terminal'],
+  command: readonly string[],
+  { kind, kv }: WatchEvent,
+): Promise<void> {
+  const environment = {
+    ETCD_WATCH_REVISION: String(kv.modRevision),
+    ETCD_WATCH_EVENT_TYPE: `"${eventName(kind)}"`,
+    ETCD_WATCH_KEY: goQuote(kv.key),
+    ETCD_WATCH_VALUE: goQuote(kv.value),
+  };
+  const failure = await runChild({ words: command, terminal, environment, input: 'ignore' });
+  if (failure === undefined) return;
+  const words = command.map((word) => goQuote(Buffer.from(word))).join(' ');
+  terminal.writeError(`command [${words}] error (${failure.text})\n`);
+  throw new ReportedFailure(ExitCode.Error);
+}

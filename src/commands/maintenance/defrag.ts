@@ -1,0 +1,89 @@
+/**
+ * `kvorum defrag`: returns the free space in each endpoint's store, or in a stopped member's data
+ * directory, to the file system. Prints etcdctl's output on stdout and the sizes on stderr.
+ */
+
+import type { CommandModule, InferredOptionTypes } from 'yargs';
+import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { formatByteSize } from '../../base/byte-size.ts';
+import { rejectPositionals } from '../line/arguments.ts';
+import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
+import { ExitCode, ReportedFailure } from '../line/errors.ts';
+import type { Flags } from '../line/settings.ts';
+import { chooseEndpoints, ENDPOINT_FLAGS, targetOf } from '../monitoring/endpoint.ts';
+
+/** Flags of `kvorum defrag`. */
+export const DEFRAG_FLAGS = {
+  ...ENDPOINT_FLAGS,
+  'data-dir': {
+    type: 'string',
+    valueType: 'directory',
+    requiresArg: true,
+    describe: 'defragment this data directory of a stopped member instead of the endpoints',
+  },
+} as const satisfies Flags;
+
+const NOT_TAKEN_OVER =
+  "left unchanged: kvorum copies etcd's data without its free space at start-up";
+
+/** Creates the `kvorum defrag` command. */
+export function defragCommand(
+  context: CommandContext,
+): CommandModule<object, InferredOptionTypes<typeof DEFRAG_FLAGS>> {
+  return {
+    command: 'defrag',
+    describe: 'return free space to the file system while the members keep serving',
+    builder: (yargs) =>
+      yargs.usage('$0 defrag [flags]').options(DEFRAG_FLAGS).example('$0 defrag --cluster', ''),
+    handler: async (argv) => {
+      rejectPositionals(argv);
+      const { terminal } = context;
+      const directory = argv['data-dir'];
+      if (directory !== undefined) {
+        const { defragmentDirectory } = await import('./defrag-directory.ts');
+        const result = await defragmentDirectory(directory);
+        const what = result === undefined ? NOT_TAKEN_OVER : describeResult(result);
+        terminal.writeError(`${directory}: ${what}\n`);
+        return;
+      }
+      const invocation = await openInvocation(context, argv, undefined, targetOf(argv));
+      let failedCount = 0;
+      for (const endpoint of await chooseEndpoints(invocation, argv.cluster ?? false)) {
+        try {
+          const what = await defragmentEndpoint(invocation, endpoint);
+          terminal.write(`Finished defragmenting etcd member[${endpoint}]\n`);
+          terminal.writeError(`${endpoint}: ${what}\n`);
+        } catch (failure) {
+          if (!(failure instanceof KvorumError)) throw failure;
+          failedCount += 1;
+          terminal.writeError(
+            `Failed to defragment etcd member[${endpoint}] (${failure.message})\n`,
+          );
+        }
+      }
+      if (failedCount > 0) throw new ReportedFailure(ExitCode.Error);
+    },
+  };
+}
+
+/** Defragments one member and describes the result. Only an explicit timeout ends the wait. */
+async function defragmentEndpoint(
+  { client, settings }: Invocation,
+  endpoint: string,
+): Promise<string> {
+  // An unreachable member must fail within the usual timeout, not the long one.
+  await client.status({ endpoint });
+  const timeout = settings.hasDefaultTimeout ? {} : { timeoutMs: settings.requestTimeoutMs };
+  try {
+    return describeResult(await client.defragment({ endpoint, ...timeout }));
+  } catch (failure) {
+    // Scheduled jobs must keep succeeding during a rolling upgrade.
+    if (!(failure instanceof KvorumError) || failure.code !== ErrorCode.ClusterTooOld)
+      throw failure;
+    return 'left unchanged: releases before 0.3 reuse free space, but cannot return it';
+  }
+}
+
+function describeResult({ beforeBytes, afterBytes }: DefragmentResult): string {
+  return `the store had ${formatByteSize(beforeBytes)} and now has ${formatByteSize(afterBytes)}`;
+}

@@ -1,0 +1,207 @@
+/** The shell commands that the advice prints, for any POSIX shell. Pure. */
+
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import type { MemberRecord } from '../../../../include/node.ts';
+import { formatPoint } from '../../../backup/restore/point.ts';
+import { parseMemberUrl, shownUrls } from '../../../base/member-urls.ts';
+import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
+import { CONFLICT_NAME } from '../../../node/start/standing-files.ts';
+import { MEMBER_FILES } from '../../../server/bootstrap/replica-state.ts';
+import { type Caller, clusterText, endpointOf, type Home, type Source } from './facts.ts';
+
+/** An argument, or a variable that the operator must set. */
+type Word = string | { readonly variable: string };
+
+/** A member to run a command for. Its home is undefined if the report does not know it. */
+export type Machine = { readonly record: MemberRecord; readonly home: Home | undefined };
+
+/** The cluster that a member starts in. */
+export type Cluster = {
+  /** The ids that a nodes.conf may imply to fit. None if the member is new to the cluster. */
+  readonly ids: readonly string[];
+  readonly members: readonly MemberRecord[];
+};
+
+/** The subdirectories of a data directory in which `kvorum etcd` keeps a member. */
+const ETCD_NAMES = ['member', 'kvorum', 'anchor'];
+
+/** Joins the words of a command, and quotes those that need it. */
+export function shellLine(words: readonly Word[]): string {
+  return words.map(quote).join(' ');
+}
+
+function quote(word: Word): string {
+  if (typeof word !== 'string') return `"\${${word.variable}:?}"`;
+  return /^[\w%+,./:@-][\w%+,./:=@-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+/** Returns a member's data directory, or a variable for it. */
+export function dataDirOf({ record, home }: Machine): Word {
+  return home?.dataDir ?? { variable: `DATA_DIR_${record.id}` };
+}
+
+/** Moves or copies a member's files into a new set-aside directory. Other files stay. */
+export function setAsideLine(machine: Machine, verb: 'mv' | 'cp -a', name: string): string {
+  const names = [...MEMBER_FILES, ...(machine.home?.launcher === 'serve' ? [] : ETCD_NAMES)];
+  const each = `for f in ${names.join(' ')}; do [ ! -e $f ] || ${verb} $f ${name} || exit; done`;
+  return `(cd ${quote(dataDirOf(machine))} && mkdir -m 700 ${name} && ${each})`;
+}
+
+/** Copies a set-aside copy back into the emptied directory that holds it. */
+export function copyBackLine({ location, home }: Source): string {
+  const isWhole = join(location, '..') === home!.dataDir;
+  const target = quote(isWhole ? home!.dataDir : home!.nodeDir);
+  return `cp -a ${quote(location)}/* ${target}`;
+}
+
+/** Removes the marker that keeps a member with a conflict stopped. */
+export function clearConflictLine(machine: Machine): string {
+  const { home } = machine;
+  const file = home ? quote(join(home.nodeDir, CONFLICT_NAME)) : undefined;
+  return `rm -f ${file ?? `${quote(dataDirOf(machine))}/${CONFLICT_NAME}`}`;
+}
+
+/**
+ * Starts a member.
+ *
+ * @param isEmpty whether its directory is empty, so that it must find its cluster
+ */
+export function startLine(
+  caller: Caller,
+  machine: Machine,
+  cluster: Cluster,
+  isEmpty: boolean,
+  more: readonly string[] = [],
+): string {
+  const own =
+    machine.home?.launcher === 'etcd'
+      ? ['etcd', ...etcdFlags(caller, machine.record, isEmpty ? cluster.members : undefined)]
+      : ['serve', ...serveFlags(caller, machine.record, cluster, isEmpty)];
+  return shellLine(['kvorum', ...own, '--data-dir', dataDirOf(machine), ...more]);
+}
+
+/** A directory with data knows its cluster, and `--join` then only replaces nodes.conf. */
+function serveFlags(
+  { conf }: Caller,
+  record: MemberRecord,
+  { ids, members }: Cluster,
+  isEmpty: boolean,
+): string[] {
+  const { id, name, address, port, clientPort } = record;
+  const endpoint = endpointOf(record);
+  const isListed = conf?.nodes.some((node) => node.id === id && endpointOf(node) === endpoint);
+  if (isListed && ids.includes(clusterText(conf!.clusterId))) {
+    return ['--id', String(id), '--conf', conf!.path];
+  }
+  const own = ['--listen', endpoint, ...(clientPort ? ['--client-port', String(clientPort)] : [])];
+  const mayBeSingle = !isEmpty && conf === undefined && id === 0 && clientPort !== undefined;
+  const single = mayBeSingle ? parseNodesConf('', `0 ${address} ${port}`).clusterId : undefined;
+  if (single !== undefined && ids.includes(clusterText(single))) return own;
+  const peers = members.map(endpointOf).filter((each) => each !== endpoint);
+  return [...(name === '' ? [] : ['--name', name]), ...own, '--join', peers.join() || endpoint];
+}
+
+/** @param joined the members of the cluster to join, if the directory is empty */
+function etcdFlags(
+  caller: Caller,
+  record: MemberRecord,
+  joined: readonly MemberRecord[] | undefined,
+): string[] {
+  const { peerUrls, clientUrls } = shownUrls(record, caller.scheme);
+  const listened = (urls: readonly string[]): string => [...new Set(urls.map(listenUrlOf))].join();
+  const clientFlags = ['--listen-client-urls', listened(clientUrls)];
+  return [
+    ...etcdMemberFlags(caller, record, joined),
+    ...(joined === undefined ? [] : ['--initial-cluster-state', 'existing']),
+    ...['--listen-peer-urls', listened(peerUrls)],
+    ...(clientUrls.length > 0
+      ? [...clientFlags, '--advertise-client-urls', clientUrls.join()]
+      : []),
+  ];
+}
+
+function etcdMemberFlags(
+  { scheme }: Caller,
+  record: MemberRecord,
+  members: readonly MemberRecord[] | undefined,
+): string[] {
+  const urlsOf = (member: MemberRecord): string[] => shownUrls(member, scheme).peerUrls;
+  const pairs = members?.flatMap((each) => urlsOf(each).map((url) => `${nameOf(each)}=${url}`));
+  return [
+    ...['--name', nameOf(record), '--initial-advertise-peer-urls', urlsOf(record).join()],
+    ...(pairs === undefined ? [] : ['--initial-cluster', pairs.join()]),
+  ];
+}
+
+/** `kvorum etcd` listens only on IP addresses and localhost. */
+function listenUrlOf(url: string): string {
+  const parsed = parseMemberUrl(url);
+  if (parsed === undefined || isIP(parsed.address) || parsed.address === 'localhost') return url;
+  return `${parsed.isSecure ? 'https' : 'http'}://0.0.0.0:${parsed.port}`;
+}
+
+function nameOf({ id, name }: MemberRecord): string {
+  return name || `node-${id}`;
+}
+
+/** Runs a client command with the caller's TLS and user flags. */
+export function clientLine(
+  { clientFlags }: Caller,
+  words: readonly Word[],
+  endpoints: readonly string[],
+): string {
+  const target = endpoints.length === 0 ? [] : ['--endpoints', endpoints.join(), ...clientFlags];
+  return shellLine(['kvorum', ...words, ...target]);
+}
+
+/** Adds a member through the members that run. */
+export function addLine(caller: Caller, record: MemberRecord, via: readonly string[]): string {
+  const urls = shownUrls(record, caller.scheme).peerUrls.join();
+  return clientLine(caller, ['member', 'add', nameOf(record), '--peer-urls', urls], via);
+}
+
+/** The flags that move the revision past all that a lost member may have issued. */
+export function bumpFlags({ revision }: Source): string[] {
+  // A member that is already compacted beyond the amount would skip the bump.
+  return ['--bump-revision', String(Math.max(1_000_000_000, revision)), '--mark-compacted'];
+}
+
+/** Writes a nodes.conf. */
+export function writeConfLine(path: string, members: readonly MemberRecord[]): string {
+  const lines = members.map(({ id, address, port, clientPort }) =>
+    [id, address, port, ...(clientPort ? [`client=${clientPort}`] : [])].join(' '),
+  );
+  return `${shellLine(['printf', '%s\\n', ...lines])} > ${quote(path)}`;
+}
+
+/**
+ * Restores a snapshot or a backup for one member of `caller.conf`, or for a single node. A restore
+ * needs an empty directory, and the member's own holds set-aside copies, so it takes a detour.
+ */
+export function restoreLines(
+  caller: Caller,
+  archive: Source,
+  machine: Machine | undefined,
+  members: readonly MemberRecord[],
+): string[] {
+  const { kind, location, timeline, lastIndex: index, isEncrypted } = archive;
+  const needsIdentity = isEncrypted && !caller.backupFlags.includes('--backup-identity-file');
+  const backupFlags: Word[] = [
+    ...['--point', formatPoint(timeline, { index }), ...caller.backupFlags],
+    ...(needsIdentity ? ['--backup-identity-file', { variable: 'IDENTITY_FILE' }] : []),
+  ];
+  const from = ['kvorum', kind, 'restore', location, ...(kind === 'backup' ? backupFlags : [])];
+  const restore = (flags: readonly string[], target: Word): string =>
+    shellLine([...from, ...flags, '--data-dir', target, ...bumpFlags(archive)]);
+  if (machine === undefined) return [restore([], { variable: 'DATA_DIR' })];
+  const { record, home } = machine;
+  const flags =
+    home?.launcher === 'etcd'
+      ? etcdMemberFlags(caller, record, members)
+      : ['--id', String(record.id), '--conf', caller.conf!.path];
+  if (home === undefined) return [restore(flags, dataDirOf(machine))];
+  const draft = join(home.dataDir, 'restored');
+  const moved = `mv ${quote(draft)}/* ${quote(home.dataDir)} && rmdir ${quote(draft)}`;
+  return [restore(flags, draft), moved];
+}

@@ -1,0 +1,93 @@
+/** Reads snapshot files and the timelines of continuous backups. */
+
+import type { TargetConfig } from '../../../../include/backup.ts';
+import { chainFrom, readHeads, readTimeline, type Timeline } from '../../../backup/catalog.ts';
+import { openTarget } from '../../../backup/target/open-target.ts';
+import type { Environment } from '../../../backup/target/target.ts';
+import { readSnapshotState } from '../../backups/snapshot/open-snapshot.ts';
+import {
+  BLANK_SOURCE,
+  clusterText,
+  type Findings,
+  historyText,
+  mergeFindings,
+  type Source,
+  unreadablePath,
+} from './facts.ts';
+
+/** Reads and verifies a snapshot in kvorum's or etcd's format. Never rejects. */
+export async function readSnapshot(location: string): Promise<Findings> {
+  try {
+    const { clusterId, applied, revision } = await readSnapshotState(location);
+    const source: Source = {
+      ...BLANK_SOURCE,
+      kind: 'snapshot',
+      location,
+      clusterId: clusterText(clusterId),
+      history: historyText(applied?.configuration.incarnations?.cluster),
+      configuration: applied?.configuration,
+      lastIndex: applied?.index ?? 0,
+      lastTerm: applied?.term,
+      commitIndex: applied?.index ?? 0,
+      revision,
+      hasData: true,
+    };
+    return { sources: [source], unreadable: [] };
+  } catch (cause) {
+    if (!(cause instanceof Error)) throw cause;
+    return unreadablePath(location, cause.message.replace(`${location}: `, ''));
+  }
+}
+
+/**
+ * Lists a backup target, and returns one source per timeline. It downloads no backup file, and
+ * never rejects.
+ *
+ * @param location the target as `kvorum backup restore` takes it
+ * @returns undefined if the target has no timeline
+ */
+export async function readBackup(
+  location: string,
+  config: TargetConfig,
+  environment: Environment,
+): Promise<Findings | undefined> {
+  try {
+    const target = await openTarget(config, environment);
+    try {
+      const all: Findings[] = [];
+      for (const head of await readHeads(target)) {
+        all.push(describeTimeline(location, await readTimeline(target, head)));
+      }
+      return all.length === 0 ? undefined : mergeFindings(all);
+    } finally {
+      target.close();
+    }
+  } catch (cause) {
+    return unreadablePath(location, cause);
+  }
+}
+
+function describeTimeline(location: string, timeline: Timeline): Findings {
+  const { id, head, headProblem, snapshots, changes } = timeline;
+  const ends = snapshots.map((snapshot) => chainFrom(snapshot, changes).end);
+  const [end] = ends.sort((a, b) => b.index - a.index);
+  if (end === undefined || headProblem !== undefined) {
+    return unreadablePath(location, headProblem ?? `timeline ${id} has no snapshot`);
+  }
+  const [history = '', parent = ''] = [id, head.parent].map((each) => each.split('-')[0]);
+  const source: Source = {
+    ...BLANK_SOURCE,
+    kind: 'backup',
+    location,
+    clusterId: head.clusterId.padStart(16, '0'),
+    history,
+    ancestors: parent === '' || parent === history ? [] : [{ history: parent, index: undefined }],
+    lastIndex: end.index,
+    commitIndex: end.index,
+    revision: end.revision,
+    hasData: true,
+    timeline: id,
+    isEncrypted: end.isEncrypted,
+  };
+  return { sources: [source], unreadable: [] };
+}

@@ -1,0 +1,132 @@
+/** Reads a data directory of any layout and release, with the set-aside copies inside it. */
+
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { isDirectoryLocked } from '../../../node/disk/directory-lock.ts';
+import { type Identity, readIdentity } from '../../../node/start/data-directory.ts';
+import { hasFiles } from '../../../node/start/directory-files.ts';
+import { readIncarnationFile } from '../../../node/start/incarnation-file.ts';
+import { TIMELINE_NAME } from '../../../node/start/restore.ts';
+import { readAncestorsFile, readConflictFile } from '../../../node/start/standing-files.ts';
+import { inspectOwner } from '../../../node/wal/inspect.ts';
+import {
+  databaseOf,
+  findOldNodeDir,
+  isNodeDir,
+  memberDirOf,
+  nodeDirOf,
+} from '../../../server/etcd-import/layout.ts';
+import {
+  BLANK_SOURCE,
+  clusterText,
+  type Findings,
+  type Home,
+  historyText,
+  mergeFindings,
+  type Source,
+  unreadablePath,
+} from './facts.ts';
+import { readState } from './read-state.ts';
+
+const ASIDE_PREFIX = 'set-aside-';
+
+/** What a directory may hold although no member has stored anything in it. */
+const UNUSED_NAMES = ['lost+found', 'lock', 'events', 'incarnation', 'replica', 'wal', 'member'];
+
+/** Reads a directory, given by its absolute path. Never rejects. */
+export async function readDirectory(path: string): Promise<Findings> {
+  if (basename(path).startsWith(ASIDE_PREFIX)) return readCopy(path, homeAt(dirname(path)));
+  const home = homeAt(path);
+  const all = [await guarded(path, () => readOwn(home))];
+  try {
+    for (const parent of new Set([home.dataDir, home.nodeDir])) {
+      const names = existsSync(parent) ? readdirSync(parent).sort() : [];
+      for (const name of names.filter((each) => each.startsWith(ASIDE_PREFIX))) {
+        all.push(await readCopy(join(parent, name), home));
+      }
+    }
+  } catch (cause) {
+    if (all[0]!.unreadable.length === 0) all.push(unreadablePath(path, cause));
+  }
+  return mergeFindings(all);
+}
+
+/** Returns the home of a member whose WAL and store are in `nodeDir`. Reads no file. */
+export function homeOfNodeDir(nodeDir: string): Home {
+  const root = dirname(dirname(nodeDir));
+  return nodeDirOf(root) === nodeDir
+    ? { dataDir: root, nodeDir, launcher: 'etcd' }
+    : { dataDir: nodeDir, nodeDir, launcher: 'serve' };
+}
+
+function homeAt(path: string): Home {
+  if (!existsSync(memberDirOf(path))) {
+    const nodeDir = findOldNodeDir(path) ?? path;
+    return nodeDir === path ? homeOfNodeDir(path) : { dataDir: path, nodeDir, launcher: 'etcd' };
+  }
+  return { dataDir: path, nodeDir: findOldNodeDir(path) ?? nodeDirOf(path), launcher: 'etcd' };
+}
+
+async function guarded(location: string, read: () => Promise<Source>): Promise<Findings> {
+  try {
+    return { sources: [await read()], unreadable: [] };
+  } catch (cause) {
+    return unreadablePath(location, cause);
+  }
+}
+
+async function readOwn(home: Home): Promise<Source> {
+  const { dataDir, nodeDir } = home;
+  const blank: Source = { ...BLANK_SOURCE, kind: 'directory', location: dataDir, home };
+  if (isNodeDir(nodeDir) || hasFiles(join(nodeDir, 'wal'))) return readNodeDir(nodeDir, blank);
+  if (existsSync(databaseOf(dataDir))) {
+    throw new Error("it holds etcd's data, which kvorum has not imported yet");
+  }
+  const isUnused = (name: string): boolean =>
+    UNUSED_NAMES.includes(name) || name.startsWith(ASIDE_PREFIX);
+  if (readdirSync(dataDir).every(isUnused)) return blank;
+  throw new Error('it is neither a data directory nor a backup target');
+}
+
+function readCopy(path: string, home: Home): Promise<Findings> {
+  const blank: Source = { ...BLANK_SOURCE, kind: 'set-aside', location: path, home };
+  return guarded(path, () => readNodeDir(homeAt(path).nodeDir, blank));
+}
+
+async function readNodeDir(nodeDir: string, blank: Source): Promise<Source> {
+  const identity: Identity | undefined =
+    readIdentity(nodeDir) ?? inspectOwner(join(nodeDir, 'wal'));
+  if (identity === undefined) {
+    if (!isNodeDir(nodeDir)) return blank;
+    throw new Error('its identity file and its WAL are missing: restore the identity file');
+  }
+  const isInUse = await isDirectoryLocked(nodeDir);
+  const state = await readState(nodeDir, identity, isInUse);
+  if (isInUse && state.walFault + state.storeFault !== '') {
+    throw new Error('its member is changing it: query that member with --endpoints, or stop it');
+  }
+  const own = readIncarnationFile(nodeDir)?.own;
+  const conflict = readConflictFile(nodeDir);
+  return {
+    ...blank,
+    ...state,
+    clusterId: clusterText(identity.clusterId),
+    bornId: clusterText(identity.bornId),
+    nodeId: identity.nodeId,
+    ancestors: readAncestors(nodeDir),
+    claim: own && { incarnation: own.incarnation, isRejoining: own.isRejoining },
+    conflict: conflict && { ...conflict, history: historyText(conflict.history) },
+    isInUse,
+  };
+}
+
+function readAncestors(nodeDir: string): Source['ancestors'] {
+  const recorded = readAncestorsFile(nodeDir).map(({ history, index }) => ({
+    history: historyText(history),
+    index,
+  }));
+  const file = join(nodeDir, TIMELINE_NAME);
+  const [history = ''] = existsSync(file) ? readFileSync(file, 'utf8').split('-') : [];
+  const isKnown = history === '' || recorded.some((each) => each.history === history);
+  return isKnown ? recorded : [{ history, index: undefined }, ...recorded];
+}

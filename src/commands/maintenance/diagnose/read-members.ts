@@ -1,0 +1,152 @@
+/** Queries running members, and every member that they list. No request needs a quorum. */
+
+import type { OperatorClient } from '../../../../include/client.ts';
+import { type Configuration, NO_NODE, STANDING_VERSION } from '../../../../include/node.ts';
+import { ErrorCode, KvorumError, type StatusReply } from '../../../../include/rpc.ts';
+import { DISCOVERED_MAX } from '../../../client/operations/discovery.ts';
+import { roleName } from '../../../client/operations/status-rows.ts';
+import { parseEndpoint } from '../../../client/routing/endpoint.ts';
+import { usesTls } from '../../../client/routing/transport.ts';
+import { ALARM_NAMES } from '../../../gateway/v3/alarms.ts';
+import { type CommandContext, openClient } from '../../line/context.ts';
+import type { Settings } from '../../line/settings.ts';
+import { LOGIN_ERRORS } from '../../line/survey.ts';
+import {
+  BLANK_SOURCE,
+  clusterText,
+  endpointOf,
+  type Findings,
+  historyText,
+  mergeFindings,
+  type Source,
+  type Unreadable,
+} from './facts.ts';
+import { homeOfNodeDir } from './read-directory.ts';
+
+const NO_LOGIN =
+  'it runs, but cannot verify a login without a quorum. Authenticate with a client certificate ' +
+  'or a token, or run kvorum diagnose on its data directory, which needs no login';
+
+/** Returns one source per member that responds. @throws KvorumError for invalid settings */
+export async function readMembers(
+  context: CommandContext,
+  given: Settings,
+  endpoints: readonly string[],
+): Promise<Findings> {
+  // The endpoints that members list have no scheme.
+  const settings = { ...given, tls: usesTls(given) ? (given.tls ?? {}) : undefined };
+  const all: Findings[] = [];
+  const queried = new Set<string>();
+  let wave = endpoints.map((endpoint) => parseEndpoint(endpoint).name);
+  while (wave.length > 0) {
+    const fresh = [...new Set(wave)].filter((endpoint) => !queried.has(endpoint));
+    const batch = fresh.slice(0, DISCOVERED_MAX - queried.size);
+    for (const endpoint of batch) queried.add(endpoint);
+    // Each member has its own client, because they may belong to different clusters.
+    const found = await Promise.all(batch.map((each) => readMember(context, settings, each)));
+    all.push(...found);
+    wave = mergeFindings(found).sources.flatMap(({ configuration, nodeId }) => {
+      const members = configuration?.roster?.members ?? [];
+      return members.filter(({ id }) => id !== nodeId).map(endpointOf);
+    });
+  }
+  return mergeFindings(all);
+}
+
+async function readMember(
+  context: CommandContext,
+  settings: Settings,
+  endpoint: string,
+): Promise<Findings> {
+  const client = openClient(context, settings, [endpoint]);
+  try {
+    const status = await client.status({ endpoint });
+    const hasStanding = status.protocolVersion >= STANDING_VERSION;
+    const details = await (hasStanding ? readStanding(client, endpoint) : readMembership(client));
+    return { sources: [{ ...fromStatus(endpoint, status), ...details }], unreadable: [] };
+  } catch (cause) {
+    if (!(cause instanceof KvorumError)) throw cause;
+    const anonymous = { ...settings, login: undefined, token: undefined };
+    const failure = await explain(cause, () =>
+      openClient(context, anonymous, [endpoint]).status({ endpoint }),
+    );
+    return { sources: [], unreadable: [{ kind: 'endpoint', location: endpoint, ...failure }] };
+  }
+}
+
+/** @param probe requests the status anonymously, which a running member rejects at once */
+async function explain(
+  { code, message }: KvorumError,
+  probe: () => Promise<unknown>,
+): Promise<Pick<Unreadable, 'reason' | 'isRunning'>> {
+  if (code === ErrorCode.UserEmpty) {
+    return { reason: 'authentication is enabled: set --user', isRunning: true };
+  }
+  if (LOGIN_ERRORS.includes(code)) return { reason: message, isRunning: true };
+  const isRunning = await probe().then(
+    () => false,
+    (cause: unknown) => cause instanceof KvorumError && cause.code === ErrorCode.UserEmpty,
+  );
+  return { reason: isRunning ? NO_LOGIN : message, isRunning };
+}
+
+function fromStatus(location: string, status: StatusReply): Source {
+  const { nodeId, leader, lastIndex, commitIndex, appliedIndex, revision, version } = status;
+  const alarms = status.alarms.filter((alarm) => alarm.nodeId === nodeId);
+  return {
+    ...BLANK_SOURCE,
+    kind: 'member',
+    location,
+    clusterId: clusterText(status.clusterId),
+    nodeId,
+    lastIndex,
+    commitIndex,
+    revision,
+    isRevisionExact: appliedIndex === lastIndex,
+    hasData: lastIndex > 0,
+    isInUse: true,
+    running: {
+      role: roleName(status),
+      leader: leader === NO_NODE ? undefined : leader,
+      version,
+      alarms: alarms.map(({ kind }) => ALARM_NAMES.get(kind) ?? String(kind)),
+    },
+  };
+}
+
+async function readStanding(client: OperatorClient, endpoint: string): Promise<Partial<Source>> {
+  const standing = await client.standing({ endpoint });
+  const { incarnation, isRejoining, conflict, lastIndex, dataDir } = standing;
+  return {
+    bornId: clusterText(standing.bornId),
+    history: historyText(standing.history),
+    ancestors: standing.ancestors.map((each) => ({ ...each, history: historyText(each.history) })),
+    configuration: standing.configuration,
+    lastIndex,
+    lastTerm: standing.lastTerm,
+    commitIndex: standing.commitIndex,
+    revision: standing.revision,
+    isRevisionExact: standing.appliedIndex === lastIndex,
+    hasData: !standing.isBlank,
+    claim: { incarnation, isRejoining },
+    conflict: conflict && { ...conflict, history: historyText(conflict.history) },
+    home: dataDir === '' ? undefined : homeOfNodeDir(dataDir),
+  };
+}
+
+/** A member of an older release reports neither its history nor the term of its last entry. */
+async function readMembership(client: OperatorClient): Promise<Partial<Source>> {
+  const { members } = await client.members({ serializable: true });
+  const idsOf = (isLearner: boolean): number[] =>
+    members.filter((member) => member.isLearner === isLearner).map(({ id }) => id);
+  const configuration: Configuration = {
+    voters: idsOf(false),
+    outgoing: [],
+    learners: idsOf(true),
+    roster: {
+      nextId: Math.max(-1, ...members.map(({ id }) => id)) + 1,
+      members: members.map(({ isLearner: _, ...record }) => record),
+    },
+  };
+  return { configuration };
+}

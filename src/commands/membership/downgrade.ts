@@ -1,0 +1,105 @@
+/**
+ * `kvorum downgrade validate|enable|cancel`: downgrades a cluster to an earlier release.
+ *
+ * Source: etcdctl 3.6 downgrade.
+ */
+
+import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
+import { ETCD_VERSION, etcdRelease } from '../../../include/gateway.ts';
+import { DowngradeAction } from '../../../include/kvstore.ts';
+import { previousRelease, protocolVersionOf, releaseOf } from '../../../include/release.ts';
+import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { commandArguments } from '../line/arguments.ts';
+import { type CommandContext, openInvocation } from '../line/context.ts';
+import { rejectArguments } from '../line/errors.ts';
+import type { Flags } from '../line/settings.ts';
+import { rejectSubcommand } from '../line/subcommands.ts';
+
+/** Flags of `kvorum downgrade`. */
+export const DOWNGRADE_FLAGS = {
+  etcd: {
+    type: 'boolean',
+    describe: 'use etcd version numbers, where 3.5 means the previous kvorum release',
+  },
+} as const satisfies Flags;
+
+/** The etcd minor version that kvorum emulates, and the previous one. */
+const { minor, previousMinor } = etcdRelease(ETCD_VERSION)!;
+
+/** The target version in the help's examples. */
+const PREVIOUS_RELEASE = previousRelease(PROTOCOL_VERSION)!.name;
+
+/** Creates the `kvorum downgrade` command. */
+export function downgradeCommand(context: CommandContext): CommandModule {
+  return {
+    command: 'downgrade',
+    describe: 'downgrade the cluster to an earlier release',
+    builder: (yargs: Argv) =>
+      yargs
+        .usage('$0 downgrade <command>')
+        .example(`$0 downgrade validate ${PREVIOUS_RELEASE}`, '')
+        .command(actionCommand(context, 'validate', 'check whether the cluster can be downgraded'))
+        .command(actionCommand(context, 'enable', 'allow members to run the target release'))
+        .command(actionCommand(context, 'cancel', 'cancel a downgrade in progress')),
+    handler: (argv) => rejectSubcommand(argv, 'downgrade', ['validate', 'enable', 'cancel']),
+  };
+}
+
+type Subcommand = 'validate' | 'enable' | 'cancel';
+
+const ACTIONS: Readonly<Record<Subcommand, DowngradeAction>> = {
+  validate: DowngradeAction.Validate,
+  enable: DowngradeAction.Enable,
+  cancel: DowngradeAction.Cancel,
+};
+
+function actionCommand(
+  context: CommandContext,
+  word: Subcommand,
+  describe: string,
+): CommandModule<object, InferredOptionTypes<typeof DOWNGRADE_FLAGS>> {
+  const argumentCount = word === 'cancel' ? 0 : 1;
+  const target = argumentCount === 0 ? '' : ' <TARGET_VERSION>';
+  const exampleTarget = argumentCount === 0 ? '' : ` ${PREVIOUS_RELEASE}`;
+  return {
+    command: word,
+    describe,
+    builder: (yargs) =>
+      yargs
+        .usage(`$0 downgrade ${word}${target} [flags]`)
+        .options(DOWNGRADE_FLAGS)
+        .example(`$0 downgrade ${word}${exampleTarget}`, ''),
+    handler: async (argv) => {
+      const args = commandArguments(argv, 2);
+      if (args.length < argumentCount) rejectArguments('TARGET_VERSION not provided');
+      if (args.length > argumentCount) rejectArguments('too many arguments');
+      const isEtcdVersion = argv.etcd === true;
+      const version = argumentCount === 0 ? 0 : readTarget(args[0] ?? '', isEtcdVersion);
+      const { client } = await openInvocation(context, argv, undefined);
+      const reply = await client.downgrade({ action: ACTIONS[word], version });
+      const printedVersion = versionName(reply.clusterVersion, isEtcdVersion);
+      context.terminal.write(`Downgrade ${word} success, cluster version ${printedVersion}\n`);
+    },
+  };
+}
+
+/**
+ * Returns the protocol version for a downgrade target.
+ *
+ * @throws KvorumError DowngradeTargetInvalid
+ */
+function readTarget(text: string, isEtcdVersion: boolean): number {
+  if (!/^\d+\.\d+(\.\d+\S*)?$/.test(text)) {
+    rejectArguments('etcdserver: wrong downgrade target version format');
+  }
+  const isBefore = text === previousMinor || text.startsWith(`${previousMinor}.`);
+  const etcds = isBefore ? (previousRelease(PROTOCOL_VERSION)?.protocolVersion ?? 0) : 0;
+  const version = isEtcdVersion ? etcds : protocolVersionOf(text);
+  if (version === 0) throw new KvorumError(ErrorCode.DowngradeTargetInvalid);
+  return version;
+}
+
+function versionName(version: number, isEtcdVersion: boolean): string {
+  if (!isEtcdVersion) return releaseOf(version).name;
+  return version < PROTOCOL_VERSION ? previousMinor : minor;
+}

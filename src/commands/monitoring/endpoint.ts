@@ -1,0 +1,223 @@
+/** `kvorum endpoint status|health|hashkv`: queries each endpoint individually. */
+
+import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
+import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { rejectPositionals } from '../line/arguments.ts';
+import {
+  type CommandContext,
+  type Invocation,
+  openClient,
+  openInvocation,
+} from '../line/context.ts';
+import { CommandError, ExitCode, ReportedFailure } from '../line/errors.ts';
+import { integerFlag } from '../line/flag-values.ts';
+import type { Flags } from '../line/settings.ts';
+import { rejectSubcommand } from '../line/subcommands.ts';
+import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
+import type { EndpointHealth, EndpointStatus } from '../printers/printer.ts';
+
+/** Flags of `kvorum endpoint`. */
+export const ENDPOINT_FLAGS = {
+  cluster: { type: 'boolean', describe: 'use all members of the cluster, not only --endpoints' },
+} as const satisfies Flags;
+
+/** Flags of `endpoint hashkv`. */
+export const ENDPOINT_HASHKV_FLAGS = {
+  ...ENDPOINT_FLAGS,
+  rev: {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe: 'hash the key history up to this revision',
+    defaultDescription: 'the current revision',
+    coerce: integerFlag('rev'),
+  },
+} as const satisfies Flags;
+
+type EndpointModule = CommandModule<object, InferredOptionTypes<typeof ENDPOINT_FLAGS>>;
+
+/** The key that a health check reads; it need not exist. */
+const HEALTH_KEY = 'health';
+
+/** Creates the `kvorum endpoint` command. */
+export function endpointCommand(context: CommandContext): CommandModule {
+  return {
+    command: 'endpoint',
+    describe: 'query the status, health or hash of each endpoint',
+    builder: (yargs: Argv) =>
+      yargs
+        .usage('$0 endpoint <command>')
+        .example('$0 endpoint health --cluster', '')
+        .command(endpointStatusCommand(context))
+        .command(endpointHealthCommand(context))
+        .command(endpointHashkvCommand(context)),
+    handler: (argv) => rejectSubcommand(argv, 'endpoint', ['status', 'health', 'hashkv']),
+  };
+}
+
+function endpointStatusCommand(context: CommandContext): EndpointModule {
+  return {
+    command: 'status',
+    describe: 'print the status of each endpoint',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 endpoint status [flags]')
+        .options(ENDPOINT_FLAGS)
+        .example('$0 endpoint status --cluster -w table', ''),
+    handler: async (argv) => {
+      rejectPositionals(argv, 2);
+      const invocation = await openInvocation(context, argv, 'endpointStatus', targetOf(argv));
+      const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
+      const { responses, failures } = await queryEach(
+        context,
+        endpoints,
+        'get the status of endpoint',
+        (endpoint) => invocation.client.status({ endpoint }),
+      );
+      const statuses: EndpointStatus[] = responses.map(([endpoint, status]) => ({
+        endpoint,
+        status,
+      }));
+      invocation.printer.endpointStatus(statuses);
+      if (failures.length > 0) throw new ReportedFailure(ExitCode.Error);
+    },
+  };
+}
+
+function endpointHealthCommand(context: CommandContext): EndpointModule {
+  return {
+    command: 'health',
+    describe: 'check that each endpoint can serve linearizable reads',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 endpoint health [flags]')
+        .options(ENDPOINT_FLAGS)
+        .example('$0 endpoint health --cluster', ''),
+    handler: async (argv) => {
+      rejectPositionals(argv, 2);
+      const invocation = await openInvocation(context, argv, 'endpointHealth', targetOf(argv));
+      const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
+      const healths = await Promise.all(
+        endpoints.map((endpoint) =>
+          checkHealth(context, invocation, endpoint, invocation.isEtcdctl),
+        ),
+      );
+      invocation.printer.endpointHealth(healths);
+      if (healths.some((health) => !health.isHealthy)) {
+        throw new CommandError(ExitCode.Error, 'unhealthy cluster');
+      }
+    },
+  };
+}
+
+function endpointHashkvCommand(
+  context: CommandContext,
+): CommandModule<object, InferredOptionTypes<typeof ENDPOINT_HASHKV_FLAGS>> {
+  return {
+    command: 'hashkv',
+    describe: 'print a hash of the key history on each endpoint',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 endpoint hashkv [flags]')
+        .options(ENDPOINT_HASHKV_FLAGS)
+        .example('$0 endpoint hashkv --cluster -w table', ''),
+    handler: async (argv) => {
+      rejectPositionals(argv, 2);
+      const invocation = await openInvocation(context, argv, 'endpointHash', targetOf(argv));
+      const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
+      const revision = argv.rev ?? 0;
+      const { responses, failures } = await queryEach(
+        context,
+        endpoints,
+        'get the hash of endpoint',
+        (endpoint) => invocation.client.hashKv({ endpoint, revision }),
+      );
+      const hashes = responses.map(([endpoint, reply]) => ({ endpoint, reply }));
+      invocation.printer.endpointHash(hashes);
+      const last = failures.at(-1);
+      if (last !== undefined) throw new CommandError(ExitCode.Error, last);
+    },
+  };
+}
+
+/** Calls `query` for each endpoint and logs failures to stderr. Returns responses and failures. */
+export async function queryEach<T>(
+  { terminal }: CommandContext,
+  endpoints: readonly string[],
+  what: string,
+  query: (endpoint: string) => Promise<T>,
+): Promise<{
+  readonly responses: readonly (readonly [endpoint: string, answer: T])[];
+  readonly failures: readonly string[];
+}> {
+  const settled = await Promise.allSettled(endpoints.map(query));
+  const responses: [string, T][] = [];
+  const failures: string[] = [];
+  for (const [slot, result] of settled.entries()) {
+    const endpoint = endpoints[slot] ?? '';
+    if (result.status === 'fulfilled') {
+      responses.push([endpoint, result.value]);
+    } else {
+      const reason = describeFailure(result.reason);
+      terminal.writeError(`Failed to ${what} ${endpoint} (${reason})\n`);
+      failures.push(reason);
+    }
+  }
+  return { responses, failures };
+}
+
+/**
+ * Checks that a node can serve a linearizable read. A denied read counts, because the node checks
+ * permissions only after it has reached a quorum.
+ *
+ * @param checksAlarms whether an active alarm makes the node unhealthy, as in etcdctl
+ */
+export async function checkHealth(
+  context: CommandContext,
+  invocation: Invocation,
+  endpoint: string,
+  checksAlarms = false,
+): Promise<EndpointHealth> {
+  const startedMs = performance.now();
+  try {
+    // A scheme in the given endpoints selects TLS, also for an endpoint that has none.
+    const { settings, scheme } = invocation;
+    const tls = scheme === 'https' ? (settings.tls ?? {}) : undefined;
+    const client = openClient(context, { ...settings, tls }, [endpoint]);
+    await client.get(HEALTH_KEY).catch((failure: unknown) => {
+      const isDenied =
+        failure instanceof KvorumError && failure.code === ErrorCode.PermissionDenied;
+      if (!isDenied) throw failure;
+    });
+    const tookMs = performance.now() - startedMs;
+    const alarms = checksAlarms ? (await client.alarms()).alarms : [];
+    const names = alarms.map(({ kind }) => `${ALARM_KIND_NAMES[kind]} `).join('');
+    const error = names === '' ? '' : `Active Alarm(s): ${names}`;
+    return { endpoint, isHealthy: error === '', tookMs, error };
+  } catch (failure) {
+    const tookMs = performance.now() - startedMs;
+    return { endpoint, isHealthy: false, tookMs, error: describeFailure(failure) };
+  }
+}
+
+/** Returns whether a command targets the whole cluster (`--cluster`) or individual nodes. */
+export function targetOf(argv: { readonly cluster?: boolean | undefined }): 'cluster' | 'node' {
+  return argv.cluster === true ? 'cluster' : 'node';
+}
+
+/**
+ * Returns the given endpoints or, if `cluster` is set, those of all members. etcdctl keeps the
+ * spelling of the former, and uses client URLs for the latter.
+ */
+export async function chooseEndpoints(invocation: Invocation, cluster: boolean): Promise<string[]> {
+  const { client, settings, isEtcdctl } = invocation;
+  if (!cluster) return [...(isEtcdctl ? settings.endpoints : client.endpoints)];
+  if (isEtcdctl) return [...(await clientUrlsOf(invocation)).values()].flat();
+  return (await surveyMembers(client)).map((node) => node.endpoint);
+}
+
+function describeFailure(failure: unknown): string {
+  if (failure instanceof KvorumError) return failure.message;
+  throw failure;
+}

@@ -1,0 +1,74 @@
+/** `kvorum serve`: runs one node in the foreground until a signal or a fatal error stops it. */
+
+import type { CommandModule } from 'yargs';
+import { SETTING_NAMES } from '../../server/settings/table.ts';
+import { rejectPositionals } from '../line/arguments.ts';
+import type { CommandContext } from '../line/context.ts';
+import { type Flags, flagReader } from '../line/settings.ts';
+import { CHECK_CONFIG_FLAG, flagsOf, readServerSettings } from '../server/flags.ts';
+
+/** Flags of `kvorum serve`. */
+export const SERVE_FLAGS: Flags = {
+  config: {
+    type: 'string',
+    valueType: 'file',
+    requiresArg: true,
+    describe: 'YAML config file; its keys are the names of the other server flags',
+    group: 'Config file',
+  },
+  'check-config': { ...CHECK_CONFIG_FLAG, group: 'Config file' },
+  ...flagsOf(SETTING_NAMES),
+};
+
+const USAGE = `$0 serve
+$0 serve --id N
+$0 serve --join host:port --listen host:port
+$0 serve --config FILE
+
+Without --id and without a nodes.conf, runs a single node at 127.0.0.1:7001
+that serves etcd clients on port 2379.
+
+Each flag is also a variable (KVORUM_DATA_DIR for --data-dir) and a key of the
+config file. A flag overrides a variable, which overrides the file. Sizes accept
+units, such as 500MB or 8GiB.`;
+
+/** Creates the `kvorum serve` command. */
+export function serveCommand(context: CommandContext): CommandModule {
+  return {
+    command: 'serve',
+    describe: 'run a single node, or one node of a cluster',
+    builder: (yargs) =>
+      yargs
+        .usage(USAGE)
+        .options(SERVE_FLAGS)
+        .example('$0 serve --data-dir data', '')
+        .example('$0 serve --id 0 --conf nodes.conf', ''),
+    handler: async (argv) => {
+      rejectPositionals(argv);
+      await serve(argv, context);
+    },
+  };
+}
+
+async function serve(
+  argv: Readonly<Record<string, unknown>>,
+  { terminal }: CommandContext,
+): Promise<void> {
+  const { environment } = terminal;
+  const path = flagReader(argv, environment)('config');
+  const file =
+    path === undefined
+      ? undefined
+      : (await import('../server/config-file.ts')).readConfigFile(path);
+  const { readServeConfig } = await import('../server/serve-config.ts');
+  const config = readServeConfig(readServerSettings(argv, environment, file), terminal);
+  if (argv['check-config'] === true) {
+    const { printConfigCheck } = await import('./check-config.ts');
+    return printConfigCheck([config], terminal);
+  }
+  const { runServer } = await import('./run-server.ts');
+  const { showOwnJoining } = await import('../terminal/member-progress.ts');
+  await runServer(config, terminal, {
+    onJoined: (client, id, stopped) => showOwnJoining(client, terminal, id, stopped),
+  });
+}

@@ -1,0 +1,216 @@
+/** `kvorum cert init|issue|renew|show`: manages a private CA and the certificates it signs. */
+
+import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
+import {
+  AUTHORITY_DAYS,
+  CERTIFICATE_DAYS,
+  CERTIFICATE_DAYS_MAX,
+  CERTIFICATE_WARNING_DAYS,
+} from '../../../include/certificates.ts';
+import { commandArguments, rejectPositionals } from '../line/arguments.ts';
+import type { CommandContext } from '../line/context.ts';
+import { UsageError } from '../line/errors.ts';
+import { parseInteger, readFlag } from '../line/flag-values.ts';
+import { type Flags, readSettings } from '../line/settings.ts';
+import { rejectSubcommand } from '../line/subcommands.ts';
+
+const DIRECTORY_DEFAULT = 'certs';
+const NAME_DEFAULT = 'kvorum CA';
+
+/** The `--dir` flag, shared by all subcommands. */
+const DIRECTORY = {
+  type: 'string',
+  valueType: 'directory',
+  requiresArg: true,
+  describe: 'directory that holds the certificates and private keys',
+  defaultDescription: DIRECTORY_DEFAULT,
+} as const;
+
+const force = (describe: string) => ({ type: 'boolean', describe }) as const;
+
+const days = (defaultDescription: string) =>
+  ({
+    type: 'string',
+    requiresArg: true,
+    valueType: 'integer',
+    coerce: readDays,
+    describe: 'validity period of the certificate, in days',
+    defaultDescription,
+  }) as const;
+
+/** Flags of `cert init`. */
+export const CERT_INIT_FLAGS = {
+  dir: DIRECTORY,
+  name: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'common name (CN) of the CA certificate',
+    defaultDescription: NAME_DEFAULT,
+  },
+  days: days(String(AUTHORITY_DAYS)),
+  force: force('replace an existing CA; certificates that it signed must be issued again'),
+} as const satisfies Flags;
+
+/** Flags of `cert issue`. */
+export const CERT_ISSUE_FLAGS = {
+  dir: DIRECTORY,
+  conf: {
+    type: 'string',
+    valueType: 'file',
+    requiresArg: true,
+    describe: 'nodes.conf file that lists the nodes to issue certificates for',
+    defaultDescription: 'nodes.conf',
+  },
+  id: {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe: 'issue a certificate only for the node with this ID',
+  },
+  hosts: {
+    type: 'string',
+    valueType: 'list',
+    requiresArg: true,
+    describe: 'extra host names and IP addresses (SANs) for node certificates, comma-separated',
+  },
+  server: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'issue a certificate for the `kvorum etcd` member with this name, instead of --conf',
+  },
+  client: {
+    type: 'string',
+    requiresArg: true,
+    describe: 'issue a client certificate for this user, instead of node certificates',
+  },
+  days: days(String(CERTIFICATE_DAYS)),
+  force: force('replace existing certificates and their private keys'),
+} as const satisfies Flags;
+
+/** Flags of `cert renew`. */
+export const CERT_RENEW_FLAGS = {
+  dir: DIRECTORY,
+  due: {
+    type: 'boolean',
+    describe: `renew only certificates that expire within ${CERTIFICATE_WARNING_DAYS} days`,
+  },
+  days: days(`${CERTIFICATE_DAYS}, or ${AUTHORITY_DAYS} for the CA`),
+} as const satisfies Flags;
+
+/** Flags of `cert show`. */
+export const CERT_SHOW_FLAGS = { dir: DIRECTORY } as const satisfies Flags;
+
+const RENEW_USAGE = `$0 cert renew [name…] [flags]
+
+Each name is a file name without .crt, such as node-0 or alice; ca is the CA. Without names, \
+renews every certificate except the CA. Private keys do not change, and running nodes reload \
+the renewed certificates.`;
+
+/** Creates the `kvorum cert` command. */
+export function certCommand(context: CommandContext): CommandModule {
+  return {
+    command: 'cert',
+    describe: 'issue, renew and inspect TLS certificates',
+    builder: (yargs: Argv) =>
+      yargs
+        .usage('$0 cert <command>')
+        .example('$0 cert init', '')
+        .example('$0 cert issue --client alice', '')
+        .command(initCommand(context))
+        .command(issueCommand(context))
+        .command(renewCommand(context))
+        .command(showCommand(context)),
+    handler: (argv) => rejectSubcommand(argv, 'cert', ['init', 'issue', 'renew', 'show']),
+  };
+}
+
+function initCommand({
+  terminal,
+}: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_INIT_FLAGS>> {
+  return {
+    command: 'init',
+    describe: 'create a private certificate authority (CA)',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 cert init [flags]')
+        .options(CERT_INIT_FLAGS)
+        .example("$0 cert init --dir certs --name 'Example CA'", ''),
+    handler: async (argv) => {
+      rejectPositionals(argv, 2);
+      const { initAuthority } = await import('./cert/issue.ts');
+      const { dir = DIRECTORY_DEFAULT, name = NAME_DEFAULT, force = false } = argv;
+      const validity = { nowMs: Date.now(), days: argv.days ?? AUTHORITY_DAYS };
+      await initAuthority(terminal, { dir, name, force, validity });
+    },
+  };
+}
+
+function issueCommand({
+  terminal,
+}: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_ISSUE_FLAGS>> {
+  return {
+    command: 'issue',
+    describe: 'issue certificates for the nodes in nodes.conf, or for a client',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 cert issue [flags]')
+        .options(CERT_ISSUE_FLAGS)
+        .example('$0 cert issue --conf nodes.conf --hosts kvorum.example.com', '')
+        .example('$0 cert issue --client alice', ''),
+    handler: async (argv) => {
+      rejectPositionals(argv, 2);
+      const { issueCertificates } = await import('./cert/issue.ts');
+      const { dir = DIRECTORY_DEFAULT, force = false } = argv;
+      const validity = { nowMs: Date.now(), days: argv.days ?? CERTIFICATE_DAYS };
+      await issueCertificates(terminal, { ...argv, dir, force, validity });
+    },
+  };
+}
+
+function renewCommand({
+  terminal,
+}: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_RENEW_FLAGS>> {
+  return {
+    command: 'renew',
+    describe: 'renew certificates with a later expiry date',
+    builder: (yargs) =>
+      yargs
+        .usage(RENEW_USAGE)
+        .options(CERT_RENEW_FLAGS)
+        .example('$0 cert renew --due', '')
+        .example('$0 cert renew alice --days 90', ''),
+    handler: async (argv) => {
+      const names = commandArguments(argv, 2);
+      const { renewCertificates } = await import('./cert/renew.ts');
+      const { dir = DIRECTORY_DEFAULT, due = false, days } = argv;
+      await renewCertificates(terminal, { dir, due, days, names, nowMs: Date.now() });
+    },
+  };
+}
+
+function showCommand({
+  terminal,
+}: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_SHOW_FLAGS>> {
+  return {
+    command: 'show',
+    describe: 'print the names, issuer and expiry date of certificates',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 cert show [file…] [flags]')
+        .options(CERT_SHOW_FLAGS)
+        .example('$0 cert show', '')
+        .example('$0 cert show certs/ca.crt -w json', ''),
+    handler: async (argv) => {
+      const { format } = readSettings(argv, terminal.environment);
+      const { showCertificates } = await import('./cert/show.ts');
+      const { dir = DIRECTORY_DEFAULT } = argv;
+      showCertificates(terminal, format, commandArguments(argv, 2), dir, Date.now());
+    },
+  };
+}
+
+function readDays(text: string): number {
+  const count = readFlag('days', text, () => parseInteger(text));
+  if (count >= 1 && count <= CERTIFICATE_DAYS_MAX) return count;
+  throw new UsageError(`--days ${count}: expected a number from 1 to ${CERTIFICATE_DAYS_MAX}`);
+}

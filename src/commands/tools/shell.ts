@@ -1,0 +1,179 @@
+/**
+ * `kvorum shell`: runs commands line by line over persistent connections. On a TTY it offers
+ * history and completion, including of keys. From a pipe it runs each line and continues after
+ * errors.
+ */
+
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
+import type { CommandModule } from 'yargs';
+import type { Client } from '../../../include/client.ts';
+import { rejectPositionals } from '../line/arguments.ts';
+import { type CommandContext, openInvocation } from '../line/context.ts';
+import { CommandError, ExitCode, ReportedFailure, rejectArguments } from '../line/errors.ts';
+import { createInterrupts, untilInterrupted } from '../line/interrupts.ts';
+import { checkLine } from '../line/process-input.ts';
+import { environmentName, GLOBAL_FLAGS, type Login, loginVariables } from '../line/settings.ts';
+import { tokenizeShellLine } from '../line/shell-tokenizer.ts';
+import { ETCD_COMMAND } from '../line/special-commands.ts';
+import { type CommandTables, positionalWords } from '../line/tab-completion.ts';
+import { LineQueue } from '../terminal/line-queue.ts';
+import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
+import {
+  HISTORY_LINES_MAX,
+  historyPath,
+  isSecret,
+  loadHistory,
+  saveHistory,
+} from './shell/history.ts';
+import { type Completion, completeLine } from './shell/key-completion.ts';
+import { MutedOutput } from './shell/muted-output.ts';
+
+/** Commands of the shell itself. */
+const EXIT_COMMANDS = ['exit', 'quit'];
+
+/** Commands that make no sense within a shell. */
+const DISALLOWED_COMMANDS = ['shell', 'init', 'serve', 'dev', ETCD_COMMAND, 'completion'];
+
+const HELP = `Type a command without "kvorum", such as: put a 10, get a, status.
+Tab completes commands, flags and keys. Type exit or press Ctrl-D to quit.
+`;
+
+/**
+ * Creates the `kvorum shell` command.
+ *
+ * @param words command tables, used for completion and to recognise disallowed commands
+ */
+export function shellCommand(context: CommandContext, words: CommandTables): CommandModule {
+  return {
+    command: 'shell',
+    describe: 'run commands in an interactive shell',
+    builder: (yargs) =>
+      yargs
+        .usage('$0 shell [flags]\n\nThe flags apply to every command in the shell.')
+        .example('$0 shell --endpoints 127.0.0.1:7001', ''),
+    handler: async (argv) => {
+      rejectPositionals(argv);
+      const input = context.terminal.input;
+      if (input === undefined) return rejectArguments('shell cannot run inside kvorum shell');
+      const { client, settings } = await openInvocation(context, argv, undefined);
+      const lines = { ...context, terminal: lineTerminal(context.terminal, argv, settings.login) };
+      const exitCode = isTtyStream(input)
+        ? await runInteractive(lines, words, input, client)
+        : await runLines(lines, words);
+      if (exitCode !== ExitCode.Success) throw new ReportedFailure(exitCode);
+    },
+  };
+}
+
+/** Runs each line of a pipe. The exit code is that of the last line that failed. */
+async function runLines(outer: CommandContext, words: CommandTables): Promise<ExitCode> {
+  const { nextLine } = outer.terminal;
+  const hiddenLine = async (): Promise<string> => (await nextLine()) ?? '';
+  const context = { ...outer, terminal: { ...outer.terminal, hiddenLine } };
+  let exitCode: ExitCode = ExitCode.Success;
+  for (let line = await nextLine(); line !== undefined; line = await nextLine()) {
+    const outcome = await runLine(line, context, words);
+    if (outcome === 'exit') break;
+    if (outcome !== ExitCode.Success) exitCode = outcome;
+  }
+  return exitCode;
+}
+
+async function runInteractive(
+  context: CommandContext,
+  words: CommandTables,
+  input: Readable,
+  client: Client,
+): Promise<ExitCode> {
+  const { terminal } = context;
+  const path = historyPath(terminal.environment);
+  const screen = new MutedOutput(terminal.output);
+  const reader = createInterface({
+    input,
+    output: screen,
+    terminal: true,
+    prompt: 'kvorum> ',
+    history: loadHistory(path),
+    historySize: HISTORY_LINES_MAX,
+    removeHistoryDuplicates: true,
+    completer: (line: string, callback: (failure: null, found: Completion) => void) => {
+      void completeLine(line, client, words.shell).then((found) => callback(null, found));
+    },
+  });
+  // Save after every line, because closing the terminal kills the shell without cleanup.
+  reader.on('history', (lines) => {
+    if (screen.isMuted || isSecret(lines[0] ?? '')) lines.shift();
+    else saveHistory(path, lines);
+  });
+  // Never pause the reader: it must see Ctrl-C while a command runs.
+  const lines = new LineQueue({ pause: () => {}, resume: () => {} });
+  reader.on('line', (line) => lines.push(line));
+  reader.on('close', () => lines.end());
+  const interrupts = createInterrupts();
+  reader.on('SIGINT', () => {
+    terminal.output.write('^C\n');
+    if (interrupts.raise()) return;
+    reader.write(null, { ctrl: true, name: 'e' });
+    reader.write(null, { ctrl: true, name: 'u' });
+    reader.prompt();
+  });
+
+  const nextLine = (signal?: AbortSignal) => lines.next(signal);
+  const hiddenLine = (): Promise<string> =>
+    screen.whileMuted(async () => (await untilInterrupted({ interrupts }, nextLine)) ?? '');
+  const within = { ...context, interrupts, terminal: { ...terminal, nextLine, hiddenLine } };
+  for (;;) {
+    reader.prompt();
+    const line = await nextLine();
+    if (line === undefined || (await runLine(line, within, words)) === 'exit') break;
+  }
+  interrupts.raise();
+  reader.close();
+  return ExitCode.Success;
+}
+
+/** Runs one line; never rejects. */
+async function runLine(
+  line: string,
+  context: CommandContext,
+  known: CommandTables,
+): Promise<ExitCode | 'exit'> {
+  try {
+    const { words } = tokenizeShellLine(line);
+    if (words.length === 0) return ExitCode.Success;
+    checkLine(words.join(' '), 'the command', context.interrupts !== undefined);
+    // Skip leading flags, so that `-v serve` is rejected too.
+    const [command = ''] = positionalWords(words, known.program);
+    if (EXIT_COMMANDS.includes(command)) return 'exit';
+    if (DISALLOWED_COMMANDS.includes(command))
+      rejectArguments(`${command} cannot run inside kvorum shell`);
+    if (command === 'help' && words.length === 1) context.terminal.write(HELP);
+    return await context.run(words, context);
+  } catch (failure) {
+    if (!(failure instanceof CommandError)) throw failure;
+    context.terminal.writeError(`Error: ${failure.message}\n`);
+    return failure.exitCode;
+  }
+}
+
+/**
+ * Returns the terminal for commands run in the shell. It has no stdin, and passes the shell's flags
+ * and login as environment variables, so the user is prompted for a password only once.
+ */
+function lineTerminal(
+  terminal: Terminal,
+  argv: Readonly<Record<string, unknown>>,
+  login: Login | undefined,
+): Terminal {
+  const environment: Record<string, string | undefined> = { ...terminal.environment };
+  for (const flag of Object.keys(GLOBAL_FLAGS)) {
+    const value = argv[flag];
+    if (value !== undefined) environment[environmentName(flag)] = String(value);
+  }
+  Object.assign(environment, loginVariables(login));
+  // Spreading `terminal` would call its `input` getter, which opens stdin.
+  const { write, writeError, flush, drained, nextLine, output, errorOutput, columns } = terminal;
+  const kept = { write, writeError, flush, drained, nextLine, output, errorOutput, columns };
+  return { ...kept, input: undefined, environment };
+}
