@@ -2,18 +2,13 @@
 
 import {
   type CommandHelp,
+  findHelp,
   flagDescription,
   flagSynopsis,
   groupFlags,
-  readCommands,
   sentenceOf,
 } from '../../src/commands/help/command-help.ts';
-import { COMMON_FLAGS, groupCommands, programHelp } from '../../src/commands/help/program-help.ts';
 import type { Flags } from '../../src/commands/line/settings.ts';
-import { run } from '../../src/commands/run.ts';
-import { ETCD_HELP } from '../../src/commands/running/etcd.ts';
-import { addCommands } from '../../src/commands/table/commands.ts';
-import { createTerminal } from '../../src/commands/terminal/terminal.ts';
 import { isSettingName } from '../../src/server/settings/table.ts';
 import { code, codeBlock, page, prose, table } from './markdown.ts';
 
@@ -22,13 +17,8 @@ const SERVER_COMMANDS = ['kvorum serve', 'kvorum dev'];
 
 /** Returns the text of cli.md. */
 export async function cliPage(): Promise<string> {
-  const streams = { input: undefined, output: process.stdout, errorOutput: process.stderr };
-  const context = { terminal: createTerminal(streams, {}), run, clients: new Map() };
-  const commands = await readCommands((parser) => addCommands(parser, [], context));
-  const program = programHelp(
-    commands.map((each) => (each.name === ETCD_HELP.name ? ETCD_HELP : each)),
-  );
-  const topics = groupCommands(program);
+  const program = await findHelp([]);
+  const { topics } = program;
   const link = ({ name }: CommandHelp): string =>
     `[${code(name.replace('kvorum ', ''))}](#${name.replaceAll(' ', '-')})`;
   return page('Command line', 'the command definitions in `src/commands/`', [
@@ -38,7 +28,7 @@ export async function cliPage(): Promise<string> {
       topics.map(([topic, members]) => [topic, members.map(link).join(', ')]),
     ),
     '## Global flags',
-    ...flagTables(COMMON_FLAGS),
+    ...flagTables(program.globalFlags),
     ...topics.flatMap(([topic, members]) => [
       `## ${topic}`,
       ...members.flatMap((member) => commandBlocks(member, '###')),
@@ -58,7 +48,9 @@ function commandBlocks(help: CommandHelp, level: string): string[] {
     ...flagTables(Object.fromEntries(flags)),
     isServer ? 'The other flags are the [server settings](configuration.md).' : '',
     codeBlock('sh', help.examples.join('\n')),
-    ...help.subcommands.flatMap((subcommand) => commandBlocks(subcommand, `${level}#`)),
+    ...help.topics
+      .flatMap(([, members]) => members)
+      .flatMap((subcommand) => commandBlocks(subcommand, `${level}#`)),
   ];
 }
 

@@ -4,29 +4,34 @@
  */
 
 import { basename } from 'node:path';
-import type { Argv } from 'yargs';
+import { commandArguments, type ParsedArguments } from './line/arguments.ts';
+import { COMPLETE_COMMAND, type NamedCommand, subcommandsOf } from './line/command.ts';
 import { type CommandContext, closeClients } from './line/context.ts';
-import { ExitCode, exitCodeOf, HelpRequest, ReportedFailure, UsageError } from './line/errors.ts';
 import {
-  bindBooleanFlags,
-  disableHelpCache,
-  isFollowedByBoolean,
-  PARSER_CONFIGURATION,
-} from './line/parser-configuration.ts';
+  CommandError,
+  ExitCode,
+  exitCodeOf,
+  HelpRequest,
+  ReportedFailure,
+  UsageError,
+  unknownCommand,
+} from './line/errors.ts';
+import { bindBooleanFlags, isFollowedByBoolean } from './line/flag-words.ts';
 import {
   checkProcessVariables,
   checkText,
   checkTextArguments,
   processArguments,
 } from './line/process-input.ts';
-import { GLOBAL_FLAGS } from './line/settings.ts';
-import { COMPLETE_COMMAND, ETCD_COMMAND, ETCDCTL_COMMANDS } from './line/special-commands.ts';
-import { unknownCommand } from './line/subcommands.ts';
-import { addCommands } from './table/commands.ts';
+import { COMMON_FLAGS, type Flags } from './line/settings.ts';
+import { loadCommand, loadTable } from './table/commands.ts';
 import { createTerminal, withEnvironment } from './terminal/terminal.ts';
 
 /** Exit code when stdout's reader has closed the pipe: 128 + SIGPIPE, as for a C program. */
 const EXIT_BROKEN_PIPE = 141;
+
+/** The commands that take etcdctl's and etcdutl's arguments. */
+const ETCDCTL_COMMANDS = ['etcdctl', 'etcdutl'];
 
 /** Runs the command line of this process and sets its exit code. */
 export async function runProcess(): Promise<void> {
@@ -51,7 +56,7 @@ export async function runProcess(): Promise<void> {
   };
   // When invoked through a link named etcd, etcdctl or etcdutl, act as that program.
   const name = basename(process.argv0);
-  const isAlias = name === ETCD_COMMAND || ETCDCTL_COMMANDS.includes(name);
+  const isAlias = name === 'etcd' || ETCDCTL_COMMANDS.includes(name);
   try {
     checkProcessVariables();
     const args = processArguments();
@@ -73,7 +78,10 @@ export async function runProcess(): Promise<void> {
  */
 export async function run(args: readonly string[], context: CommandContext): Promise<ExitCode> {
   try {
-    await parse(args, context);
+    await parse(args, context).catch((failure: unknown) => {
+      if (!(failure instanceof HelpRequest)) throw failure;
+      return printHelp(failure.words, context);
+    });
     return ExitCode.Success;
   } catch (failure) {
     await reportFailure(failure, args, context);
@@ -86,11 +94,10 @@ export async function run(args: readonly string[], context: CommandContext): Pro
 async function parse(args: readonly string[], context: CommandContext): Promise<void> {
   // Completion gets an unfinished command line, which the parser would reject.
   if (args[0] === COMPLETE_COMMAND) return printCompletions(args.slice(1), context);
-  if (args[0] === ETCD_COMMAND) {
-    // `kvorum etcd` parses its flags in Go's style, without yargs.
+  const first = await loadCommand(args[0]);
+  if (first !== undefined && 'runUnparsed' in first) {
     checkText(args);
-    const { etcdCommand } = await import('./running/etcd.ts');
-    return etcdCommand(args.slice(1), context);
+    return first.runUnparsed(args.slice(1), context);
   }
   if (ETCDCTL_COMMANDS.includes(args[0] ?? '')) {
     const { readEtcdctl } = await import('./etcdctl/etcdctl.ts');
@@ -105,24 +112,64 @@ async function parse(args: readonly string[], context: CommandContext): Promise<
     });
   }
   const line = context.isEtcdctl ? await readBooleanFlags(translate(args)) : translate(args);
-  const parser = await createParser(line, context);
-  try {
-    await parser.parseAsync([...line]);
-  } catch (failure) {
-    if (!(failure instanceof HelpRequest)) throw failure;
-    await printHelp(failure.words, context);
-  }
+  await runLine(line, context);
 }
 
-/** Prints the help of the command that the words name, or else the help of the program. */
-async function printHelp(words: readonly string[], context: CommandContext): Promise<void> {
-  if (words[0] === ETCD_COMMAND) return parse([ETCD_COMMAND, '--help'], context);
-  const { findCommand, readCommands } = await import('./help/command-help.ts');
+async function runLine(line: readonly string[], context: CommandContext): Promise<void> {
+  const { parseLine, readValues } = await import('./line/parser.ts');
+  const command = await findCommand(line);
+  const flags = flagsOf(command);
+  const parsed = parseLine(line, flags);
+  if (parsed.argv.help === true) throw new HelpRequest(parsed.argv._.map(String));
+  checkTextArguments(parsed.argv, command?.byteArguments);
+  const argv = readValues(parsed, flags);
+  if (command === undefined) {
+    const [word = 'help', ...rest] = argv._.map(String);
+    throw word === 'help' ? new HelpRequest(rest) : unknownCommand(word);
+  }
+  if ('subcommands' in command) rejectSubcommand(argv, command);
+  if ('run' in command) await command.run(argv, context, loadTable);
+}
+
+/** Returns the subcommand or else the command that a line names, if any. */
+async function findCommand(line: readonly string[]): Promise<NamedCommand | undefined> {
+  const command = await loadCommand(await nextWord(line, undefined));
+  if (command === undefined || !('subcommands' in command)) return command;
+  return subcommandsOf(command).get(await nextWord(line, command)) ?? command;
+}
+
+/** Returns the positional argument after the name of `parent`, or '' if there is none. */
+async function nextWord(
+  line: readonly string[],
+  parent: NamedCommand | undefined,
+): Promise<string> {
+  const place = parent?.words.length ?? 0;
+  if (!line.slice(0, place + 1).some((word) => word.startsWith('-'))) return line[place] ?? '';
+  // Only the parser knows which words are the values of flags.
+  const { parseLine } = await import('./line/parser.ts');
+  return String(parseLine(line, flagsOf(parent)).argv._[place] ?? '');
+}
+
+function flagsOf(command: NamedCommand | undefined): Flags {
+  if (command === undefined || 'runUnparsed' in command) return COMMON_FLAGS;
+  return { ...COMMON_FLAGS, ...command.flags };
+}
+
+/** Throws the error for a missing or unknown subcommand. */
+function rejectSubcommand(argv: ParsedArguments, parent: NamedCommand): never {
+  const name = parent.words.join(' ');
+  const [word] = commandArguments(argv);
+  if (word === 'help') throw new HelpRequest(parent.words);
+  if (word !== undefined) throw unknownCommand(word, name);
+  const words = [...subcommandsOf(parent).keys()];
+  const choice = `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
+  throw new CommandError(ExitCode.Error, `${name} needs a command: ${choice}`);
+}
+
+async function printHelp(words: readonly string[], { terminal }: CommandContext): Promise<void> {
+  const { findHelp } = await import('./help/command-help.ts');
   const { formatHelp } = await import('./help/format-help.ts');
-  const { COMMON_FLAGS, programHelp } = await import('./help/program-help.ts');
-  const commands = await readCommands((parser) => addCommands(parser, words.slice(0, 1), context));
-  const help = findCommand(programHelp(commands), words);
-  context.terminal.write(formatHelp(help, COMMON_FLAGS, context.terminal.columns));
+  terminal.write(formatHelp(await findHelp(words), terminal.columns));
 }
 
 /** Rewrites common spellings for yargs: `help get` to `get --help`, `--version` to `version`. */
@@ -135,65 +182,18 @@ function translate(args: readonly string[]): readonly string[] {
 /** Parses boolean flags as etcdctl does. Loads the flags of all commands only when needed. */
 async function readBooleanFlags(line: readonly string[]): Promise<readonly string[]> {
   if (!line.some((_, place) => isFollowedByBoolean(line, place))) return line;
-  const { PROGRAM_COMMANDS } = await import('./table/command-flags.ts');
+  const commands = await loadTable();
   const { takesValue } = await import('./line/tab-completion.ts');
-  return bindBooleanFlags(line, (word) => takesValue(word, PROGRAM_COMMANDS));
+  return bindBooleanFlags(line, (word) => takesValue(word, commands));
 }
 
 async function printCompletions(
   words: readonly string[],
   { terminal }: CommandContext,
 ): Promise<void> {
-  const { PROGRAM_COMMANDS } = await import('./table/command-flags.ts');
+  const commands = await loadTable();
   const { completeWords } = await import('./line/tab-completion.ts');
-  for (const word of completeWords(words, PROGRAM_COMMANDS)) terminal.write(`${word}\n`);
-}
-
-async function createParser(line: readonly string[], context: CommandContext): Promise<Argv> {
-  const { default: yargs } = await import('yargs');
-  const parser = yargs()
-    .scriptName('kvorum')
-    .locale('en')
-    .parserConfiguration(PARSER_CONFIGURATION)
-    .options(GLOBAL_FLAGS)
-    // yargs' own help would also take a last argument `help`, which may be a key or a value.
-    .help(false)
-    .option('help', { alias: 'h', type: 'boolean' })
-    .middleware((argv) => {
-      if (argv.help === true) throw new HelpRequest(argv._.map(String));
-      checkTextArguments(argv);
-    }, true)
-    .version(false)
-    .strictOptions()
-    .exitProcess(false)
-    .showHelpOnFail(false)
-    .fail((text, failure) => {
-      throw failure instanceof Error && failure.name !== 'YError' ? failure : usageError(text);
-    });
-  disableHelpCache(parser);
-  await addCommands(parser, line, context);
-  return parser.command({
-    command: '$0',
-    describe: false,
-    handler: (argv) => {
-      const [command = 'help', ...rest] = argv._.map(String);
-      throw command === 'help' ? new HelpRequest(rest) : unknownCommand(command);
-    },
-  });
-}
-
-/** Converts a yargs error to etcdctl's wording. yargs has no error codes, so this matches text. */
-function usageError(text: string): UsageError {
-  const bare = /^Not enough arguments following: (.+)$/.exec(text)?.[1];
-  if (bare !== undefined) {
-    const flag = bare.length === 1 ? `'${bare}' in -${bare}` : `--${bare}`;
-    return new UsageError(`flag needs an argument: ${flag}`);
-  }
-  const unknown = /^Unknown arguments?: ([^,\s]+)/.exec(text)?.[1];
-  if (unknown === undefined) return new UsageError(text);
-  const isLetter = unknown.length === 1;
-  const what = isLetter ? `shorthand flag: '${unknown}' in -${unknown}` : `flag: --${unknown}`;
-  return new UsageError(`unknown ${what}`, { kind: 'flag', word: unknown });
+  for (const word of completeWords(words, commands)) terminal.write(`${word}\n`);
 }
 
 async function reportFailure(
@@ -203,9 +203,8 @@ async function reportFailure(
 ): Promise<void> {
   if (failure instanceof ReportedFailure) return;
   if (failure instanceof UsageError) {
-    // Imported lazily, because it loads the flags of all commands.
-    const { explainUsage } = await import('./table/usage-hint.ts');
-    terminal.writeError(explainUsage(failure, args));
+    const { explainUsage } = await import('./help/usage-hint.ts');
+    terminal.writeError(await explainUsage(failure, args));
     return;
   }
   const text = failure instanceof Error ? failure.message : String(failure);

@@ -11,7 +11,9 @@ import {
   UNSUPPORTED_COMMANDS,
 } from '../../src/commands/etcdctl/etcdctl.ts';
 import { GLOBAL_FLAGS } from '../../src/commands/line/settings.ts';
-import { PROGRAM_COMMANDS } from '../../src/commands/table/command-flags.ts';
+import { loadTable } from '../../src/commands/table/commands.ts';
+
+const PROGRAM_COMMANDS = await loadTable();
 
 const CHECK = 'auto-compact auto-defrag load prefix';
 const RESTORE =
@@ -96,7 +98,7 @@ t.test('every command of etcdctl and etcdutl is known, with every flag', async (
     const known = own === '--help' ? {} : PROGRAM_COMMANDS.get(own);
     t.ok(known, command);
     for (const flag of flags.split(' ').filter((flag) => flag !== '')) {
-      t.ok(flag in { ...known, ...IGNORED_FLAGS }, `${command} --${flag}`);
+      t.ok(flag in { ...known?.flags, ...IGNORED_FLAGS }, `${command} --${flag}`);
     }
   }
   for (const flag of GLOBAL.split(' ')) {

@@ -2,8 +2,10 @@
 
 import { execFileSync } from 'node:child_process';
 import t from 'tap';
-import { PROGRAM_COMMANDS } from '../../src/commands/table/command-flags.ts';
+import { loadTable } from '../../src/commands/table/commands.ts';
 import { runCommand, startCommand } from './fake-terminal.ts';
+
+const PROGRAM_COMMANDS = await loadTable();
 
 /** The words of every command. `completion bash` is a command with an argument. */
 const COMMANDS = [...PROGRAM_COMMANDS.keys()].filter(
@@ -40,7 +42,9 @@ t.test('every command shows its flags and an example, which is valid shell synta
     t.ok(help.startsWith(`kvorum ${command}`), command);
     t.match(examplesOf(help), `kvorum ${command}`, command);
     const shown = new Set(help.match(/(?<=^ {2}(?:-\w, )?--)[\w-]+/gm));
-    const missing = Object.keys(PROGRAM_COMMANDS.get(command)!).filter((flag) => !shown.has(flag));
+    const missing = Object.keys(PROGRAM_COMMANDS.get(command)!.flags ?? {}).filter(
+      (flag) => !shown.has(flag),
+    );
     t.strictSame(missing, [], command);
     script += examplesOf(help);
   }

@@ -82,6 +82,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
   commands: [
     'run.ts',
     'etcdctl',
+    'help',
     'table',
     'tools',
     'running',
@@ -92,7 +93,6 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'membership',
     'coordination',
     'keys',
-    'help',
     'etcd',
     'server',
     'line',

@@ -1,18 +1,14 @@
 /** `kvorum backup list|verify|wait|drill|restore|restore-prefix`: works with continuous backups. */
 
-import type { ArgumentsCamelCase, Argv, CommandModule } from 'yargs';
-import type { CommandContext } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { durationFlag, integerFlag } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 import { flagsOf } from '../server/flags.ts';
 import { SNAPSHOT_RESTORE_FLAGS } from './snapshot.ts';
 
-/** Flags of `backup list`. */
-export const BACKUP_LIST_FLAGS: Flags = flagsOf(['backup-credentials-file']);
+const BACKUP_LIST_FLAGS: Flags = flagsOf(['backup-credentials-file']);
 
-/** Flags of `backup verify`. */
-export const BACKUP_VERIFY_FLAGS: Flags = {
+const BACKUP_VERIFY_FLAGS: Flags = {
   ...flagsOf(['backup-credentials-file', 'backup-identity-file']),
   timeline: {
     type: 'string',
@@ -21,8 +17,7 @@ export const BACKUP_VERIFY_FLAGS: Flags = {
   },
 };
 
-/** Flags of `backup wait`. */
-export const BACKUP_WAIT_FLAGS: Flags = {
+const BACKUP_WAIT_FLAGS: Flags = {
   timeout: {
     type: 'string',
     valueType: 'duration',
@@ -33,8 +28,7 @@ export const BACKUP_WAIT_FLAGS: Flags = {
   },
 };
 
-/** Flags of `backup drill`. */
-export const BACKUP_DRILL_FLAGS: Flags = {
+const BACKUP_DRILL_FLAGS: Flags = {
   ...flagsOf(['backup-credentials-file', 'backup-identity-file']),
   ...BACKUP_WAIT_FLAGS,
 };
@@ -63,11 +57,9 @@ const POINT_FLAGS: Flags = {
 
 const { 'skip-hash-check': _, ...MEMBER_FLAGS } = SNAPSHOT_RESTORE_FLAGS;
 
-/** Flags of `backup restore`. */
-export const BACKUP_RESTORE_FLAGS: Flags = { ...POINT_FLAGS, ...MEMBER_FLAGS };
+const BACKUP_RESTORE_FLAGS: Flags = { ...POINT_FLAGS, ...MEMBER_FLAGS };
 
-/** Flags of `backup restore-prefix`. */
-export const BACKUP_PREFIX_FLAGS: Flags = {
+const BACKUP_PREFIX_FLAGS: Flags = {
   ...POINT_FLAGS,
   prefix: { type: 'string', requiresArg: true, describe: 'prefix of the keys to restore' },
   'dry-run': { type: 'boolean', describe: 'print the differences, and change nothing' },
@@ -77,82 +69,62 @@ export const BACKUP_PREFIX_FLAGS: Flags = {
   },
 };
 
-/** A subcommand. Its module is loaded only when it runs. */
-type Subcommand = {
-  readonly describe: string;
-  readonly flags: Flags;
-  readonly example: string;
-  readonly load: () => Promise<
-    (context: CommandContext, argv: ArgumentsCamelCase) => Promise<void>
-  >;
+const WITH_TARGET = {
+  usage: '<target> [flags]',
+  details:
+    'The target is a directory or s3://BUCKET/PREFIX, and defaults to\nKVORUM_BACKUP_TARGET.',
 };
 
-const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
-  list: {
-    describe: 'print the revisions and times that a backup target can restore',
-    flags: BACKUP_LIST_FLAGS,
-    example: 's3://backups/prod',
-    load: async () => (await import('./backup/inspect.ts')).listBackups,
+export const command: Command = defineCommand({
+  summary: 'list, verify and restore continuous backups',
+  usage: '<command>',
+  examples: ['kvorum backup list /mnt/backups'],
+  subcommands: {
+    list: {
+      summary: 'print the revisions and times that a backup target can restore',
+      ...WITH_TARGET,
+      flags: BACKUP_LIST_FLAGS,
+      examples: ['kvorum backup list s3://backups/prod'],
+      run: async (argv, context) =>
+        (await import('./backup/inspect.ts')).listBackups(context, argv),
+    },
+    verify: {
+      summary: 'read every file in a backup target, and report missing or corrupt ones',
+      ...WITH_TARGET,
+      flags: BACKUP_VERIFY_FLAGS,
+      examples: ['kvorum backup verify /mnt/backups'],
+      run: async (argv, context) =>
+        (await import('./backup/inspect.ts')).verifyBackups(context, argv),
+    },
+    wait: {
+      summary: 'wait until every write so far is in the backup',
+      usage: '[flags]',
+      flags: BACKUP_WAIT_FLAGS,
+      examples: ['kvorum backup wait --timeout 1m'],
+      run: async (argv, context) => (await import('./backup/wait.ts')).waitForBackup(context, argv),
+    },
+    drill: {
+      summary: 'restore the latest backup temporarily, and compare it with the running cluster',
+      ...WITH_TARGET,
+      flags: BACKUP_DRILL_FLAGS,
+      examples: ['kvorum backup drill /mnt/backups'],
+      run: async (argv, context) => (await import('./backup/drill.ts')).drillBackup(context, argv),
+    },
+    restore: {
+      summary: 'restore a backup into the data directory of a member of a new cluster',
+      ...WITH_TARGET,
+      flags: BACKUP_RESTORE_FLAGS,
+      examples: ['kvorum backup restore /mnt/backups --revision 1200 --id 0 --data-dir new'],
+      run: async (argv, context) =>
+        (await import('./backup/restore.ts')).restoreBackup(context, argv),
+    },
+    'restore-prefix': {
+      summary: 'restore the keys under a prefix from a backup into a running cluster',
+      ...WITH_TARGET,
+      flags: BACKUP_PREFIX_FLAGS,
+      examples: ['kvorum backup restore-prefix /mnt/backups --prefix /app/ --time 15m --dry-run'],
+      run: async (argv, context) =>
+        (await import('./backup/restore-prefix.ts')).restorePrefix(context, argv),
+    },
   },
-  verify: {
-    describe: 'read every file in a backup target, and report missing or corrupt ones',
-    flags: BACKUP_VERIFY_FLAGS,
-    example: '/mnt/backups',
-    load: async () => (await import('./backup/inspect.ts')).verifyBackups,
-  },
-  wait: {
-    describe: 'wait until every write so far is in the backup',
-    flags: BACKUP_WAIT_FLAGS,
-    example: '--timeout 1m',
-    load: async () => (await import('./backup/wait.ts')).waitForBackup,
-  },
-  drill: {
-    describe: 'restore the latest backup temporarily, and compare it with the running cluster',
-    flags: BACKUP_DRILL_FLAGS,
-    example: '/mnt/backups',
-    load: async () => (await import('./backup/drill.ts')).drillBackup,
-  },
-  restore: {
-    describe: 'restore a backup into the data directory of a member of a new cluster',
-    flags: BACKUP_RESTORE_FLAGS,
-    example: '/mnt/backups --revision 1200 --id 0 --data-dir new',
-    load: async () => (await import('./backup/restore.ts')).restoreBackup,
-  },
-  'restore-prefix': {
-    describe: 'restore the keys under a prefix from a backup into a running cluster',
-    flags: BACKUP_PREFIX_FLAGS,
-    example: '/mnt/backups --prefix /app/ --time 15m --dry-run',
-    load: async () => (await import('./backup/restore-prefix.ts')).restorePrefix,
-  },
-};
-
-const TARGET_USAGE = `<target> [flags]
-
-The target is a directory or s3://BUCKET/PREFIX, and defaults to
-KVORUM_BACKUP_TARGET.`;
-
-/** Creates the `kvorum backup` command. */
-export function backupCommand(context: CommandContext): CommandModule {
-  const subcommands = Object.entries(SUBCOMMANDS).map(
-    ([name, { describe, flags, example, load }]): CommandModule => ({
-      command: name,
-      describe,
-      builder: (yargs) =>
-        yargs
-          .usage(`$0 backup ${name} ${name === 'wait' ? '[flags]' : TARGET_USAGE}`)
-          .options(flags)
-          .example(`$0 backup ${name} ${example}`, ''),
-      handler: async (argv) => (await load())(context, argv),
-    }),
-  );
-  return {
-    command: 'backup',
-    describe: 'list, verify and restore continuous backups',
-    builder: (yargs: Argv) =>
-      subcommands.reduce(
-        (parser, subcommand) => parser.command(subcommand),
-        yargs.usage('$0 backup <command>').example('$0 backup list /mnt/backups', ''),
-      ),
-    handler: (argv) => rejectSubcommand(argv, 'backup', Object.keys(SUBCOMMANDS)),
-  };
-}
+});

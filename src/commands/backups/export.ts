@@ -1,10 +1,10 @@
 /** `kvorum export`: writes all pairs under a prefix, at one revision, as JSON lines. */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import type { Client } from '../../../include/client.ts';
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { commandArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
@@ -14,8 +14,7 @@ import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
 import { type RecordLease, writeRecord } from './transfer/pair-record.ts';
 
-/** Flags of `kvorum export`. */
-export const EXPORT_FLAGS = {
+const EXPORT_FLAGS = {
   prefix: { type: 'string', requiresArg: true, describe: 'export only keys with this prefix' },
   rev: {
     type: 'string',
@@ -25,32 +24,27 @@ export const EXPORT_FLAGS = {
   },
 } as const satisfies Flags;
 
-const USAGE = `$0 export [flags] > file
-
+const DETAILS = `\
 Writes one JSON object per key to stdout, such as {"key":"a","value":"10"}. Bytes that are not \
 valid UTF-8 are written as {"base64":"..."}. A key that is attached to a lease also has the ID \
 and TTL of the lease. Progress and a summary go to stderr.`;
 
-/** Creates the `kvorum export` command. */
-export function exportCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof EXPORT_FLAGS>> {
-  return {
-    command: 'export',
-    describe: 'export keys and values as JSON lines',
-    builder: (yargs) =>
-      yargs.usage(USAGE).options(EXPORT_FLAGS).example('$0 export --prefix app/ > app.jsonl', ''),
-    handler: async (argv) => {
-      if (commandArguments(argv).length > 0) rejectArguments('export command accepts no arguments');
-      const revision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
-      const prefix = textToBytes(argv.prefix ?? '');
-      const { client } = await openInvocation(context, argv, undefined);
-      await untilInterrupted(context, (signal) =>
-        exportPairs(context, client, prefix, revision, signal),
-      );
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'export keys and values as JSON lines',
+  usage: '[flags] > file',
+  details: DETAILS,
+  flags: EXPORT_FLAGS,
+  examples: ['kvorum export --prefix app/ > app.jsonl'],
+  run: async (argv, context) => {
+    if (commandArguments(argv).length > 0) rejectArguments('export command accepts no arguments');
+    const revision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
+    const prefix = textToBytes(argv.prefix ?? '');
+    const { client } = await openInvocation(context, argv, undefined);
+    await untilInterrupted(context, (signal) =>
+      exportPairs(context, client, prefix, revision, signal),
+    );
+  },
+});
 
 async function exportPairs(
   { terminal }: CommandContext,

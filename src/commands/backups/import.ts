@@ -6,14 +6,15 @@
  * line for a key wins. Running the import again only writes the same pairs again.
  */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
+import type { InferredOptionTypes } from 'yargs';
 import type { Client } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/errors.ts';
 import { REQUEST_BYTES_MAX, TXN_OPS_MAX } from '../../../include/kvstore.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { encodingNamed } from '../../base/user-text.ts';
 import { commandArguments } from '../line/arguments.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { openInvocation } from '../line/context.ts';
 import { CommandError, exitCodeOf, rejectArguments } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
@@ -29,8 +30,7 @@ import type { PairRecord, RecordLease } from './transfer/pair-record.ts';
 import { Rereadable } from './transfer/rereadable.ts';
 import { BATCH_BYTES, keyName, WriteBatch } from './transfer/write-batch.ts';
 
-/** Flags of `kvorum import`. */
-export const IMPORT_FLAGS = {
+const IMPORT_FLAGS = {
   'dry-run': {
     type: 'boolean',
     describe: 'check the input and count its keys, without connecting to a cluster',
@@ -55,44 +55,40 @@ const BATCHES_MAX = 8;
 /** Number of keys between two progress messages. */
 const PROGRESS_KEYS = 100_000;
 
-const USAGE = `$0 import [flags] [file]
-
+const DETAILS = `\
 Reads the output of \`kvorum export\`, \`etcdctl get -w json\` or \`consul kv export\`, or a JSON \
 array of objects with key and value, from the file or from stdin. Nothing is written unless the \
 whole input is valid. Leases that do not exist are granted with their original ID and full TTL. \
 After a failure, run the import again: it rewrites the same keys. Progress and a summary go to \
 stderr.`;
 
-/** Creates the `kvorum import` command. */
-export function importCommand(context: CommandContext): CommandModule<object, ImportFlags> {
-  return {
-    command: 'import',
-    describe: 'import keys and values from JSON',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(IMPORT_FLAGS)
-        .example('$0 export --prefix app/ > app.jsonl', '')
-        .example('$0 import --dry-run app.jsonl', '')
-        .example('$0 import app.jsonl', ''),
-    handler: async (argv) => {
-      const { terminal } = context;
-      const [path, ...rest] = commandArguments(argv);
-      if (rest.length > 0) rejectArguments('import command needs at most 1 argument');
-      const options = readOptions(argv);
-      const opened = argv['dry-run'] ? undefined : await openInvocation(context, argv, undefined);
-      const source = path ?? terminal.input;
-      if (source === undefined)
-        rejectArguments('import command needs a file argument inside kvorum shell');
-      const input = new Rereadable(source);
-      await untilInterrupted(context, (signal) => {
-        const job = { terminal, input, options, signal };
-        const running = opened === undefined ? dryRun(job) : importPairs(job, opened.client);
-        return running.finally(() => input.close());
-      });
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'import keys and values from JSON',
+  usage: '[flags] [file]',
+  details: DETAILS,
+  flags: IMPORT_FLAGS,
+  examples: [
+    'kvorum export --prefix app/ > app.jsonl',
+    'kvorum import --dry-run app.jsonl',
+    'kvorum import app.jsonl',
+  ],
+  run: async (argv, context) => {
+    const { terminal } = context;
+    const [path, ...rest] = commandArguments(argv);
+    if (rest.length > 0) rejectArguments('import command needs at most 1 argument');
+    const options = readOptions(argv);
+    const opened = argv['dry-run'] ? undefined : await openInvocation(context, argv, undefined);
+    const source = path ?? terminal.input;
+    if (source === undefined)
+      rejectArguments('import command needs a file argument inside kvorum shell');
+    const input = new Rereadable(source);
+    await untilInterrupted(context, (signal) => {
+      const job = { terminal, input, options, signal };
+      const running = opened === undefined ? dryRun(job) : importPairs(job, opened.client);
+      return running.finally(() => input.close());
+    });
+  },
+});
 
 function readOptions({ encoding: label, 'leased-keys': choice }: ImportFlags): ImportOptions {
   const encoding = label === undefined ? undefined : encodingNamed(label);

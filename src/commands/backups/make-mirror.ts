@@ -5,11 +5,12 @@
  * Source: etcdctl make-mirror.
  */
 
-import type { ArgumentsCamelCase, CommandModule, InferredOptionTypes } from 'yargs';
+import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import { TXN_OPS_MAX } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import { commandArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, completeLogin, openClient, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
@@ -18,8 +19,7 @@ import { type Flags, readLogin, type Settings } from '../line/settings.ts';
 import { readTls } from '../line/tls-flags.ts';
 import { Mirror } from './transfer/mirror.ts';
 
-/** Flags of `kvorum make-mirror`. */
-export const MAKE_MIRROR_FLAGS = {
+const MAKE_MIRROR_FLAGS = {
   prefix: { type: 'string', requiresArg: true, describe: 'mirror only keys with this prefix' },
   'dest-prefix': {
     type: 'string',
@@ -82,52 +82,44 @@ const DESTINATION_FILES: FileSettings = {
 /** Interval between reports of the number of keys mirrored, in milliseconds. */
 const REPORT_MS = 30_000;
 
-const USAGE = `$0 make-mirror [flags] <destination>
-
+const DETAILS = `\
 Copies keys to the destination endpoints, then replicates their changes until Ctrl-C. Leases \
 are not copied, and other keys in the destination are kept. Prints the number of keys mirrored \
 so far every 30 seconds.`;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>>;
 
-/** Creates the `kvorum make-mirror` command. */
-export function makeMirrorCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>> {
-  return {
-    command: 'make-mirror',
-    describe: 'continuously replicate keys to another cluster',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(MAKE_MIRROR_FLAGS)
-        .example('$0 make-mirror --prefix app/ 10.0.1.10:7001,10.0.1.11:7001', ''),
-    handler: async (argv) => {
-      const args = commandArguments(argv);
-      if (args.length !== 1) rejectArguments('make-mirror takes one destination argument');
-      const prefix = textToBytes(argv.prefix ?? '');
-      const destinationPrefix = readDestinationPrefix(argv, prefix);
-      const startRevision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
-      const operationsMax = readOperationsMax(argv);
-      const { client, settings } = await openInvocation(context, argv, undefined);
-      const endpoints = (args[0] ?? '').split(',');
-      const destinationSettings = await completeLogin(context, {
-        ...settings,
-        ...readDestination(argv),
-      });
-      const mirror = new Mirror({
-        source: client,
-        destination: openClient(context, destinationSettings, endpoints, DESTINATION_FILES),
-        prefix,
-        destinationPrefix,
-        startRevision,
-        operationsMax,
-        onWarning: (text) => context.terminal.writeError(`${text}\n`),
-      });
-      await runReporting(context, mirror);
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'continuously replicate keys to another cluster',
+  usage: '[flags] <destination>',
+  details: DETAILS,
+  flags: MAKE_MIRROR_FLAGS,
+  examples: ['kvorum make-mirror --prefix app/ 10.0.1.10:7001,10.0.1.11:7001'],
+  run: async (argv, context) => {
+    const args = commandArguments(argv);
+    if (args.length !== 1) rejectArguments('make-mirror takes one destination argument');
+    const prefix = textToBytes(argv.prefix ?? '');
+    const destinationPrefix = readDestinationPrefix(argv, prefix);
+    const startRevision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
+    const operationsMax = readOperationsMax(argv);
+    const { client, settings } = await openInvocation(context, argv, undefined);
+    const endpoints = (args[0] ?? '').split(',');
+    const destinationSettings = await completeLogin(context, {
+      ...settings,
+      ...readDestination(argv),
+    });
+    const mirror = new Mirror({
+      source: client,
+      destination: openClient(context, destinationSettings, endpoints, DESTINATION_FILES),
+      prefix,
+      destinationPrefix,
+      startRevision,
+      operationsMax,
+      onWarning: (text) => context.terminal.writeError(`${text}\n`),
+    });
+    await runReporting(context, mirror);
+  },
+});
 
 async function runReporting(context: CommandContext, mirror: Mirror): Promise<void> {
   const report = setInterval(() => {

@@ -3,9 +3,10 @@
  * was restored from its snapshot. Once the destination has caught up, compares the two.
  */
 
-import type { ArgumentsCamelCase, CommandModule, InferredOptionTypes } from 'yargs';
+import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { JsonGatewayOptions } from '../../server/discovery/json-gateway.ts';
 import { commandArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, completeLogin, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure, rejectArguments } from '../line/errors.ts';
 import {
@@ -19,8 +20,7 @@ import { readTls } from '../line/tls-flags.ts';
 import type { MigrationRunner, Outcome } from './migrate/runner.ts';
 import type { Side } from './migrate/side.ts';
 
-/** Flags of `kvorum migrate`. */
-export const MIGRATE_FLAGS = {
+const MIGRATE_FLAGS = {
   from: {
     type: 'string',
     valueType: 'list',
@@ -68,8 +68,7 @@ export const MIGRATE_FLAGS = {
   'etcd-password': { type: 'string', requiresArg: true, describe: 'password for --etcd-user' },
 } as const satisfies Flags;
 
-const USAGE = `$0 migrate [flags] --from <endpoints> | --to <endpoints>
-
+const DETAILS = `\
 Replicates a running etcd cluster to kvorum (--from), or kvorum to etcd (--to). The destination \
 must be restored from a snapshot of the source, and no other client may write to it. Each later \
 revision is replayed with the same revision number, leases are kept alive, and the replication \
@@ -80,41 +79,36 @@ compares every key and prints "equal at revision N".`;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MIGRATE_FLAGS>>;
 
-/** Creates the `kvorum migrate` command. */
-export function migrateCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof MIGRATE_FLAGS>> {
-  return {
-    command: 'migrate',
-    describe: 'migrate a running etcd cluster to kvorum, or back',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(MIGRATE_FLAGS)
-        .example('$0 migrate --from http://10.0.0.9:2379', '')
-        .example('$0 migrate --from http://10.0.0.9:2379 --verify', ''),
-    handler: async (argv) => {
-      if (commandArguments(argv).length > 0) rejectArguments('migrate takes no arguments');
-      const { from, to } = argv;
-      const given = from ?? to;
-      if (given === undefined || (from !== undefined && to !== undefined)) {
-        rejectArguments('migrate needs exactly one of --from and --to');
-      }
-      const { client, settings } = await openInvocation(context, argv, undefined);
-      const { createKvorumSide } = await import('./migrate/kvorum-side.ts');
-      const { createEtcdSide } = await import('./migrate/etcd-side.ts');
-      const kvorum = createKvorumSide(client);
-      const gateway = await readGateway(context, settings, argv, given);
-      try {
-        const etcd = createEtcdSide(gateway);
-        const [source, destination] = from === undefined ? [kvorum, etcd] : [etcd, kvorum];
-        await migrate(context, argv, source, destination);
-      } finally {
-        gateway.agent?.destroy();
-      }
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'migrate a running etcd cluster to kvorum, or back',
+  usage: '[flags] --from <endpoints> | --to <endpoints>',
+  details: DETAILS,
+  flags: MIGRATE_FLAGS,
+  examples: [
+    'kvorum migrate --from http://10.0.0.9:2379',
+    'kvorum migrate --from http://10.0.0.9:2379 --verify',
+  ],
+  run: async (argv, context) => {
+    if (commandArguments(argv).length > 0) rejectArguments('migrate takes no arguments');
+    const { from, to } = argv;
+    const given = from ?? to;
+    if (given === undefined || (from !== undefined && to !== undefined)) {
+      rejectArguments('migrate needs exactly one of --from and --to');
+    }
+    const { client, settings } = await openInvocation(context, argv, undefined);
+    const { createKvorumSide } = await import('./migrate/kvorum-side.ts');
+    const { createEtcdSide } = await import('./migrate/etcd-side.ts');
+    const kvorum = createKvorumSide(client);
+    const gateway = await readGateway(context, settings, argv, given);
+    try {
+      const etcd = createEtcdSide(gateway);
+      const [source, destination] = from === undefined ? [kvorum, etcd] : [etcd, kvorum];
+      await migrate(context, argv, source, destination);
+    } finally {
+      gateway.agent?.destroy();
+    }
+  },
+});
 
 async function migrate(
   context: CommandContext,

@@ -1,18 +1,15 @@
 /** `kvorum snapshot save|status|restore|hashkv`: creates, inspects and restores backups. */
 
-import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { ENDPOINT_DEFAULT } from '../../../include/client.ts';
 import { commandArguments } from '../line/arguments.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
-import { withRepeatableFlags } from '../line/repeatable-flags.ts';
 import type { Flags } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 import { flagsOf } from '../server/flags.ts';
 
-/** Flags of `snapshot save`. */
-export const SNAPSHOT_SAVE_FLAGS = {
+const SNAPSHOT_SAVE_FLAGS = {
   format: {
     choices: ['kvorum', 'etcd'],
     requiresArg: true,
@@ -30,7 +27,7 @@ export const SNAPSHOT_SAVE_FLAGS = {
 } as const satisfies Flags;
 
 /** Flags of `snapshot status`, which all commands that read a snapshot have. */
-export const SNAPSHOT_READ_FLAGS: Flags = flagsOf(['backup-identity-file']);
+const SNAPSHOT_READ_FLAGS: Flags = flagsOf(['backup-identity-file']);
 
 /** Flags of `snapshot restore`. */
 export const SNAPSHOT_RESTORE_FLAGS = {
@@ -99,8 +96,7 @@ export const SNAPSHOT_RESTORE_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Flags of `snapshot hashkv`. */
-export const SNAPSHOT_HASHKV_FLAGS = {
+const SNAPSHOT_HASHKV_FLAGS = {
   ...SNAPSHOT_READ_FLAGS,
   rev: {
     type: 'string',
@@ -112,125 +108,83 @@ export const SNAPSHOT_HASHKV_FLAGS = {
   },
 } as const satisfies Flags;
 
-const RESTORE_USAGE = `$0 snapshot restore <file> --id N --conf FILE --data-dir DIR [flags]
-$0 snapshot restore <file> --name NAME --initial-cluster NAME=URL,… --data-dir DIR [flags]
-
+const RESTORE_DETAILS = `\
 The file - is stdin.`;
 
-/** Creates the `kvorum snapshot` command. */
-export function snapshotCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'snapshot',
-    describe: 'save, inspect and restore backups',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 snapshot <command>')
-        .example('$0 snapshot save backup.db', '')
-        .command(saveCommand(context))
-        .command(snapshotStatusCommand(context))
-        .command(restoreCommand(context))
-        .command(hashkvCommand(context)),
-    handler: (argv) => rejectSubcommand(argv, 'snapshot', ['save', 'status', 'restore', 'hashkv']),
-  };
-}
+const saveCommand = defineCommand({
+  summary: 'save a snapshot of one node to a file, or to stdout with -',
+  usage: '<file> [flags]',
+  flags: SNAPSHOT_SAVE_FLAGS,
+  examples: [
+    'kvorum snapshot save backup.db',
+    'kvorum snapshot save - > backup.db',
+    'kvorum snapshot save etcd.db --format etcd',
+  ],
+  run: async (argv, context) => {
+    const path = onlyPath(argv, 'save');
+    const { client } = await openInvocation(context, argv, undefined, 'node');
+    if (client.endpoints.length !== 1) {
+      const given = client.endpoints.join(' ');
+      rejectArguments(`snapshot must be requested to one selected node, not multiple [${given}]`);
+    }
+    const { saveSnapshot } = await import('./snapshot/save.ts');
+    await saveSnapshot(
+      context,
+      client,
+      path,
+      argv.format ?? 'kvorum',
+      argv['backup-recipients']?.join(),
+    );
+  },
+});
 
-function saveCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof SNAPSHOT_SAVE_FLAGS>> {
-  return {
-    command: 'save',
-    describe: 'save a snapshot of one node to a file, or to stdout with -',
-    builder: (yargs) =>
-      withRepeatableFlags(yargs, SNAPSHOT_SAVE_FLAGS)
-        .usage('$0 snapshot save <file> [flags]')
-        .options(SNAPSHOT_SAVE_FLAGS)
-        .example('$0 snapshot save backup.db', '')
-        .example('$0 snapshot save - > backup.db', '')
-        .example('$0 snapshot save etcd.db --format etcd', ''),
-    handler: async (argv) => {
-      const path = onlyPath(argv, 'save');
-      const { client } = await openInvocation(context, argv, undefined, 'node');
-      if (client.endpoints.length !== 1) {
-        const given = client.endpoints.join(' ');
-        rejectArguments(`snapshot must be requested to one selected node, not multiple [${given}]`);
-      }
-      const { saveSnapshot } = await import('./snapshot/save.ts');
-      await saveSnapshot(
-        context,
-        client,
-        path,
-        argv.format ?? 'kvorum',
-        argv['backup-recipients']?.join(),
-      );
-    },
-  };
-}
+const snapshotStatusCommand = defineCommand({
+  summary: 'print the hash, revision, key count and size of a snapshot file',
+  usage: '<file> [flags]',
+  flags: SNAPSHOT_READ_FLAGS,
+  examples: ['kvorum snapshot status backup.db -w table'],
+  run: async (argv, context) => {
+    const path = onlyPath(argv, 'status');
+    const { printer } = await openInvocation(context, argv, 'snapshotStatus', 'node');
+    const { readSnapshotStatus } = await import('./snapshot/open-snapshot.ts');
+    const { withDecryptedFile } = await import('./snapshot/decrypted-file.ts');
+    printer.snapshotStatus(await withDecryptedFile(context, argv, path, readSnapshotStatus));
+  },
+});
 
-function snapshotStatusCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'status',
-    describe: 'print the hash, revision, key count and size of a snapshot file',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 snapshot status <file> [flags]')
-        .options(SNAPSHOT_READ_FLAGS)
-        .example('$0 snapshot status backup.db -w table', ''),
-    handler: async (argv) => {
-      const path = onlyPath(argv, 'status');
-      const { printer } = await openInvocation(context, argv, 'snapshotStatus', 'node');
-      const { readSnapshotStatus } = await import('./snapshot/open-snapshot.ts');
-      const { withDecryptedFile } = await import('./snapshot/decrypted-file.ts');
-      printer.snapshotStatus(await withDecryptedFile(context, argv, path, readSnapshotStatus));
-    },
-  };
-}
+const restoreCommand = defineCommand({
+  summary: 'restore a snapshot into the data directory of a member of a new cluster',
+  usage: [
+    '<file> --id N --conf FILE --data-dir DIR [flags]',
+    '<file> --name NAME --initial-cluster NAME=URL,… --data-dir DIR [flags]',
+  ],
+  details: RESTORE_DETAILS,
+  flags: SNAPSHOT_RESTORE_FLAGS,
+  examples: ['kvorum snapshot restore backup.db --id 0 --conf nodes.conf --data-dir new'],
+  run: async (argv, context) => {
+    const path = onlyPath(argv, 'restore');
+    const { restoreSnapshot } = await import('./snapshot/restore.ts');
+    const bumpRevision = argv['bump-revision'] ?? 0;
+    const marksCompacted = argv['mark-compacted'] ?? false;
+    await restoreSnapshot(context, path, { bumpRevision, marksCompacted, argv });
+  },
+});
 
-function restoreCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof SNAPSHOT_RESTORE_FLAGS>> {
-  return {
-    command: 'restore',
-    describe: 'restore a snapshot into the data directory of a member of a new cluster',
-    builder: (yargs) =>
-      yargs
-        .usage(RESTORE_USAGE)
-        .options(SNAPSHOT_RESTORE_FLAGS)
-        .example('$0 snapshot restore backup.db --id 0 --conf nodes.conf --data-dir new', ''),
-    handler: async (argv) => {
-      const path = onlyPath(argv, 'restore');
-      const { restoreSnapshot } = await import('./snapshot/restore.ts');
-      const bumpRevision = argv['bump-revision'] ?? 0;
-      const marksCompacted = argv['mark-compacted'] ?? false;
-      await restoreSnapshot(context, path, { bumpRevision, marksCompacted, argv });
-    },
-  };
-}
-
-function hashkvCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof SNAPSHOT_HASHKV_FLAGS>> {
-  return {
-    command: 'hashkv',
-    describe: 'print the hash of the key history in an etcd snapshot, as etcd computes it',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 snapshot hashkv <file> [flags]')
-        .options(SNAPSHOT_HASHKV_FLAGS)
-        .example('$0 snapshot save etcd.db --format etcd', '')
-        .example('$0 snapshot hashkv etcd.db', ''),
-    handler: async (argv) => {
-      const path = onlyPath(argv, 'hashkv');
-      const { printer } = await openInvocation(context, argv, 'snapshotHash', 'node');
-      const { readSnapshotHash } = await import('./snapshot/open-snapshot.ts');
-      const { withDecryptedFile } = await import('./snapshot/decrypted-file.ts');
-      printer.snapshotHash(
-        await withDecryptedFile(context, argv, path, (file) =>
-          readSnapshotHash(file, argv.rev ?? 0),
-        ),
-      );
-    },
-  };
-}
+const hashkvCommand = defineCommand({
+  summary: 'print the hash of the key history in an etcd snapshot, as etcd computes it',
+  usage: '<file> [flags]',
+  flags: SNAPSHOT_HASHKV_FLAGS,
+  examples: ['kvorum snapshot save etcd.db --format etcd', 'kvorum snapshot hashkv etcd.db'],
+  run: async (argv, context) => {
+    const path = onlyPath(argv, 'hashkv');
+    const { printer } = await openInvocation(context, argv, 'snapshotHash', 'node');
+    const { readSnapshotHash } = await import('./snapshot/open-snapshot.ts');
+    const { withDecryptedFile } = await import('./snapshot/decrypted-file.ts');
+    printer.snapshotHash(
+      await withDecryptedFile(context, argv, path, (file) => readSnapshotHash(file, argv.rev ?? 0)),
+    );
+  },
+});
 
 function onlyPath(argv: Parameters<typeof commandArguments>[0], command: string): string {
   const args = commandArguments(argv, 2);
@@ -238,3 +192,15 @@ function onlyPath(argv: Parameters<typeof commandArguments>[0], command: string)
   if (args.length === 1 && path !== undefined && path !== '') return path;
   return rejectArguments(`snapshot ${command} expects one argument`);
 }
+
+export const command: Command = defineCommand({
+  summary: 'save, inspect and restore backups',
+  usage: '<command>',
+  examples: ['kvorum snapshot save backup.db'],
+  subcommands: {
+    save: saveCommand,
+    status: snapshotStatusCommand,
+    restore: restoreCommand,
+    hashkv: hashkvCommand,
+  },
+});

@@ -1,18 +1,17 @@
 /** `kvorum elect <name> [value]`: campaigns and leads until interrupted; -l prints each leader. */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import type { Election } from '../../../include/recipes.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { createElection } from '../../client/recipes/election.ts';
 import { commandArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import { cancelled } from './lock.ts';
 
-/** Flags of `kvorum elect`. */
-export const ELECT_FLAGS = {
+const ELECT_FLAGS = {
   listen: {
     alias: 'l',
     type: 'boolean',
@@ -20,45 +19,37 @@ export const ELECT_FLAGS = {
   },
 } as const satisfies Flags;
 
-const USAGE = `$0 elect [flags] <name> [value]
-
+const DETAILS = `\
 Waits to be elected, prints the leader's key and value, and stays leader until Ctrl-C. The \
 value is required unless --listen is set.`;
 
-/** Creates the `kvorum elect` command. */
-export function electCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof ELECT_FLAGS>> {
-  return {
-    command: 'elect',
-    describe: 'campaign in a leader election, or observe it',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(ELECT_FLAGS)
-        .example('$0 elect scheduler host-a', '')
-        .example('$0 elect scheduler --listen', ''),
-    handler: async (argv) => {
-      const [name, value, ...rest] = commandArguments(argv);
-      if (name === undefined || rest.length > 0) {
-        const what = 'elect takes one election name argument and an optional proposal argument';
-        return rejectArguments(what);
-      }
-      const isListening = argv.listen ?? false;
-      if (isListening && value !== undefined) rejectArguments('proposal given but -l is set');
-      if (!isListening && value === undefined) {
-        rejectArguments('no proposal argument but -l not set');
-      }
-      const invocation = await openInvocation(context, argv, isListening ? 'observed' : 'range');
-      const election = createElection(invocation.client, textToBytes(name));
-      await withInterruptCleanup(context, (signal) =>
-        value === undefined
-          ? printLeaders(context, invocation, election, signal)
-          : lead(context, invocation, election, value, signal),
-      );
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'campaign in a leader election, or observe it',
+  usage: '[flags] <name> [value]',
+  details: DETAILS,
+  flags: ELECT_FLAGS,
+  examples: ['kvorum elect scheduler host-a', 'kvorum elect scheduler --listen'],
+  byteArguments: { start: 0 },
+  run: async (argv, context) => {
+    const [name, value, ...rest] = commandArguments(argv);
+    if (name === undefined || rest.length > 0) {
+      const what = 'elect takes one election name argument and an optional proposal argument';
+      return rejectArguments(what);
+    }
+    const isListening = argv.listen ?? false;
+    if (isListening && value !== undefined) rejectArguments('proposal given but -l is set');
+    if (!isListening && value === undefined) {
+      rejectArguments('no proposal argument but -l not set');
+    }
+    const invocation = await openInvocation(context, argv, isListening ? 'observed' : 'range');
+    const election = createElection(invocation.client, textToBytes(name));
+    await withInterruptCleanup(context, (signal) =>
+      value === undefined
+        ? printLeaders(context, invocation, election, signal)
+        : lead(context, invocation, election, value, signal),
+    );
+  },
+});
 
 async function printLeaders(
   { terminal }: CommandContext,

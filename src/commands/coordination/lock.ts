@@ -1,10 +1,10 @@
 /** `kvorum lock <name> [command...]`: holds a lock until interrupted, or while a command runs. */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import type { HeldLock } from '../../../include/recipes.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { createLock } from '../../client/recipes/lock.ts';
 import { commandArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
@@ -12,8 +12,7 @@ import { whenAborted, whileChildRuns, withInterruptCleanup } from '../line/inter
 import type { Flags } from '../line/settings.ts';
 import { runChild } from '../terminal/child-command.ts';
 
-/** Flags of `kvorum lock`. */
-export const LOCK_FLAGS = {
+const LOCK_FLAGS = {
   ttl: {
     type: 'string',
     valueType: 'seconds',
@@ -23,48 +22,41 @@ export const LOCK_FLAGS = {
   },
 } as const satisfies Flags;
 
-const USAGE = `$0 lock [flags] <name> [-- command...]
-
+const DETAILS = `\
 Without a command, acquires the lock, prints its key and holds it until Ctrl-C.
 
 With a command, runs the command while holding the lock and exits with its exit code. The \
 command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVORUM_LOCK_TOKEN.`;
 
-/** Creates the `kvorum lock` command. */
-export function lockCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof LOCK_FLAGS>> {
-  return {
-    command: 'lock',
-    describe: 'acquire a distributed lock, or run a command under it',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(LOCK_FLAGS)
-        .example('$0 lock deploy', '')
-        .example('$0 lock deploy --ttl 30 -- sh -c \'echo "token $KVORUM_LOCK_TOKEN"\'', ''),
-    handler: async (argv) => {
-      const [name, ...command] = commandArguments(argv);
-      if (name === undefined) {
-        return rejectArguments(
-          'lock takes a lock name argument and an optional command to execute',
-        );
-      }
-      const ttlSeconds = integerFlag('ttl')(argv.ttl ?? '10');
-      const invocation = await openInvocation(context, argv, 'range');
-      const lock = createLock(invocation.client, textToBytes(name), { ttlSeconds });
-      // Keep an interrupt handler installed until the lock is released. Otherwise an interrupt
-      // would kill the process and leave the lock held.
-      await withInterruptCleanup(context, async (signal) => {
-        const held = await lock.acquire({ signal }).catch((error: unknown) => {
-          throw signal.aborted ? cancelled() : error;
-        });
-        if (command.length === 0) await hold(context, invocation, held, signal);
-        else await runHolding(context, held, command, signal);
+export const command: Command = defineCommand({
+  summary: 'acquire a distributed lock, or run a command under it',
+  usage: '[flags] <name> [-- command...]',
+  details: DETAILS,
+  flags: LOCK_FLAGS,
+  examples: [
+    'kvorum lock deploy',
+    'kvorum lock deploy --ttl 30 -- sh -c \'echo "token $KVORUM_LOCK_TOKEN"\'',
+  ],
+  byteArguments: { start: 0, end: 1 },
+  run: async (argv, context) => {
+    const [name, ...command] = commandArguments(argv);
+    if (name === undefined) {
+      return rejectArguments('lock takes a lock name argument and an optional command to execute');
+    }
+    const ttlSeconds = integerFlag('ttl')(argv.ttl ?? '10');
+    const invocation = await openInvocation(context, argv, 'range');
+    const lock = createLock(invocation.client, textToBytes(name), { ttlSeconds });
+    // Keep an interrupt handler installed until the lock is released. Otherwise an interrupt
+    // would kill the process and leave the lock held.
+    await withInterruptCleanup(context, async (signal) => {
+      const held = await lock.acquire({ signal }).catch((error: unknown) => {
+        throw signal.aborted ? cancelled() : error;
       });
-    },
-  };
-}
+      if (command.length === 0) await hold(context, invocation, held, signal);
+      else await runHolding(context, held, command, signal);
+    });
+  },
+});
 
 /** Returns the error for an interrupted wait for a lock or for leadership. */
 export function cancelled(): CommandError {

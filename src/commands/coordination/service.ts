@@ -1,7 +1,7 @@
 /** `kvorum service register|list|resolve|watch`: service registration and discovery. */
 
 import { networkInterfaces } from 'node:os';
-import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
+import type { InferredOptionTypes } from 'yargs';
 import { SERVICES_PREFIX, type ServiceEndpoints } from '../../../include/recipes.ts';
 import { countServices, resolveService, watchService } from '../../client/recipes/services.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
@@ -10,13 +10,12 @@ import {
   argumentsBeforeDashes,
   commandArguments,
 } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { durationFlag, integerFlag, readPort } from '../line/flag-values.ts';
 import { untilInterrupted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
-import { withRepeatableFlags } from '../line/repeatable-flags.ts';
 import type { Flags } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 import { printLine } from '../printers/printer.ts';
 import { runChild } from '../terminal/child-command.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
@@ -32,8 +31,7 @@ const TAG_FLAG = {
   },
 } as const satisfies Flags;
 
-/** The flags of `service register`. */
-export const SERVICE_REGISTER_FLAGS = {
+const SERVICE_REGISTER_FLAGS = {
   port: {
     type: 'string',
     valueType: 'integer',
@@ -93,7 +91,7 @@ export const SERVICE_REGISTER_FLAGS = {
 } as const satisfies Flags;
 
 /** The flags of `service resolve` and `service watch`. */
-export const SERVICE_FIND_FLAGS = {
+const SERVICE_FIND_FLAGS = {
   tag: { ...TAG_FLAG.tag, describe: 'select only instances with this tag; may be repeated' },
 } as const satisfies Flags;
 
@@ -101,16 +99,14 @@ export const SERVICE_FIND_FLAGS = {
 const INTERVAL_MIN_MS = 10;
 const INTERVAL_MAX_MS = 86_400_000;
 
-const REGISTER_USAGE = `$0 service register [flags] <name> [-- command...]
-
+const REGISTER_DETAILS = `\
 Keeps a service instance registered while its health checks pass, until Ctrl-C.
 
 With a command, runs the command as the service and exits with its exit code. Signals are \
 forwarded to the command. On SIGTERM, the instance is deregistered before the command is \
 stopped.`;
 
-const WATCH_USAGE = `$0 service watch [flags] <name> [-- command...]
-
+const WATCH_DETAILS = `\
 Prints the addresses of a service now and whenever they change. A command after -- runs each \
 time, with KVORUM_SERVICE and KVORUM_SERVICE_ADDRESSES in its environment.`;
 
@@ -118,47 +114,28 @@ time, with KVORUM_SERVICE and KVORUM_SERVICE_ADDRESSES in its environment.`;
 const FORWARDED_SIGNALS: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'];
 const KEYBOARD_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGQUIT'];
 
-/** Creates the `kvorum service` command. */
-export function serviceCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'service',
-    describe: 'register and discover services',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 service <command>')
-        .example('$0 service list', '')
-        .command(registerCommand(context))
-        .command(listCommand(context))
-        .command(resolveCommand(context))
-        .command(watchCommand(context)),
-    handler: (argv) => rejectSubcommand(argv, 'service', ['register', 'list', 'resolve', 'watch']),
-  };
-}
-
 type RegisterFlags = InferredOptionTypes<typeof SERVICE_REGISTER_FLAGS>;
 
-function registerCommand(context: CommandContext): CommandModule<object, RegisterFlags> {
-  return {
-    command: 'register',
-    describe: 'keep a service instance registered while it is healthy',
-    builder: (yargs) =>
-      withRepeatableFlags(yargs, SERVICE_REGISTER_FLAGS)
-        .usage(REGISTER_USAGE)
-        .options(SERVICE_REGISTER_FLAGS)
-        .example('$0 service register web --port 8080 --check-http /health', '')
-        .example('$0 service register web --port 8080 -- python3 -m http.server 8080', ''),
-    handler: async (argv) => {
-      const [name, ...command] = commandArguments(argv, 2);
-      if (name === undefined) return rejectArguments('service register needs a service name');
-      const what = readRegistration(name, argv);
-      const { client } = await openInvocation(context, argv, undefined);
-      const tell = (line: string): void => context.terminal.writeError(`${line}\n`);
-      const options = { ...what, client, tell };
-      if (command.length > 0) return runRegistered(context, options, command);
-      await withInterruptCleanup(context, (signal) => keepRegistered(options, signal));
-    },
-  };
-}
+const registerCommand = defineCommand({
+  summary: 'keep a service instance registered while it is healthy',
+  usage: '[flags] <name> [-- command...]',
+  details: REGISTER_DETAILS,
+  flags: SERVICE_REGISTER_FLAGS,
+  examples: [
+    'kvorum service register web --port 8080 --check-http /health',
+    'kvorum service register web --port 8080 -- python3 -m http.server 8080',
+  ],
+  run: async (argv, context) => {
+    const [name, ...command] = commandArguments(argv, 2);
+    if (name === undefined) return rejectArguments('service register needs a service name');
+    const what = readRegistration(name, argv);
+    const { client } = await openInvocation(context, argv, undefined);
+    const tell = (line: string): void => context.terminal.writeError(`${line}\n`);
+    const options = { ...what, client, tell };
+    if (command.length > 0) return runRegistered(context, options, command);
+    await withInterruptCleanup(context, (signal) => keepRegistered(options, signal));
+  },
+});
 
 function readRegistration(name: string, argv: RegisterFlags): Omit<KeepOptions, 'client' | 'tell'> {
   const port = readPort('port', argv.port) ?? rejectArguments('service register needs --port');
@@ -221,75 +198,64 @@ async function runRegistered(
   if (failure !== undefined) throw new CommandError(failure.exitCode, failure.text);
 }
 
-function listCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'list',
-    describe: 'list all services with their number of instances',
-    builder: (yargs) => yargs.usage('$0 service list [flags]').example('$0 service list', ''),
-    handler: async (argv) => {
-      if (commandArguments(argv, 2).length > 0) rejectArguments('service list takes no argument');
-      const { client, settings } = await openInvocation(context, argv, undefined);
-      const isJson = wantsJson(settings);
-      const counts = await countServices(client, SERVICES_PREFIX);
-      for (const [name, count] of counts) {
-        const line = isJson ? JSON.stringify({ name, count }) : `${name} ${count}`;
-        printLine(context.terminal.write, line);
-      }
-    },
-  };
-}
+const listCommand = defineCommand({
+  summary: 'list all services with their number of instances',
+  usage: '[flags]',
+  examples: ['kvorum service list'],
+  run: async (argv, context) => {
+    if (commandArguments(argv, 2).length > 0) rejectArguments('service list takes no argument');
+    const { client, settings } = await openInvocation(context, argv, undefined);
+    const isJson = wantsJson(settings);
+    const counts = await countServices(client, SERVICES_PREFIX);
+    for (const [name, count] of counts) {
+      const line = isJson ? JSON.stringify({ name, count }) : `${name} ${count}`;
+      printLine(context.terminal.write, line);
+    }
+  },
+});
 
-type FindModule = CommandModule<object, InferredOptionTypes<typeof SERVICE_FIND_FLAGS>>;
+const resolveCommand = defineCommand({
+  summary: 'print the addresses of the instances of a service',
+  usage: '[flags] <name>',
+  flags: SERVICE_FIND_FLAGS,
+  examples: ['kvorum service resolve web'],
+  run: async (argv, context) => {
+    const [name, ...rest] = commandArguments(argv, 2);
+    if (name === undefined || rest.length > 0) {
+      return rejectArguments('service resolve needs exactly one service name');
+    }
+    const { client, settings } = await openInvocation(context, argv, undefined);
+    const isJson = wantsJson(settings);
+    const found = withTags(await resolveService(client, `${SERVICES_PREFIX}${name}`), argv.tag);
+    if (found.length === 0) {
+      throw new CommandError(ExitCode.Error, `no instance of ${name} is registered`);
+    }
+    for (const instance of found) {
+      printLine(context.terminal.write, isJson ? JSON.stringify(instance) : instance.address);
+    }
+  },
+});
 
-function resolveCommand(context: CommandContext): FindModule {
-  return {
-    command: 'resolve',
-    describe: 'print the addresses of the instances of a service',
-    builder: (yargs) =>
-      withRepeatableFlags(yargs, SERVICE_FIND_FLAGS)
-        .usage('$0 service resolve [flags] <name>')
-        .options(SERVICE_FIND_FLAGS)
-        .example('$0 service resolve web', ''),
-    handler: async (argv) => {
-      const [name, ...rest] = commandArguments(argv, 2);
-      if (name === undefined || rest.length > 0) {
-        return rejectArguments('service resolve needs exactly one service name');
-      }
-      const { client, settings } = await openInvocation(context, argv, undefined);
-      const isJson = wantsJson(settings);
-      const found = withTags(await resolveService(client, `${SERVICES_PREFIX}${name}`), argv.tag);
-      if (found.length === 0) {
-        throw new CommandError(ExitCode.Error, `no instance of ${name} is registered`);
-      }
-      for (const instance of found) {
-        printLine(context.terminal.write, isJson ? JSON.stringify(instance) : instance.address);
-      }
-    },
-  };
-}
-
-function watchCommand(context: CommandContext): FindModule {
-  return {
-    command: 'watch',
-    describe: 'print the addresses of a service whenever they change',
-    builder: (yargs) =>
-      withRepeatableFlags(yargs, SERVICE_FIND_FLAGS)
-        .usage(WATCH_USAGE)
-        .options(SERVICE_FIND_FLAGS)
-        .example('$0 service watch web', '')
-        .example('$0 service watch web -- sh -c \'echo "$KVORUM_SERVICE_ADDRESSES"\'', ''),
-    handler: async (argv) => {
-      const [name, ...rest] = argumentsBeforeDashes(argv, 2);
-      if (name === undefined || rest.length > 0)
-        return rejectArguments('service watch needs exactly one service name');
-      const invocation = await openInvocation(context, argv, undefined);
-      const command = argumentsAfterDashes(argv) ?? [];
-      await untilInterrupted(context, (signal) =>
-        follow(context, invocation, { name, tags: argv.tag, command }, signal),
-      );
-    },
-  };
-}
+const watchCommand = defineCommand({
+  summary: 'print the addresses of a service whenever they change',
+  usage: '[flags] <name> [-- command...]',
+  details: WATCH_DETAILS,
+  flags: SERVICE_FIND_FLAGS,
+  examples: [
+    'kvorum service watch web',
+    'kvorum service watch web -- sh -c \'echo "$KVORUM_SERVICE_ADDRESSES"\'',
+  ],
+  run: async (argv, context) => {
+    const [name, ...rest] = argumentsBeforeDashes(argv, 2);
+    if (name === undefined || rest.length > 0)
+      return rejectArguments('service watch needs exactly one service name');
+    const invocation = await openInvocation(context, argv, undefined);
+    const command = argumentsAfterDashes(argv) ?? [];
+    await untilInterrupted(context, (signal) =>
+      follow(context, invocation, { name, tags: argv.tag, command }, signal),
+    );
+  },
+});
 
 type WatchTarget = {
   readonly name: string;
@@ -337,3 +303,15 @@ function wantsJson({ format }: Invocation['settings']): boolean {
   if (format === 'simple' || format === 'json') return format === 'json';
   throw new CommandError(ExitCode.BadFeature, `${format} not supported as output format`);
 }
+
+export const command: Command = defineCommand({
+  summary: 'register and discover services',
+  usage: '<command>',
+  examples: ['kvorum service list'],
+  subcommands: {
+    register: registerCommand,
+    list: listCommand,
+    resolve: resolveCommand,
+    watch: watchCommand,
+  },
+});

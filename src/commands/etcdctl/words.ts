@@ -1,7 +1,8 @@
 /** Finds the flags and the command in an etcdctl command line. Words after `--` are data. */
 
-import { flagTakesValue } from '../line/parser-configuration.ts';
+import { flagTakesValue } from '../line/flag-words.ts';
 import { type Flags, GLOBAL_FLAGS } from '../line/settings.ts';
+import { loadTable } from '../table/commands.ts';
 
 /** etcdctl's commands that have subcommands. */
 const PARENT_COMMANDS = /^(alarm|auth|check|downgrade|endpoint|lease|member|role|snapshot|user)$/;
@@ -63,9 +64,8 @@ export async function commandFirst(words: readonly string[]): Promise<readonly s
     flagName(word, GLOBAL_FLAGS) === undefined &&
     !flagTakesValue(words[at - 1] ?? '', GLOBAL_FLAGS);
   if (!before.some(isOwnFlag)) return words;
-  // Imported lazily, because it loads the flags of all commands.
-  const { PROGRAM_COMMANDS } = await import('../table/command-flags.ts');
-  for (const [name, flags] of [...PROGRAM_COMMANDS].sort(([a], [b]) => b.length - a.length)) {
+  const commands = await loadTable();
+  for (const [name, { flags }] of [...commands].sort(([a], [b]) => b.length - a.length)) {
     const parts = name.split(' ');
     const places = positionalPlaces(words, { ...GLOBAL_FLAGS, ...flags }).slice(0, parts.length);
     if (places.map((at) => words[at]).join(' ') !== name) continue;

@@ -1,8 +1,8 @@
 /** The content of a command's help, read from its definition. It also feeds the CLI reference. */
 
-import type { Argv, CommandModule } from 'yargs';
-import { assert } from '../../base/assert.ts';
-import type { Flag, Flags } from '../line/settings.ts';
+import { type Description, type NamedCommand, subcommandsOf } from '../line/command.ts';
+import { COMMON_FLAGS, type Flag, type Flags } from '../line/settings.ts';
+import { aliasesOf, loadCommand, loadTopics, type Topic } from '../table/commands.ts';
 
 /** What the help says about a command. */
 export type CommandHelp = {
@@ -15,86 +15,51 @@ export type CommandHelp = {
   /** Paragraphs that follow the summary. */
   readonly details: readonly string[];
   readonly flags: Flags;
+  readonly globalFlags: Flags;
   readonly examples: readonly string[];
-  readonly subcommands: readonly CommandHelp[];
+  /** The subcommands under their headings. Only the program itself has several. */
+  readonly topics: readonly (readonly [heading: string, commands: readonly CommandHelp[]])[];
 };
 
-/** Stands in for the yargs parser in a command's builder, and records what the builder declares. */
-class Recorder {
-  text = '';
-  flags: Flags = {};
-  readonly examples: string[] = [];
-  readonly modules: CommandModule[] = [];
+const PROGRAM: Description = {
+  summary: 'the client and the server of a distributed, strongly consistent key-value store',
+  usage: '<command> [flags]',
+  details:
+    'Run `kvorum help <command>` for the flags and examples of a command. Global flags can ' +
+    'also be set as variables, such as KVORUM_ENDPOINTS for --endpoints.',
+  examples: ['kvorum dev', 'kvorum put app/mode fast', 'kvorum get app/ --prefix'],
+};
 
-  /** The recorder as a builder's argument. Builders may call only the methods below. */
-  get parser(): Argv {
-    return this as unknown as Argv;
-  }
-
-  usage(text: string): this {
-    this.text = text.replaceAll('$0', 'kvorum');
-    return this;
-  }
-
-  options(flags: Flags): this {
-    this.flags = { ...this.flags, ...flags };
-    return this;
-  }
-
-  /** Help does not depend on how a command line is parsed. */
-  parserConfiguration(): this {
-    return this;
-  }
-
-  middleware(): this {
-    return this;
-  }
-
-  example(line: string): this {
-    this.examples.push(line.replaceAll('$0', 'kvorum'));
-    return this;
-  }
-
-  command(module: CommandModule): this {
-    this.modules.push(module);
-    return this;
-  }
+/** Returns the help of the command that the leading words name, or else that of the program. */
+export async function findHelp([first, second = '']: readonly string[]): Promise<CommandHelp> {
+  const command = await loadCommand(first);
+  if (command === undefined) return describe(PROGRAM, [], await loadTopics());
+  return helpOf(subcommandsOf(command).get(second) ?? command);
 }
 
-/** Returns the help of the top-level commands that `add` adds to a parser. */
-export async function readCommands(add: (parser: Argv) => Promise<void>): Promise<CommandHelp[]> {
-  const recorder = new Recorder();
-  await add(recorder.parser);
-  return recorder.modules.map((module) => readCommand(module, 'kvorum', {}));
+function helpOf(command: NamedCommand): CommandHelp {
+  const members = [...subcommandsOf(command).values()];
+  return describe(command, command.words, members.length > 0 ? [['Commands', members]] : []);
 }
 
-/** @param inherited the parent's flags, which its subcommands also accept */
-function readCommand(module: CommandModule, parent: string, inherited: Flags): CommandHelp {
-  const { command, aliases = [], describe, builder } = module;
-  assert(typeof describe === 'string', 'a command has a description');
-  const name = `${parent} ${command}`;
-  const recorder = new Recorder();
-  if (typeof builder === 'function') builder(recorder.parser);
-  const [synopsis = '', ...details] = (recorder.text || name).split('\n\n');
-  const flags = { ...recorder.flags, ...inherited };
+function describe(
+  command: Description,
+  words: readonly string[],
+  topics: readonly Topic[],
+): CommandHelp {
+  const { summary, usage, details, flags = {}, examples } = command;
+  const name = ['kvorum', ...words].join(' ');
   return {
     name,
-    aliases: [aliases].flat(),
-    summary: describe,
-    synopsis: synopsis.split('\n'),
-    details,
+    aliases: aliasesOf(words),
+    summary,
+    synopsis: [usage].flat().map((form) => `${name} ${form}`.trimEnd()),
+    details: details?.split('\n\n') ?? [],
     flags,
-    examples: recorder.examples,
-    subcommands: recorder.modules.map((each) => readCommand(each, name, flags)),
+    globalFlags: 'runUnparsed' in command ? {} : COMMON_FLAGS,
+    examples,
+    topics: topics.map(([heading, members]) => [heading, members.map(helpOf)]),
   };
-}
-
-/** Returns the innermost command that the leading words name, or `help` itself. */
-export function findCommand(help: CommandHelp, [word, ...rest]: readonly string[]): CommandHelp {
-  const found = help.subcommands.find(
-    ({ name, aliases }) => name === `${help.name} ${word}` || aliases.includes(word ?? ''),
-  );
-  return found === undefined ? help : findCommand(found, rest);
 }
 
 /** Returns a flag's spellings and the type of its value, such as `-w, --write-out string`. */

@@ -4,6 +4,7 @@
  */
 
 import type { Flags } from '../line/settings.ts';
+import { wrap } from '../terminal/wrap.ts';
 import {
   type CommandHelp,
   flagDescription,
@@ -11,7 +12,6 @@ import {
   groupFlags,
   sentenceOf,
 } from './command-help.ts';
-import { groupCommands } from './program-help.ts';
 
 /** Maximum width of help text, in columns. */
 const COLUMNS_MAX = 100;
@@ -24,17 +24,13 @@ const SHELL_WORD = /(?:'[^']*'|"[^"]*"|\S)+/g;
 
 type Row = readonly [term: string, description: string];
 
-/**
- * Returns a command's help, including the final line feed.
- *
- * @param globalFlags listed last, except those that the command redefines
- */
-export function formatHelp(help: CommandHelp, globalFlags: Flags, terminalColumns: number): string {
+/** Returns a command's help, including the final line feed. */
+export function formatHelp(help: CommandHelp, terminalColumns: number): string {
   const columns = Math.min(terminalColumns, COLUMNS_MAX);
   const aliases = help.aliases.length === 0 ? [] : [`Alias: ${help.aliases.join(', ')}`];
   const paragraphs = [sentenceOf(help.summary), ...help.details, ...aliases];
-  const inherited = Object.entries(globalFlags).filter(([name]) => !(name in help.flags));
-  const commands = groupCommands(help).map(([heading, members]): [string, Row[]] => [
+  const inherited = Object.entries(help.globalFlags).filter(([name]) => !(name in help.flags));
+  const commands = help.topics.map(([heading, members]): [string, Row[]] => [
     heading,
     members.map(({ name, summary }) => [name, summary]),
   ]);
@@ -97,15 +93,4 @@ function formatSections(sections: readonly [string, Row[]][], columns: number): 
 
 function hang(lines: readonly string[], first: string, others: string): string[] {
   return lines.map((line, index) => (index === 0 ? first : others) + line);
-}
-
-/** Fills lines of at most `columns`. A longer word gets a line of its own. */
-export function wrap(text: string, columns: number, wordPattern = /\S+/g): string[] {
-  const lines: string[] = [];
-  for (const word of text.match(wordPattern) ?? []) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + 1 + word.length > columns) lines.push(word);
-    else lines[lines.length - 1] = `${last} ${word}`;
-  }
-  return lines;
 }

@@ -3,11 +3,11 @@
  * in key order is printed page by page as it arrives, so it can be of any size.
  */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import type { Client, PageOptions, RangeOptions } from '../../../include/client.ts';
 import { type KeyValue, SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import type { RangeReply } from '../../../include/rpc.ts';
 import { commandArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import type { Flags, Format } from '../line/settings.ts';
@@ -18,7 +18,7 @@ import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
 import { revisionAt } from './operations/revision-at.ts';
 
 /** Flags of `kvorum get`. A get inside a transaction takes GET_FLAGS only. */
-export const GET_COMMAND_FLAGS = {
+const GET_COMMAND_FLAGS = {
   ...GET_FLAGS,
   time: {
     type: 'string',
@@ -31,43 +31,39 @@ export const GET_COMMAND_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Creates the `kvorum get` command. */
-export function getCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof GET_COMMAND_FLAGS>> {
-  return {
-    command: 'get',
-    describe: 'get a key, a range or a prefix',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 get [flags] <key> [range_end]')
-        .options(GET_COMMAND_FLAGS)
-        .example('$0 get app/mode', '')
-        .example('$0 get app/mode --time 15m', '')
-        .example('$0 get app/ --prefix --keys-only --limit 10', ''),
-    handler: async (argv) => {
-      const { key, options: given } = readRange(commandArguments(argv), argv);
-      const atMs = argv.time === undefined ? undefined : readTimeFlag(argv.time);
-      if (atMs !== undefined && given.revision) rejectArguments('give --rev or --time, not both');
-      const invocation = await openInvocation(context, argv, 'range');
-      const { client, printer, settings } = invocation;
-      checkFormat(argv, settings.format);
-      const options =
-        atMs === undefined ? given : { ...given, revision: await revisionAt(client, atMs) };
+export const command: Command = defineCommand({
+  summary: 'get a key, a range or a prefix',
+  usage: '[flags] <key> [range_end]',
+  flags: GET_COMMAND_FLAGS,
+  examples: [
+    'kvorum get app/mode',
+    'kvorum get app/mode --time 15m',
+    'kvorum get app/ --prefix --keys-only --limit 10',
+  ],
+  byteArguments: { start: 0 },
+  keyCount: 2,
+  run: async (argv, context) => {
+    const { key, options: given } = readRange(commandArguments(argv), argv);
+    const atMs = argv.time === undefined ? undefined : readTimeFlag(argv.time);
+    if (atMs !== undefined && given.revision) rejectArguments('give --rev or --time, not both');
+    const invocation = await openInvocation(context, argv, 'range');
+    const { client, printer, settings } = invocation;
+    checkFormat(argv, settings.format);
+    const options =
+      atMs === undefined ? given : { ...given, revision: await revisionAt(client, atMs) };
 
-      const keysOnly = options.keysOnly ?? false;
-      const valuesOnly = argv['print-value-only'] ?? false;
-      const style = { ...invocation.style, keysOnly, valuesOnly };
-      if (settings.format === 'simple' && isInKeyOrder(options)) {
-        await printPages(context, invocation, key, options, style);
-      } else if (argv.stream === true) {
-        printer.range(await readStream(client, key, options), style);
-      } else {
-        printer.range(await client.range(key, options), style);
-      }
-    },
-  };
-}
+    const keysOnly = options.keysOnly ?? false;
+    const valuesOnly = argv['print-value-only'] ?? false;
+    const style = { ...invocation.style, keysOnly, valuesOnly };
+    if (settings.format === 'simple' && isInKeyOrder(options)) {
+      await printPages(context, invocation, key, options, style);
+    } else if (argv.stream === true) {
+      printer.range(await readStream(client, key, options), style);
+    } else {
+      printer.range(await client.range(key, options), style);
+    }
+  },
+});
 
 /** Returns true if the range is in ascending key order, so its pages can be concatenated. */
 function isInKeyOrder({ sortOrder, sortTarget }: RangeOptions): boolean {

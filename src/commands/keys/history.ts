@@ -1,25 +1,23 @@
 /** `kvorum history <key>`: prints every uncompacted revision of a key, oldest first. */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import type { HistoryEntry, OperatorClient } from '../../../include/client.ts';
 import { NO_TIME, TIMES_REVISIONS_MAX } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { commandArguments } from '../line/arguments.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import type { TimedEntry } from '../printers/printer.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
 
-const USAGE = `$0 history [flags] <key>
-
+const DETAILS = `\
 Prints one line per revision, oldest first: the revision, PUT or DELETE, the version and the \
 value. With --times, each line starts with the time of the write, or - if that is unknown.`;
 
-/** Flags of `kvorum history`. */
-export const HISTORY_FLAGS = {
+const HISTORY_FLAGS = {
   times: {
     type: 'boolean',
     describe: 'print when each revision was written; the default on a terminal',
@@ -29,32 +27,30 @@ export const HISTORY_FLAGS = {
 /** Bytes of values that may wait for their times. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 
-/** Creates the `kvorum history` command. */
-export function historyCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof HISTORY_FLAGS>> {
-  return {
-    command: 'history',
-    describe: 'print all uncompacted revisions of a key',
-    builder: (yargs) =>
-      yargs.usage(USAGE).options(HISTORY_FLAGS).example('$0 history app/mode', ''),
-    handler: async (argv) => {
-      const args = commandArguments(argv);
-      if (args.length !== 1) rejectArguments('history command needs 1 argument');
-      const { client, printer, style } = await openInvocation(context, argv, 'history');
-      // Scripts rely on the output without times.
-      const { times = isTtyStream(context.terminal.output) } = argv;
-      await untilInterrupted(context, async (signal) => {
-        const entries = client.history(textToBytes(args[0] ?? ''));
-        for await (const entry of times ? withTimes(client, entries) : entries) {
-          signal.throwIfAborted();
-          printer.history(entry, style);
-          await context.terminal.drained();
-        }
-      });
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'print all uncompacted revisions of a key',
+  usage: '[flags] <key>',
+  details: DETAILS,
+  flags: HISTORY_FLAGS,
+  examples: ['kvorum history app/mode'],
+  byteArguments: { start: 0 },
+  keyCount: 1,
+  run: async (argv, context) => {
+    const args = commandArguments(argv);
+    if (args.length !== 1) rejectArguments('history command needs 1 argument');
+    const { client, printer, style } = await openInvocation(context, argv, 'history');
+    // Scripts rely on the output without times.
+    const { times = isTtyStream(context.terminal.output) } = argv;
+    await untilInterrupted(context, async (signal) => {
+      const entries = client.history(textToBytes(args[0] ?? ''));
+      for await (const entry of times ? withTimes(client, entries) : entries) {
+        signal.throwIfAborted();
+        printer.history(entry, style);
+        await context.terminal.drained();
+      }
+    });
+  },
+});
 
 async function* withTimes(
   client: OperatorClient,

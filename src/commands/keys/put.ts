@@ -1,7 +1,7 @@
 /** `kvorum put <key> [value]`: writes a pair. Reads the value from stdin if it is omitted. */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { commandArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { PUT_FLAGS, readPut, VALUE_NEEDED } from './operations/put.ts';
@@ -9,32 +9,25 @@ import { PUT_FLAGS, readPut, VALUE_NEEDED } from './operations/put.ts';
 /** Explains how to pass values that could be mistaken for a missing value. */
 const VALUE_HINT = "use '' for an empty value, and -- before a value that starts with a dash";
 
-const USAGE = `$0 put [flags] <key> [value]
-
+const DETAILS = `\
 Reads the value from stdin if it is omitted. Use '' for an empty value, and -- before a value \
 that starts with a dash.`;
 
-/** Creates the `kvorum put` command. */
-export function putCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof PUT_FLAGS>> {
-  return {
-    command: 'put',
-    describe: 'set the value of a key',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(PUT_FLAGS)
-        .example('$0 put app/mode blue', '')
-        .example('$0 put app/hosts < /etc/hosts', ''),
-    handler: async (argv) => {
-      const { key, value, options } = readPut(commandArguments(argv), argv);
-      const { client, printer, style } = await openInvocation(context, argv, 'put');
-      const reply = await client.put(key, value ?? (await readInput(context)), options);
-      printer.put(reply, style);
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'set the value of a key',
+  usage: '[flags] <key> [value]',
+  details: DETAILS,
+  flags: PUT_FLAGS,
+  examples: ['kvorum put app/mode blue', 'kvorum put app/hosts < /etc/hosts'],
+  byteArguments: { start: 0 },
+  keyCount: 1,
+  run: async (argv, context) => {
+    const { key, value, options } = readPut(commandArguments(argv), argv);
+    const { client, printer, style } = await openInvocation(context, argv, 'put');
+    const reply = await client.put(key, value ?? (await readInput(context)), options);
+    printer.put(reply, style);
+  },
+});
 
 async function readInput(context: CommandContext): Promise<Buffer> {
   const input = context.terminal.input;

@@ -1,46 +1,32 @@
 /** `kvorum v2 get|set|ls|…`: etcdctl v2's commands for the key tree of etcd's v2 API. */
 
-import type { CommandModule } from 'yargs';
 import { KvorumError } from '../../../include/rpc.ts';
 import { commandArguments, type ParsedArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { ExitCode, exitCodeOf } from '../line/errors.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 import { V2_FLAGS, V2_SUBCOMMANDS, type V2Command } from './v2/subcommands.ts';
 
 const COMMANDS = Object.keys(V2_SUBCOMMANDS) as readonly V2Command[];
 
-const USAGE = `$0 v2 <command>
-
+const DETAILS = `\
 Works on the keys and directories that etcd serves at /v2/keys. They are separate from the v3 \
 keys of \`kvorum put\` and \`kvorum get\`.`;
 
-/** Creates the `kvorum v2` command. */
-export function v2Command(context: CommandContext): CommandModule {
-  return {
-    command: 'v2',
-    describe: "read, write and watch the keys of etcd's v2 API",
-    builder: (yargs) => {
-      const all = yargs.usage(USAGE).options(V2_FLAGS).example('$0 v2 ls / --recursive', '');
-      return COMMANDS.reduce((to, word) => to.command(moduleOf(word, context)), all);
-    },
-    handler: (argv) => rejectSubcommand(argv, 'v2', COMMANDS),
-  };
-}
-
-function moduleOf(command: V2Command, context: CommandContext): CommandModule {
-  const { usage, describe, example, flags } = V2_SUBCOMMANDS[command];
-  return {
-    command,
-    describe,
-    builder: (yargs) =>
-      yargs
-        .usage(`$0 v2 ${command} [flags] ${usage}`)
-        .options(flags)
-        .example(`$0 v2 ${command} ${example}`, ''),
-    handler: (argv) => run(command, argv, context),
-  };
-}
+export const command: Command = defineCommand({
+  summary: "read, write and watch the keys of etcd's v2 API",
+  usage: '<command>',
+  details: DETAILS,
+  flags: V2_FLAGS,
+  examples: ['kvorum v2 ls / --recursive'],
+  byteArguments: { start: 2, end: 3 },
+  subcommands: Object.fromEntries(
+    COMMANDS.map((word): [string, Command] => [
+      word,
+      { ...V2_SUBCOMMANDS[word], run: (argv, context) => run(word, argv, context) },
+    ]),
+  ),
+});
 
 async function run(
   command: V2Command,

@@ -1,6 +1,6 @@
 /** `kvorum watch [key] [range_end] [-- command...]`: prints changes as they happen. */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
@@ -9,8 +9,7 @@ import { readWatch, WATCH_LINE_FLAGS, type WatchSpec } from './watch/arguments.t
 import { watchLines } from './watch/lines.ts';
 import { printWatch } from './watch/print.ts';
 
-/** Flags of `kvorum watch`. */
-export const WATCH_FLAGS = {
+const WATCH_FLAGS = {
   ...WATCH_LINE_FLAGS,
   interactive: {
     alias: 'i',
@@ -19,39 +18,35 @@ export const WATCH_FLAGS = {
   },
 } as const satisfies Flags;
 
-const USAGE = `$0 watch [flags] [key] [range_end] [-- command...]
-
+const DETAILS = `\
 A command after -- runs for each event. Its environment has ETCD_WATCH_REVISION and the quoted \
 values ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE.
 
 With -i, each line of stdin is either \`watch [flags] key [range_end] [-- command...]\` or \
 \`progress\`.`;
 
-/** Creates the `kvorum watch` command. */
-export function watchCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof WATCH_FLAGS>> {
-  return {
-    command: 'watch',
-    describe: 'watch a key, a range or a prefix for changes',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(WATCH_FLAGS)
-        .example('$0 watch app/ --prefix', '')
-        .example('$0 watch app/mode -- sh -c \'echo "$ETCD_WATCH_VALUE"\'', ''),
-    handler: async (argv) => {
-      const isInteractive = argv.interactive ?? false;
-      const wanted = isInteractive ? undefined : readWatch(argv, context.terminal.environment);
-      const invocation = await openInvocation(context, argv, 'watch');
-      await untilInterrupted(context, (signal) =>
-        wanted === undefined
-          ? watchLines(context, invocation, signal)
-          : watchOne(context, invocation, wanted, signal),
-      );
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'watch a key, a range or a prefix for changes',
+  usage: '[flags] [key] [range_end] [-- command...]',
+  details: DETAILS,
+  flags: WATCH_FLAGS,
+  examples: [
+    'kvorum watch app/ --prefix',
+    'kvorum watch app/mode -- sh -c \'echo "$ETCD_WATCH_VALUE"\'',
+  ],
+  byteArguments: { start: 0, end: '--' },
+  keyCount: 2,
+  run: async (argv, context) => {
+    const isInteractive = argv.interactive ?? false;
+    const wanted = isInteractive ? undefined : readWatch(argv, context.terminal.environment);
+    const invocation = await openInvocation(context, argv, 'watch');
+    await untilInterrupted(context, (signal) =>
+      wanted === undefined
+        ? watchLines(context, invocation, signal)
+        : watchOne(context, invocation, wanted, signal),
+    );
+  },
+});
 
 async function watchOne(
   context: CommandContext,

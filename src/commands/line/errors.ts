@@ -58,6 +58,13 @@ export class UsageError extends CommandError {
   }
 }
 
+/** Builds the error for an unknown command. `parent` is its parent command, if any. */
+export function unknownCommand(word: string, parent = ''): UsageError {
+  const whole = parent === '' ? 'kvorum' : `kvorum ${parent}`;
+  const text = `unknown command ${JSON.stringify(word)} for "${whole}"`;
+  return new UsageError(text, { kind: 'command', word, parent });
+}
+
 /** Throws the error for a wrong number or combination of arguments. */
 export function rejectArguments(text: string): never {
   throw new CommandError(ExitCode.BadArguments, text);

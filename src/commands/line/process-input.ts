@@ -14,21 +14,8 @@ const REPLACEMENT = '\ufffd';
 
 const REMEDY = 'use a UTF-8 locale, or convert the text with iconv';
 
-/** For each command, the range of its positional arguments that are keys or values. */
-const BYTE_ARGUMENTS: ReadonlyMap<string, readonly [start: number, end?: number]> = new Map<
-  string,
-  readonly [number, number?]
->([
-  ['put', [0]],
-  ['get', [0]],
-  ['del', [0]],
-  ['watch', [0]],
-  ['history', [0]],
-  ['elect', [0]],
-  ['lock', [0, 1]],
-  ['role', [2]],
-  ['v2', [2, 3]],
-]);
+/** Positional arguments from `start` up to `end`, up to `--`, or else to the last. */
+export type ArgumentRange = { readonly start: number; readonly end?: number | '--' };
 
 /** Flags whose value is a key or a value. yargs lists a flag under its camel-case name too. */
 const BYTE_FLAGS = /^(dest-?)?prefix$|with-?value$/i;
@@ -54,18 +41,18 @@ export function checkProcessVariables(): void {
 }
 
 /** Rejects invalid UTF-8 anywhere but in a key or a value. @throws CommandError */
-export function checkTextArguments(argv: ParsedArguments & Record<string, unknown>): void {
+export function checkTextArguments(
+  argv: ParsedArguments & Record<string, unknown>,
+  byteArguments: ArgumentRange | undefined,
+): void {
   for (const [name, value] of Object.entries(argv)) {
     if (name === '_' || name === '--' || BYTE_FLAGS.test(name)) continue;
     if (!String(value).isWellFormed()) rejectArguments(`--${name} is not valid UTF-8: ${REMEDY}`);
   }
-  const [command, subcommand] = argv._;
   const args = commandArguments(argv);
-  const runsCommand = command === 'watch' || subcommand === 'exec-watch';
-  const [start = args.length, end = args.length] = BYTE_ARGUMENTS.get(String(command)) ?? [];
-  // The words of a command to run are text.
-  const keyCount = command === 'watch' ? argumentsBeforeDashes(argv).length : start;
-  checkText(args.toSpliced(start, (runsCommand ? keyCount : end) - start));
+  const { start = args.length, end = args.length } = byteArguments ?? {};
+  const byteEnd = end === '--' ? argumentsBeforeDashes(argv).length : end;
+  checkText(args.toSpliced(start, byteEnd - start));
 }
 
 /** Rejects words that are not valid UTF-8. They are not printed, as one may be a password. */

@@ -99,6 +99,12 @@ export const GLOBAL_FLAGS = {
   },
 } as const satisfies Flags;
 
+/** The global flags and `--help`, which has no variable. */
+export const COMMON_FLAGS: Flags = {
+  ...GLOBAL_FLAGS,
+  help: { alias: 'h', type: 'boolean', describe: 'show help' },
+};
+
 /** Settings from the global flags and the environment. */
 export type Settings = {
   readonly endpoints: readonly string[];

@@ -3,19 +3,9 @@
  * `kvorum completion`.
  */
 
-import { flagTakesValue } from './parser-configuration.ts';
-import { type Flags, GLOBAL_FLAGS } from './settings.ts';
-
-const NO_FLAGS: Flags = {};
-
-/** Maps each command name, such as `lease grant`, to its own flags. */
-export type CommandTable = ReadonlyMap<string, Flags>;
-
-/** Command tables: those available in `kvorum shell`, and all of the program's. */
-export type CommandTables = {
-  readonly shell: CommandTable;
-  readonly program: CommandTable;
-};
+import type { CommandTable } from './command.ts';
+import { flagTakesValue } from './flag-words.ts';
+import { GLOBAL_FLAGS } from './settings.ts';
 
 /**
  * Completes the last word of a line to a command or, if it starts with a dash, to a flag. Flag
@@ -46,13 +36,15 @@ export function positionalWords(words: readonly string[], commands: CommandTable
 /** Returns true if `word` is a long or short flag of any command that takes a separate value. */
 export function takesValue(word: string | undefined, commands: CommandTable): boolean {
   if (word === undefined || !word.startsWith('-')) return false;
-  return [GLOBAL_FLAGS, ...commands.values()].some((flags) => flagTakesValue(word, flags));
+  return [{ flags: GLOBAL_FLAGS }, ...commands.values()].some(({ flags = {} }) =>
+    flagTakesValue(word, flags),
+  );
 }
 
 /** Returns the flags of the longest command that `words` start with, plus the global flags. */
 export function flagsAfter(words: readonly string[], commands: CommandTable): string[] {
   const [first = '', second = ''] = words;
-  const own = commands.get(`${first} ${second}`) ?? commands.get(first) ?? NO_FLAGS;
+  const own = (commands.get(`${first} ${second}`) ?? commands.get(first))?.flags ?? {};
   return [...Object.keys(own), ...Object.keys(GLOBAL_FLAGS)].map((flag) => `--${flag}`);
 }
 

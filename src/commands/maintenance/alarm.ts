@@ -1,55 +1,42 @@
 /** `kvorum alarm list|disarm`: lists and clears the alarms that members have raised. */
 
-import type { Argv, CommandModule } from 'yargs';
 import { commandArguments } from '../line/arguments.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 
-/** Creates the `kvorum alarm` command. */
-export function alarmCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'alarm',
-    describe: 'list and disarm alarms',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 alarm <command>')
-        .example('$0 alarm list', '')
-        .command(alarmListCommand(context))
-        .command(alarmDisarmCommand(context)),
-    handler: (argv) => rejectSubcommand(argv, 'alarm', ['list', 'disarm']),
-  };
-}
+const alarmListCommand = defineCommand({
+  summary: 'list the active alarms',
+  usage: '[flags]',
+  examples: ['kvorum alarm list'],
+  run: async (argv, context) => {
+    rejectAnyArguments(argv, 'list');
+    const { client, printer } = await openInvocation(context, argv, 'alarms');
+    printer.alarms(await client.alarms());
+  },
+});
 
-function alarmListCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'list',
-    describe: 'list the active alarms',
-    builder: (yargs) => yargs.usage('$0 alarm list [flags]').example('$0 alarm list', ''),
-    handler: async (argv) => {
-      rejectAnyArguments(argv, 'list');
-      const { client, printer } = await openInvocation(context, argv, 'alarms');
-      printer.alarms(await client.alarms());
-    },
-  };
-}
-
-function alarmDisarmCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'disarm',
-    describe: 'clear all active alarms and print them',
-    builder: (yargs) => yargs.usage('$0 alarm disarm [flags]').example('$0 alarm disarm', ''),
-    handler: async (argv) => {
-      rejectAnyArguments(argv, 'disarm');
-      const { client, printer } = await openInvocation(context, argv, 'alarms');
-      const raised = await client.alarms();
-      const disarmed = await Promise.all(raised.alarms.map((alarm) => client.disarmAlarm(alarm)));
-      printer.alarms({ ...raised, stalled: [], alarms: disarmed.flatMap(({ alarms }) => alarms) });
-    },
-  };
-}
+const alarmDisarmCommand = defineCommand({
+  summary: 'clear all active alarms and print them',
+  usage: '[flags]',
+  examples: ['kvorum alarm disarm'],
+  run: async (argv, context) => {
+    rejectAnyArguments(argv, 'disarm');
+    const { client, printer } = await openInvocation(context, argv, 'alarms');
+    const raised = await client.alarms();
+    const disarmed = await Promise.all(raised.alarms.map((alarm) => client.disarmAlarm(alarm)));
+    printer.alarms({ ...raised, stalled: [], alarms: disarmed.flatMap(({ alarms }) => alarms) });
+  },
+});
 
 function rejectAnyArguments(argv: Parameters<typeof commandArguments>[0], command: string): void {
   if (commandArguments(argv, 2).length === 0) return;
   rejectArguments(`alarm ${command} command accepts no arguments`);
 }
+
+export const command: Command = defineCommand({
+  summary: 'list and disarm alarms',
+  usage: '<command>',
+  examples: ['kvorum alarm list'],
+  subcommands: { list: alarmListCommand, disarm: alarmDisarmCommand },
+});

@@ -3,17 +3,16 @@
  * directory, to the file system. Prints etcdctl's output on stdout and the sizes on stderr.
  */
 
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { rejectPositionals } from '../line/arguments.ts';
-import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { type Invocation, openInvocation } from '../line/context.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
 import { chooseEndpoints, ENDPOINT_FLAGS, targetOf } from '../monitoring/endpoint.ts';
 
-/** Flags of `kvorum defrag`. */
-export const DEFRAG_FLAGS = {
+const DEFRAG_FLAGS = {
   ...ENDPOINT_FLAGS,
   'data-dir': {
     type: 'string',
@@ -26,45 +25,38 @@ export const DEFRAG_FLAGS = {
 const NOT_TAKEN_OVER =
   "left unchanged: kvorum copies etcd's data without its free space at start-up";
 
-/** Creates the `kvorum defrag` command. */
-export function defragCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof DEFRAG_FLAGS>> {
-  return {
-    command: 'defrag',
-    describe: 'return free space to the file system while the members keep serving',
-    builder: (yargs) =>
-      yargs.usage('$0 defrag [flags]').options(DEFRAG_FLAGS).example('$0 defrag --cluster', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv);
-      const { terminal } = context;
-      const directory = argv['data-dir'];
-      if (directory !== undefined) {
-        const { defragmentDirectory } = await import('./defrag-directory.ts');
-        const result = await defragmentDirectory(directory);
-        const what = result === undefined ? NOT_TAKEN_OVER : describeResult(result);
-        terminal.writeError(`${directory}: ${what}\n`);
-        return;
+export const command: Command = defineCommand({
+  summary: 'return free space to the file system while the members keep serving',
+  usage: '[flags]',
+  flags: DEFRAG_FLAGS,
+  examples: ['kvorum defrag --cluster'],
+  run: async (argv, context) => {
+    rejectPositionals(argv);
+    const { terminal } = context;
+    const directory = argv['data-dir'];
+    if (directory !== undefined) {
+      const { defragmentDirectory } = await import('./defrag-directory.ts');
+      const result = await defragmentDirectory(directory);
+      const what = result === undefined ? NOT_TAKEN_OVER : describeResult(result);
+      terminal.writeError(`${directory}: ${what}\n`);
+      return;
+    }
+    const invocation = await openInvocation(context, argv, undefined, targetOf(argv));
+    let failedCount = 0;
+    for (const endpoint of await chooseEndpoints(invocation, argv.cluster ?? false)) {
+      try {
+        const what = await defragmentEndpoint(invocation, endpoint);
+        terminal.write(`Finished defragmenting etcd member[${endpoint}]\n`);
+        terminal.writeError(`${endpoint}: ${what}\n`);
+      } catch (failure) {
+        if (!(failure instanceof KvorumError)) throw failure;
+        failedCount += 1;
+        terminal.writeError(`Failed to defragment etcd member[${endpoint}] (${failure.message})\n`);
       }
-      const invocation = await openInvocation(context, argv, undefined, targetOf(argv));
-      let failedCount = 0;
-      for (const endpoint of await chooseEndpoints(invocation, argv.cluster ?? false)) {
-        try {
-          const what = await defragmentEndpoint(invocation, endpoint);
-          terminal.write(`Finished defragmenting etcd member[${endpoint}]\n`);
-          terminal.writeError(`${endpoint}: ${what}\n`);
-        } catch (failure) {
-          if (!(failure instanceof KvorumError)) throw failure;
-          failedCount += 1;
-          terminal.writeError(
-            `Failed to defragment etcd member[${endpoint}] (${failure.message})\n`,
-          );
-        }
-      }
-      if (failedCount > 0) throw new ReportedFailure(ExitCode.Error);
-    },
-  };
-}
+    }
+    if (failedCount > 0) throw new ReportedFailure(ExitCode.Error);
+  },
+});
 
 /** Defragments one member and describes the result. Only an explicit timeout ends the wait. */
 async function defragmentEndpoint(

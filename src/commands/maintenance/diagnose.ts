@@ -1,12 +1,10 @@
 /** `kvorum diagnose`: compares members, data directories and backups, and advises on recovery. */
 
-import type { CommandModule } from 'yargs';
-import type { CommandContext } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import type { Flags } from '../line/settings.ts';
 import { flagsOf } from '../server/flags.ts';
 
-/** Flags of `diagnose`. */
-export const DIAGNOSE_FLAGS: Flags = {
+const DIAGNOSE_FLAGS: Flags = {
   conf: {
     type: 'string',
     valueType: 'file',
@@ -17,8 +15,7 @@ export const DIAGNOSE_FLAGS: Flags = {
   ...flagsOf(['backup-credentials-file', 'backup-identity-file']),
 };
 
-const USAGE = `$0 diagnose [source...] [flags]
-
+const DETAILS = `\
 A source is a data directory, a set-aside copy, a snapshot file, a backup
 target, or the output of \`kvorum diagnose -w json\` from another machine.
 Running members are queried if --endpoints is set or no source is given.
@@ -27,17 +24,14 @@ Prints the history, membership and position of each, and then the safest next
 step and what it would lose. It needs no quorum and changes nothing. The exit
 code is 1 only if nothing could be read.`;
 
-/** Creates the `kvorum diagnose` command. */
-export function diagnoseCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'diagnose',
-    describe: 'compare members, data directories and backups, and print the safest recovery step',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(DIAGNOSE_FLAGS)
-        .example('$0 diagnose --endpoints 10.0.0.1:7001,10.0.0.2:7001', '')
-        .example('$0 diagnose /var/lib/kvorum s3://backups/prod', ''),
-    handler: async (argv) => (await import('./diagnose/run.ts')).runDiagnosis(context, argv),
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'compare members, data directories and backups, and print the safest recovery step',
+  usage: '[source...] [flags]',
+  details: DETAILS,
+  flags: DIAGNOSE_FLAGS,
+  examples: [
+    'kvorum diagnose --endpoints 10.0.0.1:7001,10.0.0.2:7001',
+    'kvorum diagnose /var/lib/kvorum s3://backups/prod',
+  ],
+  run: async (argv, context) => (await import('./diagnose/run.ts')).runDiagnosis(context, argv),
+});

@@ -4,19 +4,17 @@
  * Source: etcdctl 3.6 downgrade.
  */
 
-import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { ETCD_VERSION, etcdRelease } from '../../../include/gateway.ts';
 import { DowngradeAction } from '../../../include/kvstore.ts';
 import { previousRelease, protocolVersionOf, releaseOf } from '../../../include/release.ts';
 import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { commandArguments } from '../line/arguments.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import type { Flags } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 
-/** Flags of `kvorum downgrade`. */
-export const DOWNGRADE_FLAGS = {
+const DOWNGRADE_FLAGS = {
   etcd: {
     type: 'boolean',
     describe: 'use etcd version numbers, where 3.5 means the previous kvorum release',
@@ -29,22 +27,6 @@ const { minor, previousMinor } = etcdRelease(ETCD_VERSION)!;
 /** The target version in the help's examples. */
 const PREVIOUS_RELEASE = previousRelease(PROTOCOL_VERSION)!.name;
 
-/** Creates the `kvorum downgrade` command. */
-export function downgradeCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'downgrade',
-    describe: 'downgrade the cluster to an earlier release',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 downgrade <command>')
-        .example(`$0 downgrade validate ${PREVIOUS_RELEASE}`, '')
-        .command(actionCommand(context, 'validate', 'check whether the cluster can be downgraded'))
-        .command(actionCommand(context, 'enable', 'allow members to run the target release'))
-        .command(actionCommand(context, 'cancel', 'cancel a downgrade in progress')),
-    handler: (argv) => rejectSubcommand(argv, 'downgrade', ['validate', 'enable', 'cancel']),
-  };
-}
-
 type Subcommand = 'validate' | 'enable' | 'cancel';
 
 const ACTIONS: Readonly<Record<Subcommand, DowngradeAction>> = {
@@ -53,23 +35,26 @@ const ACTIONS: Readonly<Record<Subcommand, DowngradeAction>> = {
   cancel: DowngradeAction.Cancel,
 };
 
-function actionCommand(
-  context: CommandContext,
-  word: Subcommand,
-  describe: string,
-): CommandModule<object, InferredOptionTypes<typeof DOWNGRADE_FLAGS>> {
+export const command: Command = defineCommand({
+  summary: 'downgrade the cluster to an earlier release',
+  usage: '<command>',
+  examples: [`kvorum downgrade validate ${PREVIOUS_RELEASE}`],
+  subcommands: {
+    validate: actionCommand('validate', 'check whether the cluster can be downgraded'),
+    enable: actionCommand('enable', 'allow members to run the target release'),
+    cancel: actionCommand('cancel', 'cancel a downgrade in progress'),
+  },
+});
+
+function actionCommand(word: Subcommand, summary: string): Command {
   const argumentCount = word === 'cancel' ? 0 : 1;
-  const target = argumentCount === 0 ? '' : ' <TARGET_VERSION>';
   const exampleTarget = argumentCount === 0 ? '' : ` ${PREVIOUS_RELEASE}`;
-  return {
-    command: word,
-    describe,
-    builder: (yargs) =>
-      yargs
-        .usage(`$0 downgrade ${word}${target} [flags]`)
-        .options(DOWNGRADE_FLAGS)
-        .example(`$0 downgrade ${word}${exampleTarget}`, ''),
-    handler: async (argv) => {
+  return defineCommand({
+    summary,
+    usage: argumentCount === 0 ? '[flags]' : '<TARGET_VERSION> [flags]',
+    flags: DOWNGRADE_FLAGS,
+    examples: [`kvorum downgrade ${word}${exampleTarget}`],
+    run: async (argv, context) => {
       const args = commandArguments(argv, 2);
       if (args.length < argumentCount) rejectArguments('TARGET_VERSION not provided');
       if (args.length > argumentCount) rejectArguments('too many arguments');
@@ -80,7 +65,7 @@ function actionCommand(
       const printedVersion = versionName(reply.clusterVersion, isEtcdVersion);
       context.terminal.write(`Downgrade ${word} success, cluster version ${printedVersion}\n`);
     },
-  };
+  });
 }
 
 /**

@@ -1,18 +1,16 @@
 /** `kvorum member list|add|promote|remove|update|change|scale`: manages cluster membership. */
 
-import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import type { MemberChange, NewMember } from '../../../include/client.ts';
 import { parseMemberUrl } from '../../base/member-urls.ts';
 import { parseReplicaName, REPLICAS_MAX } from '../../base/replica-names.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { commandArguments, rejectPositionals } from '../line/arguments.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { readPort } from '../line/flag-values.ts';
 import { findNodeId, parseAnyMemberId, parseMemberId } from '../line/member-ids.ts';
-import { withRepeatableFlags } from '../line/repeatable-flags.ts';
 import type { Flags } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 import type { MemberChanged } from '../printers/printer.ts';
 import { awaitVoters } from '../terminal/member-progress.ts';
 import { explainAbsentCluster, type Scale, scaleMembers } from './scale.ts';
@@ -45,8 +43,7 @@ const ADDRESS_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** The flags of `member list`. */
-export const MEMBER_LIST_FLAGS = {
+const MEMBER_LIST_FLAGS = {
   consistency: {
     choices: ['l', 's'],
     requiresArg: true,
@@ -54,8 +51,7 @@ export const MEMBER_LIST_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** The flags of `member add`. */
-export const MEMBER_ADD_FLAGS = {
+const MEMBER_ADD_FLAGS = {
   ...ADDRESS_FLAGS,
   learner: {
     type: 'boolean',
@@ -66,16 +62,14 @@ export const MEMBER_ADD_FLAGS = {
 } as const satisfies Flags;
 
 /** The flags of `member promote` and `member remove`. */
-export const MEMBER_FORCE_FLAGS = FORCE_FLAGS;
+const MEMBER_FORCE_FLAGS = FORCE_FLAGS;
 
-/** The flags of `member update`. */
-export const MEMBER_UPDATE_FLAGS = {
+const MEMBER_UPDATE_FLAGS = {
   ...ADDRESS_FLAGS,
   name: { type: 'string', requiresArg: true, describe: 'new name of the member' },
 } as const satisfies Flags;
 
-/** The flags of `member change`. */
-export const MEMBER_CHANGE_FLAGS = {
+const MEMBER_CHANGE_FLAGS = {
   add: {
     type: 'string',
     array: true,
@@ -104,8 +98,7 @@ export const MEMBER_CHANGE_FLAGS = {
   ...FORCE_FLAGS,
 } as const satisfies Flags;
 
-/** The flags of `member scale`. */
-export const MEMBER_SCALE_FLAGS = {
+const MEMBER_SCALE_FLAGS = {
   'peer-urls': {
     type: 'string',
     requiresArg: true,
@@ -121,225 +114,157 @@ export const MEMBER_SCALE_FLAGS = {
   },
 } as const satisfies Flags;
 
-const SUBCOMMANDS = ['list', 'add', 'promote', 'remove', 'update', 'change', 'scale'];
+const listCommand = defineCommand({
+  summary: 'list the members of the cluster',
+  usage: '[flags]',
+  flags: MEMBER_LIST_FLAGS,
+  examples: ['kvorum member list -w table'],
+  run: async (argv, context) => {
+    rejectPositionals(argv, 2);
+    const { client, printer, scheme } = await openInvocation(context, argv, 'memberList');
+    const serializable = argv.consistency === 's';
+    const reply = await client.members({ serializable });
+    if (context.isEtcdctlV2 !== true) return printer.memberList(reply, scheme);
+    printer.memberList({ ...reply, leader: (await client.status()).leader }, scheme);
+  },
+});
 
-/** Creates the `kvorum member` command. */
-export function memberCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'member',
-    describe: 'list and change cluster membership',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 member <command>')
-        .example('$0 member list -w table', '')
-        .command(listCommand(context))
-        .command(addCommand(context))
-        .command(promoteCommand(context))
-        .command(removeCommand(context))
-        .command(updateCommand(context))
-        .command(changeCommand(context))
-        .command(scaleCommand(context)),
-    handler: (argv) => rejectSubcommand(argv, 'member', SUBCOMMANDS),
-  };
-}
+const addCommand = defineCommand({
+  summary: 'add a member and print the variables needed to start it',
+  usage: '<name> [flags]',
+  flags: MEMBER_ADD_FLAGS,
+  examples: ['kvorum member add node-3 --peer-urls http://127.0.0.1:7004 --learner'],
+  run: async (argv, context) => {
+    const args = commandArguments(argv, 2);
+    if (args.length < 1) rejectArguments('member name not provided');
+    if (args.length > 1) rejectArguments('too many arguments');
+    const urls = argv['peer-urls'];
+    if (urls === undefined) return rejectArguments('member peer urls not provided');
+    const { force = false } = argv;
+    const clientPort = readPort('client-port', argv['client-port']);
+    const member = { ...newMember(urls, argv.learner ?? false), ...portGiven(clientPort) };
+    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const reply = await client.addMember(member, { force });
+    const [name = ''] = args;
+    printer.memberChange(
+      reply,
+      reply.added.map((id) => ({ id, became: 'added to', name })),
+      scheme,
+    );
+    if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
+  },
+});
 
-function listCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof MEMBER_LIST_FLAGS>> {
-  return {
-    command: 'list',
-    describe: 'list the members of the cluster',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 member list [flags]')
-        .options(MEMBER_LIST_FLAGS)
-        .example('$0 member list -w table', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv, 2);
-      const { client, printer, scheme } = await openInvocation(context, argv, 'memberList');
-      const serializable = argv.consistency === 's';
-      const reply = await client.members({ serializable });
-      if (context.isEtcdctlV2 !== true) return printer.memberList(reply, scheme);
-      printer.memberList({ ...reply, leader: (await client.status()).leader }, scheme);
-    },
-  };
-}
+const promoteCommand = defineCommand({
+  summary: 'promote a learner that has caught up to a voter',
+  usage: '<id> [flags]',
+  flags: MEMBER_FORCE_FLAGS,
+  examples: ['kvorum member promote 3'],
+  run: async (argv, context) => {
+    const given = onlyId(argv);
+    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const id = await findNodeId(client, given);
+    const reply = await client.promoteMember(id, { force: argv.force ?? false });
+    printer.memberChange(reply, [{ id, became: 'promoted in' }], scheme);
+  },
+});
 
-type AddModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_ADD_FLAGS>>;
+const removeCommand = defineCommand({
+  summary: 'permanently remove a member from the cluster',
+  usage: '<id> [flags]',
+  flags: MEMBER_FORCE_FLAGS,
+  examples: ['kvorum member remove 2'],
+  run: async (argv, context) => {
+    const given = onlyId(argv);
+    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const id = await findNodeId(client, given);
+    const reply = await client.removeMember(id, { force: argv.force ?? false });
+    printer.memberChange(reply, [{ id, became: 'removed from' }], scheme);
+  },
+});
 
-function addCommand(context: CommandContext): AddModule {
-  return {
-    command: 'add',
-    describe: 'add a member and print the variables needed to start it',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 member add <name> [flags]')
-        .options(MEMBER_ADD_FLAGS)
-        .example('$0 member add node-3 --peer-urls http://127.0.0.1:7004 --learner', ''),
-    handler: async (argv) => {
-      const args = commandArguments(argv, 2);
-      if (args.length < 1) rejectArguments('member name not provided');
-      if (args.length > 1) rejectArguments('too many arguments');
-      const urls = argv['peer-urls'];
-      if (urls === undefined) return rejectArguments('member peer urls not provided');
-      const { force = false } = argv;
-      const clientPort = readPort('client-port', argv['client-port']);
-      const member = { ...newMember(urls, argv.learner ?? false), ...portGiven(clientPort) };
-      const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
-      const reply = await client.addMember(member, { force });
-      const [name = ''] = args;
-      printer.memberChange(
-        reply,
-        reply.added.map((id) => ({ id, became: 'added to', name })),
-        scheme,
-      );
-      if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
-    },
-  };
-}
+const updateCommand = defineCommand({
+  summary: 'change the peer URL, client port or name of a member; restart it afterwards',
+  usage: '<id> [flags]',
+  flags: MEMBER_UPDATE_FLAGS,
+  examples: ['kvorum member update 2 --peer-urls http://127.0.0.1:7013'],
+  run: async (argv, context) => {
+    const given = onlyId(argv);
+    const { name, 'peer-urls': urls } = argv;
+    const clientPort = readPort('client-port', argv['client-port']);
+    if (urls === undefined && name === undefined && clientPort === undefined) {
+      rejectArguments('member peer urls not provided');
+    }
+    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const id = await findNodeId(client, given);
+    const reply = await client.updateMember(id, {
+      ...(urls === undefined ? {} : parsePeerUrl(urls)),
+      ...(name === undefined ? {} : { name }),
+      ...portGiven(clientPort),
+    });
+    printer.memberChange(reply, [{ id, became: 'updated in' }], scheme);
+  },
+});
 
-type ForceModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_FORCE_FLAGS>>;
+const changeCommand = defineCommand({
+  summary: 'make several membership changes at once, such as replacing a member',
+  usage: '[flags]',
+  details: 'IDs are hexadecimal, as printed by `member list`.',
+  flags: MEMBER_CHANGE_FLAGS,
+  examples: ['kvorum member change --add http://127.0.0.1:7004 --remove 2 --wait'],
+  run: async (argv, context) => {
+    const { add = [], force = false } = argv;
+    const learners = argv['add-learner'] ?? [];
+    const additions: MemberChange[] = [
+      ...add.map((url) => ({ add: newMember(url, false) })),
+      ...learners.map((url) => ({ add: newMember(url, true) })),
+    ];
+    const promoteIds = (argv.promote ?? []).map(parseAnyMemberId);
+    const removeIds = (argv.remove ?? []).map(parseAnyMemberId);
+    if (additions.length + promoteIds.length + removeIds.length === 0)
+      rejectArguments('member change needs --add, --add-learner, --promote or --remove');
+    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const promote = await Promise.all(promoteIds.map((id) => findNodeId(client, id)));
+    const remove = await Promise.all(removeIds.map((id) => findNodeId(client, id)));
+    const changes = [
+      ...additions,
+      ...promote.map((id) => ({ promote: id })),
+      ...remove.map((id) => ({ remove: id })),
+    ];
+    const reply = await client.changeMembers(changes, { force });
+    const done: MemberChanged[] = [
+      ...reply.added.map((id) => ({ id, became: 'added to' as const })),
+      ...promote.map((id) => ({ id, became: 'promoted in' as const })),
+      ...remove.flatMap((id) => {
+        const isGone = !reply.members.some((member) => member.id === id);
+        return isGone ? [{ id, became: 'removed from' as const }] : [];
+      }),
+    ];
+    printer.memberChange(reply, done, scheme);
+    if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
+  },
+});
 
-function promoteCommand(context: CommandContext): ForceModule {
-  return {
-    command: 'promote',
-    describe: 'promote a learner that has caught up to a voter',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 member promote <id> [flags]')
-        .options(MEMBER_FORCE_FLAGS)
-        .example('$0 member promote 3', ''),
-    handler: async (argv) => {
-      const given = onlyId(argv);
-      const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
-      const id = await findNodeId(client, given);
-      const reply = await client.promoteMember(id, { force: argv.force ?? false });
-      printer.memberChange(reply, [{ id, became: 'promoted in' }], scheme);
-    },
-  };
-}
-
-function removeCommand(context: CommandContext): ForceModule {
-  return {
-    command: 'remove',
-    describe: 'permanently remove a member from the cluster',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 member remove <id> [flags]')
-        .options(MEMBER_FORCE_FLAGS)
-        .example('$0 member remove 2', ''),
-    handler: async (argv) => {
-      const given = onlyId(argv);
-      const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
-      const id = await findNodeId(client, given);
-      const reply = await client.removeMember(id, { force: argv.force ?? false });
-      printer.memberChange(reply, [{ id, became: 'removed from' }], scheme);
-    },
-  };
-}
-
-type UpdateModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_UPDATE_FLAGS>>;
-
-function updateCommand(context: CommandContext): UpdateModule {
-  return {
-    command: 'update',
-    describe: 'change the peer URL, client port or name of a member; restart it afterwards',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 member update <id> [flags]')
-        .options(MEMBER_UPDATE_FLAGS)
-        .example('$0 member update 2 --peer-urls http://127.0.0.1:7013', ''),
-    handler: async (argv) => {
-      const given = onlyId(argv);
-      const { name, 'peer-urls': urls } = argv;
-      const clientPort = readPort('client-port', argv['client-port']);
-      if (urls === undefined && name === undefined && clientPort === undefined) {
-        rejectArguments('member peer urls not provided');
-      }
-      const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
-      const id = await findNodeId(client, given);
-      const reply = await client.updateMember(id, {
-        ...(urls === undefined ? {} : parsePeerUrl(urls)),
-        ...(name === undefined ? {} : { name }),
-        ...portGiven(clientPort),
-      });
-      printer.memberChange(reply, [{ id, became: 'updated in' }], scheme);
-    },
-  };
-}
-
-type ChangeModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_CHANGE_FLAGS>>;
-
-function changeCommand(context: CommandContext): ChangeModule {
-  return {
-    command: 'change',
-    describe: 'make several membership changes at once, such as replacing a member',
-    builder: (yargs) =>
-      withRepeatableFlags(yargs, MEMBER_CHANGE_FLAGS)
-        .usage('$0 member change [flags]\n\nIDs are hexadecimal, as printed by `member list`.')
-        .options(MEMBER_CHANGE_FLAGS)
-        .example('$0 member change --add http://127.0.0.1:7004 --remove 2 --wait', ''),
-    handler: async (argv) => {
-      const { add = [], force = false } = argv;
-      const learners = argv['add-learner'] ?? [];
-      const additions: MemberChange[] = [
-        ...add.map((url) => ({ add: newMember(url, false) })),
-        ...learners.map((url) => ({ add: newMember(url, true) })),
-      ];
-      const promoteIds = (argv.promote ?? []).map(parseAnyMemberId);
-      const removeIds = (argv.remove ?? []).map(parseAnyMemberId);
-      if (additions.length + promoteIds.length + removeIds.length === 0)
-        rejectArguments('member change needs --add, --add-learner, --promote or --remove');
-      const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
-      const promote = await Promise.all(promoteIds.map((id) => findNodeId(client, id)));
-      const remove = await Promise.all(removeIds.map((id) => findNodeId(client, id)));
-      const changes = [
-        ...additions,
-        ...promote.map((id) => ({ promote: id })),
-        ...remove.map((id) => ({ remove: id })),
-      ];
-      const reply = await client.changeMembers(changes, { force });
+const scaleCommand = defineCommand({
+  summary: 'add or remove members before the number of pods of a StatefulSet changes',
+  usage: '<replicas> [flags]',
+  flags: MEMBER_SCALE_FLAGS,
+  examples: ['kvorum member scale 5 --peer-urls http://kv-0.kv-peers:7001'],
+  run: async (argv, context) => {
+    const scale = readScale(commandArguments(argv, 2), argv['peer-urls']);
+    const path = argv['pods-file'];
+    const reason = path === undefined ? path : await explainAbsentCluster(scale, path);
+    if (reason !== undefined) return context.terminal.writeError(`No change: ${reason}\n`);
+    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    await scaleMembers(client, scale, (reply, removed) => {
       const done: MemberChanged[] = [
         ...reply.added.map((id) => ({ id, became: 'added to' as const })),
-        ...promote.map((id) => ({ id, became: 'promoted in' as const })),
-        ...remove.flatMap((id) => {
-          const isGone = !reply.members.some((member) => member.id === id);
-          return isGone ? [{ id, became: 'removed from' as const }] : [];
-        }),
+        ...removed.map((id) => ({ id, became: 'removed from' as const })),
       ];
       printer.memberChange(reply, done, scheme);
-      if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
-    },
-  };
-}
-
-type ScaleModule = CommandModule<object, InferredOptionTypes<typeof MEMBER_SCALE_FLAGS>>;
-
-function scaleCommand(context: CommandContext): ScaleModule {
-  return {
-    command: 'scale',
-    describe: 'add or remove members before the number of pods of a StatefulSet changes',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 member scale <replicas> [flags]')
-        .options(MEMBER_SCALE_FLAGS)
-        .example('$0 member scale 5 --peer-urls http://kv-0.kv-peers:7001', ''),
-    handler: async (argv) => {
-      const scale = readScale(commandArguments(argv, 2), argv['peer-urls']);
-      const path = argv['pods-file'];
-      const reason = path === undefined ? path : await explainAbsentCluster(scale, path);
-      if (reason !== undefined) return context.terminal.writeError(`No change: ${reason}\n`);
-      const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
-      await scaleMembers(client, scale, (reply, removed) => {
-        const done: MemberChanged[] = [
-          ...reply.added.map((id) => ({ id, became: 'added to' as const })),
-          ...removed.map((id) => ({ id, became: 'removed from' as const })),
-        ];
-        printer.memberChange(reply, done, scheme);
-      });
-    },
-  };
-}
+    });
+  },
+});
 
 function readScale(args: readonly string[], url: string | undefined): Scale {
   const count = args.length === 1 && /^\d+$/.test(args[0]!) ? Number(args[0]) : 0;
@@ -374,3 +299,18 @@ function parsePeerUrl(text: string): Pick<NewMember, 'address' | 'port' | 'peerU
 function portGiven(clientPort: number | undefined): { readonly clientPort?: number } {
   return clientPort === undefined ? {} : { clientPort };
 }
+
+export const command: Command = defineCommand({
+  summary: 'list and change cluster membership',
+  usage: '<command>',
+  examples: ['kvorum member list -w table'],
+  subcommands: {
+    list: listCommand,
+    add: addCommand,
+    promote: promoteCommand,
+    remove: removeCommand,
+    update: updateCommand,
+    change: changeCommand,
+    scale: scaleCommand,
+  },
+});

@@ -3,21 +3,21 @@
  * memory data uses. Workloads, thresholds and output match etcdctl's.
  */
 
-import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
+import type { InferredOptionTypes } from 'yargs';
 import type { Client, CoreClient } from '../../../include/client.ts';
 import { MetricKind } from '../../../include/metrics.ts';
 import { rejectPositionals } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure } from '../line/errors.ts';
 import { durationFlag } from '../line/flag-values.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 import { KEYS, Progress, ProgressLine, type Unit } from '../terminal/progress-line.ts';
 import { type PutStats, putAll } from './put-load.ts';
 
 /** Flags shared by `check perf` and `check datascale`. */
-export const CHECK_FLAGS = {
+const CHECK_FLAGS = {
   load: {
     type: 'string',
     requiresArg: true,
@@ -40,8 +40,7 @@ export const CHECK_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Flags of `check perf`. */
-export const CHECK_PERF_FLAGS = {
+const CHECK_PERF_FLAGS = {
   ...CHECK_FLAGS,
   duration: {
     type: 'string',
@@ -79,106 +78,79 @@ const DEVIATION_SECONDS_MAX = 0.1;
 
 const SECONDS: Unit = (count) => `${count} s`;
 
-/** Creates the `kvorum check` command. */
-export function checkCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'check',
-    describe: 'measure write performance and memory use',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 check <command>')
-        .example('$0 check perf', '')
-        .command(checkPerfCommand(context))
-        .command(checkDatascaleCommand(context)),
-    handler: (argv) => rejectSubcommand(argv, 'check', ['perf', 'datascale']),
-  };
-}
-
-function checkPerfCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof CHECK_PERF_FLAGS>> {
-  return {
-    command: 'perf',
-    describe: 'run a write load and check its throughput and latency',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 check perf [flags]')
-        .options(CHECK_PERF_FLAGS)
-        .example('$0 check perf --load m --duration 30s', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv, 2);
-      const { perSecond, concurrency } = loadOf(argv);
-      const { client } = await openInvocation(context, argv, undefined);
-      const prefix = argv.prefix ?? '/etcdctl-check-perf/';
-      const durationMs = argv.duration ?? DURATION_MS;
-      const line = new ProgressLine(context.terminal);
-      const progress = new Progress(line);
-      const times = await withTemporaryPrefix(context, client, prefix, argv, (signal) => {
-        const startMs = performance.now();
-        const due = (): number | undefined => {
-          const elapsedMs = Math.min(durationMs, performance.now() - startMs);
-          progress.show(Math.floor(elapsedMs / 1_000), durationMs / 1_000, SECONDS);
-          if (elapsedMs === durationMs) return undefined;
-          return Math.ceil((elapsedMs * perSecond) / 1_000);
-        };
-        return putAll(client, {
-          prefix,
-          keyBytes: 256,
-          valueBytes: 1_024,
-          concurrency,
-          due,
-          signal,
-        });
-      });
-      line.end();
-      printVerdict(times, perSecond, context.terminal.write);
-    },
-  };
-}
-
-function checkDatascaleCommand(context: CommandContext): CommandModule<object, CheckArguments> {
-  return {
-    command: 'datascale',
-    describe: 'write many keys and report how much memory they use on the first endpoint',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 check datascale [flags]')
-        .options(CHECK_FLAGS)
-        .example('$0 check datascale --load s --auto-compact', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv, 2);
-      const { pairs, concurrency } = loadOf(argv);
-      const { client, settings } = await openInvocation(context, argv, undefined);
-      const prefix = argv.prefix ?? '/etcdctl-check-datascale/';
-      const endpoint = settings.endpoints[0]!;
-      const { write, flush } = context.terminal;
-      const load = `${pairs} key-value pairs, 1024 bytes per key-value`;
-      write(`Start data scale check for work load [${load}, ${concurrency} concurrent clients].\n`);
-      flush();
-      const line = new ProgressLine(context.terminal);
-      const progress = new Progress(line);
-      const due = (startedCount: number): number | undefined => {
-        progress.show(startedCount, pairs, KEYS);
-        return startedCount < pairs ? pairs : undefined;
+const checkPerfCommand = defineCommand({
+  summary: 'run a write load and check its throughput and latency',
+  usage: '[flags]',
+  flags: CHECK_PERF_FLAGS,
+  examples: ['kvorum check perf --load m --duration 30s'],
+  run: async (argv, context) => {
+    rejectPositionals(argv, 2);
+    const { perSecond, concurrency } = loadOf(argv);
+    const { client } = await openInvocation(context, argv, undefined);
+    const prefix = argv.prefix ?? '/etcdctl-check-perf/';
+    const durationMs = argv.duration ?? DURATION_MS;
+    const line = new ProgressLine(context.terminal);
+    const progress = new Progress(line);
+    const times = await withTemporaryPrefix(context, client, prefix, argv, (signal) => {
+      const startMs = performance.now();
+      const due = (): number | undefined => {
+        const elapsedMs = Math.min(durationMs, performance.now() - startMs);
+        progress.show(Math.floor(elapsedMs / 1_000), durationMs / 1_000, SECONDS);
+        if (elapsedMs === durationMs) return undefined;
+        return Math.ceil((elapsedMs * perSecond) / 1_000);
       };
-      const { failures, usedBytes } = await withTemporaryPrefix(
-        context,
-        client,
+      return putAll(client, {
         prefix,
-        argv,
-        async (signal) => {
-          const before = await residentBytes(client, endpoint);
-          const load = { prefix, keyBytes: 512, valueBytes: 512, concurrency, due, signal };
-          const times = await putAll(client, load);
-          return { ...times, usedBytes: (await residentBytes(client, endpoint)) - before };
-        },
-      );
-      line.end();
-      if (!printFailures(failures, write)) throw new ReportedFailure(ExitCode.Error);
-      write(`PASS: Approximate system memory used : ${(usedBytes / 1024 ** 2).toFixed(2)} MB.\n`);
-    },
-  };
-}
+        keyBytes: 256,
+        valueBytes: 1_024,
+        concurrency,
+        due,
+        signal,
+      });
+    });
+    line.end();
+    printVerdict(times, perSecond, context.terminal.write);
+  },
+});
+
+const checkDatascaleCommand = defineCommand({
+  summary: 'write many keys and report how much memory they use on the first endpoint',
+  usage: '[flags]',
+  flags: CHECK_FLAGS,
+  examples: ['kvorum check datascale --load s --auto-compact'],
+  run: async (argv, context) => {
+    rejectPositionals(argv, 2);
+    const { pairs, concurrency } = loadOf(argv);
+    const { client, settings } = await openInvocation(context, argv, undefined);
+    const prefix = argv.prefix ?? '/etcdctl-check-datascale/';
+    const endpoint = settings.endpoints[0]!;
+    const { write, flush } = context.terminal;
+    const load = `${pairs} key-value pairs, 1024 bytes per key-value`;
+    write(`Start data scale check for work load [${load}, ${concurrency} concurrent clients].\n`);
+    flush();
+    const line = new ProgressLine(context.terminal);
+    const progress = new Progress(line);
+    const due = (startedCount: number): number | undefined => {
+      progress.show(startedCount, pairs, KEYS);
+      return startedCount < pairs ? pairs : undefined;
+    };
+    const { failures, usedBytes } = await withTemporaryPrefix(
+      context,
+      client,
+      prefix,
+      argv,
+      async (signal) => {
+        const before = await residentBytes(client, endpoint);
+        const load = { prefix, keyBytes: 512, valueBytes: 512, concurrency, due, signal };
+        const times = await putAll(client, load);
+        return { ...times, usedBytes: (await residentBytes(client, endpoint)) - before };
+      },
+    );
+    line.end();
+    if (!printFailures(failures, write)) throw new ReportedFailure(ExitCode.Error);
+    write(`PASS: Approximate system memory used : ${(usedBytes / 1024 ** 2).toFixed(2)} MB.\n`);
+  },
+});
 
 function loadOf({ load = 's' }: Pick<CheckArguments, 'load'>) {
   const found = LOADS.get(LONG_NAMES.get(load) ?? load);
@@ -246,3 +218,10 @@ function printVerdict(times: PutStats, perSecond: number, write: (text: string) 
   write(hasPassed ? 'PASS\n' : 'FAIL\n');
   if (!hasPassed) throw new ReportedFailure(ExitCode.Error);
 }
+
+export const command: Command = defineCommand({
+  summary: 'measure write performance and memory use',
+  usage: '<command>',
+  examples: ['kvorum check perf'],
+  subcommands: { perf: checkPerfCommand, datascale: checkDatascaleCommand },
+});

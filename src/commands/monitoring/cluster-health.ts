@@ -1,8 +1,8 @@
 /** `kvorum cluster-health`: reports each member's health in the output format of etcdctl v2. */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { ReportedFailure } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
@@ -11,8 +11,7 @@ import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import { hexId } from '../printers/printer.ts';
 import { checkHealth } from './endpoint.ts';
 
-/** Flags of `kvorum cluster-health`. */
-export const CLUSTER_HEALTH_FLAGS = {
+const CLUSTER_HEALTH_FLAGS = {
   forever: {
     alias: 'f',
     type: 'boolean',
@@ -28,34 +27,26 @@ const EXIT_UNHEALTHY = 5;
 /** A member to check. `error` says why it does not respond, and is empty if it does. */
 type Target = { readonly id: string; readonly url: string | undefined; readonly error: string };
 
-/** Creates the `kvorum cluster-health` command. */
-export function clusterHealthCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof CLUSTER_HEALTH_FLAGS>> {
-  return {
-    command: 'cluster-health',
-    describe: 'check the health of every member',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 cluster-health [flags]')
-        .options(CLUSTER_HEALTH_FLAGS)
-        .example('$0 cluster-health', ''),
-    handler: async (argv) => {
-      const invocation = await openInvocation(context, argv, undefined);
-      const { write, flush } = context.terminal;
-      await untilInterrupted(context, async (signal) => {
-        for (;;) {
-          const isHealthy = await printHealth(context, invocation);
-          if (argv.forever !== true && isHealthy) return;
-          if (argv.forever !== true) throw new ReportedFailure(EXIT_UNHEALTHY);
-          write('\nnext check after 10 second...\n\n');
-          flush();
-          await pause(REPEAT_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
-        }
-      });
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'check the health of every member',
+  usage: '[flags]',
+  flags: CLUSTER_HEALTH_FLAGS,
+  examples: ['kvorum cluster-health'],
+  run: async (argv, context) => {
+    const invocation = await openInvocation(context, argv, undefined);
+    const { write, flush } = context.terminal;
+    await untilInterrupted(context, async (signal) => {
+      for (;;) {
+        const isHealthy = await printHealth(context, invocation);
+        if (argv.forever !== true && isHealthy) return;
+        if (argv.forever !== true) throw new ReportedFailure(EXIT_UNHEALTHY);
+        write('\nnext check after 10 second...\n\n');
+        flush();
+        await pause(REPEAT_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
+      }
+    });
+  },
+});
 
 /** Prints each member's health. Returns true if all members are healthy. */
 async function printHealth(context: CommandContext, invocation: Invocation): Promise<boolean> {

@@ -1,9 +1,9 @@
 /** `kvorum endpoint status|health|hashkv`: queries each endpoint individually. */
 
-import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { rejectPositionals } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import {
   type CommandContext,
   type Invocation,
@@ -13,7 +13,6 @@ import {
 import { CommandError, ExitCode, ReportedFailure } from '../line/errors.ts';
 import { integerFlag } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import type { EndpointHealth, EndpointStatus } from '../printers/printer.ts';
 
@@ -22,8 +21,7 @@ export const ENDPOINT_FLAGS = {
   cluster: { type: 'boolean', describe: 'use all members of the cluster, not only --endpoints' },
 } as const satisfies Flags;
 
-/** Flags of `endpoint hashkv`. */
-export const ENDPOINT_HASHKV_FLAGS = {
+const ENDPOINT_HASHKV_FLAGS = {
   ...ENDPOINT_FLAGS,
   rev: {
     type: 'string',
@@ -35,111 +33,74 @@ export const ENDPOINT_HASHKV_FLAGS = {
   },
 } as const satisfies Flags;
 
-type EndpointModule = CommandModule<object, InferredOptionTypes<typeof ENDPOINT_FLAGS>>;
-
 /** The key that a health check reads; it need not exist. */
 const HEALTH_KEY = 'health';
 
-/** Creates the `kvorum endpoint` command. */
-export function endpointCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'endpoint',
-    describe: 'query the status, health or hash of each endpoint',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 endpoint <command>')
-        .example('$0 endpoint health --cluster', '')
-        .command(endpointStatusCommand(context))
-        .command(endpointHealthCommand(context))
-        .command(endpointHashkvCommand(context)),
-    handler: (argv) => rejectSubcommand(argv, 'endpoint', ['status', 'health', 'hashkv']),
-  };
-}
+const endpointStatusCommand = defineCommand({
+  summary: 'print the status of each endpoint',
+  usage: '[flags]',
+  flags: ENDPOINT_FLAGS,
+  examples: ['kvorum endpoint status --cluster -w table'],
+  run: async (argv, context) => {
+    rejectPositionals(argv, 2);
+    const invocation = await openInvocation(context, argv, 'endpointStatus', targetOf(argv));
+    const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
+    const { responses, failures } = await queryEach(
+      context,
+      endpoints,
+      'get the status of endpoint',
+      (endpoint) => invocation.client.status({ endpoint }),
+    );
+    const statuses: EndpointStatus[] = responses.map(([endpoint, status]) => ({
+      endpoint,
+      status,
+    }));
+    invocation.printer.endpointStatus(statuses);
+    if (failures.length > 0) throw new ReportedFailure(ExitCode.Error);
+  },
+});
 
-function endpointStatusCommand(context: CommandContext): EndpointModule {
-  return {
-    command: 'status',
-    describe: 'print the status of each endpoint',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 endpoint status [flags]')
-        .options(ENDPOINT_FLAGS)
-        .example('$0 endpoint status --cluster -w table', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv, 2);
-      const invocation = await openInvocation(context, argv, 'endpointStatus', targetOf(argv));
-      const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
-      const { responses, failures } = await queryEach(
-        context,
-        endpoints,
-        'get the status of endpoint',
-        (endpoint) => invocation.client.status({ endpoint }),
-      );
-      const statuses: EndpointStatus[] = responses.map(([endpoint, status]) => ({
-        endpoint,
-        status,
-      }));
-      invocation.printer.endpointStatus(statuses);
-      if (failures.length > 0) throw new ReportedFailure(ExitCode.Error);
-    },
-  };
-}
+const endpointHealthCommand = defineCommand({
+  summary: 'check that each endpoint can serve linearizable reads',
+  usage: '[flags]',
+  flags: ENDPOINT_FLAGS,
+  examples: ['kvorum endpoint health --cluster'],
+  run: async (argv, context) => {
+    rejectPositionals(argv, 2);
+    const invocation = await openInvocation(context, argv, 'endpointHealth', targetOf(argv));
+    const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
+    const healths = await Promise.all(
+      endpoints.map((endpoint) => checkHealth(context, invocation, endpoint, invocation.isEtcdctl)),
+    );
+    invocation.printer.endpointHealth(healths);
+    if (healths.some((health) => !health.isHealthy)) {
+      throw new CommandError(ExitCode.Error, 'unhealthy cluster');
+    }
+  },
+});
 
-function endpointHealthCommand(context: CommandContext): EndpointModule {
-  return {
-    command: 'health',
-    describe: 'check that each endpoint can serve linearizable reads',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 endpoint health [flags]')
-        .options(ENDPOINT_FLAGS)
-        .example('$0 endpoint health --cluster', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv, 2);
-      const invocation = await openInvocation(context, argv, 'endpointHealth', targetOf(argv));
-      const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
-      const healths = await Promise.all(
-        endpoints.map((endpoint) =>
-          checkHealth(context, invocation, endpoint, invocation.isEtcdctl),
-        ),
-      );
-      invocation.printer.endpointHealth(healths);
-      if (healths.some((health) => !health.isHealthy)) {
-        throw new CommandError(ExitCode.Error, 'unhealthy cluster');
-      }
-    },
-  };
-}
-
-function endpointHashkvCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof ENDPOINT_HASHKV_FLAGS>> {
-  return {
-    command: 'hashkv',
-    describe: 'print a hash of the key history on each endpoint',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 endpoint hashkv [flags]')
-        .options(ENDPOINT_HASHKV_FLAGS)
-        .example('$0 endpoint hashkv --cluster -w table', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv, 2);
-      const invocation = await openInvocation(context, argv, 'endpointHash', targetOf(argv));
-      const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
-      const revision = argv.rev ?? 0;
-      const { responses, failures } = await queryEach(
-        context,
-        endpoints,
-        'get the hash of endpoint',
-        (endpoint) => invocation.client.hashKv({ endpoint, revision }),
-      );
-      const hashes = responses.map(([endpoint, reply]) => ({ endpoint, reply }));
-      invocation.printer.endpointHash(hashes);
-      const last = failures.at(-1);
-      if (last !== undefined) throw new CommandError(ExitCode.Error, last);
-    },
-  };
-}
+const endpointHashkvCommand = defineCommand({
+  summary: 'print a hash of the key history on each endpoint',
+  usage: '[flags]',
+  flags: ENDPOINT_HASHKV_FLAGS,
+  examples: ['kvorum endpoint hashkv --cluster -w table'],
+  run: async (argv, context) => {
+    rejectPositionals(argv, 2);
+    const invocation = await openInvocation(context, argv, 'endpointHash', targetOf(argv));
+    const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
+    const revision = argv.rev ?? 0;
+    const { responses, failures } = await queryEach(
+      context,
+      endpoints,
+      'get the hash of endpoint',
+      (endpoint) => invocation.client.hashKv({ endpoint, revision }),
+    );
+    const hashes = responses.map(([endpoint, reply]) => ({ endpoint, reply }));
+    invocation.printer.endpointHash(hashes);
+    const last = failures.at(-1);
+    if (last !== undefined) throw new CommandError(ExitCode.Error, last);
+  },
+});
 
 /** Calls `query` for each endpoint and logs failures to stderr. Returns responses and failures. */
 export async function queryEach<T>(
@@ -221,3 +182,14 @@ function describeFailure(failure: unknown): string {
   if (failure instanceof KvorumError) return failure.message;
   throw failure;
 }
+
+export const command: Command = defineCommand({
+  summary: 'query the status, health or hash of each endpoint',
+  usage: '<command>',
+  examples: ['kvorum endpoint health --cluster'],
+  subcommands: {
+    status: endpointStatusCommand,
+    health: endpointHealthCommand,
+    hashkv: endpointHashkvCommand,
+  },
+});

@@ -1,43 +1,38 @@
 /** `kvorum status`: prints the status of all nodes in one table. */
 
-import type { CommandModule } from 'yargs';
 import type { Client, OperatorClient } from '../../../include/client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
 import { rejectPositionals } from '../line/arguments.ts';
-import { type CommandContext, openInvocation } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { openInvocation } from '../line/context.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
 import { textFormat } from '../line/settings.ts';
 import { surveyNodes } from '../line/survey.ts';
 import { printClusterStatus } from '../printers/cluster-status.ts';
 
-/** Creates the `kvorum status` command. */
-export function statusCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'status',
-    describe: 'print the status of every node in the cluster',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 status [flags]\n\nQueries the endpoints and all other members of their cluster.')
-        .example('$0 status', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv);
-      const { client, settings } = await openInvocation(context, argv, undefined);
-      const format = textFormat(settings.format);
-      const nodes = await surveyNodes(client);
-      const backup = backupViewOf(await Promise.all(nodes.map((node) => withSample(client, node))));
-      const standings = await Promise.all(nodes.map((node) => standingOf(client, node)));
-      printClusterStatus(context.terminal.write, format, nodes, backup, standings);
-      if (nodes.some((node) => node.status === undefined)) {
-        for (const { error } of nodes) {
-          if (error !== '') context.terminal.writeError(`${error}\n`);
-        }
-        throw new ReportedFailure(ExitCode.Error);
+export const command: Command = defineCommand({
+  summary: 'print the status of every node in the cluster',
+  usage: '[flags]',
+  details: 'Queries the endpoints and all other members of their cluster.',
+  examples: ['kvorum status'],
+  run: async (argv, context) => {
+    rejectPositionals(argv);
+    const { client, settings } = await openInvocation(context, argv, undefined);
+    const format = textFormat(settings.format);
+    const nodes = await surveyNodes(client);
+    const backup = backupViewOf(await Promise.all(nodes.map((node) => withSample(client, node))));
+    const standings = await Promise.all(nodes.map((node) => standingOf(client, node)));
+    printClusterStatus(context.terminal.write, format, nodes, backup, standings);
+    if (nodes.some((node) => node.status === undefined)) {
+      for (const { error } of nodes) {
+        if (error !== '') context.terminal.writeError(`${error}\n`);
       }
-    },
-  };
-}
+      throw new ReportedFailure(ExitCode.Error);
+    }
+  },
+});
 
 /** Returns a node's standing, if the node provides it. */
 async function standingOf(client: OperatorClient, { endpoint, status }: DiscoveredNode) {

@@ -4,10 +4,10 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { createSystemClock } from '../../base/clock.ts';
 import { ClusterMonitor } from '../../client/operations/cluster-monitor.ts';
 import { rejectPositionals } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { durationFlag } from '../line/flag-values.ts';
@@ -20,8 +20,7 @@ import { isTtyStream } from '../terminal/terminal.ts';
 /** Minimum polling interval, in milliseconds. */
 const INTERVAL_MS_MIN = 100;
 
-/** Flags of `kvorum top`. */
-export const TOP_FLAGS = {
+const TOP_FLAGS = {
   interval: {
     type: 'string',
     valueType: 'duration',
@@ -32,29 +31,24 @@ export const TOP_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Creates the `kvorum top` command. */
-export function topCommand(
-  context: CommandContext,
-): CommandModule<object, InferredOptionTypes<typeof TOP_FLAGS>> {
-  return {
-    command: 'top',
-    describe: 'show live throughput and latency for every node',
-    builder: (yargs) =>
-      yargs.usage('$0 top [--interval 1s]').options(TOP_FLAGS).example('$0 top --interval 2s', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv);
-      const intervalMs = argv.interval;
-      if (intervalMs < INTERVAL_MS_MIN) {
-        const what = `--interval ${intervalMs} ms: must be at least ${INTERVAL_MS_MIN}ms`;
-        throw new CommandError(ExitCode.Error, what);
-      }
-      const { client } = await openInvocation(context, argv, undefined);
-      const top = new ClusterMonitor(client, createSystemClock());
-      if (isTtyStream(context.terminal.output)) await showContinuously(context, top, intervalMs);
-      else await printOnce(context, top, intervalMs);
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'show live throughput and latency for every node',
+  usage: '[--interval 1s]',
+  flags: TOP_FLAGS,
+  examples: ['kvorum top --interval 2s'],
+  run: async (argv, context) => {
+    rejectPositionals(argv);
+    const intervalMs = argv.interval;
+    if (intervalMs < INTERVAL_MS_MIN) {
+      const what = `--interval ${intervalMs} ms: must be at least ${INTERVAL_MS_MIN}ms`;
+      throw new CommandError(ExitCode.Error, what);
+    }
+    const { client } = await openInvocation(context, argv, undefined);
+    const top = new ClusterMonitor(client, createSystemClock());
+    if (isTtyStream(context.terminal.output)) await showContinuously(context, top, intervalMs);
+    else await printOnce(context, top, intervalMs);
+  },
+});
 
 /** Redraws the table until Ctrl-C, which counts as a normal exit. */
 async function showContinuously(

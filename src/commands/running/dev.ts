@@ -1,10 +1,10 @@
 /** `kvorum dev`: runs a development cluster in one process, with a worker thread per node. */
 
-import type { CommandModule } from 'yargs';
 import { DNS_DEV_PORT } from '../../../include/dns.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { SETTING_NAMES, settingOf } from '../../server/settings/table.ts';
 import { rejectPositionals } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import type { CommandContext } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { type Flags, flagReader } from '../line/settings.ts';
@@ -20,32 +20,30 @@ export const DEV_FLAGS: Flags = {
   'listen-dns': { ...SHARED_FLAGS['listen-dns'], defaultDescription: `127.0.0.1:${DNS_DEV_PORT}` },
 };
 
-const USAGE = `$0 dev
-
+const DETAILS = `\
 Runs every node of nodes.conf, or three nodes on ports 7001 to 7003 if there is
 no such file.`;
 
-/** Creates the `kvorum dev` command. */
-export function devCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'dev',
-    describe: 'run a development cluster in this process',
-    builder: (yargs) =>
-      yargs.usage(USAGE).options(DEV_FLAGS).example('$0 dev', '').example('$0 dev --tls', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv);
-      if (argv['check-config'] === true) return checkDev(argv, context);
-      const { runDev } = await import('./run-dev.ts');
-      const { terminal } = context;
-      const { environment } = terminal;
-      const settings = readServerSettings(argv, environment);
-      if (!wantsTls(argv, environment)) return runDev(settings, terminal);
-      const { createDevCertificates } = await import('./dev-certificates.ts');
-      const { flags, clientFlags } = await createDevCertificates(settings, terminal);
-      await runDev(readServerSettings({ ...argv, ...flags }, environment), terminal, clientFlags);
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'run a development cluster in this process',
+  usage: '',
+  details: DETAILS,
+  flags: DEV_FLAGS,
+  examples: ['kvorum dev', 'kvorum dev --tls'],
+  isStandalone: true,
+  run: async (argv, context) => {
+    rejectPositionals(argv);
+    if (argv['check-config'] === true) return checkDev(argv, context);
+    const { runDev } = await import('./run-dev.ts');
+    const { terminal } = context;
+    const { environment } = terminal;
+    const settings = readServerSettings(argv, environment);
+    if (!wantsTls(argv, environment)) return runDev(settings, terminal);
+    const { createDevCertificates } = await import('./dev-certificates.ts');
+    const { flags, clientFlags } = await createDevCertificates(settings, terminal);
+    await runDev(readServerSettings({ ...argv, ...flags }, environment), terminal, clientFlags);
+  },
+});
 
 async function checkDev(
   argv: Readonly<Record<string, unknown>>,

@@ -6,9 +6,9 @@
 import { ETCD_VERSION } from '../../../include/gateway.ts';
 import { RELEASE } from '../../../include/release.ts';
 import { ETCD_FLAGS, type FlagSupport } from '../etcd/flags.ts';
-import type { CommandHelp } from '../help/command-help.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import type { CommandContext } from '../line/context.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { CommandError, ExitCode, HelpRequest } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import type { Flag, Flags } from '../line/settings.ts';
 
@@ -23,7 +23,7 @@ const HEADINGS: Readonly<Record<FlagSupport, string>> = {
 };
 
 /** etcd's flags in the form that help and shell completion use. */
-export const ETCD_COMMAND_FLAGS: Flags = Object.fromEntries(
+const ETCD_COMMAND_FLAGS: Flags = Object.fromEntries(
   [...ETCD_FLAGS].map(([name, { kind, initial, fate, text }]): [string, Flag] => [
     name,
     {
@@ -36,27 +36,19 @@ export const ETCD_COMMAND_FLAGS: Flags = Object.fromEntries(
   ]),
 );
 
-/** The help of `kvorum etcd`. */
-export const ETCD_HELP: CommandHelp = {
-  name: 'kvorum etcd',
-  aliases: [],
+export const command: Command = defineCommand({
   summary: "run a node configured with etcd's flags",
-  synopsis: ['kvorum etcd [flags]'],
-  details: [
+  usage: '[flags]',
+  details:
     'Each flag is also a variable, ETCD_DATA_DIR for --data-dir, and a key of the file that ' +
-      '--config-file names.',
-  ],
+    '--config-file names.',
   flags: ETCD_COMMAND_FLAGS,
   examples: ['kvorum etcd --name a --data-dir a.etcd', 'kvorum etcd --config-file etcd.yaml'],
-  subcommands: [],
-};
+  isStandalone: true,
+  runUnparsed: runEtcd,
+});
 
-/**
- * Runs `kvorum etcd`.
- *
- * @param args the arguments after `kvorum etcd`
- */
-export async function etcdCommand(args: readonly string[], context: CommandContext): Promise<void> {
+async function runEtcd(args: readonly string[], context: CommandContext): Promise<void> {
   const { write, environment } = context.terminal;
   if (args[0] === 'grpc-proxy') {
     const remedy = 'connect clients to any member, or use kvorum etcd gateway as a TCP proxy';
@@ -66,10 +58,7 @@ export async function etcdCommand(args: readonly string[], context: CommandConte
     const { runTcpGateway } = await import('../etcd/tcp-gateway.ts');
     return runTcpGateway(args.slice(1), context);
   }
-  if (args.some((word) => HELP_ARGS.includes(word))) {
-    const { formatHelp } = await import('../help/format-help.ts');
-    return write(formatHelp(ETCD_HELP, {}, context.terminal.columns));
-  }
+  if (args.some((word) => HELP_ARGS.includes(word))) throw new HelpRequest(['etcd']);
   const { optionOf, readOptions } = await import('../etcd/options.ts');
   const options = await readOptions(args, environment);
   if (parseBoolean(optionOf(options.given, 'version'))) {

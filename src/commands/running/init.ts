@@ -1,15 +1,13 @@
 /** `kvorum init`: writes a commented nodes.conf. */
 
 import { writeFileSync } from 'node:fs';
-import type { CommandModule, InferredOptionTypes } from 'yargs';
 import { rejectPositionals } from '../line/arguments.ts';
-import type { CommandContext } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { type Flags, flagReader, NODES_CONF_DEFAULT } from '../line/settings.ts';
 import { DEV_NODES_CONF } from '../server/conf-file.ts';
 
-/** Flags of `kvorum init`. */
-export const INIT_FLAGS = {
+const INIT_FLAGS = {
   conf: {
     type: 'string',
     valueType: 'file',
@@ -19,23 +17,19 @@ export const INIT_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** Creates the `kvorum init` command. */
-export function initCommand({
-  terminal,
-}: CommandContext): CommandModule<object, InferredOptionTypes<typeof INIT_FLAGS>> {
-  return {
-    command: 'init',
-    describe: 'write a commented nodes.conf for three nodes',
-    builder: (yargs) =>
-      yargs.usage('$0 init [flags]').options(INIT_FLAGS).example('$0 init --conf nodes.conf', ''),
-    handler: (argv) => {
-      rejectPositionals(argv);
-      const path = flagReader(argv, terminal.environment)('conf') ?? NODES_CONF_DEFAULT;
-      createFile(path);
-      terminal.write(`Wrote ${path}: three nodes on this machine. Edit it to list your servers.\n`);
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'write a commented nodes.conf for three nodes',
+  usage: '[flags]',
+  flags: INIT_FLAGS,
+  examples: ['kvorum init --conf nodes.conf'],
+  isStandalone: true,
+  run: (argv, { terminal }) => {
+    rejectPositionals(argv);
+    const path = flagReader(argv, terminal.environment)('conf') ?? NODES_CONF_DEFAULT;
+    createFile(path);
+    terminal.write(`Wrote ${path}: three nodes on this machine. Edit it to list your servers.\n`);
+  },
+});
 
 function createFile(path: string): void {
   try {

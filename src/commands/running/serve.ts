@@ -1,8 +1,8 @@
 /** `kvorum serve`: runs one node in the foreground until a signal or a fatal error stops it. */
 
-import type { CommandModule } from 'yargs';
 import { SETTING_NAMES } from '../../server/settings/table.ts';
 import { rejectPositionals } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import type { CommandContext } from '../line/context.ts';
 import { type Flags, flagReader } from '../line/settings.ts';
 import { CHECK_CONFIG_FLAG, flagsOf, readServerSettings } from '../server/flags.ts';
@@ -20,11 +20,7 @@ export const SERVE_FLAGS: Flags = {
   ...flagsOf(SETTING_NAMES),
 };
 
-const USAGE = `$0 serve
-$0 serve --id N
-$0 serve --join host:port --listen host:port
-$0 serve --config FILE
-
+const DETAILS = `\
 Without --id and without a nodes.conf, runs a single node at 127.0.0.1:7001
 that serves etcd clients on port 2379.
 
@@ -32,23 +28,18 @@ Each flag is also a variable (KVORUM_DATA_DIR for --data-dir) and a key of the
 config file. A flag overrides a variable, which overrides the file. Sizes accept
 units, such as 500MB or 8GiB.`;
 
-/** Creates the `kvorum serve` command. */
-export function serveCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'serve',
-    describe: 'run a single node, or one node of a cluster',
-    builder: (yargs) =>
-      yargs
-        .usage(USAGE)
-        .options(SERVE_FLAGS)
-        .example('$0 serve --data-dir data', '')
-        .example('$0 serve --id 0 --conf nodes.conf', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv);
-      await serve(argv, context);
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'run a single node, or one node of a cluster',
+  usage: ['', '--id N', '--join host:port --listen host:port', '--config FILE'],
+  details: DETAILS,
+  flags: SERVE_FLAGS,
+  examples: ['kvorum serve --data-dir data', 'kvorum serve --id 0 --conf nodes.conf'],
+  isStandalone: true,
+  run: async (argv, context) => {
+    rejectPositionals(argv);
+    await serve(argv, context);
+  },
+});
 
 async function serve(
   argv: Readonly<Record<string, unknown>>,

@@ -1,6 +1,5 @@
 /** `kvorum cert init|issue|renew|show`: manages a private CA and the certificates it signs. */
 
-import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
 import {
   AUTHORITY_DAYS,
   CERTIFICATE_DAYS,
@@ -8,11 +7,10 @@ import {
   CERTIFICATE_WARNING_DAYS,
 } from '../../../include/certificates.ts';
 import { commandArguments, rejectPositionals } from '../line/arguments.ts';
-import type { CommandContext } from '../line/context.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { UsageError } from '../line/errors.ts';
 import { parseInteger, readFlag } from '../line/flag-values.ts';
 import { type Flags, readSettings } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 
 const DIRECTORY_DEFAULT = 'certs';
 const NAME_DEFAULT = 'kvorum CA';
@@ -38,8 +36,7 @@ const days = (defaultDescription: string) =>
     defaultDescription,
   }) as const;
 
-/** Flags of `cert init`. */
-export const CERT_INIT_FLAGS = {
+const CERT_INIT_FLAGS = {
   dir: DIRECTORY,
   name: {
     type: 'string',
@@ -51,8 +48,7 @@ export const CERT_INIT_FLAGS = {
   force: force('replace an existing CA; certificates that it signed must be issued again'),
 } as const satisfies Flags;
 
-/** Flags of `cert issue`. */
-export const CERT_ISSUE_FLAGS = {
+const CERT_ISSUE_FLAGS = {
   dir: DIRECTORY,
   conf: {
     type: 'string',
@@ -87,8 +83,7 @@ export const CERT_ISSUE_FLAGS = {
   force: force('replace existing certificates and their private keys'),
 } as const satisfies Flags;
 
-/** Flags of `cert renew`. */
-export const CERT_RENEW_FLAGS = {
+const CERT_RENEW_FLAGS = {
   dir: DIRECTORY,
   due: {
     type: 'boolean',
@@ -97,120 +92,80 @@ export const CERT_RENEW_FLAGS = {
   days: days(`${CERTIFICATE_DAYS}, or ${AUTHORITY_DAYS} for the CA`),
 } as const satisfies Flags;
 
-/** Flags of `cert show`. */
-export const CERT_SHOW_FLAGS = { dir: DIRECTORY } as const satisfies Flags;
+const CERT_SHOW_FLAGS = { dir: DIRECTORY } as const satisfies Flags;
 
-const RENEW_USAGE = `$0 cert renew [name…] [flags]
-
+const RENEW_DETAILS = `\
 Each name is a file name without .crt, such as node-0 or alice; ca is the CA. Without names, \
 renews every certificate except the CA. Private keys do not change, and running nodes reload \
 the renewed certificates.`;
 
-/** Creates the `kvorum cert` command. */
-export function certCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'cert',
-    describe: 'issue, renew and inspect TLS certificates',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 cert <command>')
-        .example('$0 cert init', '')
-        .example('$0 cert issue --client alice', '')
-        .command(initCommand(context))
-        .command(issueCommand(context))
-        .command(renewCommand(context))
-        .command(showCommand(context)),
-    handler: (argv) => rejectSubcommand(argv, 'cert', ['init', 'issue', 'renew', 'show']),
-  };
-}
+const initCommand = defineCommand({
+  summary: 'create a private certificate authority (CA)',
+  usage: '[flags]',
+  flags: CERT_INIT_FLAGS,
+  examples: ["kvorum cert init --dir certs --name 'Example CA'"],
+  run: async (argv, { terminal }) => {
+    rejectPositionals(argv, 2);
+    const { initAuthority } = await import('./cert/issue.ts');
+    const { dir = DIRECTORY_DEFAULT, name = NAME_DEFAULT, force = false } = argv;
+    const validity = { nowMs: Date.now(), days: argv.days ?? AUTHORITY_DAYS };
+    await initAuthority(terminal, { dir, name, force, validity });
+  },
+});
 
-function initCommand({
-  terminal,
-}: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_INIT_FLAGS>> {
-  return {
-    command: 'init',
-    describe: 'create a private certificate authority (CA)',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 cert init [flags]')
-        .options(CERT_INIT_FLAGS)
-        .example("$0 cert init --dir certs --name 'Example CA'", ''),
-    handler: async (argv) => {
-      rejectPositionals(argv, 2);
-      const { initAuthority } = await import('./cert/issue.ts');
-      const { dir = DIRECTORY_DEFAULT, name = NAME_DEFAULT, force = false } = argv;
-      const validity = { nowMs: Date.now(), days: argv.days ?? AUTHORITY_DAYS };
-      await initAuthority(terminal, { dir, name, force, validity });
-    },
-  };
-}
+const issueCommand = defineCommand({
+  summary: 'issue certificates for the nodes in nodes.conf, or for a client',
+  usage: '[flags]',
+  flags: CERT_ISSUE_FLAGS,
+  examples: [
+    'kvorum cert issue --conf nodes.conf --hosts kvorum.example.com',
+    'kvorum cert issue --client alice',
+  ],
+  run: async (argv, { terminal }) => {
+    rejectPositionals(argv, 2);
+    const { issueCertificates } = await import('./cert/issue.ts');
+    const { dir = DIRECTORY_DEFAULT, force = false } = argv;
+    const validity = { nowMs: Date.now(), days: argv.days ?? CERTIFICATE_DAYS };
+    await issueCertificates(terminal, { ...argv, dir, force, validity });
+  },
+});
 
-function issueCommand({
-  terminal,
-}: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_ISSUE_FLAGS>> {
-  return {
-    command: 'issue',
-    describe: 'issue certificates for the nodes in nodes.conf, or for a client',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 cert issue [flags]')
-        .options(CERT_ISSUE_FLAGS)
-        .example('$0 cert issue --conf nodes.conf --hosts kvorum.example.com', '')
-        .example('$0 cert issue --client alice', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv, 2);
-      const { issueCertificates } = await import('./cert/issue.ts');
-      const { dir = DIRECTORY_DEFAULT, force = false } = argv;
-      const validity = { nowMs: Date.now(), days: argv.days ?? CERTIFICATE_DAYS };
-      await issueCertificates(terminal, { ...argv, dir, force, validity });
-    },
-  };
-}
+const renewCommand = defineCommand({
+  summary: 'renew certificates with a later expiry date',
+  usage: '[name…] [flags]',
+  details: RENEW_DETAILS,
+  flags: CERT_RENEW_FLAGS,
+  examples: ['kvorum cert renew --due', 'kvorum cert renew alice --days 90'],
+  run: async (argv, { terminal }) => {
+    const names = commandArguments(argv, 2);
+    const { renewCertificates } = await import('./cert/renew.ts');
+    const { dir = DIRECTORY_DEFAULT, due = false, days } = argv;
+    await renewCertificates(terminal, { dir, due, days, names, nowMs: Date.now() });
+  },
+});
 
-function renewCommand({
-  terminal,
-}: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_RENEW_FLAGS>> {
-  return {
-    command: 'renew',
-    describe: 'renew certificates with a later expiry date',
-    builder: (yargs) =>
-      yargs
-        .usage(RENEW_USAGE)
-        .options(CERT_RENEW_FLAGS)
-        .example('$0 cert renew --due', '')
-        .example('$0 cert renew alice --days 90', ''),
-    handler: async (argv) => {
-      const names = commandArguments(argv, 2);
-      const { renewCertificates } = await import('./cert/renew.ts');
-      const { dir = DIRECTORY_DEFAULT, due = false, days } = argv;
-      await renewCertificates(terminal, { dir, due, days, names, nowMs: Date.now() });
-    },
-  };
-}
-
-function showCommand({
-  terminal,
-}: CommandContext): CommandModule<object, InferredOptionTypes<typeof CERT_SHOW_FLAGS>> {
-  return {
-    command: 'show',
-    describe: 'print the names, issuer and expiry date of certificates',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 cert show [file…] [flags]')
-        .options(CERT_SHOW_FLAGS)
-        .example('$0 cert show', '')
-        .example('$0 cert show certs/ca.crt -w json', ''),
-    handler: async (argv) => {
-      const { format } = readSettings(argv, terminal.environment);
-      const { showCertificates } = await import('./cert/show.ts');
-      const { dir = DIRECTORY_DEFAULT } = argv;
-      showCertificates(terminal, format, commandArguments(argv, 2), dir, Date.now());
-    },
-  };
-}
+const showCommand = defineCommand({
+  summary: 'print the names, issuer and expiry date of certificates',
+  usage: '[file…] [flags]',
+  flags: CERT_SHOW_FLAGS,
+  examples: ['kvorum cert show', 'kvorum cert show certs/ca.crt -w json'],
+  run: async (argv, { terminal }) => {
+    const { format } = readSettings(argv, terminal.environment);
+    const { showCertificates } = await import('./cert/show.ts');
+    const { dir = DIRECTORY_DEFAULT } = argv;
+    showCertificates(terminal, format, commandArguments(argv, 2), dir, Date.now());
+  },
+});
 
 function readDays(text: string): number {
   const count = readFlag('days', text, () => parseInteger(text));
   if (count >= 1 && count <= CERTIFICATE_DAYS_MAX) return count;
   throw new UsageError(`--days ${count}: expected a number from 1 to ${CERTIFICATE_DAYS_MAX}`);
 }
+
+export const command: Command = defineCommand({
+  summary: 'issue, renew and inspect TLS certificates',
+  usage: '<command>',
+  examples: ['kvorum cert init', 'kvorum cert issue --client alice'],
+  subcommands: { init: initCommand, issue: issueCommand, renew: renewCommand, show: showCommand },
+});

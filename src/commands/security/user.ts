@@ -1,12 +1,12 @@
 /** `kvorum user add|delete|get|list|passwd|grant-role|revoke-role`: manages users. */
 
-import type { Argv, CommandModule, InferredOptionTypes } from 'yargs';
+import type { InferredOptionTypes } from 'yargs';
 import { commandArguments, type ParsedArguments } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { promptNewPassword, readPassword } from '../line/password-prompt.ts';
 import type { Flags } from '../line/settings.ts';
-import { rejectSubcommand } from '../line/subcommands.ts';
 import { printLine } from '../printers/printer.ts';
 
 const INTERACTIVE = {
@@ -15,8 +15,7 @@ const INTERACTIVE = {
   describe: 'prompt for the password; =false reads it as one line from stdin',
 } as const;
 
-/** The flags of `user add`. */
-export const USER_ADD_FLAGS = {
+const USER_ADD_FLAGS = {
   interactive: INTERACTIVE,
   'new-user-password': {
     type: 'string',
@@ -29,59 +28,25 @@ export const USER_ADD_FLAGS = {
   },
 } as const satisfies Flags;
 
-/** The flags of `user passwd`. */
-export const USER_PASSWD_FLAGS = { interactive: INTERACTIVE } as const satisfies Flags;
+const USER_PASSWD_FLAGS = { interactive: INTERACTIVE } as const satisfies Flags;
 
-/** The flags of `user get`. */
-export const USER_GET_FLAGS = {
+const USER_GET_FLAGS = {
   detail: { type: 'boolean', describe: 'also print the permissions of each role' },
 } as const satisfies Flags;
 
-/** Creates the `kvorum user` command. */
-export function userCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'user',
-    describe: 'manage users, their passwords and their roles',
-    builder: (yargs: Argv) =>
-      yargs
-        .usage('$0 user <command>')
-        .example('$0 user add alice', '')
-        .example('$0 user get alice', '')
-        .command(addCommand(context))
-        .command(deleteCommand(context))
-        .command(getCommand(context))
-        .command(listCommand(context))
-        .command(passwdCommand(context))
-        .command(grantRoleCommand(context))
-        .command(revokeRoleCommand(context)),
-    handler: (argv) =>
-      rejectSubcommand(argv, 'user', [
-        ...['add', 'delete', 'get', 'list', 'passwd', 'grant-role', 'revoke-role'],
-      ]),
-  };
-}
-
-type AddModule = CommandModule<object, InferredOptionTypes<typeof USER_ADD_FLAGS>>;
-
-function addCommand(context: CommandContext): AddModule {
-  return {
-    command: 'add',
-    describe: 'add a user',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 user add <name>[:<password>] [flags]')
-        .options(USER_ADD_FLAGS)
-        .example('$0 user add alice', '')
-        .example('$0 user add backup-agent --no-password', ''),
-    handler: async (argv) => {
-      const given = onlyUser(argv, 'add');
-      const { user, password } = await readNewUser(context, given, argv);
-      const { client, printer } = await openInvocation(context, argv, 'authChange');
-      const reply = await client.addUser(user, password === undefined ? {} : { password });
-      printer.authChange(reply, `User ${user} created`);
-    },
-  };
-}
+const addCommand = defineCommand({
+  summary: 'add a user',
+  usage: '<name>[:<password>] [flags]',
+  flags: USER_ADD_FLAGS,
+  examples: ['kvorum user add alice', 'kvorum user add backup-agent --no-password'],
+  run: async (argv, context) => {
+    const given = onlyUser(argv, 'add');
+    const { user, password } = await readNewUser(context, given, argv);
+    const { client, printer } = await openInvocation(context, argv, 'authChange');
+    const reply = await client.addUser(user, password === undefined ? {} : { password });
+    printer.authChange(reply, `User ${user} created`);
+  },
+});
 
 /**
  * Reads the new user's name and password. Like etcdctl, splits `name:password` only if no flag
@@ -106,128 +71,114 @@ async function readNewUser(
   return { user: given, password: await prompted };
 }
 
-function deleteCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'delete',
-    describe: 'delete a user',
-    builder: (yargs) =>
-      yargs.usage('$0 user delete <name> [flags]').example('$0 user delete alice', ''),
-    handler: async (argv) => {
-      const user = onlyUser(argv, 'delete');
-      const { client, printer } = await openInvocation(context, argv, 'authChange');
-      printer.authChange(await client.deleteUser(user), `User ${user} deleted`);
-    },
-  };
-}
+const deleteCommand = defineCommand({
+  summary: 'delete a user',
+  usage: '<name> [flags]',
+  examples: ['kvorum user delete alice'],
+  run: async (argv, context) => {
+    const user = onlyUser(argv, 'delete');
+    const { client, printer } = await openInvocation(context, argv, 'authChange');
+    printer.authChange(await client.deleteUser(user), `User ${user} deleted`);
+  },
+});
 
-type GetModule = CommandModule<object, InferredOptionTypes<typeof USER_GET_FLAGS>>;
+const getCommand = defineCommand({
+  summary: 'print the roles of a user',
+  usage: '<name> [flags]',
+  flags: USER_GET_FLAGS,
+  examples: ['kvorum user get alice --detail'],
+  run: async (argv, context) => {
+    const user = onlyUser(argv, 'get');
+    const responseKind = argv.detail === true ? 'role' : 'rolesOf';
+    const { client, printer } = await openInvocation(context, argv, responseKind);
+    const reply = await client.rolesOf(user);
+    if (argv.detail !== true) return printer.rolesOf(reply, user);
+    // Like etcdctl, print this header as plain text in every output format.
+    printLine(context.terminal.write, `User: ${user}`);
+    for (const role of reply.names) {
+      const found = await client.role(role);
+      context.terminal.write('\n');
+      printer.role(found, role);
+    }
+  },
+});
 
-function getCommand(context: CommandContext): GetModule {
-  return {
-    command: 'get',
-    describe: 'print the roles of a user',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 user get <name> [flags]')
-        .options(USER_GET_FLAGS)
-        .example('$0 user get alice --detail', ''),
-    handler: async (argv) => {
-      const user = onlyUser(argv, 'get');
-      const responseKind = argv.detail === true ? 'role' : 'rolesOf';
-      const { client, printer } = await openInvocation(context, argv, responseKind);
-      const reply = await client.rolesOf(user);
-      if (argv.detail !== true) return printer.rolesOf(reply, user);
-      // Like etcdctl, print this header as plain text in every output format.
-      printLine(context.terminal.write, `User: ${user}`);
-      for (const role of reply.names) {
-        const found = await client.role(role);
-        context.terminal.write('\n');
-        printer.role(found, role);
-      }
-    },
-  };
-}
+const listCommand = defineCommand({
+  summary: 'list all users',
+  usage: '[flags]',
+  examples: ['kvorum user list'],
+  run: async (argv, context) => {
+    if (commandArguments(argv, 2).length > 0) {
+      rejectArguments('user list command requires no arguments');
+    }
+    const { client, printer } = await openInvocation(context, argv, 'userList');
+    printer.userList(await client.users());
+  },
+});
 
-function listCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'list',
-    describe: 'list all users',
-    builder: (yargs) => yargs.usage('$0 user list [flags]').example('$0 user list', ''),
-    handler: async (argv) => {
-      if (commandArguments(argv, 2).length > 0) {
-        rejectArguments('user list command requires no arguments');
-      }
-      const { client, printer } = await openInvocation(context, argv, 'userList');
-      printer.userList(await client.users());
-    },
-  };
-}
+const passwdCommand = defineCommand({
+  summary: 'change the password of a user',
+  usage: '<name> [flags]',
+  flags: USER_PASSWD_FLAGS,
+  examples: ['kvorum user passwd alice'],
+  run: async (argv, context) => {
+    const { terminal } = context;
+    const user = onlyUser(argv, 'passwd');
+    const password = await (argv.interactive
+      ? promptNewPassword(terminal, user)
+      : readPassword(terminal));
+    const { client, printer } = await openInvocation(context, argv, 'authChange');
+    printer.authChange(await client.setPassword(user, password), 'Password updated');
+  },
+});
 
-type PasswdModule = CommandModule<object, InferredOptionTypes<typeof USER_PASSWD_FLAGS>>;
+const grantRoleCommand = defineCommand({
+  summary: 'grant a role to a user',
+  usage: '<user> <role> [flags]',
+  examples: ['kvorum user grant-role alice reader'],
+  run: async (argv, context) => {
+    const [user = '', role = '', ...rest] = commandArguments(argv, 2);
+    if (role === '' || rest.length > 0) {
+      rejectArguments('user grant command requires user name and role name as its argument');
+    }
+    const { client, printer } = await openInvocation(context, argv, 'authChange');
+    const reply = await client.grantRole(user, role);
+    printer.authChange(reply, `Role ${role} is granted to user ${user}`);
+  },
+});
 
-function passwdCommand(context: CommandContext): PasswdModule {
-  return {
-    command: 'passwd',
-    describe: 'change the password of a user',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 user passwd <name> [flags]')
-        .options(USER_PASSWD_FLAGS)
-        .example('$0 user passwd alice', ''),
-    handler: async (argv) => {
-      const { terminal } = context;
-      const user = onlyUser(argv, 'passwd');
-      const password = await (argv.interactive
-        ? promptNewPassword(terminal, user)
-        : readPassword(terminal));
-      const { client, printer } = await openInvocation(context, argv, 'authChange');
-      printer.authChange(await client.setPassword(user, password), 'Password updated');
-    },
-  };
-}
-
-function grantRoleCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'grant-role',
-    describe: 'grant a role to a user',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 user grant-role <user> <role> [flags]')
-        .example('$0 user grant-role alice reader', ''),
-    handler: async (argv) => {
-      const [user = '', role = '', ...rest] = commandArguments(argv, 2);
-      if (role === '' || rest.length > 0) {
-        rejectArguments('user grant command requires user name and role name as its argument');
-      }
-      const { client, printer } = await openInvocation(context, argv, 'authChange');
-      const reply = await client.grantRole(user, role);
-      printer.authChange(reply, `Role ${role} is granted to user ${user}`);
-    },
-  };
-}
-
-function revokeRoleCommand(context: CommandContext): CommandModule {
-  return {
-    command: 'revoke-role',
-    describe: 'revoke a role from a user',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 user revoke-role <user> <role> [flags]')
-        .example('$0 user revoke-role alice reader', ''),
-    handler: async (argv) => {
-      const [user = '', role = '', ...rest] = commandArguments(argv, 2);
-      if (role === '' || rest.length > 0) {
-        rejectArguments('user revoke-role requires user name and role name as its argument');
-      }
-      const { client, printer } = await openInvocation(context, argv, 'authChange');
-      const reply = await client.revokeRole(user, role);
-      printer.authChange(reply, `Role ${role} is revoked from user ${user}`);
-    },
-  };
-}
+const revokeRoleCommand = defineCommand({
+  summary: 'revoke a role from a user',
+  usage: '<user> <role> [flags]',
+  examples: ['kvorum user revoke-role alice reader'],
+  run: async (argv, context) => {
+    const [user = '', role = '', ...rest] = commandArguments(argv, 2);
+    if (role === '' || rest.length > 0) {
+      rejectArguments('user revoke-role requires user name and role name as its argument');
+    }
+    const { client, printer } = await openInvocation(context, argv, 'authChange');
+    const reply = await client.revokeRole(user, role);
+    printer.authChange(reply, `Role ${role} is revoked from user ${user}`);
+  },
+});
 
 function onlyUser(argv: ParsedArguments, command: string): string {
   const [user = '', ...rest] = commandArguments(argv, 2);
   if (user !== '' && rest.length === 0) return user;
   return rejectArguments(`user ${command} command requires user name as its argument`);
 }
+
+export const command: Command = defineCommand({
+  summary: 'manage users, their passwords and their roles',
+  usage: '<command>',
+  examples: ['kvorum user add alice', 'kvorum user get alice'],
+  subcommands: {
+    add: addCommand,
+    delete: deleteCommand,
+    get: getCommand,
+    list: listCommand,
+    passwd: passwdCommand,
+    'grant-role': grantRoleCommand,
+    'revoke-role': revokeRoleCommand,
+  },
+});

@@ -4,11 +4,9 @@
  * candidates, the shell completes file names.
  */
 
-import type { CommandModule } from 'yargs';
 import { commandArguments } from '../line/arguments.ts';
-import type { CommandContext } from '../line/context.ts';
+import { COMPLETE_COMMAND, type Command, defineCommand } from '../line/command.ts';
 import { UsageError } from '../line/errors.ts';
-import { COMPLETE_COMMAND } from '../line/special-commands.ts';
 
 const BASH = `# kvorum: completion for bash. source <(kvorum completion bash)
 _kvorum() {
@@ -67,6 +65,8 @@ export const COMPLETION_SCRIPTS: ReadonlyMap<string, string> = new Map([
   ['powershell', POWERSHELL],
 ]);
 
+const SHELLS = [...COMPLETION_SCRIPTS.keys()];
+
 /**
  * Returns the completion script for a shell.
  *
@@ -78,21 +78,14 @@ export function completionScript(args: readonly string[], program = 'kvorum'): s
   const [shell = '', ...rest] = args;
   const script = COMPLETION_SCRIPTS.get(shell);
   if (script !== undefined && rest.length === 0) return script.replaceAll('kvorum', program);
-  const shells = [...COMPLETION_SCRIPTS.keys()].join('|');
-  throw new UsageError(`completion needs a shell: ${shells}`);
+  throw new UsageError(`completion needs a shell: ${SHELLS.join('|')}`);
 }
 
-/** Creates the `kvorum completion` command. */
-export function completionCommand(context: CommandContext): CommandModule {
-  const shells = [...COMPLETION_SCRIPTS.keys()].join('|');
-  return {
-    command: 'completion',
-    describe: 'print a shell completion script',
-    builder: (yargs) =>
-      yargs
-        .usage(`$0 completion ${shells}`)
-        .example('source <($0 completion bash)', '')
-        .example('$0 completion fish | source', ''),
-    handler: (argv) => context.terminal.write(completionScript(commandArguments(argv))),
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'print a shell completion script',
+  usage: `${SHELLS.join('|')}`,
+  examples: ['source <(kvorum completion bash)', 'kvorum completion fish | source'],
+  isStandalone: true,
+  argumentChoices: SHELLS,
+  run: (argv, context) => context.terminal.write(completionScript(commandArguments(argv))),
+});

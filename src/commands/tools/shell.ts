@@ -6,17 +6,16 @@
 
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import type { CommandModule } from 'yargs';
 import type { Client } from '../../../include/client.ts';
 import { rejectPositionals } from '../line/arguments.ts';
+import { type Command, type CommandTable, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure, rejectArguments } from '../line/errors.ts';
 import { createInterrupts, untilInterrupted } from '../line/interrupts.ts';
 import { checkLine } from '../line/process-input.ts';
 import { environmentName, GLOBAL_FLAGS, type Login, loginVariables } from '../line/settings.ts';
 import { tokenizeShellLine } from '../line/shell-tokenizer.ts';
-import { ETCD_COMMAND } from '../line/special-commands.ts';
-import { type CommandTables, positionalWords } from '../line/tab-completion.ts';
+import { positionalWords } from '../line/tab-completion.ts';
 import { LineQueue } from '../terminal/line-queue.ts';
 import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
 import {
@@ -26,54 +25,44 @@ import {
   loadHistory,
   saveHistory,
 } from './shell/history.ts';
-import { type Completion, completeLine } from './shell/key-completion.ts';
+import { type Completion, completeLine, shellCommands } from './shell/key-completion.ts';
 import { MutedOutput } from './shell/muted-output.ts';
 
 /** Commands of the shell itself. */
 const EXIT_COMMANDS = ['exit', 'quit'];
 
-/** Commands that make no sense within a shell. */
-const DISALLOWED_COMMANDS = ['shell', 'init', 'serve', 'dev', ETCD_COMMAND, 'completion'];
-
 const HELP = `Type a command without "kvorum", such as: put a 10, get a, status.
 Tab completes commands, flags and keys. Type exit or press Ctrl-D to quit.
 `;
 
-/**
- * Creates the `kvorum shell` command.
- *
- * @param words command tables, used for completion and to recognise disallowed commands
- */
-export function shellCommand(context: CommandContext, words: CommandTables): CommandModule {
-  return {
-    command: 'shell',
-    describe: 'run commands in an interactive shell',
-    builder: (yargs) =>
-      yargs
-        .usage('$0 shell [flags]\n\nThe flags apply to every command in the shell.')
-        .example('$0 shell --endpoints 127.0.0.1:7001', ''),
-    handler: async (argv) => {
-      rejectPositionals(argv);
-      const input = context.terminal.input;
-      if (input === undefined) return rejectArguments('shell cannot run inside kvorum shell');
-      const { client, settings } = await openInvocation(context, argv, undefined);
-      const lines = { ...context, terminal: lineTerminal(context.terminal, argv, settings.login) };
-      const exitCode = isTtyStream(input)
-        ? await runInteractive(lines, words, input, client)
-        : await runLines(lines, words);
-      if (exitCode !== ExitCode.Success) throw new ReportedFailure(exitCode);
-    },
-  };
-}
+export const command: Command = defineCommand({
+  summary: 'run commands in an interactive shell',
+  usage: '[flags]',
+  details: 'The flags apply to every command in the shell.',
+  examples: ['kvorum shell --endpoints 127.0.0.1:7001'],
+  isStandalone: true,
+  run: async (argv, context, loadTable) => {
+    rejectPositionals(argv);
+    const input = context.terminal.input;
+    if (input === undefined) return rejectArguments('shell cannot run inside kvorum shell');
+    const { client, settings } = await openInvocation(context, argv, undefined);
+    const lines = { ...context, terminal: lineTerminal(context.terminal, argv, settings.login) };
+    const commands = await loadTable();
+    const exitCode = isTtyStream(input)
+      ? await runInteractive(lines, commands, input, client)
+      : await runLines(lines, commands);
+    if (exitCode !== ExitCode.Success) throw new ReportedFailure(exitCode);
+  },
+});
 
 /** Runs each line of a pipe. The exit code is that of the last line that failed. */
-async function runLines(outer: CommandContext, words: CommandTables): Promise<ExitCode> {
+async function runLines(outer: CommandContext, commands: CommandTable): Promise<ExitCode> {
   const { nextLine } = outer.terminal;
   const hiddenLine = async (): Promise<string> => (await nextLine()) ?? '';
   const context = { ...outer, terminal: { ...outer.terminal, hiddenLine } };
   let exitCode: ExitCode = ExitCode.Success;
   for (let line = await nextLine(); line !== undefined; line = await nextLine()) {
-    const outcome = await runLine(line, context, words);
+    const outcome = await runLine(line, context, commands);
     if (outcome === 'exit') break;
     if (outcome !== ExitCode.Success) exitCode = outcome;
   }
@@ -82,7 +71,7 @@ async function runLines(outer: CommandContext, words: CommandTables): Promise<Ex
 
 async function runInteractive(
   context: CommandContext,
-  words: CommandTables,
+  commands: CommandTable,
   input: Readable,
   client: Client,
 ): Promise<ExitCode> {
@@ -98,7 +87,9 @@ async function runInteractive(
     historySize: HISTORY_LINES_MAX,
     removeHistoryDuplicates: true,
     completer: (line: string, callback: (failure: null, found: Completion) => void) => {
-      void completeLine(line, client, words.shell).then((found) => callback(null, found));
+      void completeLine(line, client, shellCommands(commands)).then((found) =>
+        callback(null, found),
+      );
     },
   });
   // Save after every line, because closing the terminal kills the shell without cleanup.
@@ -126,7 +117,7 @@ async function runInteractive(
   for (;;) {
     reader.prompt();
     const line = await nextLine();
-    if (line === undefined || (await runLine(line, within, words)) === 'exit') break;
+    if (line === undefined || (await runLine(line, within, commands)) === 'exit') break;
   }
   interrupts.raise();
   reader.close();
@@ -137,16 +128,16 @@ async function runInteractive(
 async function runLine(
   line: string,
   context: CommandContext,
-  known: CommandTables,
+  commands: CommandTable,
 ): Promise<ExitCode | 'exit'> {
   try {
     const { words } = tokenizeShellLine(line);
     if (words.length === 0) return ExitCode.Success;
     checkLine(words.join(' '), 'the command', context.interrupts !== undefined);
     // Skip leading flags, so that `-v serve` is rejected too.
-    const [command = ''] = positionalWords(words, known.program);
+    const [command = ''] = positionalWords(words, commands);
     if (EXIT_COMMANDS.includes(command)) return 'exit';
-    if (DISALLOWED_COMMANDS.includes(command))
+    if (commands.get(command)?.isStandalone === true)
       rejectArguments(`${command} cannot run inside kvorum shell`);
     if (command === 'help' && words.length === 1) context.terminal.write(HELP);
     return await context.run(words, context);

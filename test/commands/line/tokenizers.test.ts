@@ -7,8 +7,12 @@ import { readFileLines } from '../../../src/commands/backups/transfer/file-lines
 import { tokenizeEtcdctlLine } from '../../../src/commands/line/etcdctl-tokenizer.ts';
 import { tokenizeShellLine } from '../../../src/commands/line/shell-tokenizer.ts';
 import { completeWords } from '../../../src/commands/line/tab-completion.ts';
-import { PROGRAM_COMMANDS, SHELL_COMMANDS } from '../../../src/commands/table/command-flags.ts';
+import { loadTable } from '../../../src/commands/table/commands.ts';
 import { LineQueue } from '../../../src/commands/terminal/line-queue.ts';
+import { shellCommands } from '../../../src/commands/tools/shell/key-completion.ts';
+
+const PROGRAM_COMMANDS = await loadTable();
+const SHELL_COMMANDS = shellCommands(PROGRAM_COMMANDS);
 
 const lines: readonly (readonly [
   line: string,

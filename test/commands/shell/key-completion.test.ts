@@ -2,12 +2,15 @@
 
 import t from 'tap';
 import { tokenizeShellLine } from '../../../src/commands/line/shell-tokenizer.ts';
-import { SHELL_COMMANDS } from '../../../src/commands/table/command-flags.ts';
+import { loadTable } from '../../../src/commands/table/commands.ts';
 import {
   COMPLETED_KEYS_MAX,
   completeLine,
+  shellCommands,
 } from '../../../src/commands/tools/shell/key-completion.ts';
 import { startOneNode } from '../one-node.ts';
+
+const SHELL_COMMANDS = shellCommands(await loadTable());
 
 t.test('Tab completes keys', async (t) => {
   const { client } = await startOneNode(t);

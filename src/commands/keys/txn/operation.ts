@@ -8,7 +8,7 @@ import type { Operation } from '../../../../include/client.ts';
 import { commandArguments } from '../../line/arguments.ts';
 import { CommandError, ExitCode, rejectArguments } from '../../line/errors.ts';
 import { tokenizeEtcdctlLine } from '../../line/etcdctl-tokenizer.ts';
-import { parseInnerCommand } from '../../line/inner-command.ts';
+import { parseInnerCommand } from '../../line/parser.ts';
 import type { Flags } from '../../line/settings.ts';
 import { DEL_FLAGS, readDeletion } from '../operations/deletion.ts';
 import { PUT_FLAGS, readPut, VALUE_NEEDED } from '../operations/put.ts';

@@ -1,5 +1,6 @@
 /** The names, flags and help texts of the `kvorum v2` subcommands, which follow etcdctl v2. */
 
+import type { Description } from '../../line/command.ts';
 import type { Flags } from '../../line/settings.ts';
 
 /** Flags shared by all v2 subcommands. */
@@ -42,22 +43,18 @@ const WATCH = {
   recursive: { alias: 'r', type: 'boolean', describe: 'also watch all keys below this directory' },
 } as const satisfies Flags;
 
-/** A v2 subcommand's usage, description, example and flags. */
-export type V2Subcommand = {
-  readonly usage: string;
-  readonly describe: string;
-  /** Example arguments, as typed after the subcommand's name. */
-  readonly example: string;
-  readonly flags: Flags;
-};
-
 /** The v2 subcommands by name, in the order of the help text. */
 export const V2_SUBCOMMANDS = {
-  get: { usage: '<key>', describe: 'print the value of a key', example: '/app/mode', flags: READ },
+  get: {
+    summary: 'print the value of a key',
+    usage: '[flags] <key>',
+    examples: ['kvorum v2 get /app/mode'],
+    flags: READ,
+  },
   set: {
-    usage: '<key> <value>',
-    describe: 'set the value of a key',
-    example: '/app/mode blue --ttl 60',
+    summary: 'set the value of a key',
+    usage: '[flags] <key> <value>',
+    examples: ['kvorum v2 set /app/mode blue --ttl 60'],
     flags: {
       ...TTL,
       'swap-with-value': {
@@ -74,9 +71,9 @@ export const V2_SUBCOMMANDS = {
     },
   },
   mk: {
-    usage: '<key> <value>',
-    describe: 'create a key; fails if it exists',
-    example: '/jobs backup --in-order',
+    summary: 'create a key; fails if it exists',
+    usage: '[flags] <key> <value>',
+    examples: ['kvorum v2 mk /jobs backup --in-order'],
     flags: {
       ...TTL,
       'in-order': {
@@ -86,15 +83,15 @@ export const V2_SUBCOMMANDS = {
     },
   },
   update: {
-    usage: '<key> <value>',
-    describe: 'update an existing key',
-    example: '/app/mode green',
+    summary: 'update an existing key',
+    usage: '[flags] <key> <value>',
+    examples: ['kvorum v2 update /app/mode green'],
     flags: TTL,
   },
   rm: {
-    usage: '<key>',
-    describe: 'remove a key or a directory',
-    example: '/app --recursive',
+    summary: 'remove a key or a directory',
+    usage: '[flags] <key>',
+    examples: ['kvorum v2 rm /app --recursive'],
     flags: {
       dir: { type: 'boolean', describe: 'allow the key to be an empty directory' },
       recursive: {
@@ -116,9 +113,9 @@ export const V2_SUBCOMMANDS = {
     },
   },
   ls: {
-    usage: '[key]',
-    describe: 'list the contents of a directory',
-    example: '/ --recursive -p',
+    summary: 'list the contents of a directory',
+    usage: '[flags] [key]',
+    examples: ['kvorum v2 ls / --recursive -p'],
     flags: {
       ...READ,
       recursive: {
@@ -130,44 +127,46 @@ export const V2_SUBCOMMANDS = {
     },
   },
   mkdir: {
-    usage: '<key>',
-    describe: 'create a directory; fails if it exists',
-    example: '/locks',
+    summary: 'create a directory; fails if it exists',
+    usage: '[flags] <key>',
+    examples: ['kvorum v2 mkdir /locks'],
     flags: TTL,
   },
   rmdir: {
-    usage: '<key>',
-    describe: 'remove an empty directory or a key',
-    example: '/locks',
+    summary: 'remove an empty directory or a key',
+    usage: '[flags] <key>',
+    examples: ['kvorum v2 rmdir /locks'],
     flags: {},
   },
   setdir: {
-    usage: '<key>',
-    describe: 'create a directory, replacing any key with that name',
-    example: '/workers --ttl 60',
+    summary: 'create a directory, replacing any key with that name',
+    usage: '[flags] <key>',
+    examples: ['kvorum v2 setdir /workers --ttl 60'],
     flags: TTL,
   },
   updatedir: {
-    usage: '<key>',
-    describe: 'update the TTL of an existing directory',
-    example: '/workers --ttl 120',
+    summary: 'update the TTL of an existing directory',
+    usage: '[flags] <key>',
+    examples: ['kvorum v2 updatedir /workers --ttl 120'],
     flags: TTL,
   },
   watch: {
-    usage: '<key>',
-    describe: 'wait for the next change to a key and print it',
-    example: '/app --recursive --forever',
+    summary: 'wait for the next change to a key and print it',
+    usage: '[flags] <key>',
+    examples: ['kvorum v2 watch /app --recursive --forever'],
     flags: {
       ...WATCH,
       forever: { alias: 'f', type: 'boolean', describe: 'keep printing changes until Ctrl-C' },
     },
   },
   'exec-watch': {
-    usage: '<key> [--] <command> [args...]',
-    describe: 'run a command for each change to a key until Ctrl-C',
-    example: "/app/mode -- sh -c 'echo $ETCD_WATCH_VALUE'",
+    summary: 'run a command for each change to a key until Ctrl-C',
+    usage: '[flags] <key> [--] <command> [args...]',
+    examples: ["kvorum v2 exec-watch /app/mode -- sh -c 'echo $ETCD_WATCH_VALUE'"],
     flags: WATCH,
+    // The words of a command to run are text.
+    byteArguments: { start: 0, end: 0 },
   },
-} as const satisfies Readonly<Record<string, V2Subcommand>>;
+} as const satisfies Readonly<Record<string, Description>>;
 /** The name of a v2 subcommand. */
 export type V2Command = keyof typeof V2_SUBCOMMANDS;

@@ -9,7 +9,7 @@ import type { Watcher } from '../../../../include/client.ts';
 import type { CommandContext, Invocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { tokenizeEtcdctlLine } from '../../line/etcdctl-tokenizer.ts';
-import { parseInnerCommand } from '../../line/inner-command.ts';
+import { parseInnerCommand } from '../../line/parser.ts';
 import { readWatch, WATCH_LINE_FLAGS, type WatchSpec } from './arguments.ts';
 import { printWatch } from './print.ts';
 

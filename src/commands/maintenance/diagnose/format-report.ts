@@ -1,7 +1,7 @@
 /** The report of `kvorum diagnose` as text. Commands are never wrapped, so they can be copied. */
 
 import { printable } from '../../../base/printable.ts';
-import { wrap } from '../../help/format-help.ts';
+import { wrap } from '../../terminal/wrap.ts';
 import type { Advice, Diagnosis, Option } from './advice.ts';
 import { endpointOf, type Findings, isLive, ownRecord, type Source } from './facts.ts';
 import { type History, isEmpty } from './histories.ts';

@@ -3,14 +3,10 @@
 import type { Client } from '../../../../include/client.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
 import { printable } from '../../../base/printable.ts';
+import type { CommandTable } from '../../line/command.ts';
 import { CommandError } from '../../line/errors.ts';
 import { tokenizeShellLine } from '../../line/shell-tokenizer.ts';
-import {
-  type CommandTable,
-  completeWords,
-  positionalWords,
-  takesValue,
-} from '../../line/tab-completion.ts';
+import { completeWords, positionalWords, takesValue } from '../../line/tab-completion.ts';
 
 /** Maximum number of keys offered per Tab: about one screenful. */
 export const COMPLETED_KEYS_MAX = 100;
@@ -18,17 +14,13 @@ export const COMPLETED_KEYS_MAX = 100;
 /** Timeout of the key lookup. After it nothing is offered, so typing is not held up. */
 const COMPLETE_TIMEOUT_MS = 1_000;
 
-/** Commands that take keys, with the number of leading arguments that are keys. */
-const KEY_ARGUMENTS: ReadonlyMap<string, number> = new Map([
-  ['put', 1],
-  ['get', 2],
-  ['del', 2],
-  ['watch', 2],
-  ['history', 1],
-]);
-
 /** A readline completer's result: the candidates and the text that they replace. */
 export type Completion = [candidates: string[], replaced: string];
+
+/** Returns those of the program's commands that run in the shell, and the shell's own. */
+export function shellCommands(program: CommandTable): CommandTable {
+  return new Map([...program].filter(([, { isStandalone }]) => !isStandalone)).set('exit', {});
+}
 
 /**
  * Completes the last word of a line. If the line is invalid or a lookup fails, offers nothing.
@@ -60,7 +52,7 @@ export async function completeLine(
 function isKeyNext(before: readonly string[], last: string, commands: CommandTable): boolean {
   if (last.startsWith('-') || before.includes('--')) return false;
   const [command = ''] = positionalWords(before, commands);
-  const keysMax = KEY_ARGUMENTS.get(command);
+  const keysMax = commands.get(command)?.keyCount;
   if (keysMax === undefined) return false;
   // Use only this command's flags: --prefix takes a value in export but not in get.
   const own = new Map([[command, commands.get(command) ?? {}]]);

@@ -1,31 +1,6 @@
-/** yargs settings for all command lines, including nested commands (inner-command.ts). */
+/** Tells flags from their values in a command line that has not been parsed. */
 
-import type { Argv } from 'yargs';
 import type { Flags } from './settings.ts';
-
-/** Turns off guessing: numbers stay strings, `--no-x` is its own flag, and `--` is preserved. */
-export const PARSER_CONFIGURATION = {
-  'parse-numbers': false,
-  'parse-positional-numbers': false,
-  'boolean-negation': false,
-  'dot-notation': false,
-  'duplicate-arguments-array': false,
-  'populate--': true,
-} as const;
-
-/** Methods of yargs that its types do not declare. */
-type YargsInternals = {
-  getInternalMethods(): { getUsageInstance(): { cacheHelpMessage(): void } };
-};
-
-/**
- * Stops yargs from formatting its help text for every command that it runs, which takes a tenth of
- * a short command's CPU time. kvorum prints its own help, and yargs has no option for this.
- */
-export function disableHelpCache(parser: Argv): void {
-  const usage = (parser as unknown as YargsInternals).getInternalMethods().getUsageInstance();
-  usage.cacheHelpMessage = () => {};
-}
 
 /** Returns true if the word at `place` is a flag without `=` followed by `true` or `false`. */
 export function isFollowedByBoolean(words: readonly string[], place: number): boolean {
