@@ -12,7 +12,6 @@ import {
   type Permission,
   PermissionType,
 } from '../../../include/kvstore.ts';
-import { assert } from '../../base/assert.ts';
 import { type Json, omitEmpty } from '../../base/go-json.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
@@ -113,13 +112,9 @@ function ruleJson({ type, key, rangeEnd }: Permission): Json {
 }
 
 /** Creates the auth printer for the fields format. */
-export function createFieldsAuthPrinter(output: Output): AuthPrinter {
-  const unsupportedResponse = (): void => assert(false, 'the fields format supports this response');
+export function createFieldsAuthPrinter(output: Output): Partial<AuthPrinter> {
   return {
     authChange: (reply) => printHeaderFields(output, reply),
-    authStatus: unsupportedResponse,
-    userList: unsupportedResponse,
-    rolesOf: unsupportedResponse,
     roleList: (reply) => {
       printHeaderFields(output, reply);
       output(`"Roles" :${reply.names.map((name) => ` ${goQuote(Buffer.from(name))}`).join('')}\n`);

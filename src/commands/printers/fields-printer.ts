@@ -2,10 +2,10 @@
 
 import { NO_NODE } from '../../../include/node.ts';
 import { listAlarms } from '../../base/alarms.ts';
-import { assert } from '../../base/assert.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
 import { alarmText, createFieldsAlarmPrinter } from './alarm-printer.ts';
 import { createFieldsAuthPrinter } from './auth-printer.ts';
+import { withDefaultPrinter } from './default-printer.ts';
 import { printField, printHeaderFields, printPairFields } from './field-lines.ts';
 import { goQuote } from './go-quote.ts';
 import { createFieldsHistoryPrinter } from './history-printer.ts';
@@ -20,8 +20,7 @@ import { createFieldsWatchPrinter } from './watch-printer.ts';
 /** Creates the printer for the fields format. */
 export function createFieldsPrinter(output: Output): Printer {
   const keys = createKeyPrinter(output);
-  return {
-    unsupported: ['moveLeader', 'memberChange', 'authStatus', 'userList', 'rolesOf'],
+  return withDefaultPrinter({
     ...keys,
     ...createFieldsTxnPrinter(output, keys),
     ...createFieldsWatchPrinter(output),
@@ -33,7 +32,7 @@ export function createFieldsPrinter(output: Output): Printer {
     ...createFieldsAuthPrinter(output),
     ...createFieldsSnapshotPrinter(output),
     ...createClusterPrinter(output),
-  };
+  });
 }
 
 function createKeyPrinter(output: Output): KeyPrinter {
@@ -56,11 +55,10 @@ function createKeyPrinter(output: Output): KeyPrinter {
   };
 }
 
-function createClusterPrinter(output: Output): ClusterPrinter {
+function createClusterPrinter(output: Output): Partial<ClusterPrinter> {
   const field = (name: string, value: string | number | boolean): void =>
     printField(output, name, value);
   return {
-    moveLeader: () => assert(false, 'the fields format supports this response'),
     endpointStatus: (statuses) => {
       for (const { endpoint, status } of statuses) {
         printHeaderFields(output, status);

@@ -6,7 +6,6 @@
  */
 
 import type { ChangedMembersReply, Member, MembersReply } from '../../../include/client.ts';
-import { assert } from '../../base/assert.ts';
 import { type Json, omitEmpty } from '../../base/go-json.ts';
 import { shownUrls } from '../../base/member-urls.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
@@ -58,7 +57,7 @@ export function createJsonMemberPrinter(print: (value: Json) => void): MemberPri
 }
 
 /** Creates the member printer for the fields format. */
-export function createFieldsMemberPrinter(output: Output): MemberPrinter {
+export function createFieldsMemberPrinter(output: Output): Partial<MemberPrinter> {
   return {
     memberList: (reply, scheme) => {
       printHeaderFields(output, reply);
@@ -72,7 +71,6 @@ export function createFieldsMemberPrinter(output: Output): MemberPrinter {
         output('\n');
       }
     },
-    memberChange: () => assert(false, 'the fields format supports this response'),
   };
 }
 

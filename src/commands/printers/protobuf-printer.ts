@@ -6,7 +6,6 @@
  */
 
 import type { ReplyHeader } from '../../../include/rpc.ts';
-import { assert } from '../../base/assert.ts';
 import { encodeBorrowed } from '../../etcd/protobuf/encode.ts';
 import type { MessageType } from '../../etcd/protobuf/schema.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
@@ -23,27 +22,20 @@ import {
   rangeResponse,
   txnResponse,
 } from '../../gateway/v3/kv-responses.ts';
-import type { Printer, ResponseKind, ResponsePrinters } from './printer.ts';
-import { createTablePrinter } from './table-printer.ts';
+import { withDefaultPrinter } from './default-printer.ts';
+import type { Printer } from './printer.ts';
 
 /** Creates the protobuf printer. */
 export function createProtobufPrinter(write: (bytes: Buffer) => void): Printer {
   const print = <T>(type: MessageType<T>, message: T): void => {
     write(Buffer.from(encodeBorrowed(type, message)));
   };
-  const own: Partial<ResponsePrinters> = {
+  return withDefaultPrinter({
     put: (reply) => print(PutResponse, putResponse(headerOf(reply), reply)),
     range: (reply) => print(RangeResponse, rangeResponse(headerOf(reply), reply)),
     delete: (reply) => print(DeleteRangeResponse, deleteResponse(headerOf(reply), reply)),
     txn: (reply) => print(TxnResponse, txnResponse(headerOf(reply), reply)),
-  };
-  const all = createTablePrinter(failUnsupported);
-  const others = Object.keys(all).filter((name) => name !== 'unsupported' && !(name in own));
-  return { ...all, ...own, unsupported: others as ResponseKind[] };
-}
-
-function failUnsupported(): void {
-  assert(false, 'the protobuf format supports this response');
+  });
 }
 
 function headerOf({ clusterId, nodeId, revision, term }: ReplyHeader): ResponseHeader {

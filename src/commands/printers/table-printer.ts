@@ -1,10 +1,10 @@
 /** `-w table`: endpoints, members, sessions and snapshots. Like etcdctl, it rejects the rest. */
 
-import { assert } from '../../base/assert.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
+import { withDefaultPrinter } from './default-printer.ts';
 import { drawMembers } from './member-printer.ts';
-import type { EndpointStatus, Output, Printer, ResponseKind, ResponsePrinters } from './printer.ts';
+import type { EndpointStatus, Output, Printer } from './printer.ts';
 import { drawSessions } from './session-printer.ts';
 import { hashCells, statusCells } from './simple-printer.ts';
 import { createTableSnapshotPrinter } from './snapshot-printer.ts';
@@ -29,51 +29,9 @@ const HASH_HEADERS = ['endpoint', 'hash'];
 
 const HEALTH_HEADERS = ['endpoint', 'health', 'took', 'error'];
 
-/** Placeholder for responses that have no table format. */
-const unsupportedResponse = (): void => assert(false, 'the table format supports this response');
-
-/** The responses that the table format does not support. */
-const UNSUPPORTED: Omit<
-  ResponsePrinters,
-  | 'endpointStatus'
-  | 'endpointHash'
-  | 'endpointHealth'
-  | 'memberList'
-  | 'sessionList'
-  | 'snapshotStatus'
-  | 'snapshotHash'
-> = {
-  put: unsupportedResponse,
-  range: unsupportedResponse,
-  delete: unsupportedResponse,
-  txn: unsupportedResponse,
-  watch: unsupportedResponse,
-  watchCancelled: unsupportedResponse,
-  observed: unsupportedResponse,
-  history: unsupportedResponse,
-  leaseGrant: unsupportedResponse,
-  leaseRevoke: unsupportedResponse,
-  leaseKeepAlive: unsupportedResponse,
-  leaseGone: unsupportedResponse,
-  leaseTimeToLive: unsupportedResponse,
-  leaseList: unsupportedResponse,
-  alarms: unsupportedResponse,
-  sessionEnd: unsupportedResponse,
-  moveLeader: unsupportedResponse,
-  memberChange: unsupportedResponse,
-  authChange: unsupportedResponse,
-  authStatus: unsupportedResponse,
-  userList: unsupportedResponse,
-  roleList: unsupportedResponse,
-  rolesOf: unsupportedResponse,
-  role: unsupportedResponse,
-};
-
 /** Creates the printer for the table format. */
 export function createTablePrinter(output: Output): Printer {
-  return {
-    ...UNSUPPORTED,
-    unsupported: responseKinds(UNSUPPORTED),
+  return withDefaultPrinter({
     memberList: (reply, scheme) => output(drawMembers(reply, scheme)),
     sessionList: (reply) => output(drawSessions(reply)),
     ...createTableSnapshotPrinter(output),
@@ -91,7 +49,7 @@ export function createTablePrinter(output: Output): Printer {
           ]),
         ),
       ),
-  };
+  });
 }
 
 /** Returns the columns of etcdctl 3.4, plus the quota columns of 3.6. */
@@ -100,8 +58,4 @@ function statusRow(each: EndpointStatus): string[] {
   const { dbSizeInUseBytes, quotaBytes } = each.status;
   const sizes = [dbSize, formatByteSize(dbSizeInUseBytes), formatByteSize(quotaBytes)];
   return [endpoint, id, version, ...sizes, ...rest];
-}
-
-function responseKinds(printers: Partial<ResponsePrinters>): ResponseKind[] {
-  return Object.keys(printers).filter((name): name is ResponseKind => name in printers);
 }

@@ -246,15 +246,15 @@ t.test('each format lists the responses that it does not support', async (t) => 
   t.strictSame(createSimplePrinter(output, output).unsupported, []);
   t.strictSame(createJsonPrinter(output).unsupported, []);
   // As etcdctl has it, but for kvorum's own memberChange.
-  const withoutFields = ['moveLeader', 'memberChange', 'authStatus', 'userList', 'rolesOf'];
+  const withoutFields = ['memberChange', 'authStatus', 'userList', 'rolesOf', 'moveLeader'];
   t.strictSame(createFieldsPrinter(output).unsupported, withoutFields);
   const { unsupported, ...answers } = createTablePrinter(output);
   const shown = Object.keys(answers).filter(
     (answer) => !unsupported.some((name) => name === answer),
   );
   t.strictSame(shown, [
-    'memberList',
     'sessionList',
+    'memberList',
     'snapshotStatus',
     'snapshotHash',
     'endpointStatus',
