@@ -3,10 +3,11 @@
  * one write at a time, so the event loop never waits for the disk.
  *
  * Invariants: at most AUDIT_QUEUED_BYTES_MAX are buffered. If a full disk truncates a line, the
- * next record starts on a new line. Files are rotated only between writes.
+ * next record starts on a new line. Files are rotated only between writes. If another program moves
+ * or deletes the file, the next write goes to a new file at the same path.
  */
 
-import { type FileHandle, open } from 'node:fs/promises';
+import { type FileHandle, open, stat } from 'node:fs/promises';
 import type { Log } from '../../../include/log.ts';
 import {
   AUDIT_CLOSE_MS,
@@ -71,6 +72,8 @@ export class AuditFile implements AuditTrail {
   /** How many of the dropped lines have been reported in the audit log. */
   #reportedCount = 0;
   #isFailing = false;
+  /** The open file is no longer at the path, and that has been logged. */
+  #isDisplaced = false;
   /** The file ends in the middle of a line. */
   #isTorn = false;
   /** The timestamp of the last line, in milliseconds and formatted. */
@@ -145,6 +148,7 @@ export class AuditFile implements AuditTrail {
     [this.#text, this.#writingText] = [this.#writingText, this.#text];
     let offset = 0;
     try {
+      await this.#followPath();
       if (this.#isTorn) await this.#file.write('\n');
       while (offset < bytes.length) {
         offset += (await this.#file.write(bytes, offset)).bytesWritten;
@@ -189,12 +193,37 @@ export class AuditFile implements AuditTrail {
     this.#sizeBytes = 0;
     try {
       await rotateLog(path, { naming: 'numbered', filesMax }, this.#clock.wallMs());
-      const next = await open(path, 'a', FILE_MODE);
-      await this.#file.close();
-      this.#file = next;
+      await this.#reopen();
     } catch (cause) {
       this.#log.warn('audit log not put aside', { path, reason: reasonOf(cause) });
     }
+  }
+
+  /** Reopens the path after external rotation. On failure, keeps the current file for this write. */
+  async #followPath(): Promise<void> {
+    const { path } = this.#settings;
+    try {
+      const [own, named] = await Promise.all([
+        this.#file.stat(),
+        stat(path).catch(() => undefined),
+      ]);
+      const isInPlace = named?.ino === own.ino && named.dev === own.dev;
+      if (own.isFile() && !isInPlace) await this.#reopen();
+      this.#isDisplaced = false;
+    } catch (cause) {
+      if (!this.#isDisplaced)
+        this.#log.warn('audit log not reopened', { path, reason: reasonOf(cause) });
+      this.#isDisplaced = true;
+    }
+  }
+
+  /** Switches to the file that is now at the path, creating it if needed. */
+  async #reopen(): Promise<void> {
+    const previous = this.#file;
+    this.#file = await open(this.#settings.path, 'a', FILE_MODE);
+    this.#isTorn = false;
+    await previous.close();
+    this.#sizeBytes = (await this.#file.stat()).size;
   }
 
   #warn(reason: string): void {

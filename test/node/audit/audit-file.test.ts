@@ -4,15 +4,18 @@ import { spawnSync } from 'node:child_process';
 import {
   closeSync,
   constants,
+  mkdirSync,
   mkdtempSync,
   openSync,
   readFileSync,
   readSync,
+  renameSync,
   rmSync,
   statSync,
+  writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, matchesGlob } from 'node:path';
 import t from 'tap';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { NO_LOG } from '../../../include/log.ts';
@@ -119,6 +122,52 @@ t.test('lines that a slow disk cannot accept are dropped, counted and reported',
 t.test('a file that cannot be opened fails with a remedy', async (t) => {
   const opened = openAuditFile(settingsOf(join(directory, 'none', 'audit.log')), clock, NO_LOG);
   await t.rejects(opened, { message: /none\/audit.log: cannot be opened .*ENOENT.*; give a file/ });
+});
+
+t.test('after the file is moved, replaced or deleted, the next line is at its path', async (t) => {
+  const rotations: Readonly<Record<string, (path: string) => void>> = {
+    moved: (path) => renameSync(path, `${path}.1`),
+    replaced: (path) => {
+      renameSync(path, `${path}.1`);
+      writeFileSync(path, '');
+    },
+    deleted: (path) => rmSync(path),
+  };
+  for (const [name, rotate] of Object.entries(rotations)) {
+    const path = join(directory, `${name}.log`);
+    const file = await openAuditFile(settingsOf(path), clock, NO_LOG);
+    rotate(path);
+    add(file, ',"number":1');
+    await file.close();
+    t.equal(JSON.parse(readFileSync(path, 'utf8')).number, 1, name);
+  }
+});
+
+t.test('if the path cannot be reopened, the moved file receives the lines', async (t) => {
+  const path = join(directory, 'blocked.log');
+  const { log, kept } = keptLog();
+  const file = await openAuditFile(settingsOf(path), clock, log);
+  renameSync(path, `${path}.1`);
+  mkdirSync(path);
+  add(file, ',"number":1');
+  await file.close();
+  t.equal(JSON.parse(readFileSync(`${path}.1`, 'utf8')).number, 1);
+  t.strictSame(kept, ['audit log not reopened']);
+});
+
+t.test("the package's logrotate rule matches server logs, but no audit log", async (t) => {
+  const rule = readFileSync(
+    join(import.meta.dirname, '../../../packaging/kvorum.logrotate'),
+    'utf8',
+  );
+  const patterns = rule.match(/\/var\/log\/\S+/g) ?? [];
+  const isRotated = (name: string): boolean =>
+    patterns.some((pattern) => matchesGlob(`/var/log/kvorum/${name}.log`, pattern));
+  t.strictSame(['0', 'kvorum', 'app', 'audit', 'audit-0'].filter(isRotated), [
+    '0',
+    'kvorum',
+    'app',
+  ]);
 });
 
 /** Adds a line. */
