@@ -17,6 +17,7 @@ import {
   unknownCommand,
 } from './line/errors.ts';
 import { bindBooleanFlags, isFollowedByBoolean } from './line/flag-words.ts';
+import { endOnUnhandledSignals } from './line/interrupts.ts';
 import {
   checkProcessVariables,
   checkText,
@@ -35,6 +36,7 @@ const ETCDCTL_COMMANDS = ['etcdctl', 'etcdutl'];
 
 /** Runs the command line of this process and sets its exit code. */
 export async function runProcess(): Promise<void> {
+  endOnUnhandledSignals();
   process.stdout.on('error', (error: Error) => {
     if ('code' in error && error.code === 'EPIPE') process.exit(EXIT_BROKEN_PIPE);
     throw error;

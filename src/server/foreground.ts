@@ -32,7 +32,7 @@ export async function runInForeground(
   let stopRequested: Promise<void> | undefined;
   let manager: ServiceManager | undefined;
   let startLog: Log | undefined;
-  // A container's first process ignores a signal for which it has no handler.
+  // A container that is stopped during its start has not failed.
   const exitAtOnce = (): never => process.exit(0);
   if (process.pid === 1) process.on('SIGTERM', exitAtOnce).on('SIGINT', exitAtOnce);
   // Until this is called, as during discovery, a signal ends the process at once.

@@ -50,7 +50,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   system: [
     'chaos/*',
     'cluster/{diagnose-system,full-disk,hostile-auth,terminal,tls}',
-    'commands/cert',
+    'commands/{cert,first-process}',
     'dns/dns',
     'monitoring/*',
     'gateway/certificate-user',

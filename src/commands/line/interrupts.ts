@@ -41,6 +41,22 @@ const PROCESS_TERMINATIONS: Interrupts = {
   },
 };
 
+/** The signals that are sent to end a process, with their numbers. */
+const ENDING_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
+
+/**
+ * Makes signals end the first process of a container as they end any other process. The kernel
+ * drops a signal for which that process has no handler. Call this before any listener is added.
+ */
+export function endOnUnhandledSignals(): void {
+  if (process.pid !== 1) return;
+  for (const [name, number] of Object.entries(ENDING_SIGNALS)) {
+    process.on(name, () => {
+      if (process.listenerCount(name) === 1) process.exit(128 + number);
+    });
+  }
+}
+
 /** Creates a source of interrupts that is triggered by calling `raise`. */
 export function createInterrupts(): ManualInterrupts {
   const listeners = new Set<() => void>();

@@ -1,0 +1,54 @@
+/** As the first process of a container, a command reacts to signals as it does anywhere else. */
+
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { COMMAND } from '../program.ts';
+import { needsAll, skipFile } from '../requirements.ts';
+import { startOneNode } from './one-node.ts';
+
+const UNSHARE = ['--map-root-user', '--pid', '--kill-child'];
+
+const hasNamespaces = spawnSync('unshare', [...UNSHARE, 'true']).status === 0;
+skipFile(needsAll({ 'user and PID namespaces (unshare)': hasNamespaces }));
+
+/** Starts kvorum as process 1. `stop` sends it a signal and returns its exit code. */
+function startFirst(t: Test, args: readonly string[]) {
+  const outer = spawn('unshare', [...UNSHARE, ...COMMAND, ...args]);
+  t.teardown(() => outer.kill('SIGKILL'));
+  const stop = async (signal: NodeJS.Signals): Promise<number> => {
+    const children = readFileSync(`/proc/${outer.pid}/task/${outer.pid}/children`, 'utf8');
+    process.kill(Number.parseInt(children, 10), signal);
+    return (await once(outer, 'exit'))[0];
+  };
+  return { output: outer.stdout, stop };
+}
+
+t.test('a signal ends a command that waits for a server', async (t) => {
+  const silent = createServer((socket) => socket.on('error', () => {}).resume());
+  t.teardown(() => silent.close());
+  await once(silent.listen(0, '127.0.0.1'), 'listening');
+  const { port } = silent.address() as AddressInfo;
+  const flags = [`--endpoints=127.0.0.1:${port}`, '--dial-timeout=1h', '--command-timeout=1h'];
+  for (const [args, signal, exitCode] of [
+    [['member', 'list'], 'SIGTERM', 143],
+    [['watch', 'k'], 'SIGINT', 130],
+    [['snapshot', 'save', join(t.testdir(), 'copy')], 'SIGHUP', 129],
+    [['etcdctl', 'get', 'k'], 'SIGQUIT', 131],
+  ] as const) {
+    const { stop } = startFirst(t, [...args, ...flags]);
+    await once(silent, 'connection');
+    t.equal(await stop(signal), exitCode, signal);
+  }
+});
+
+t.test('a command that handles the signal still cleans up', async (t) => {
+  const { endpoint, client } = await startOneNode(t);
+  const { output, stop } = startFirst(t, ['lock', 'job', '--ttl=3600', `--endpoints=${endpoint}`]);
+  await once(output, 'data');
+  t.equal(await stop('SIGTERM'), 0);
+  t.equal((await client.range('job', { prefix: true })).count, 0);
+});
