@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -33,16 +33,22 @@ t.test('a signal ends a command that waits for a server', async (t) => {
   await once(silent.listen(0, '127.0.0.1'), 'listening');
   const { port } = silent.address() as AddressInfo;
   const flags = [`--endpoints=127.0.0.1:${port}`, '--dial-timeout=1h', '--command-timeout=1h'];
+  const dir = t.testdir();
   for (const [args, signal, exitCode] of [
     [['member', 'list'], 'SIGTERM', 143],
     [['watch', 'k'], 'SIGINT', 130],
-    [['snapshot', 'save', join(t.testdir(), 'copy')], 'SIGHUP', 129],
+    [['status'], 'SIGHUP', 129],
+    [['snapshot', 'save', join(dir, 'copy')], 'SIGTERM', 130],
+    [['backup', 'drill', dir], 'SIGTERM', 130],
+    [['backup', 'restore-prefix', dir, '--prefix=a'], 'SIGTERM', 130],
+    [['service', 'register', 'web', '--port=80'], 'SIGTERM', 0],
     [['etcdctl', 'get', 'k'], 'SIGQUIT', 131],
   ] as const) {
     const { stop } = startFirst(t, [...args, ...flags]);
     await once(silent, 'connection');
-    t.equal(await stop(signal), exitCode, signal);
+    t.equal(await stop(signal), exitCode, args.join(' '));
   }
+  t.strictSame(readdirSync(dir), [], 'no partial file is left');
 });
 
 t.test('a command that handles the signal still cleans up', async (t) => {

@@ -199,7 +199,7 @@ export class AuditFile implements AuditTrail {
     }
   }
 
-  /** Reopens the path after external rotation. On failure, keeps the current file for this write. */
+  /** Reopens the path after external rotation. On failure, keeps the current file. */
   async #followPath(): Promise<void> {
     const { path } = this.#settings;
     try {

@@ -11,6 +11,7 @@ import type { ArgumentsCamelCase } from 'yargs';
 import { planRestore } from '../../../backup/restore/plan.ts';
 import { withRestoredStore } from '../../../backup/restore/restore.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
+import { untilAborted } from '../../../base/until-aborted.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { rejectArguments } from '../../line/errors.ts';
 import { goQuote } from '../../printers/go-quote.ts';
@@ -32,7 +33,8 @@ export async function restorePrefix(context: CommandContext, argv: ArgumentsCame
   await withBackup(context, argv, async ({ reader, readerFor, line, signal }) => {
     const { id, goal } = readSelection(argv);
     // Fail before the download if the cluster cannot be reached or read.
-    await client.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true });
+    const probe = client.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true });
+    await untilAborted(probe, signal);
     const chosen = id || (await findOwnTimeline(client, reader.target));
     const timeline = await requireTimeline(reader, chosen);
     const plan = await planRestore(reader, timeline, { ...goal, isKeysOnly: true });

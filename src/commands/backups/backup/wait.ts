@@ -7,6 +7,7 @@ import type { BackupView } from '../../../../include/dashboard.ts';
 import { Role } from '../../../../include/node.ts';
 import type { StatusReply } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../base/clock.ts';
+import { untilAborted } from '../../../base/until-aborted.ts';
 import { backupViewOf } from '../../../client/operations/backup-view.ts';
 import { ClusterMonitor } from '../../../client/operations/cluster-monitor.ts';
 import { numberOf } from '../../../client/operations/node-rates.ts';
@@ -46,10 +47,9 @@ export async function untilBackedUp(
   let index: number | undefined;
   for (;;) {
     // A linearizable read: the member that serves it has then applied every acknowledged write.
-    if (index === undefined) await client.alarms();
+    if (index === undefined) await untilAborted(client.alarms(), signal);
     const waitedSeconds = (clock.nowMs() - startMs) / 1_000;
-    const nodes = await monitor.poll();
-    signal.throwIfAborted();
+    const nodes = await untilAborted(monitor.poll(), signal);
     index ??= appliedIndexOf(nodes.map(({ status }) => status));
     const view = backupViewOf(nodes);
     const { sample } = nodes.find(({ nodeId }) => nodeId === view?.nodeId) ?? {};

@@ -5,6 +5,7 @@ import type { Client, SnapshotOptions } from '../../../../include/client.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
 import { createSystemClock } from '../../../base/clock.ts';
+import { untilAborted } from '../../../base/until-aborted.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { withInterruptCleanup } from '../../line/interrupts.ts';
@@ -75,9 +76,9 @@ async function download(
   { terminal }: CommandContext,
   client: Client,
   destination: Destination,
-  options: SnapshotOptions,
+  options: SnapshotOptions & { readonly signal: AbortSignal },
 ): Promise<void> {
-  const { dbSizeInUseBytes } = await client.status();
+  const { dbSizeInUseBytes } = await untilAborted(client.status(), options.signal);
   const line = new ProgressLine(terminal);
   const progress = new Progress(line);
   let doneBytes = 0;

@@ -8,6 +8,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../../../include/client.ts';
 import type { Registration, ServiceEndpoint } from '../../../../include/recipes.ts';
+import { untilAborted } from '../../../base/until-aborted.ts';
 import { registerService } from '../../../client/recipes/services.ts';
 import { type Check, runChecks } from './checks.ts';
 
@@ -51,7 +52,9 @@ export async function keepRegistered(options: KeepOptions, signal: AbortSignal):
       wasHealthy = true;
       failedMs = undefined;
       if (registration === undefined) {
-        const result = await register(options);
+        const pending = register(options);
+        const result = await untilAborted(pending, signal).catch(() => undefined);
+        if (result === undefined) return deregister(pending);
         if (typeof result !== 'string') {
           registration = result;
           tell(`${title} is registered at ${endpoint.address}`);
@@ -84,11 +87,17 @@ async function register(options: KeepOptions): Promise<Registration | string> {
   }
 }
 
-async function deregister(registration: Registration): Promise<void> {
+/** Removes a registration, which may still be in flight. */
+async function deregister(
+  registration: Registration | Promise<Registration | string>,
+): Promise<void> {
   const waiting = new AbortController();
   const late = pause(DEREGISTER_TIMEOUT_MS, undefined, { signal: waiting.signal }).catch(
     () => undefined,
   );
-  await Promise.race([registration.deregister().catch(() => undefined), late]);
+  const removed = Promise.resolve(registration).then((result) =>
+    typeof result === 'string' ? undefined : result.deregister(),
+  );
+  await Promise.race([removed.catch(() => undefined), late]);
   waiting.abort();
 }
