@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { connect } from '../../src/client/connect.ts';
-import { chooseDefaultEndpoints } from '../../src/commands/line/default-endpoints.ts';
+import { chooseDefaultEndpoints } from '../../src/commands/line/context.ts';
 import { readSettings } from '../../src/commands/line/settings.ts';
 import { readCluster, readDevCluster } from '../../src/commands/server/conf-file.ts';
 import { DEFAULT_SETTINGS } from '../../src/server/settings/settings.ts';

@@ -3,19 +3,24 @@
  * in key order is printed page by page as it arrives, so it can be of any size.
  */
 
-import type { Client, PageOptions, RangeOptions } from '../../../include/client.ts';
-import { type KeyValue, SortOrder, SortTarget } from '../../../include/kvstore.ts';
+import type { Client, OperatorClient, PageOptions, RangeOptions } from '../../../include/client.ts';
+import {
+  type KeyValue,
+  NO_TIME,
+  SortOrder,
+  SortTarget,
+  STAMP_SKEW_MS,
+} from '../../../include/kvstore.ts';
 import type { RangeReply } from '../../../include/rpc.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
-import { rejectArguments } from '../line/errors.ts';
+import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import type { Flags, Format } from '../line/settings.ts';
 import { readTimeFlag } from '../line/time-flag.ts';
 import { printPair } from '../printers/pair-lines.ts';
 import type { PairStyle } from '../printers/printer.ts';
 import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
-import { revisionAt } from './operations/revision-at.ts';
 
 /** Flags of `kvorum get`. A get inside a transaction takes GET_FLAGS only. */
 const GET_COMMAND_FLAGS = {
@@ -118,4 +123,25 @@ function checkFormat(argv: RangeFlags, format: Format): void {
   if (format !== 'fields' && format !== 'json') {
     rejectArguments('--count-only is only for `--write-out=fields` and `--write-out=json`');
   }
+}
+
+/** Returns the revision that was current at a time. @throws CommandError, KvorumError */
+async function revisionAt(client: OperatorClient, atMs: number): Promise<number> {
+  const time = new Date(atMs).toISOString();
+  if (atMs > Date.now() + STAMP_SKEW_MS) rejectArguments(`--time ${time} is in the future`);
+  const request = { revisions: [], atMs: Math.max(0, Math.floor(atMs)) };
+  const { revisionMin, revisionMax, oldestMs } = await client.times(request);
+  if (revisionMin === revisionMax) return revisionMin;
+
+  let reason =
+    "a leader's clock was set back, and it could be any revision from " +
+    `${revisionMin} to ${revisionMax}; choose one with --rev`;
+  if (oldestMs === NO_TIME) {
+    reason = 'times are recorded from the first write after all members run 0.4; use --rev';
+  } else if (atMs < oldestMs) {
+    reason =
+      `the history before ${new Date(oldestMs).toISOString()} is compacted or has no times; ` +
+      'use a later time, --rev or a backup';
+  }
+  throw new CommandError(ExitCode.Error, `the revision at ${time} is unknown: ${reason}`);
 }

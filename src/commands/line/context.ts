@@ -3,8 +3,10 @@
  * shell share connections. There is one context per process or shell.
  */
 
+import { existsSync } from 'node:fs';
 import type { ClientEvent, ClientOptions, OperatorClient } from '../../../include/client.ts';
 import { connect } from '../../client/connect.ts';
+import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { usesTls } from '../../client/routing/transport.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
 import { createFieldsPrinter } from '../printers/fields-printer.ts';
@@ -19,10 +21,9 @@ import {
 import { createSimplePrinter } from '../printers/simple-printer.ts';
 import { createTablePrinter } from '../printers/table-printer.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { chooseDefaultEndpoints } from './default-endpoints.ts';
 import { CommandError, ExitCode } from './errors.ts';
 import type { Interrupts } from './interrupts.ts';
-import { readSettings, type Settings } from './settings.ts';
+import { NODES_CONF_DEFAULT, readSettings, type Settings } from './settings.ts';
 import { TLS_FILE_FLAGS } from './tls-flags.ts';
 
 /** The terminal, clients and hooks that a command runs with. */
@@ -188,5 +189,39 @@ function describeEvent(event: ClientEvent): string | undefined {
       return `disconnected: ${event.endpoint}: ${event.reason}`;
     case 'connected':
       return undefined;
+  }
+}
+
+/**
+ * Chooses the endpoints of a command that was given none: the default endpoint or, if its node is
+ * down, the members in the working directory's nodes.conf. A node that is up but cannot serve is
+ * never replaced, because the file may describe a different cluster.
+ *
+ * @throws UserFileError, NodeFault if nodes.conf is needed and invalid
+ */
+export async function chooseDefaultEndpoints(settings: Settings): Promise<readonly string[]> {
+  const { endpoints } = settings;
+  if (!existsSync(NODES_CONF_DEFAULT) || (await isUp(settings))) return endpoints;
+  const { readNodesConf } = await import('../../node/peers/nodes-conf-file.ts');
+  const { nodes } = readNodesConf(NODES_CONF_DEFAULT);
+  const members = nodes.map(({ address, port }) => formatEndpoint(address, port));
+  // The default node stays in the list if it is a member, since it may be starting, but last.
+  return members.sort((a, b) => Number(endpoints.includes(a)) - Number(endpoints.includes(b)));
+}
+
+/** Returns whether the first connection attempt succeeds, handshake included. */
+async function isUp({ endpoints, tls, dialTimeoutMs }: Settings): Promise<boolean> {
+  let onEvent = (_event: ClientEvent): void => {};
+  const firstEvent = new Promise<ClientEvent>((resolve) => {
+    onEvent = resolve;
+  });
+  const options = { endpoints, tls, dialTimeoutMs, onEvent };
+  const client = connect(options, { fileSettings: TLS_FILE_FLAGS });
+  try {
+    const failed = client.status({ timeoutMs: 2 * dialTimeoutMs }).catch(() => undefined);
+    const event = await Promise.race([firstEvent, failed.then(() => undefined)]);
+    return event?.kind !== 'disconnected';
+  } finally {
+    await client.close();
   }
 }

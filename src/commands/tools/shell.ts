@@ -4,8 +4,12 @@
  * errors.
  */
 
+import { readFileSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
+import { Writable } from 'node:stream';
 import type { Client } from '../../../include/client.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, type CommandTable, defineCommand } from '../line/command.ts';
@@ -18,15 +22,10 @@ import { tokenizeShellLine } from '../line/shell-tokenizer.ts';
 import { positionalWords } from '../line/tab-completion.ts';
 import { LineQueue } from '../terminal/line-queue.ts';
 import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
-import {
-  HISTORY_LINES_MAX,
-  historyPath,
-  isSecret,
-  loadHistory,
-  saveHistory,
-} from './shell/history.ts';
 import { type Completion, completeLine, shellCommands } from './shell/key-completion.ts';
-import { MutedOutput } from './shell/muted-output.ts';
+
+/** Maximum number of lines in the history. */
+const HISTORY_LINES_MAX = 1_000;
 
 /** Commands of the shell itself. */
 const EXIT_COMMANDS = ['exit', 'quit'];
@@ -167,4 +166,69 @@ function lineTerminal(
   const { write, writeError, flush, drained, nextLine, output, errorOutput, columns } = terminal;
   const kept = { write, writeError, flush, drained, nextLine, output, errorOutput, columns };
   return { ...kept, input: undefined, environment };
+}
+
+/** Returns the history file's path: KVORUM_HISTORY, or a file in the home directory. */
+function historyPath(environment: Readonly<Record<string, string | undefined>>): string {
+  return environment.KVORUM_HISTORY ?? join(homedir(), '.kvorum_history');
+}
+
+/** Reads the history, newest first; empty when there is none. */
+function loadHistory(path: string): string[] {
+  try {
+    const lines = readFileSync(path, 'utf8').split('\n');
+    return lines
+      .filter((line) => line !== '')
+      .slice(-HISTORY_LINES_MAX)
+      .reverse();
+  } catch {
+    return [];
+  }
+}
+
+/** Returns true if a line appears to contain a password or a token. Such lines are not saved. */
+export function isSecret(line: string): boolean {
+  return /--[\w-]*(password|jwt-token)\b|--(\w+-)?user[= ]+\S*:|\buser +add +\S*:/.test(line);
+}
+
+/** Writes the history, given newest first, readable by its owner only: values may be secret. */
+function saveHistory(path: string, history: readonly string[]): void {
+  const lines = history.slice(0, HISTORY_LINES_MAX).toReversed();
+  try {
+    writeFileSync(path, `${lines.join('\n')}\n`, { mode: 0o600 });
+  } catch {
+    // An unwritable home directory is not worth an error message on every save.
+  }
+}
+
+/** A stream that readline treats as a TTY. It is muted while a password is typed. */
+class MutedOutput extends Writable {
+  readonly #output: Writable;
+  isMuted = false;
+
+  constructor(output: Writable) {
+    super();
+    this.#output = output;
+    output.on('resize', () => this.emit('resize'));
+  }
+
+  /** The terminal width, which readline queries. */
+  get columns(): number | undefined {
+    return 'columns' in this.#output ? Number(this.#output.columns) : undefined;
+  }
+
+  override _write(chunk: Buffer, _encoding: BufferEncoding, done: () => void): void {
+    if (!this.isMuted) this.#output.write(chunk);
+    done();
+  }
+
+  /** Runs a task with the output muted. */
+  async whileMuted<T>(run: () => Promise<T>): Promise<T> {
+    this.isMuted = true;
+    try {
+      return await run();
+    } finally {
+      this.isMuted = false;
+    }
+  }
 }

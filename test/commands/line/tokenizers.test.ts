@@ -3,7 +3,7 @@
 import { Readable } from 'node:stream';
 import t from 'tap';
 import { bytesToText, textToBytes } from '../../../src/base/byte-text.ts';
-import { readFileLines } from '../../../src/commands/backups/transfer/file-lines.ts';
+import { readFileLines } from '../../../src/commands/backups/migrate/etcd-side.ts';
 import { tokenizeEtcdctlLine } from '../../../src/commands/line/etcdctl-tokenizer.ts';
 import { tokenizeShellLine } from '../../../src/commands/line/shell-tokenizer.ts';
 import { completeWords } from '../../../src/commands/line/tab-completion.ts';

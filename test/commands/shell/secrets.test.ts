@@ -1,7 +1,7 @@
 /** Lines that the shell keeps out of its history file. */
 
 import t from 'tap';
-import { isSecret } from '../../../src/commands/tools/shell/history.ts';
+import { isSecret } from '../../../src/commands/tools/shell.ts';
 
 t.test('every flag that carries a password or a token is recognised', async (t) => {
   const passwords = ['--password', '--new-user-password', '--dest-password', '--etcd-password'];

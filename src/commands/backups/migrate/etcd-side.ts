@@ -1,12 +1,14 @@
 /** The etcd side of a migration. It uses the JSON gateway, which all releases since 3.4 have. */
 
+import type { Readable } from 'node:stream';
 import { WatchError } from '../../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
 import { ResponseTooLongError, unavailableError } from '../../../server/discovery/http-client.ts';
 import { JsonGateway, type JsonGatewayOptions } from '../../../server/discovery/json-gateway.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { readFileLines } from '../transfer/file-lines.ts';
 import { FIRST_KEY, type Guard, keyAfter, type Side, type SidePage, type Write } from './side.ts';
+
+const LINE_FEED = 0x0a;
 
 /** Target page size in bytes. The pair limit is estimated from the previous page. */
 const PAGE_BYTES = 1024 * 1024;
@@ -211,4 +213,43 @@ function requestOf(write: Write): object {
     case 'group':
       return { requestTxn: { success: write.writes.map(requestOf) } };
   }
+}
+
+/**
+ * Yields a stream's lines without their line feeds. The last line need not end with one.
+ *
+ * @throws Error with the line number if a line is too long
+ */
+export async function* readFileLines(
+  stream: Readable,
+  lineBytesMax: number,
+): AsyncGenerator<string> {
+  let parts: Buffer[] = [];
+  let sizeBytes = 0;
+  let lineNumber = 1;
+  const add = (part: Buffer): void => {
+    sizeBytes += part.length;
+    if (sizeBytes > lineBytesMax) {
+      throw new Error(`line ${lineNumber}: expected at most ${lineBytesMax} bytes`);
+    }
+    parts.push(part);
+  };
+  const take = (): string => {
+    const line = Buffer.concat(parts).toString();
+    parts = [];
+    sizeBytes = 0;
+    lineNumber += 1;
+    return line;
+  };
+  for await (const data of stream) {
+    const chunk: Buffer = Buffer.from(data);
+    let start = 0;
+    for (let end = chunk.indexOf(LINE_FEED); end >= 0; end = chunk.indexOf(LINE_FEED, start)) {
+      add(chunk.subarray(start, end));
+      yield take();
+      start = end + 1;
+    }
+    add(chunk.subarray(start));
+  }
+  if (sizeBytes > 0) yield take();
 }
