@@ -10,7 +10,6 @@
  * Raft core as a hint, because a process that dies drops both at once.
  */
 
-import { lookup } from 'node:dns/promises';
 import type { Duplex } from 'node:stream';
 import type { Limits } from '../../include/limits.ts';
 import type { Log } from '../../include/log.ts';
@@ -46,6 +45,7 @@ import type { Connection } from '../rpc/connections/connection.ts';
 import { type DialCallbacks, dial, type OpenStream } from '../rpc/connections/dial.ts';
 import type { Introducer } from '../rpc/connections/handshake.ts';
 import { clientSideLimits } from '../rpc/connections/limits.ts';
+import { resolveHost } from '../rpc/connections/lookup.ts';
 import { createMemoryPair } from '../rpc/connections/memory-pair.ts';
 import { PeerLink } from '../rpc/connections/peer-link.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
@@ -542,9 +542,4 @@ export class Network {
     ended(true);
     onDone(true, index);
   }
-}
-
-async function resolveHost(host: string): Promise<string[]> {
-  const found = await lookup(host, { all: true }).catch(() => []);
-  return found.map(({ address }) => address);
 }

@@ -22,6 +22,7 @@ import type { FlushQueue } from '../frames/flush-queue.ts';
 import { Connection } from './connection.ts';
 import { checkHelloResponse } from './handshake.ts';
 import type { ConnectionLimits } from './limits.ts';
+import { sharedLookup } from './lookup.ts';
 import { describeNetworkError } from './network-error.ts';
 import { remoteName } from './remote-name.ts';
 import { unixPath } from './unix-path.ts';
@@ -52,7 +53,7 @@ export const openTcp: OpenStream = (host, port, ip) => {
   const path = unixPath(host);
   if (path !== undefined) return connect({ path });
   const keepAlive = { keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
-  return connect({ host: ip ?? host, port, noDelay: true, ...keepAlive });
+  return connect({ host: ip ?? host, port, lookup: sharedLookup, noDelay: true, ...keepAlive });
 };
 
 /** The node to connect to, and how this side identifies itself. */
