@@ -62,6 +62,10 @@ t.test('RangeStream reads one revision and sends the header in the last response
   for (const refused of [{ sort_order: 2 }, { sort_target: 3 }, { min_mod_revision: 4 }]) {
     const told = await tell(grpc, KVService.RangeStream, { ...range, ...refused });
     t.equal(told.code, '12', JSON.stringify(refused));
+    t.match(
+      decodeURIComponent(told.message!),
+      'min_mod_revision' in refused ? /revision filters$/ : /custom sort orders$/,
+    );
   }
 });
 

@@ -170,6 +170,18 @@ function revisionKey(main: number, sub = 0, mark = ''): Buffer {
 
 const KV = Buffer.from('\n\u0001k\u0010\u0002\u0018\u0002 \u0001', 'latin1');
 
+t.test("etcd 3.7's storage version is imported, and an unknown one is rejected", async (t) => {
+  const withVersion = (version: string) =>
+    databaseOf({
+      [Bucket.Key]: [[revisionKey(2), KV]],
+      [Bucket.Meta]: [[Buffer.from('storageVersion'), Buffer.from(version)]],
+    });
+  for (const known of ['', '3.6.0', '3.7.0'])
+    t.equal((await adopt(withVersion(known))).revision(), 2);
+  for (const newer of ['3.10.0', '4.0.0'])
+    await t.rejects(adopt(withVersion(newer)), /upgrade kvorum/);
+});
+
 t.test('the record of a revision bump raises the revision and changes no key', async (t) => {
   const bump = [revisionKey(1_000), Buffer.alloc(0)] as const;
   const bumped = await adopt(withRevisions([revisionKey(2), KV], bump));

@@ -1,5 +1,5 @@
 /**
- * Reads etcd's backend database. Its buckets in etcd 3.4 to 3.6 are:
+ * Reads etcd's backend database. Its buckets in etcd 3.4 to 3.7 are:
  *
  *   key         revision -> mvccpb.KeyValue; a tombstone has only the key, and the revision
  *               that `snapshot restore --bump-revision` adds has an empty value
@@ -19,6 +19,7 @@
 import { createHash } from 'node:crypto';
 import type { EtcdAlarm, EtcdLease, EtcdMeta } from '../../../include/etcd-files.ts';
 import type { Permission, PermissionType } from '../../../include/kvstore.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { BoltReader } from '../bbolt/reader.ts';
 import { corruptFileError, decodeRecord } from '../corruption.ts';
 import {
@@ -80,6 +81,18 @@ export function readMeta(database: BoltReader): EtcdMeta {
     isAuthEnabled: auth.get('authEnabled')?.[0] === 1,
     authRevision: counterOf(auth, 'authRevision'),
   };
+}
+
+/** The newest minor version of etcd 3 whose storage schema is known to equal that of 3.6. */
+const STORAGE_MINOR_MAX = 8;
+
+/** @throws KvorumError VersionMismatch if the database may hold data that an import would drop */
+export function checkStorageVersion(database: BoltReader): void {
+  const stored = readPairs(database, Bucket.Meta).get('storageVersion')?.toString() ?? '';
+  const [version, major, minor] = /^(\d{1,9})\.(\d{1,9})/.exec(stored) ?? [];
+  if (version === undefined || (major === '3' && Number(minor) <= STORAGE_MINOR_MAX)) return;
+  const what = `etcd's storage version ${version} is newer than 3.${STORAGE_MINOR_MAX}`;
+  throw new KvorumError(ErrorCode.VersionMismatch, `${what}: upgrade kvorum, or downgrade etcd`);
 }
 
 /** Returns a u64 value or a revision key's main revision; 0 if it is absent. */

@@ -39,7 +39,13 @@ import { attachKey, putLease } from '../../kvstore/state/lease-table.ts';
 import { loadState, SUB_MAX, saveState } from '../../kvstore/state/store-state.ts';
 import { BoltReader } from '../bbolt/reader.ts';
 import { corruptFileError } from '../corruption.ts';
-import { readLeases, readMeta, readRoles, readUsers } from '../database/database.ts';
+import {
+  checkStorageVersion,
+  readLeases,
+  readMeta,
+  readRoles,
+  readUsers,
+} from '../database/database.ts';
 import { RevisionReader } from '../database/revisions.ts';
 import { withFile } from '../file-source.ts';
 import { addStep, encodeLeaseId, KeyChains, type KeySinks } from './key-chains.ts';
@@ -87,6 +93,7 @@ export async function importEtcdDatabase(
   directory: string,
 ): Promise<ByteMap> {
   const database = open();
+  checkStorageVersion(open());
   const meta = readMeta(database);
   const { scheduledCompaction, finishedCompaction } = meta;
   if (finishedCompaction > scheduledCompaction)

@@ -119,8 +119,8 @@ async function streamRange(
   const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
   const isFiltered = filters.some((revision) => revision !== 0);
   if (isSorted || isFiltered) {
-    const reason = 'etcdserver: range stream does not sort or filter';
-    throw new RpcError(GrpcCode.Unimplemented, reason);
+    const what = isSorted ? 'custom sort orders' : 'revision filters';
+    throw new RpcError(GrpcCode.Unimplemented, `RangeStream does not support ${what}`);
   }
   let first: RangeReply | undefined;
   let { key, revision } = whole;
