@@ -227,7 +227,7 @@ export const FaultKind = {
   LogCorrupt: 'log-corrupt',
   /** The data directory belongs to a member that has run before, but its WAL is missing. */
   LogMissing: 'log-missing',
-  /** The log lacks acknowledged entries, and the leader is too old to readmit the member. */
+  /** The log lacks acknowledged entries, and the cluster cannot readmit the member. */
   LogRolledBack: 'log-rolled-back',
   /** The log was written by another cluster or node. */
   LogForeign: 'log-foreign',

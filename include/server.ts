@@ -44,7 +44,12 @@ export type ServerConfig = ServerTuning &
      * If set, `dataDir` has etcd's layout, and data that etcd left there is imported. `token` is
      * the new cluster's token, and `walDir` holds etcd's WAL if that is not in `dataDir`.
      */
-    readonly etcdImport?: { readonly token: string; readonly walDir?: string | undefined };
+    readonly etcdImport?: {
+      readonly token: string;
+      readonly walDir?: string | undefined;
+      /** Whether to keep sockets and symbolic links out of `dataDir`. */
+      readonly hasOnlyRegularFiles?: boolean;
+    };
     /** Whether the member follows its cluster to the new id that a snapshot restore gives it. */
     readonly followsRestore: boolean;
     /**

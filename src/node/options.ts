@@ -23,7 +23,7 @@ import type { LevelledLog } from './member/levelled-log.ts';
 import type { LogRetention } from './member/log-trim.ts';
 import type { RuntimeMeter } from './metrics/runtime-families.ts';
 import type { NetworkOptions } from './network.ts';
-import type { DataDirectory, DataDirectoryOptions } from './start/data-directory.ts';
+import type { DataDirectory, DataDirectoryOptions, EtcdVolume } from './start/data-directory.ts';
 
 /** The options for starting a node. */
 export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'listeners'> & {
@@ -46,6 +46,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly foundingWaitMs?: number | undefined;
   /** No peer can ever reach this node, so it waits for none and is never behind. */
   readonly isStandalone?: boolean;
+  /** Set if the data directory is part of etcd's layout. */
+  readonly volume?: EtcdVolume | undefined;
   /** The cluster reports that this member has run, so an empty directory is a replacement. */
   readonly hasRunBefore?: boolean;
   /**

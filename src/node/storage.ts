@@ -1,6 +1,6 @@
 /** Opens and closes a node's files: the data directory, the WAL and the store. */
 
-import { LOG_START_READ_SHARE } from '../../include/node.ts';
+import { FaultKind, LOG_START_READ_SHARE, NodeFault } from '../../include/node.ts';
 import type { Store } from '../kvstore/store.ts';
 import { withPlaceCheck } from './disk/directory-pin.ts';
 import { DiskFullRetry, withDiskFullRetry } from './disk/disk-full-retry.ts';
@@ -32,10 +32,15 @@ export async function openStorage(
   onSynced: (ticket: number) => void,
   onFatal: (cause: unknown) => void,
 ): Promise<NodeStorage> {
-  const { id: nodeId, cluster, hasRunBefore = false } = options;
+  const { id: nodeId, cluster, volume, hasRunBefore = false } = options;
   const { clusterId } = cluster;
   const { random } = machine;
-  const directory = await machine.openDirectory({ path: options.dataDir, clusterId, nodeId });
+  const directory = await machine.openDirectory({
+    path: options.dataDir,
+    clusterId,
+    nodeId,
+    volume,
+  });
   const diskRetry = new DiskFullRetry(options.clock, options.log);
   let store: Store | undefined;
   try {
@@ -44,6 +49,7 @@ export async function openStorage(
     directory.checkInPlace();
     const disk = withDiskFullRetry(withPlaceCheck(machine.disk, directory.checkInPlace), diskRetry);
     const files = { directory, store };
+    checkReturnedCopy(options, machine, files);
     const opened = openOrReplaceWal(options, { ...machine, disk }, files, { onSynced, onFatal });
     const { wal } = opened;
     const recovered = reconcile(wal, opened.recovered, store, directory);
@@ -68,6 +74,34 @@ export async function openStorage(
     await directory.close();
   }
   return openStorage({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
+}
+
+/**
+ * Takes the vote from a running member's copy that was put back, until it is readmitted.
+ *
+ * @throws NodeFault LogRolledBack if no majority can readmit it, and the loss is not accepted
+ */
+function checkReturnedCopy(
+  options: NodeOptions,
+  { random }: NodeMachine,
+  { directory, store }: Pick<NodeStorage, 'directory' | 'store'>,
+): void {
+  const { acceptReturnedCopy, path } = directory;
+  if (acceptReturnedCopy === undefined) return;
+  const reason = 'member/ was replaced by a copy of a member that had not stopped cleanly';
+  const isAllowed = options.forcesNewCluster
+    ? options.acceptsDataLoss === true
+    : isReplaceable(options, directory, store);
+  if (!isAllowed) {
+    const remedy =
+      'restore a snapshot, or check the copy with kvorum diagnose and start it once with ' +
+      '--force-new-cluster --accept-data-loss --bump-revision=1000000000 --mark-compacted';
+    const what = `${reason}, so it may lack acknowledged writes`;
+    throw new NodeFault(FaultKind.LogRolledBack, what, { path, remedy });
+  }
+  options.log.warn('data directory was rolled back', { reason });
+  directory.saveIncarnation(generateReplacement(random));
+  acceptReturnedCopy();
 }
 
 /**

@@ -12,6 +12,7 @@ import type { Node, NodeOptions } from '../node/node.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { RootLogin } from './bootstrap/enable-auth.ts';
 import type { MemberIdentity } from './bootstrap/join.ts';
+import { dataDirAround } from './etcd-import/layout.ts';
 import { KeptEvents } from './log/kept-events.ts';
 import { memberAddress, peerListeners } from './urls.ts';
 
@@ -86,11 +87,14 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
   const { config, identity } = start;
   const listeners = peerListeners(config);
   const listens = listeners !== undefined || config.listenPeerUrls === 'advertised';
+  const path = dataDirAround(config.dataDir);
+  const hasOnlyRegularFiles = config.etcdImport?.hasOnlyRegularFiles === true;
   return {
     id: identity.id,
     cluster: identity.cluster,
     hasRunBefore: identity.hasRunBefore ?? false,
     dataDir: config.dataDir,
+    volume: path === undefined ? undefined : { path, hasOnlyRegularFiles },
     place: memberAddress(config.advertisePeerUrls[0]),
     listeners,
     listens,

@@ -174,6 +174,11 @@ const GENERAL: [string, EtcdFlag][] = [
       'Enable the feature gate CompactHashCheck',
     ],
     ['unsafe-no-fsync', 'false', 'Acknowledge writes without fsync; a power failure loses them'],
+    [
+      'regular-files-only',
+      'false',
+      'Keep no socket or link in the data directory; its lock then covers one network namespace',
+    ],
     ['check-config', 'false', CHECK_CONFIG_FLAG.describe],
     ['version', 'false', 'Print the version and exit'],
   ]),

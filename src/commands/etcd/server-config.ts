@@ -59,7 +59,11 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
     tls: tls.settings,
     selfSigned: tls.selfSigned,
     log: { ...readEtcdLog(given, terminal), hasEtcdMessages: true },
-    etcdImport: { token: initial.token, walDir: option('wal-dir') || undefined },
+    etcdImport: {
+      token: initial.token,
+      walDir: option('wal-dir') || undefined,
+      hasOnlyRegularFiles: parseBoolean(option('regular-files-only')),
+    },
     followsRestore: true,
     forceNewCluster,
     skipsFsync,

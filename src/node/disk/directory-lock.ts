@@ -31,9 +31,10 @@ const FILE_MODE = 0o600;
  * Locks a directory.
  *
  * @param directory must exist
+ * @param usesFile if false, processes in other network namespaces do not see the lock
  * @throws NodeFault DirectoryLocked; a system error when the directory cannot be opened
  */
-export async function lockDirectory(directory: string): Promise<DirectoryLock> {
+export async function lockDirectory(directory: string, usesFile = true): Promise<DirectoryLock> {
   const descriptor = openSync(directory, constants.O_RDONLY | constants.O_DIRECTORY);
   const held: Server[] = [];
   const release = async () => {
@@ -45,6 +46,8 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     if (abstract !== undefined) held.push(await listen(abstract));
     const shared = await listenShared(file);
     if (shared !== undefined) held.push(shared);
+    // Closing the socket removes its file.
+    if (!usesFile && held.length > 1) await closeServer(held.pop()!);
   } catch (error) {
     await release();
     if (codeOf(error) === 'EADDRINUSE') throw lockedFault(directory, error);

@@ -7,6 +7,7 @@
  *   incarnation  see incarnation-file.ts
  *   conflict, ancestors  see standing-files.ts
  *   lock       see disk/directory-lock.ts
+ *   running    see running-file.ts
  *   promise    for how many milliseconds the member may have promised its leader not to elect
  *              another (read-lease-options.ts); absent if it makes no such promise
  *   wal/       the write-ahead log (docs/internals/storage.md#write-ahead-log)
@@ -44,6 +45,7 @@ import {
   readIncarnationFile,
   writeIncarnationFile,
 } from './incarnation-file.ts';
+import { openRunningFile, type RunningFile } from './running-file.ts';
 import { openStandingFiles } from './standing-files.ts';
 
 /** The path of a data directory, and the identity of the member that opens it. */
@@ -53,6 +55,14 @@ export type DataDirectoryOptions = {
   readonly nodeId: NodeId;
   /** For a restored directory, the cluster id derived from the member list alone. */
   readonly bornId?: bigint;
+  readonly volume?: EtcdVolume | undefined;
+};
+
+/** The directory around `member/` in etcd's layout, which tools for etcd copy and put back. */
+export type EtcdVolume = {
+  readonly path: string;
+  /** Whether to do without the lock's socket file, which some of those tools cannot copy. */
+  readonly hasOnlyRegularFiles: boolean;
 };
 
 /** A data directory in use by this thread. */
@@ -72,6 +82,8 @@ export type DataDirectory = IncarnationStorage & {
   readonly promisedMs: number;
   /** Persists that duration; 0 removes it. Synchronous. Does nothing after `close`. */
   readonly savePromise: (promisedMs: number) => void;
+  /** Set if the files are a running member's copy that was put back. Call it to use them. */
+  readonly acceptReturnedCopy?: (() => void) | undefined;
   /** Writes the identity file if needed. Call it once the WAL and the store exist. Synchronous. */
   readonly confirm: () => void;
   /**
@@ -117,15 +129,37 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
     makeDirectory(path);
     pin = pinDirectory(path);
     const isOpenToOthers = !restrictToOwner(path);
-    lock = await lockDirectory(path);
+    lock = await lockDirectory(path, options.volume?.hasOnlyRegularFiles !== true);
     pin.check();
-    return { ...openLocked(path, options, lock, pin), isOpenToOthers };
+    const running = options.volume && openRunningFile(path, options.volume.path);
+    const directory = { ...openLocked(path, options, lock, pin), isOpenToOthers };
+    return running === undefined ? directory : withRunningFile(directory, running);
   } catch (error) {
     pin?.release();
     await lock?.release();
     if (error instanceof NodeFault) throw error;
     throw unusableFault(path, error);
   }
+}
+
+function withRunningFile(directory: DataDirectory, running: RunningFile): DataDirectory {
+  const ifInPlace = (change: () => void): void =>
+    tryTo(() => {
+      directory.checkInPlace();
+      change();
+    });
+  return {
+    ...directory,
+    acceptReturnedCopy: running.isReturnedCopy ? running.write : undefined,
+    confirm: () => {
+      directory.confirm();
+      ifInPlace(running.write);
+    },
+    close: () => {
+      ifInPlace(running.remove);
+      return directory.close();
+    },
+  };
 }
 
 function openLocked(
@@ -220,8 +254,8 @@ function openIdentityFile(
 }
 
 /**
- * Makes a change whose failure is harmless: a promise that remains only delays the next start, and
- * the next saveFormat writes the identity again.
+ * Makes a change whose failure must not stop the member: a promise that remains delays the next
+ * start, the next saveFormat writes the identity again, and a full disk cannot take `running`.
  */
 function tryTo(write: () => void): void {
   try {

@@ -31,7 +31,7 @@ export async function prepareDataDir(
   const prepared = await findOrImport(config, observer);
   if (prepared.dataDir !== nodeDirOf(dataDir)) return prepared;
   try {
-    updateDowngradeLink(dataDir);
+    updateDowngradeLink(dataDir, config.etcdImport?.hasOnlyRegularFiles !== true);
   } catch (cause) {
     const what = `Warning: cannot update the link to member/kvorum in ${dataDir} (${cause})`;
     observer.onNotice?.(`${what}. Run kvorum 0.2 only with --data-dir ${prepared.dataDir}.\n`);

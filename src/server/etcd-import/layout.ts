@@ -17,7 +17,7 @@
  */
 
 import { existsSync, lstatSync, readlinkSync, symlinkSync, unlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { ServerError } from '../../../include/server.ts';
 import {
   makeDirectory,
@@ -40,6 +40,12 @@ export function memberDirOf(dataDir: string): string {
 /** Returns the node's data directory in the current layout. */
 export function nodeDirOf(dataDir: string): string {
   return join(memberDirOf(dataDir), 'kvorum');
+}
+
+/** Returns the data directory around a node's, if that has the current layout. */
+export function dataDirAround(nodeDir: string): string | undefined {
+  const dataDir = dirname(dirname(nodeDir));
+  return nodeDirOf(dataDir) === nodeDir ? dataDir : undefined;
 }
 
 /** Returns the path of etcd's database. */
@@ -70,9 +76,9 @@ export function isDowngradeLink(path: string): boolean {
 }
 
 /** Creates that link if etcd's database exists, or else removes it. @throws file system errors */
-export function updateDowngradeLink(dataDir: string): void {
+export function updateDowngradeLink(dataDir: string, isAllowed: boolean): void {
   const link = join(dataDir, OLD_IMPORT_NAME);
-  const isNeeded = existsSync(databaseOf(dataDir));
+  const isNeeded = isAllowed && existsSync(databaseOf(dataDir));
   if (isNeeded === isDowngradeLink(link)) return;
   if (isNeeded) symlinkSync(LINK_TARGET, link);
   else unlinkSync(link);

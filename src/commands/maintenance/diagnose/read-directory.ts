@@ -11,6 +11,7 @@ import { readAncestorsFile, readConflictFile } from '../../../node/start/standin
 import { inspectOwner } from '../../../node/wal/inspect.ts';
 import {
   databaseOf,
+  dataDirAround,
   findOldNodeDir,
   isNodeDir,
   memberDirOf,
@@ -53,8 +54,8 @@ export async function readDirectory(path: string): Promise<Findings> {
 
 /** Returns the home of a member whose WAL and store are in `nodeDir`. Reads no file. */
 export function homeOfNodeDir(nodeDir: string): Home {
-  const root = dirname(dirname(nodeDir));
-  return nodeDirOf(root) === nodeDir
+  const root = dataDirAround(nodeDir);
+  return root !== undefined
     ? { dataDir: root, nodeDir, launcher: 'etcd' }
     : { dataDir: nodeDir, nodeDir, launcher: 'serve' };
 }
