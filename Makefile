@@ -30,7 +30,8 @@
 #   make deb                 build a Debian package in target/
 #   make dist                build binaries, debs, SBOMs and checksums for Linux x64 and arm64 in
 #                            DIST_DIR=target/dist, and smoke-test arm64 under QEMU
-#   make image               build the OCI image for both architectures in IMAGE_DIR=target/image;
+#   make image               build the OCI image for both architectures in IMAGE_DIR=target/image,
+#                            and kubeadm's etcd image in target/image-kubeadm;
 #                            with FAST=1, deb, dist and image omit compression, arm64's code
 #                            cache and the smoke test's cluster
 #   make uninstall           remove the installed files, except configuration, logs and data
@@ -145,7 +146,7 @@ test: $(deps) $(pages)
 test-all: target/kvorum build/.libraries
 	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) quick slow extended
 
-test-packaging test-helm test-extended test-slow: test-%: target/kvorum build/.libraries
+test-packaging test-helm test-kubernetes test-extended test-slow: test-%: target/kvorum build/.libraries
 	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) $*
 
 test-%: $(deps) $(pages)
@@ -216,7 +217,7 @@ dist: $(BINARY) $(ARM64_BINARY)
 
 image: $(BINARY) $(ARM64_BINARY)
 	@test "$$(uname -m)" = x86_64 || { echo 'make image needs a Linux x64 host' >&2; exit 1; }
-	node scripts/image.ts $(if $(FAST),--fast) '$(IMAGE_DIR)' '$(BINARY)' '$(ARM64_BINARY)'
+	node scripts/image.ts $(if $(FAST),--fast) --kubeadm '$(IMAGE_DIR)' '$(BINARY)' '$(ARM64_BINARY)'
 
 clean:
 	rm -rf build target .tap

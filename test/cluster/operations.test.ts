@@ -201,9 +201,9 @@ const pages = await Promise.all((await readdir(PAGES)).map(readPage));
 t.test('every code block has a known tag, and few are skipped', async (t) => {
   const blocks = pages.flatMap((page) => page.blocks);
   const executed = ['console', 'console stopped', 'console differing'];
-  // test/helm/cluster.test.ts and test/packaging/dist.test.ts run these.
+  // The tests in test/helm, test/kubeadm and test/packaging run these.
   const runElsewhere = ['sh kubernetes', 'sh release'];
-  const known = [...executed, ...runElsewhere, 'sh', 'dockerfile', 'ini', 'yaml', 'json'];
+  const known = [...executed, ...runElsewhere, 'sh', 'ini', 'yaml', 'json'];
   t.strictSame(
     blocks.map(({ kind }) => kind).filter((kind) => !known.includes(kind)),
     [],

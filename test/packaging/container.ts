@@ -4,8 +4,7 @@
  * read-only, and only /proc, /dev/null and the given mounts are added to it.
  */
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -17,7 +16,6 @@ export type Image = {
   readonly config: {
     readonly User: string;
     readonly Entrypoint: readonly string[];
-    readonly Cmd: readonly string[];
     readonly Env: readonly string[];
     readonly WorkingDir: string;
   };
@@ -29,17 +27,8 @@ export type Container = {
   /** Paths of the host, by their path in the container. */
   readonly mounts?: Readonly<Record<string, string>>;
   readonly environment?: Readonly<Record<string, string>>;
-  /** A command that runs the container, such as one that enters its network namespace. */
+  /** A command that runs the container, such as one that sets a limit. */
   readonly enter?: readonly string[];
-};
-
-/** A server in a container. */
-export type Server = {
-  readonly child: ChildProcess;
-  /** Resolves once the server accepts requests. */
-  readonly started: Promise<void>;
-  /** Sends SIGTERM, and returns the exit code. */
-  readonly stop: () => Promise<number | null>;
 };
 
 /** Arguments: the root, pairs of source and mount point, `--`, and the command. */
@@ -74,29 +63,6 @@ export function createVolume({ root }: Image, target: string, path: string): str
 export async function exec(container: Container, ...command: readonly string[]): Promise<string> {
   const [file = '', ...args] = commandLine(container, command);
   return (await runFile(file, args)).stdout;
-}
-
-/** Starts a container's entrypoint. Without `args`, it gets the image's default command. */
-export function start(container: Container, args = container.image.config.Cmd): Server {
-  const command = [...container.image.config.Entrypoint, ...args];
-  const [file = '', ...rest] = commandLine(container, command);
-  const child = spawn(file, rest, { stdio: ['ignore', 'pipe', 'pipe'] });
-  const closed = once(child, 'close');
-  const started = new Promise<void>((resolve, reject) => {
-    let output = '';
-    const onOutput = (chunk: Buffer): void => {
-      output += chunk;
-      if (output.includes('"gateway started"')) resolve();
-    };
-    child.stdout.on('data', onOutput);
-    child.stderr.on('data', onOutput);
-    closed.then(() => reject(new Error(`${command.join(' ')} has exited: ${output}`)), reject);
-  });
-  const stop = async (): Promise<number | null> => {
-    child.kill('SIGTERM');
-    return (await closed)[0];
-  };
-  return { child, started, stop };
 }
 
 function commandLine(container: Container, command: readonly string[]): string[] {

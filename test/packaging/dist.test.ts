@@ -1,9 +1,9 @@
 /**
- * `make dist`, `make image` and the Compose file, by the commands in the docs. They share one arm64
- * binary, which is built with FAST=1. Commands that need a container engine run as in container.ts.
+ * `make dist` and `make image`, by the commands in the docs. They share one arm64 binary, which is
+ * built with FAST=1. docker.test.ts runs the commands that need a container engine.
  */
 
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { createHash, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -22,11 +22,11 @@ import {
   EMULATOR_LIMIT,
 } from '../../scripts/package-architectures.ts';
 import { createAuthority, issueCertificate } from '../../src/tls/certificates/issue.ts';
-import { Cleanup } from '../chaos/cleanup.ts';
 import { probeMachine } from '../chaos/machine.ts';
-import { NamespaceNetwork } from '../chaos/namespaces.ts';
-import { findProgram, needs, needsAll, skipFileWithout } from '../requirements.ts';
-import { type Container, createVolume, exec, type Image, start, unpack } from './container.ts';
+import { startInProcess } from '../gateway/in-process.ts';
+import { findProgram, needsAll, skipFileWithout } from '../requirements.ts';
+import { createVolume, exec, type Image, unpack } from './container.ts';
+import { recipe } from './recipe.ts';
 
 skipFileWithout('apt-get', 'dpkg-deb', 'prlimit', EMULATOR, 'skopeo', 'umoci');
 t.setTimeout(1_400_000);
@@ -54,12 +54,6 @@ const canRun = needsAll({ 'namespaces (root, ip)': machine.hasNamespaces });
 
 const read = (...path: string[]): string => fs.readFileSync(join(...path), 'utf8');
 
-/** Returns the commands of the first `sh` block after a heading. */
-function recipe(page: string, heading: string): string[] {
-  const [, section = ''] = read(ROOT, 'docs/operate', page).split(`# ${heading}\n`);
-  return /```sh release\n(.*?)\n```/s.exec(section)![1]!.split('\n');
-}
-
 /** Runs commands in `home`, where `make` writes its output to ./target. */
 async function shell(...lines: readonly string[]): Promise<string> {
   const make = `make() {
@@ -69,13 +63,6 @@ async function shell(...lines: readonly string[]): Promise<string> {
   }`;
   const script = [make, ...lines].join('\n');
   return (await promisify(execFile)('bash', ['-ec', script], { cwd: home })).stdout;
-}
-
-/** Gives each container a network namespace on one bridge, for the duration of a test. */
-function createNetwork(t: Test, size: number): NamespaceNetwork {
-  const cleanup = new Cleanup();
-  t.teardown(() => cleanup.putAway());
-  return new NamespaceNetwork(size, machine, cleanup);
 }
 
 t.test('make dist', async (t) => {
@@ -190,10 +177,13 @@ t.test('make image', canRun, async (t) => {
     t.match(read(x64.root, 'var/lib/dpkg/status.d/libc6'), /^Version: 2\./m);
   });
   await t.test("S3 over HTTPS trusts the image's CA bundle", (t) => checkCaBundle(t, x64));
-  await t.test('a single node runs with a read-only root', (t) => checkSingleNode(t, x64));
-  await t.test('the arm64 image restores that snapshot', checkArm64);
-  await t.test('Compose runs three nodes', needs('docker-compose'), (t) => {
-    return checkCompose(t, x64, commands);
+  await t.test('the arm64 image restores a snapshot from x64', checkArm64);
+  await t.test("kubeadm's image has the manual's tag, and runs as root", async (t) => {
+    const [copy = ''] = recipe('kubernetes.md', 'Stacked on the control plane nodes');
+    const [, name] = /REGISTRY\/(.+)"/.exec(copy)!;
+    t.match(read(`${layout}-kubeadm`, 'index.json'), `.ref.name":"${name}"`);
+    await shell(copy.replace('docker://$REGISTRY/', 'oci:'));
+    t.has(JSON.parse(await shell(`skopeo inspect --config oci:${name}`)).config, { User: '0:0' });
   });
 });
 
@@ -225,86 +215,20 @@ async function checkCaBundle(t: Test, image: Image): Promise<void> {
   t.ok(requestCount > 0, 'the request reaches a server that the mounted bundle trusts');
 }
 
-/** Leaves a snapshot with one key in the volume `single`. */
-async function checkSingleNode(t: Test, image: Image): Promise<void> {
-  const [command = ''] = recipe('containers.md', 'Run a single node');
-  t.match(command, new RegExp(`--read-only .*:2379 -v kvorum:${DATA} ${IMAGE}$`));
-  const network = createNetwork(t, 1);
-  const mounts = { [DATA]: createVolume(image, DATA, join(home, 'single')) };
-  const container = { image, mounts, enter: network.enter(0) };
-  const server = start(container);
-  t.teardown(() => server.child.kill('SIGKILL'));
-  await server.started;
-  t.match(read(`/proc/${server.child.pid}/status`), /^Uid:\t65532\t65532/m);
-  const published = `--endpoints=${network.addresses[0]}:2379`;
-  t.equal(await exec({ image }, 'etcdctl', published, ...PATIENT, 'put', 'a', '1'), 'OK\n');
-  t.equal(await exec(container, 'kvorum', ...PATIENT, 'get', 'a'), 'a\n1\n');
-  await exec(container, 'kvorum', ...PATIENT, 'snapshot', 'save', 'saved.db');
-  t.match(await exec(container, 'etcd', '--version'), /^etcd Version: 3\./);
-  t.equal(await server.stop(), 0);
-}
-
 /** No directory to which the binary could copy LMDB's addon is writable here. */
 async function checkArm64(t: Test): Promise<void> {
   const image = await unpack(layout, 'arm64', join(home, 'arm64'));
-  const mounts = { '/emulator': findProgram(EMULATOR)!, '/work': join(home, 'single') };
+  const volume = createVolume(image, DATA, join(home, 'single'));
+  const { port, client } = await startInProcess(t);
+  await client.put('a', '1');
+  const save = `${dist}/kvorum-${version}-linux-x64 snapshot save ${volume}/saved.db`;
+  await shell(
+    `${save} --endpoints=127.0.0.1:${port} ${PATIENT.join(' ')}`,
+    `chmod a+r ${volume}/saved.db`,
+  );
+  const mounts = { '/emulator': findProgram(EMULATOR)!, '/work': volume };
   const restore = ['snapshot', 'restore', '/work/saved.db', '--data-dir=/work/restored'];
   const container = { image, mounts, enter: ['prlimit', EMULATOR_LIMIT] };
   await exec(container, '/emulator', ...EMULATOR_FLAGS, '/usr/local/bin/etcdutl', ...restore);
   t.equal(fs.globSync('single/restored/**/store.lmdb', { cwd: home }).length, 1);
-}
-
-/** The part of `docker-compose config` that a container is made from. */
-type Service = {
-  readonly image: string;
-  readonly hostname: string;
-  readonly read_only: boolean;
-  readonly command: readonly string[];
-  readonly environment: Readonly<Record<string, string>>;
-  readonly healthcheck: { readonly test: readonly string[] };
-  readonly configs: readonly { readonly source: string; readonly target: string }[];
-  readonly volumes: readonly { readonly source: string; readonly target: string }[];
-  readonly ports: readonly { readonly host_ip: string; readonly target: number }[];
-};
-
-async function checkCompose(t: Test, image: Image, commands: readonly string[]): Promise<void> {
-  const [, file = ''] = /compose -f (\S+) up/.exec(commands.join('\n'))!;
-  const config = ['-f', join(ROOT, file), 'config', '--format=json'];
-  const project = JSON.parse(execFileSync('docker-compose', config, { encoding: 'utf8' }));
-  const services = Object.entries<Service>(project.services);
-  const network = createNetwork(t, services.length);
-  const hosts = join(home, 'hosts');
-  const lines = services.map(([name], slot) => `${network.addresses[slot]} ${name}\n`);
-  fs.writeFileSync(hosts, lines.join(''));
-
-  const members = services.map(([name, service], slot) => {
-    const expected = { image: IMAGE, hostname: name, read_only: true };
-    t.has(service, { ...expected, ports: [{ host_ip: '127.0.0.1', target: 2379 }] });
-    const mounts: Record<string, string> = { '/etc/hosts': hosts };
-    for (const { source, target } of service.configs) mounts[target] = project.configs[source].file;
-    for (const { source, target } of service.volumes) {
-      mounts[target] = createVolume(image, target, join(home, source));
-    }
-    const { environment } = service;
-    const container: Container = { image, mounts, environment, enter: network.enter(slot) };
-    const server = start(container, service.command);
-    t.teardown(() => server.child.kill('SIGKILL'));
-    return { name, service, container, server };
-  });
-  await Promise.all(members.map(({ server }) => server.started));
-
-  const outputs: string[] = [];
-  for (const [, name, line = ''] of commands.join('\n').matchAll(/ exec (\S+) (.+)/g)) {
-    const { container } = members.find((member) => member.name === name)!;
-    outputs.push(await exec(container, ...line.split(' '), ...PATIENT));
-  }
-  t.strictSame(outputs, ['OK\n', 'greeting\nhello\n']);
-  for (const { name, service, container } of members) {
-    const [kind, ...check] = service.healthcheck.test;
-    t.equal(kind, 'CMD', 'the health check needs no shell');
-    t.match(await exec(container, ...check, ...PATIENT), `${name}:7001 is healthy`);
-  }
-  const published = `--endpoints=${network.addresses[1]}:2379`;
-  t.equal(await exec({ image }, 'kvorum', published, ...PATIENT, 'put', 'from', 'host'), 'OK\n');
-  t.strictSame(await Promise.all(members.map(({ server }) => server.stop())), [0, 0, 0]);
 }

@@ -24,7 +24,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'kvstore/{crash,store-twin,lmdb/page-corruption,map/byte-map,watch/watch-twin}',
     'node/{raft/chaos,wal/corruption,wal/torn-write}',
   ],
-  kubernetes: ['conformance/kubernetes', 'conformance/kubernetes-storage/*'],
+  kubernetes: ['kubeadm/*', 'conformance/kubernetes', 'conformance/kubernetes-storage/*'],
   upgrade: ['upgrade/*'],
   backup: ['backup/{directory,failing-target,launchers,s3,s3-credentials,s3-seaweedfs,timelines}'],
   lifecycle: ['lifecycle/*'],
@@ -86,7 +86,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
 const LONGEST = 'test/{differential/**/*,packaging/install*,sim/mutations,lifecycle/*}.test.ts';
 
 /** Files that add a bridge to the machine. Chromium aborts its requests when an address appears. */
-const BRIDGED = 'test/{chaos/*,helm/cluster,packaging/dist}.test.ts';
+const BRIDGED = 'test/{chaos/*,helm/cluster}.test.ts';
 
 /** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
 const ALWAYS_QUICK = ['test/cluster/leader-kill.test.ts'];
