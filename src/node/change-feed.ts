@@ -79,7 +79,8 @@ export class ChangeFeed {
 
   /** Returns the histories that this one was forced or restored from, oldest first. */
   ancestors(): number[] {
-    const { standing, raft, incarnationGuard } = this.member;
+    const { standing, incarnationGuard } = this.member.cluster;
+    const { raft } = this.member;
     const { ancestors } = incarnationGuard;
     if (ancestors.length > 0) return ancestors.map(({ history }) => history);
     // If the forced member has left, the log may still name them.
@@ -121,7 +122,7 @@ export class ChangeFeed {
       if (isWhole) slot += 1;
     }
     // A reader that falls behind does not renew this, so it cannot make the log grow.
-    this.member.logTrim.holdAfter(index, HOLD_MS);
+    this.member.background.logTrim.holdAfter(index, HOLD_MS);
     return { ...read, completeAtMs: nowMs };
   }
 }

@@ -21,7 +21,7 @@ export async function handOver(member: Member): Promise<void> {
   const { clock, log, transport } = member.options;
   // Exclude any member that a configuration change in progress removes.
   const { voters } = member.raft.configuration;
-  const { fitness } = member;
+  const { fitness } = member.background;
   const target =
     chooseSuccessor(member.raft, transport, (id) => voters.includes(id) && fitness.isFit(id)) ??
     chooseSuccessor(member.raft, transport, (id) => voters.includes(id));
@@ -30,7 +30,7 @@ export async function handOver(member: Member): Promise<void> {
   const isTargetOnline = (): boolean =>
     transport.peers().some(({ id, isOnline }) => id === target && isOnline);
   await waitForTransfer(clock, isTargetOnline, (responder) => {
-    member.transfers.begin(responder, 0, target);
+    member.cluster.transfers.begin(responder, 0, target);
     member.schedulePump();
   });
 }

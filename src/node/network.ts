@@ -71,7 +71,7 @@ import { type DialAddress, PeerRoute } from './peers/peer-route.ts';
 import { peerAddressesOf, wasRemoved } from './peers/roster.ts';
 import { Traffic } from './peers/traffic.ts';
 import type { OnSnapshotDone, Transport } from './peers/transport.ts';
-import { IncomingSnapshots } from './snapshot-receiver.ts';
+import { IncomingSnapshots } from './snapshots/snapshot-receiver.ts';
 import { PEER_SNAPSHOT_LIMITS } from './snapshots/snapshot-views.ts';
 
 /** A parsed listen URL for peers. */
@@ -238,7 +238,7 @@ export class Network {
       protocolVersion,
       introducer: this.#introducer(),
       hostsOf: (id) => this.#peers.get(id)?.route.hosts,
-      clusterVersion: () => member.logTrim.versionMin,
+      clusterVersion: () => member.background.logTrim.versionMin,
       isMember: (id) => member.raft.progress.has(id),
       wasRemoved: (id) => wasRemoved(member.store.applied().configuration, id),
       onClient: (connection: Connection) => serveClient(member, connection, gate, forwarder),
@@ -322,7 +322,8 @@ export class Network {
   /** Returns the addresses of the other voters, with the leader last. */
   #alternativeMembers(): Redirect[] {
     if (this.#member === undefined) return [];
-    const { raft, membership } = this.#member;
+    const { raft } = this.#member;
+    const { membership } = this.#member.cluster;
     const others = raft.configuration.voters.filter((id) => id !== raft.id && id !== raft.leader);
     const ids = raft.leader === raft.id ? others : [...others, raft.leader];
     const records = ids.map((id) => membership.record(id)).filter((record) => record !== undefined);
@@ -343,7 +344,7 @@ export class Network {
     // The peers may lag behind the configuration within an event-loop iteration.
     const route =
       this.#peers.get(id)?.route ??
-      new PeerRoute(this.#addressesOf(this.#member!.membership.record(id)!));
+      new PeerRoute(this.#addressesOf(this.#member!.cluster.membership.record(id)!));
     const options = {
       ...route.current,
       hello: { version, role: ConnectionRole.Member, clusterId, nodeId, targetId: id },
@@ -420,7 +421,7 @@ export class Network {
       introducer: this.#introducer(),
       onMessage: this.#receive,
       onRestored: (restoredId) => {
-        if (this.#member?.incarnationGuard.handleRestoredPeer())
+        if (this.#member?.cluster.incarnationGuard.handleRestoredPeer())
           this.#options.onRestored?.(restoredId);
       },
       onRejected: (_id, error) => this.#handleRejection(error),
@@ -441,23 +442,23 @@ export class Network {
     if (protocolVersion < INCARNATIONS_VERSION) return undefined;
     return {
       introduce: (id) =>
-        introductionFor(protocolVersion, this.#member!.incarnationGuard.introduce(id)),
+        introductionFor(protocolVersion, this.#member!.cluster.incarnationGuard.introduce(id)),
       receiveIntroduction: (id, introduction, isDialled) => {
-        this.#member!.incarnationGuard.handleIntroduction(id, introduction, isDialled);
+        this.#member!.cluster.incarnationGuard.handleIntroduction(id, introduction, isDialled);
       },
       compareHistories: (id, introduction) => {
-        this.#member!.incarnationGuard.compareHistories(id, introduction);
+        this.#member!.cluster.incarnationGuard.compareHistories(id, introduction);
       },
     };
   }
 
   /** A new cluster must get its identity even if a member of nodes.conf never starts. */
   #assumedVersion(): number {
-    return this.#member?.incarnationGuard.isClusterNew ? this.#options.protocolVersion : 0;
+    return this.#member?.cluster.incarnationGuard.isClusterNew ? this.#options.protocolVersion : 0;
   }
 
   #versionMin(): number {
-    return this.#member?.logTrim.versionMin ?? this.#options.store.clusterVersion();
+    return this.#member?.background.logTrim.versionMin ?? this.#options.store.clusterVersion();
   }
 
   readonly #receive = (message: CoreMessage): void => {
@@ -502,7 +503,7 @@ export class Network {
     const ended = this.#member!.metrics.snapshotsSent.begin(to, clock);
     let index = 0;
     try {
-      const reader = await this.#member!.snapshots.open(PEER_SNAPSHOT_LIMITS);
+      const reader = await this.#member!.background.snapshots.open(PEER_SNAPSHOT_LIMITS);
       index = reader.applied.index;
       peer.snapshotSizeBytes = this.#options.store.size().dbSizeInUseBytes;
       try {

@@ -13,7 +13,8 @@ const POLLS_MAX = (2 * FOUNDING_WAIT_MS) / TICK_MS;
 
 /** Resolves when the node leads, or a peer has contradicted it, or it was not waiting alone. */
 export async function awaitFounding({ member }: Node): Promise<void> {
-  const { raft, standing } = member;
+  const { raft } = member;
+  const { standing } = member.cluster;
   if (!raft.isAwaitingPeers || !isAlone(raft.configuration, raft.id)) return;
   for (let count = 0; count < POLLS_MAX; count += 1) {
     const isContradicted = standing.own.isRejoining || standing.conflict !== undefined;

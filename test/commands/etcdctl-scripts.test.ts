@@ -118,7 +118,7 @@ t.test('an alarm makes an endpoint unhealthy', async (t) => {
   const ctl = (line: string) =>
     runCommand(['etcdctl', '--endpoints', endpoint, ...line.split(' ')]);
   const body = { action: AlarmAction.Raise, nodeId: 0, kind: AlarmKind.NoSpace };
-  member.proposer.propose({ type: FrameType.AlarmSet, body });
+  member.writes.proposer.propose({ type: FrameType.AlarmSet, body });
   await ctl('put a 1'); // applied after the alarm
   t.match(await ctl('endpoint health'), { exitCode: 1, err: /Active Alarm\(s\): NOSPACE/ });
   const id = memberIdOf(member.options.clusterId, 0);

@@ -66,7 +66,7 @@ t.test('with authentication enabled', async (t) => {
 
     const body = { action: AuthAction.TokenEnd, digests: [digestOf(token)] } as const;
     const command = { type: FrameType.Auth, body } as const;
-    member.proposer.propose({ type: FrameType.As, principal: CLUSTER, command });
+    member.writes.proposer.propose({ type: FrameType.As, principal: CLUSTER, command });
     const range = () => caller.ask('/v3/kv/range', { key: 'aw==' }, token);
     while (!('error' in (await range()))) await nextTick();
 

@@ -62,7 +62,8 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
     {
       scenario: scenarioWithFaults('rolled-back directory'),
       mutationHooks: {
-        started: ({ member: { incarnationGuard } }) => {
+        started: ({ member }) => {
+          const { incarnationGuard } = member.cluster;
           const notice = incarnationGuard.handleRaftEvent.bind(incarnationGuard);
           incarnationGuard.handleRaftEvent = (event) =>
             event.kind === 'rolled-back' ? undefined : notice(event);
@@ -79,7 +80,8 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
     {
       scenario: scenarioWithFaults('kill', 'member of an earlier cluster'),
       mutationHooks: {
-        started: ({ member: { incarnationGuard } }) => {
+        started: ({ member }) => {
+          const { incarnationGuard } = member.cluster;
           const hear = incarnationGuard.handleIntroduction.bind(incarnationGuard);
           incarnationGuard.handleIntroduction = (peer, introduction, isDialled) => {
             const { cluster } = incarnationGuard.introduce(peer);

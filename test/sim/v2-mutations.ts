@@ -22,7 +22,7 @@ export const V2_MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, 
     {
       started: ({ member }) => {
         const { clock } = member.options;
-        member.v2Clock.now = () => {
+        member.writes.v2Clock.now = () => {
           const wallMs = Math.floor(clock.wallMs());
           return { clockMs: wallMs, wallMs };
         };

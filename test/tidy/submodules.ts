@@ -30,7 +30,6 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
   node: [
     TOP,
     'admit',
-    'metrics-export',
     'start',
     'member',
     'standing',

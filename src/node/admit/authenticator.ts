@@ -90,7 +90,7 @@ export class Authenticator {
       raft,
       nowMs: () => clock.nowMs(),
       ttlMs,
-      propose: (command) => void member.proposer.propose(command),
+      propose: (command) => void member.writes.proposer.propose(command),
       report: (to, report) => transport.report(to, report),
     });
     const ticker = clock.every(Math.ceil(ttlMs / TOKEN_TICKS), () => {
@@ -240,7 +240,8 @@ export class Authenticator {
       });
       return;
     }
-    const { raft, proposer } = this.#member;
+    const { raft } = this.#member;
+    const { proposer } = this.#member.writes;
     const token = randomBytes(TOKEN_RANDOM_BYTES).toString('base64url');
     const { user, authRevision } = identity;
     const digest = digestOf(token);

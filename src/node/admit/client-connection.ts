@@ -278,8 +278,10 @@ function serveFrame(
 /** Serves a request that is not a write. */
 function serveRequest(client: Client, responder: Responder, id: number, request: Request): void {
   const { member, watches, v2Waits } = client;
-  if (member.standing.isBehind && needsCurrentState(client, request)) {
-    return member.standing.hold(responder, id, () => serveRequest(client, responder, id, request));
+  if (member.cluster.standing.isBehind && needsCurrentState(client, request)) {
+    return member.cluster.standing.hold(responder, id, () =>
+      serveRequest(client, responder, id, request),
+    );
   }
   const { joiner } = client.responder;
   if (joiner && request.type === FrameType.MemberList && isAnonymous(member, responder)) {
@@ -380,7 +382,7 @@ function serveSnapshot(
   const rejectIfCancelled = (): void => {
     if (responder.isGone(id)) responder.reject(id, ErrorCode.Cancelled, undefined);
   };
-  member.snapshots.stream(sink).then(rejectIfCancelled, (cause: unknown) => {
+  member.background.snapshots.stream(sink).then(rejectIfCancelled, (cause: unknown) => {
     if (!(cause instanceof KvorumError)) return connection.close();
     if (cause.code === ErrorCode.SnapshotFailed) {
       member.options.log.warn('backup failed', { reason: cause.message });

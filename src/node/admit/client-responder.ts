@@ -201,7 +201,7 @@ export class ClientResponder implements Responder {
   #writeError(id: number, code: ErrorCode, detail: string | undefined): void {
     this.begin(id);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
-    const text = detail ?? describeRejection(code, this.#member.standing.conflict);
+    const text = detail ?? describeRejection(code, this.#member.cluster.standing.conflict);
     writeError(this.connection.writer, id, code, text);
   }
 

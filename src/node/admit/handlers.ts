@@ -30,7 +30,7 @@ import { isHealthProbe } from '../../base/health-probe.ts';
 import { authorize } from '../../kvstore/auth/check-access.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import type { Member } from '../member/member.ts';
-import { memberFamilies } from '../metrics-export/member-families.ts';
+import { memberFamilies } from '../metrics/member-families.ts';
 import * as core from '../raft/raft.ts';
 import type { ReadRequest } from '../read/read-index-queue.ts';
 import type { Responder } from '../respond/responder.ts';
@@ -55,12 +55,12 @@ export function handleWrite(
   const corruption = member.checkIntact(command);
   if (corruption !== 0) return responder.reject(id, corruption, undefined);
   if (member.raft.role !== Role.Leader) return member.redirect(responder, id);
-  if (limits !== LIMITS && !member.versions.admitsVersion(LARGER_REQUESTS_VERSION)) {
+  if (limits !== LIMITS && !member.writes.versions.admitsVersion(LARGER_REQUESTS_VERSION)) {
     const early = checkRequest(command);
     if (early !== 0) return responder.reject(id, early, undefined);
   }
   if (command.type === FrameType.Downgrade) {
-    const early = member.versions.checkDowngrade(command.body);
+    const early = member.writes.versions.checkDowngrade(command.body);
     if (early !== 0) return responder.reject(id, early, undefined);
   }
   // Permissions are checked at apply time. This check keeps invalid users from filling the log.
@@ -68,10 +68,10 @@ export function handleWrite(
   if (denial !== 0) return responder.reject(id, denial, undefined);
   if (isOverloaded(member)) {
     // A full disk causes overload, and its error names the remedy.
-    const code = member.fitness.admit(command, 0) || ErrorCode.TooManyRequests;
+    const code = member.background.fitness.admit(command, 0) || ErrorCode.TooManyRequests;
     return responder.reject(id, code, undefined);
   }
-  member.writeQueue.add(responder, id, data, command);
+  member.writes.queue.add(responder, id, data, command);
 }
 
 /**
@@ -103,9 +103,11 @@ export function rejectIfDenied(
 }
 
 /** Returns whether the member is so overloaded that another write would only time out. */
-function isOverloaded({ applier, proposals, isWriteOverdue }: Member): boolean {
+function isOverloaded({ applying, writes, isWriteOverdue }: Member): boolean {
   return (
-    isWriteOverdue || proposals.count >= WRITES_WAITING_MAX || applier.backlog >= APPLY_BACKLOG_MAX
+    isWriteOverdue ||
+    writes.proposals.count >= WRITES_WAITING_MAX ||
+    applying.applier.backlog >= APPLY_BACKLOG_MAX
   );
 }
 
@@ -133,8 +135,8 @@ export function handleRead(
     const receivedMs = member.options.clock.nowMs();
     member.reads.add({ responder, id, request, term: raft.term, receivedMs });
     member.schedulePump();
-  } else if (member.standing.isBehind && readsClientData(request)) {
-    member.standing.hold(responder, id, () => handleRead(member, responder, id, request));
+  } else if (member.cluster.standing.isBehind && readsClientData(request)) {
+    member.cluster.standing.hold(responder, id, () => handleRead(member, responder, id, request));
   } else if (member.isInstalling) {
     rejectWhileInstalling(responder, id);
   } else {
@@ -217,7 +219,7 @@ export function handleHashKv(
 export function handleDefragment(member: Member, responder: Responder, id: number): void {
   if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
   if (member.isInstalling) return rejectWhileInstalling(responder, id);
-  member.defragmenter.request().then(
+  member.background.defragmenter.request().then(
     (result) => {
       const body = { ...member.header(member.store.revision()), ...result };
       responder.respond(id, { type: FrameType.Defragment, body });
@@ -279,7 +281,7 @@ export function handleMoveLeader(
   target: number,
 ): void {
   if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
-  member.transfers.begin(responder, id, target);
+  member.cluster.transfers.begin(responder, id, target);
   member.schedulePump();
 }
 
@@ -291,7 +293,7 @@ export function handleMemberChange(
   request: MemberChangeRequest,
 ): void {
   if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
-  member.membership.change(responder, id, request);
+  member.cluster.membership.change(responder, id, request);
   member.schedulePump();
 }
 
@@ -316,7 +318,7 @@ export function statusOf(member: Member): NodeStatus {
     compactRevision: Math.max(0, store.compactRevision()),
     ...store.size(),
     quotaBytes: options.maintenance.quotaBytes,
-    ...reportAlarms(member.maintenance.alarms),
+    ...reportAlarms(member.background.maintenance.alarms),
     peers: options.transport.peers(),
   };
 }

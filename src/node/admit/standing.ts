@@ -11,7 +11,8 @@ import { rejectWhileInstalling } from './handlers.ts';
 /** Serves a Standing request. Only root learns the path of the data directory. */
 export function handleStanding(member: Member, responder: Responder, id: number): void {
   if (member.isInstalling) return rejectWhileInstalling(responder, id);
-  const { raft, store, standing, options } = member;
+  const { raft, store, options } = member;
+  const { standing } = member.cluster;
   const { path, bornId = 0n } = options.directory;
   const { configuration } = raft;
   const { incarnation, isRejoining } = standing.own;

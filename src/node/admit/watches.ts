@@ -100,12 +100,13 @@ export class ClientWatches {
     this.#stream.close();
     this.#stream = undefined;
     if (this.#isCounted) this.#member.metrics.watchStreams -= 1;
-    this.#member.watchNotifier.removeClient(this.#reauthorize);
+    this.#member.applying.watchNotifier.removeClient(this.#reauthorize);
     this.#member.schedulePump();
   }
 
   #open(): WatchStream {
-    const { watchNotifier, store, metrics } = this.#member;
+    const { watchNotifier } = this.#member.applying;
+    const { store, metrics } = this.#member;
     this.#isCounted = !this.#isGateway();
     if (this.#isCounted) metrics.watchStreams += 1;
     watchNotifier.addClient(this.#reauthorize);

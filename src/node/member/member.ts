@@ -17,7 +17,6 @@ import {
   type CoreMessage,
   type CoreReady,
   DEADLINE_CHECK_MS,
-  type LogIndex,
   NO_NODE,
   type NodeId,
   Role,
@@ -38,49 +37,25 @@ import { memoryBudget } from '../../base/memory.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
-import { Applier } from '../apply/applier.ts';
-import { BackgroundRemoval } from '../apply/background-removal.ts';
-import { FlushPacer } from '../apply/flush-pacer.ts';
-import { Expiry } from '../leases/expiry.ts';
-import { V2Clock } from '../leases/v2-clock.ts';
-import { Defragmenter } from '../maintenance/defragmenter.ts';
-import type { Fitness } from '../maintenance/fitness.ts';
-import { MemberMaintenance } from '../maintenance/maintenance.ts';
-import { Throttle } from '../maintenance/throttle.ts';
-import { LeaderTransfers } from '../membership/leader-transfers.ts';
-import { Membership } from '../membership/membership.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
-import { FirstElection } from '../peers/first-election.ts';
-import { Versions } from '../peers/versions.ts';
-import { completeWrite } from '../propose/complete-write.ts';
-import { Proposals } from '../propose/proposals.ts';
-import { Proposer } from '../propose/proposer.ts';
-import { WriteQueue } from '../propose/write-queue.ts';
 import * as core from '../raft/raft.ts';
 import { LongReads } from '../read/long-reads.ts';
 import { type Read, ReadIndexQueue } from '../read/read-index-queue.ts';
 import { ReadServer } from '../read/read-server.ts';
-import { CacheInvalidator } from '../respond/cache-invalidator.ts';
 import { describeWithUnreachable, redirect } from '../respond/redirect.ts';
 import type { Responder } from '../respond/responder.ts';
-import { WatchNotifier } from '../respond/watch-notifier.ts';
-import { SnapshotExports } from '../snapshots/snapshot-exports.ts';
-import { Admission } from '../standing/admission.ts';
-import { IncarnationGuard } from '../standing/incarnation-guard.ts';
-import { Standing } from '../standing/standing.ts';
+import { type Applying, createApplying } from './applying.ts';
+import { type Background, createBackground } from './background.ts';
+import { type Cluster, createCluster } from './cluster.ts';
 import { DurableWrites } from './durable-writes.ts';
 import { logRaftEvent } from './event-log.ts';
-import { LogTrim } from './log-trim.ts';
-import type { MemberOptions } from './options.ts';
+import type { MemberLoop, MemberOptions } from './options.ts';
 import { RequestLatency } from './request-latency.ts';
-import { SnapshotInstaller } from './snapshot-installer.ts';
 import { Ticker } from './ticker.ts';
-
-/** Estimated bytes that a write adds to the store beyond its own size: two records' headers. */
-const WRITE_BYTES = 128;
+import { createWritePath, type WritePath } from './write-path.ts';
 
 /** A running member. Client requests reach its components through admit/handlers.ts. */
-export class Member {
+export class Member implements MemberLoop {
   readonly options: MemberOptions;
   readonly raft: core.Raft;
   readonly store: Store;
@@ -88,40 +63,15 @@ export class Member {
   readonly latency: RequestLatency;
   readonly ticker: Ticker;
 
-  // The path of a write.
-  readonly versions: Versions;
-  readonly writeQueue: WriteQueue;
-  readonly proposer: Proposer;
-  readonly proposals = new Proposals();
-  readonly #writes: DurableWrites;
-  readonly applier: Applier;
-  readonly #flushPacer: FlushPacer;
-  readonly watchNotifier: WatchNotifier;
-  readonly #cacheInvalidator: CacheInvalidator;
-
-  // The path of a read.
+  // The parts (docs/internals/node.md). Each is built from those above it.
   readonly reads: ReadIndexQueue;
+  readonly writes: WritePath;
+  readonly background: Background;
+  readonly cluster: Cluster;
+  readonly applying: Applying;
   readonly readServer: ReadServer;
 
-  // Membership and leadership.
-  readonly transfers: LeaderTransfers;
-  readonly membership: Membership;
-  readonly standing: Standing;
-  readonly incarnationGuard: IncarnationGuard;
-  readonly #admission: Admission;
-  readonly #firstElection: FirstElection;
-  readonly fitness: Fitness;
-
-  // Background work.
-  readonly expiry: Expiry;
-  readonly v2Clock: V2Clock;
-  readonly maintenance: MemberMaintenance;
-  readonly logTrim: LogTrim;
-  readonly #removal: BackgroundRemoval;
-  readonly snapshots: SnapshotExports;
-  readonly defragmenter: Defragmenter;
-  readonly #installer: SnapshotInstaller;
-
+  readonly #durable: DurableWrites;
   /** Called in every pump, once reads and watches can see the entries applied so far. */
   onApplied: () => void = () => {};
   /** A snapshot is arriving to replace a corrupt store, so the entries after it must be kept. */
@@ -136,73 +86,27 @@ export class Member {
   #isWriteOverdue = false;
 
   constructor(options: MemberOptions) {
-    const { raft, store, clock, transport, metrics, limits } = options;
-    const schedulePump = (): void => this.schedulePump();
-    const isOpen = (): boolean => this.#isStoreOpen;
+    const { raft, store, clock, log, transport, metrics, slowRequestMs } = options;
     this.options = options;
     this.raft = raft;
     this.store = store;
     this.metrics = metrics;
+    this.latency = new RequestLatency({ clock, metrics, log, slowRequestMs });
+    this.#durable = new DurableWrites(transport.send);
     this.reads = new ReadIndexQueue(clock);
-    this.latency = new RequestLatency(options);
-    const proposer = this.#createProposer();
-    this.proposer = proposer;
-    this.versions = new Versions({ ...options, propose: (command) => proposer.propose(command) });
-    this.transfers = this.#createTransfers();
-    this.#writes = new DurableWrites(transport.send);
-    this.logTrim = new LogTrim(options);
-    this.#firstElection = new FirstElection({ ...options, schedulePump });
-    this.membership = this.#createMembership();
-
-    const memory = memoryBudget(limits);
+    const writes = createWritePath(
+      this,
+      (command, sizeBytes) =>
+        this.checkIntact(command) || this.background.fitness.admit(command, sizeBytes),
+    );
+    this.writes = writes;
     const servedCount = (): number => store.applied().index + this.readServer.servedCount;
-    const throttle = new Throttle(clock, servedCount);
-    this.#flushPacer = new FlushPacer({ ...options, schedulePump });
-    const parts = { proposer, throttle, isOpen, flushPacer: this.#flushPacer, schedulePump };
-    const maintenance = new MemberMaintenance({ ...options, ...parts });
-    this.maintenance = maintenance;
-    this.fitness = maintenance.fitness;
-    this.v2Clock = new V2Clock(options);
-    this.expiry = new Expiry({
-      ...options,
-      v2Clock: this.v2Clock,
-      proposer,
-      reads: this.reads,
-      health: maintenance,
-      servedCount,
-    });
-    this.writeQueue = this.#createWriteQueue();
-    this.applier = this.#createApplier();
-    this.readServer = this.#createReadServer(memory);
-    this.watchNotifier = new WatchNotifier(store, maintenance);
-    this.#cacheInvalidator = new CacheInvalidator(options.mark);
-
-    const { quotaBytes } = options.maintenance;
-    this.snapshots = new SnapshotExports({ ...options, throttle, quotaBytes, isOpen });
-    this.#removal = this.#createRemoval(throttle);
-    this.defragmenter = new Defragmenter({ ...options, throttle, isOpen, schedulePump });
+    const background = createBackground(this, writes, this.reads, servedCount);
+    this.background = background;
+    this.cluster = createCluster(this, writes.versions, background.maintenance);
+    this.applying = createApplying(this, writes, background, this.cluster.membership, this.latency);
+    this.readServer = this.#createReadServer(memoryBudget(options.limits));
     this.ticker = this.#createTicker();
-    this.#installer = new SnapshotInstaller({
-      ...options,
-      applier: this.applier,
-      health: maintenance,
-      isStopped: () => this.#isStopped,
-      onStoreReplaced: (index) => this.#onStoreReplaced(index),
-      schedulePump,
-    });
-    this.standing = new Standing(options);
-    this.incarnationGuard = this.#createGuard();
-    this.#admission = this.#createAdmission();
-  }
-
-  #createGuard(): IncarnationGuard {
-    const onChanged = (): void => this.#scheduleAdmission();
-    return new IncarnationGuard({ ...this.options, standing: this.standing, onChanged });
-  }
-
-  #createAdmission(): Admission {
-    const { versions, incarnationGuard, maintenance } = this;
-    return new Admission({ ...this.options, versions, incarnationGuard, health: maintenance });
   }
 
   #createTicker(): Ticker {
@@ -211,130 +115,37 @@ export class Member {
       raft,
       clock,
       // A rejected ReadIndex round is retried on the next tick.
-      ticksToDue: () => (this.reads.isRoundDue ? 1 : this.expiry.ticksToDue()),
+      ticksToDue: () => (this.reads.isRoundDue ? 1 : this.background.expiry.ticksToDue()),
       onWoken: (lateMs) => metrics.recordWakeUp(lateMs, raft),
       onDue: () => this.#onTick(),
     });
   }
 
-  #createProposer(): Proposer {
-    return new Proposer({
-      ...this.options,
-      proposals: this.proposals,
-      redirect: this.#redirect,
-      schedulePump: () => this.schedulePump(),
-      admits: (command) => this.versions.admits(command),
-      isAuthEnabled: () => this.store.auth.status().isEnabled,
-    });
-  }
-
-  #createWriteQueue(): WriteQueue {
-    const { raft, proposals } = this;
-    return new WriteQueue({
-      clock: this.options.clock,
-      admit: (isHeld) =>
-        this.#flushPacer.admit(raft.uncommittedBytes + proposals.count * WRITE_BYTES, isHeld),
-      // These checks come after the wait, during which their outcome may change.
-      propose: (responder, id, data, command) => {
-        const write =
-          this.checkIntact(command) ||
-          this.fitness.admit(command, data.length) ||
-          completeWrite(this, { data, command });
-        if (typeof write === 'number') responder.reject(id, write, undefined);
-        else this.proposer.proposeFor(responder, id, write.data, write.command);
-      },
-    });
-  }
-
-  #createTransfers(): LeaderTransfers {
-    return new LeaderTransfers({
-      raft: this.raft,
-      clock: this.options.clock,
-      redirect: this.#redirect,
-      header: () => this.header(this.store.revision()),
-    });
-  }
-
-  #createMembership(): Membership {
-    return new Membership({
-      ...this.options,
-      learnersMax: this.options.limits.learnersMax,
-      isStillEmpty: (id) => this.incarnationGuard.isStillEmpty(id),
-      transfers: this.transfers,
-      applied: () => this.store.applied().configuration,
-      header: () => this.header(this.store.revision()),
-      redirect: this.#redirect,
-    });
-  }
-
-  #createApplier(): Applier {
-    const { raft, store, clock, metrics, limits } = this.options;
-    return new Applier({
-      store,
-      clock,
-      metrics,
-      slowApplyMs: limits.slowApplyMs,
-      mayApply: () => this.#flushPacer.mayApply(),
-      schedulePump: () => this.schedulePump(),
-      proposals: this.proposals,
-      lessor: this.expiry.lessor,
-      header: (revision) => this.header(revision),
-      configurationAt: (index) => core.configurationAt(raft, index),
-      onExpired: (tookMs, count) => this.expiry.pacer.applied(tookMs, count),
-      onHashCheck: (index) => this.maintenance.beginCheck(index),
-      onConfiguration: (entry, configuration) => this.membership.applied(entry, configuration),
-      onResponded: (proposal, nowMs, isRejected) =>
-        this.latency.recordWrite(proposal, nowMs, isRejected),
-      onLost: ({ responder, id }) => {
-        metrics.proposalsFailed += 1;
-        this.redirect(responder, id);
-      },
-    });
-  }
-
   #createReadServer(memory: MemoryBudget): ReadServer {
+    const { writes, background, cluster, applying } = this;
     const { store, clock, metrics } = this.options;
     return new ReadServer({
       context: {
         store,
         longReads: new LongReads(memory.gatheredBytesMax),
         memory,
-        lessor: this.expiry.lessor,
-        v2Clock: this.v2Clock,
-        header: (revision) => this.header(revision),
-        redirect: this.#redirect,
+        lessor: background.expiry.lessor,
+        v2Clock: writes.v2Clock,
+        header: this.header,
+        redirect: this.redirect,
         isCorrupt: () => this.isCorrupt,
-        alarms: () => this.maintenance.clusterAlarms,
-        listMembers: (responder, id) => this.membership.listMembers(responder, id),
+        alarms: () => background.maintenance.clusterAlarms,
+        listMembers: (responder, id) => cluster.membership.listMembers(responder, id),
         propose: (responder, id, command) =>
-          this.proposer.proposeFor(responder, id, encodeCommand(command), command),
+          writes.proposer.proposeFor(responder, id, encodeCommand(command), command),
       },
       queue: this.reads,
-      applier: this.applier,
+      applier: applying.applier,
       clock,
       metrics,
       latency: this.latency,
-      schedulePump: () => this.schedulePump(),
+      schedulePump: this.schedulePump,
     });
-  }
-
-  #createRemoval(throttle: Throttle): BackgroundRemoval {
-    const remove = (step: () => boolean): boolean =>
-      this.#flushPacer.remove(() => unlessCorrupt(step, false));
-    return new BackgroundRemoval({
-      ...this.options,
-      throttle,
-      isOpen: () => this.#isStoreOpen,
-      mayRemove: () => this.#flushPacer.mayRemove(),
-      deleteStep: () => remove(() => this.applier.deleteStep()),
-      compactStep: () => remove(() => this.applier.compactStep()),
-      onStep: () => this.schedulePump(),
-    });
-  }
-
-  #scheduleAdmission(): void {
-    this.#admission.schedule();
-    this.schedulePump();
   }
 
   /** Starts the member's timers. */
@@ -342,28 +153,31 @@ export class Member {
     assert(this.#progressTimer === undefined, 'a member starts once');
     const { clock, watchProgressMs = WATCH_PROGRESS_MS } = this.options;
     this.#progressTimer = clock.every(watchProgressMs, () => {
-      if (this.#isStoreOpen) this.store.watches.notifyProgress();
+      if (this.isStoreOpen()) this.store.watches.notifyProgress();
       this.schedulePump();
     });
-    this.#firstElection.start();
+    this.cluster.firstElection.start();
     this.ticker.start();
     this.schedulePump();
   }
 
   /** Stops the member permanently and fails the waiting requests with Stopped. */
   stop(): void {
+    const { writes, background, cluster } = this;
     this.#isStopped = true;
     this.ticker.stop();
     this.#progressTimer?.cancel();
-    this.#firstElection.stop();
-    this.standing.rejectHeld(Number.POSITIVE_INFINITY, ErrorCode.Stopped, undefined);
-    this.writeQueue.drain((responder, id) => responder.reject(id, ErrorCode.Stopped, undefined));
-    this.proposals.drain(({ responder, id }) => responder.reject(id, ErrorCode.Stopped, undefined));
+    cluster.firstElection.stop();
+    cluster.standing.rejectHeld(Number.POSITIVE_INFINITY, ErrorCode.Stopped, undefined);
+    writes.queue.drain((responder, id) => responder.reject(id, ErrorCode.Stopped, undefined));
+    writes.proposals.drain(({ responder, id }) =>
+      responder.reject(id, ErrorCode.Stopped, undefined),
+    );
     this.reads.expire(Number.POSITIVE_INFINITY, ({ responder, id }) =>
       responder.reject(id, ErrorCode.Stopped, undefined),
     );
-    this.membership.stop();
-    this.defragmenter.stop();
+    cluster.membership.stop();
+    background.defragmenter.stop();
     this.options.transport.flush();
   }
 
@@ -379,12 +193,12 @@ export class Member {
 
   /** Whether a snapshot is being installed. The store serves no requests meanwhile. */
   get isInstalling(): boolean {
-    return this.#installer.isInProgress;
+    return this.applying.installer.isInProgress;
   }
 
   /** Whether this member's data is known to be corrupt and must not be served. */
   get isCorrupt(): boolean {
-    return this.maintenance.isCorrupt;
+    return this.background.maintenance.isCorrupt;
   }
 
   /** Returns CorruptCluster if this member is corrupt and therefore rejects a write, else 0. */
@@ -393,19 +207,18 @@ export class Member {
     return this.isCorrupt && type !== FrameType.AlarmSet ? ErrorCode.CorruptCluster : 0;
   }
 
-  get #isStoreOpen(): boolean {
-    return !this.#isStopped && !this.isInstalling;
-  }
+  /** Returns whether the store may be used now. */
+  readonly isStoreOpen = (): boolean => !this.#isStopped && !this.isInstalling;
 
   /** Returns a reply header for a revision. */
-  header(revision: number): ReplyHeader {
+  readonly header = (revision: number): ReplyHeader => {
     return {
       clusterId: this.options.clusterId,
       nodeId: this.raft.id,
       revision,
       term: this.raft.term,
     };
-  }
+  };
 
   /** Handles a Raft message from a peer. */
   receive(message: CoreMessage): void {
@@ -418,7 +231,7 @@ export class Member {
   /** Handles a peer's report about itself. Ignores reports from non-members. */
   handleReport(from: NodeId, report: MemberReport): void {
     if (this.#isStopped || !this.raft.progress.has(from)) return;
-    this.maintenance.handleReport(from, report);
+    this.background.maintenance.handleReport(from, report);
   }
 
   /** Handles a broken connection to a peer, whose process may have died. */
@@ -434,14 +247,14 @@ export class Member {
     if (this.#isStopped) return;
     this.ticker.catchUp();
     core.reportMessagesDropped(this.raft, id);
-    this.maintenance.peerReconnected();
-    this.#firstElection.trigger();
+    this.background.maintenance.peerReconnected();
+    this.cluster.firstElection.trigger();
     this.schedulePump();
   }
 
   /** Handles the completed WAL sync of `ticket` and all earlier tickets. */
   synced(ticket: number): void {
-    const writeNumber = this.#writes.release(ticket);
+    const writeNumber = this.#durable.release(ticket);
     this.latency.synced(ticket);
     if (this.#isStopped) return;
     if (writeNumber > 0) core.persisted(this.raft, writeNumber);
@@ -456,7 +269,7 @@ export class Member {
   snapshotArrived(from: NodeId, meta: SnapshotMeta): void {
     if (this.#isStopped) return;
     this.schedulePump();
-    this.#installer.arrived(from, meta);
+    this.applying.installer.arrived(from, meta);
   }
 
   /** Advances the member by one tick. */
@@ -466,18 +279,19 @@ export class Member {
   }
 
   #onTick(): void {
+    const { writes, background } = this;
     const nowMs = this.options.clock.nowMs();
     const isCheckDue = nowMs - this.#deadlinesCheckedMs >= DEADLINE_CHECK_MS;
     if (isCheckDue) {
       this.#deadlinesCheckedMs = nowMs;
       this.#expire(nowMs);
     }
-    if (this.#isStoreOpen) {
-      this.expiry.tick();
-      this.maintenance.tick();
-      this.versions.tick();
-      this.snapshots.tick();
-      if (isCheckDue) this.defragmenter.tick();
+    if (this.isStoreOpen()) {
+      background.expiry.tick();
+      background.maintenance.tick();
+      writes.versions.tick();
+      background.snapshots.tick();
+      if (isCheckDue) background.defragmenter.tick();
     }
     // Time-driven work runs only as often as deadlines are checked, and in this same event-loop
     // iteration, so an idle node does almost nothing.
@@ -486,26 +300,26 @@ export class Member {
   }
 
   /** Schedules a pump for the end of this event-loop iteration. */
-  schedulePump(): void {
+  readonly schedulePump = (): void => {
     if (this.#isPumpScheduled) return;
     this.#isPumpScheduled = true;
     this.options.clock.soon(this.#pump);
-  }
+  };
 
   readonly #pump = (): void => {
     try {
       this.ticker.poll();
       if (this.#isStopped) return;
-      if (this.raft.role === Role.Leader) this.writeQueue.run();
-      else this.writeQueue.drain(this.#redirect);
+      if (this.raft.role === Role.Leader) this.writes.queue.run();
+      else this.writes.queue.drain(this.redirect);
       this.#isPumpScheduled = false;
       this.#processAllReady();
       // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();
       if (!this.isInstalling) {
-        if (!this.isRepairing) this.logTrim.run();
+        if (!this.isRepairing) this.background.logTrim.run();
         this.#applyAndRespond();
-        if (this.#admission.run()) this.schedulePump();
+        if (this.cluster.admission.run()) this.schedulePump();
       }
       this.options.transport.flush();
       this.ticker.plan();
@@ -516,34 +330,24 @@ export class Member {
 
   /** Does one slice of the store's work, and schedules another pump if more remains. */
   #applyAndRespond(): void {
-    this.expiry.followTerm();
-    unlessCorrupt(() => this.applier.run(), undefined);
+    const { writes, background, cluster, applying } = this;
+    background.expiry.followTerm();
+    unlessCorrupt(() => applying.applier.run(), undefined);
     const { index } = this.store.applied();
     assert(index <= core.commitIndex(this.raft), 'only committed entries are applied', index);
-    this.expiry.observeStalls();
-    this.#invalidateCaches();
-    this.v2Clock.follow();
-    this.standing.update(this.#hasCaughtUp);
-    const isReauthorizing = this.watchNotifier.reauthorize();
+    background.expiry.observeStalls();
+    applying.invalidateCaches();
+    writes.v2Clock.follow();
+    cluster.standing.update(this.#hasCaughtUp);
+    const isReauthorizing = applying.watchNotifier.reauthorize();
     const hasReads = this.readServer.run();
-    const hasUndelivered = this.watchNotifier.notify();
+    const hasUndelivered = applying.watchNotifier.notify();
     this.onApplied();
-    unlessCorrupt(() => this.#flushPacer.run(), undefined);
-    this.fitness.checkCorruption();
-    if (hasUndelivered || this.applier.canRun || hasReads || isReauthorizing) this.schedulePump();
-    this.#removal.run();
-  }
-
-  #invalidateCaches(): void {
-    this.#cacheInvalidator.update(this.store.applied().index, this.raft.term, this.isCorrupt);
-  }
-
-  /** Updates watches and waiting requests after the snapshot at `index` is installed. */
-  #onStoreReplaced(index: LogIndex): void {
-    this.store.watches.storeReplaced();
-    this.applier.snapshotInstalled();
-    this.#invalidateCaches();
-    this.membership.snapshotInstalled(index);
+    unlessCorrupt(() => writes.flushPacer.run(), undefined);
+    background.fitness.checkCorruption();
+    if (hasUndelivered || applying.applier.canRun || hasReads || isReauthorizing)
+      this.schedulePump();
+    applying.removal.run();
   }
 
   #processAllReady(): void {
@@ -558,12 +362,13 @@ export class Member {
   }
 
   #processReady(ready: CoreReady): void {
+    const { cluster, applying } = this;
     const { transport, log, wal } = this.options;
-    if (this.standing.conflict !== undefined) this.#assertWithdrawn(ready);
+    if (cluster.standing.conflict !== undefined) this.#assertWithdrawn(ready);
     // Log before sending, so that the logs of several nodes show events in causal order.
     for (const event of ready.events) {
       logRaftEvent(log, event);
-      this.incarnationGuard.handleRaftEvent(event);
+      cluster.incarnationGuard.handleRaftEvent(event);
     }
     for (let slot = 0; slot < ready.messages.length; slot += 1)
       transport.send(ready.messages[slot]!);
@@ -580,18 +385,18 @@ export class Member {
     } else {
       this.#install(ready, ready.snapshot);
     }
-    this.applier.add(ready.committed);
+    applying.applier.add(ready.committed);
     this.latency.committed(ready.committed);
     for (const grant of ready.reads) this.reads.grant(grant);
     for (const round of ready.readsRefused) this.#rejectRound(round);
     for (const wanted of ready.snapshotsWanted) this.#sendSnapshot(wanted.to);
     for (const event of ready.events) {
       if (event.kind === 'leader' && event.leader !== NO_NODE) this.metrics.leaderChanges += 1;
-      this.transfers.settle(event);
-      if (event.kind === 'configuration') this.membership.updatePeers();
+      cluster.transfers.settle(event);
+      if (event.kind === 'configuration') cluster.membership.updatePeers();
       if (event.kind !== 'leader') continue;
-      this.#admission.schedule();
-      if (this.raft.isAwaitingPeers) this.#firstElection.trigger();
+      cluster.admission.schedule();
+      if (this.raft.isAwaitingPeers) cluster.firstElection.trigger();
     }
   }
 
@@ -629,11 +434,11 @@ export class Member {
       this.latency.appended(entries, ticket);
     }
     // A write of only the commit index is not synced by itself, so nothing may wait for it.
-    this.#writes.add(ready, this.#newestTicket);
+    this.#durable.add(ready, this.#newestTicket);
   }
 
   #install(ready: CoreReady, meta: SnapshotMeta): void {
-    this.#installer.begin(meta, () => {
+    this.applying.installer.begin(meta, () => {
       this.#newestTicket = this.options.wal.saveSnapshot(meta);
       this.#persist(ready);
     });
@@ -651,15 +456,16 @@ export class Member {
   }
 
   #expire(nowMs: number): void {
-    this.#isWriteOverdue = nowMs - this.proposals.oldestMs >= WRITE_WAIT_MAX_MS;
+    const { writes, cluster } = this;
+    this.#isWriteOverdue = nowMs - writes.proposals.oldestMs >= WRITE_WAIT_MAX_MS;
     const timeOut = ({ responder, id }: Pick<Read, 'responder' | 'id'>): void =>
       responder.reject(
         id,
         ErrorCode.TimedOut,
         describeWithUnreachable(ErrorCode.TimedOut, this.options.transport),
       );
-    this.writeQueue.expire(nowMs);
-    this.proposals.expire(nowMs, (proposal) => {
+    writes.queue.expire(nowMs);
+    writes.proposals.expire(nowMs, (proposal) => {
       this.metrics.proposalsFailed += 1;
       this.latency.recordWriteTimeout(proposal, nowMs);
       timeOut(proposal);
@@ -669,23 +475,21 @@ export class Member {
       this.latency.recordReadTimeout(read, stage, nowMs);
       timeOut(read);
     });
-    this.transfers.expire(nowMs);
-    this.membership.tick(nowMs);
-    if (this.raft.isAwaitingPeers) this.#firstElection.trigger();
-    this.proposer.tick();
-    this.standing.tick(nowMs);
-    this.incarnationGuard.tick();
-    this.#admission.schedule();
+    cluster.transfers.expire(nowMs);
+    cluster.membership.tick(nowMs);
+    if (this.raft.isAwaitingPeers) cluster.firstElection.trigger();
+    writes.proposer.tick();
+    cluster.standing.tick(nowMs);
+    cluster.incarnationGuard.tick();
+    cluster.admission.schedule();
   }
 
-  readonly #hasCaughtUp = (): boolean => this.incarnationGuard.hasCaughtUpUnrecorded();
-
-  readonly #redirect = (responder: Responder, id: number): void => this.redirect(responder, id);
+  readonly #hasCaughtUp = (): boolean => this.cluster.incarnationGuard.hasCaughtUpUnrecorded();
 
   /** Redirects a client to the leader, or rejects the request if there is none. */
-  redirect(responder: Responder, id: number): void {
+  readonly redirect = (responder: Responder, id: number): void => {
     const { id: self, leader } = this.raft;
-    const record = (of: NodeId) => this.membership.record(of);
+    const record = (of: NodeId) => this.cluster.membership.record(of);
     redirect(responder, id, { self, leader }, { record, transport: this.options.transport });
-  }
+  };
 }

@@ -1,8 +1,9 @@
-/** The options of a member. */
+/** The options of a member, and what its parts may ask of it. */
 
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
 import type { MaintenanceSettings, Roster } from '../../../include/node.ts';
+import type { ReplyHeader } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -11,6 +12,7 @@ import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
+import type { Responder } from '../respond/responder.ts';
 import type { IncarnationGuardOptions } from '../standing/incarnation-guard.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { LevelledLog } from './levelled-log.ts';
@@ -65,4 +67,14 @@ export type MemberOptions = {
   readonly onDiscard: (reason: string) => void;
   /** The member cannot continue, because the disk failed or an invariant was violated. */
   readonly onFatal: (cause: unknown) => void;
+};
+
+/** The member as its parts see it. Its functions are bound, so they can be passed on. */
+export type MemberLoop = {
+  readonly options: MemberOptions;
+  readonly isStopped: boolean;
+  readonly isStoreOpen: () => boolean;
+  readonly schedulePump: () => void;
+  readonly header: (revision: number) => ReplyHeader;
+  readonly redirect: (responder: Responder, id: number) => void;
 };

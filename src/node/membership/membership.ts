@@ -147,6 +147,11 @@ export class Membership {
     responder.respond(id, { type: FrameType.MemberList, body });
   }
 
+  /** Returns the configuration in effect at a log index. */
+  configurationAt(index: LogIndex): Configuration {
+    return core.configurationAt(this.#options.raft, index);
+  }
+
   /** Handles an applied configuration entry. */
   applied({ index, term }: Entry, configuration: Configuration): void {
     this.#countPromoted(configuration);

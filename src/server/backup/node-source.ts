@@ -91,7 +91,7 @@ class SnapshotPipe {
   constructor(member: Member, clock: Pick<Clock, 'nowMs'>) {
     this.#member = member;
     this.#clock = clock;
-    const streamed = member.snapshots.stream({
+    const streamed = member.background.snapshots.stream({
       isClosed: () => {
         if (this.#chunks.length > 0 && clock.nowMs() - this.#waitingSinceMs > BACKUP_STALL_MS_MAX) {
           this.#fail(new Error(`the target blocked it for ${BACKUP_STALL_MS_MAX} ms`));

@@ -47,7 +47,8 @@ export const CORRUPTION_TRIALS: readonly Trial[] = [
     },
     mutation: 'a corrupt member campaigns',
     mutationHooks: {
-      started: ({ member: { fitness } }) => {
+      started: ({ member }) => {
+        const { fitness } = member.background;
         fitness.checkCorruption = () => {};
       },
       settled: ({ member }) => setCampaignDisabled(member.raft, false),
@@ -63,7 +64,8 @@ export const CORRUPTION_TRIALS: readonly Trial[] = [
     },
     mutation: 'a corrupt member campaigns until its next tick',
     mutationHooks: {
-      started: ({ member: { fitness } }) => {
+      started: ({ member }) => {
+        const { fitness } = member.background;
         fitness.checkCorruption = () => {};
       },
     },
@@ -81,7 +83,9 @@ export const CORRUPTION_TRIALS: readonly Trial[] = [
     },
     mutation: 'a corrupt member counts a member that is down as corrupt',
     mutationHooks: {
-      settled: ({ member: { fitness, options } }) => {
+      settled: ({ member }) => {
+        const { fitness } = member.background;
+        const { options } = member;
         const disk = { isStalled: false, isFull: false, isLow: false, latencyMs: 0 };
         for (const { id, isOnline } of options.transport.peers()) {
           if (!isOnline) fitness.handleReport(id, { ...disk, isCorrupt: true, hasQuorum: false });
@@ -152,7 +156,8 @@ export const CORRUPTION_TRIALS: readonly Trial[] = [
     },
     mutation: 'a member whose committed entries are contradicted keeps serving',
     mutationHooks: {
-      started: ({ member: { standing } }) => {
+      started: ({ member }) => {
+        const { standing } = member.cluster;
         standing.stop = () => {};
       },
       settled: ({ member: { raft } }) => {

@@ -25,7 +25,7 @@ const ELECTED = 'a leader is elected even if only a member with an unfit disk ha
 
 const NEVER_ASSESSED: MutationHooks = {
   started: ({ member }) => {
-    member.fitness.tick = () => {};
+    member.background.fitness.tick = () => {};
   },
 };
 
@@ -48,7 +48,8 @@ export const FITNESS_TRIALS: readonly Trial[] = [
     inject: (targets, leader) => expectReplaced(targets, leader, 'isLow', AlarmKind.NoSpace),
     mutation: 'one member that is low on space stops all puts',
     mutationHooks: {
-      started: ({ member: { fitness } }) => {
+      started: ({ member }) => {
+        const { fitness } = member.background;
         const admit = fitness.admit.bind(fitness);
         fitness.admit = (...write) =>
           fitness.clusterAlarms.length > 0 ? ErrorCode.NoSpace : admit(...write);
@@ -63,7 +64,8 @@ export const FITNESS_TRIALS: readonly Trial[] = [
     },
     mutation: 'a hung leader waits until it reaches a healthy majority itself',
     mutationHooks: {
-      started: ({ member: { fitness } }) => {
+      started: ({ member }) => {
+        const { fitness } = member.background;
         const hear = fitness.handleReport.bind(fitness);
         fitness.handleReport = (from, report) => hear(from, { ...report, hasQuorum: false });
       },
@@ -89,7 +91,8 @@ export const FITNESS_TRIALS: readonly Trial[] = [
     },
     mutation: 'a slow leader hands over to a follower that is almost as slow',
     mutationHooks: {
-      started: ({ member: { fitness } }) => {
+      started: ({ member }) => {
+        const { fitness } = member.background;
         const hear = fitness.handleReport.bind(fitness);
         fitness.handleReport = (from, report) => hear(from, { ...report, latencyMs: 0 });
       },
@@ -137,7 +140,7 @@ function expectReplaced(
   kind: ReportedAlarm['kind'],
 ): void {
   const hasAlarm = (node: SimNode): boolean =>
-    memberOf(node).maintenance.alarms.some(
+    memberOf(node).background.maintenance.alarms.some(
       (alarm) => alarm.nodeId === old.id && alarm.kind === kind,
     );
   injectDiskFault(targets, old, flag, FAULT_DURATION_MS);
@@ -146,7 +149,7 @@ function expectReplaced(
       const leader = leaderOf(targets);
       const isReplaced = leader !== undefined && memberOf(old).raft.role !== Role.Leader;
       must(isReplaced, REPLACED, () => `member ${old.id}, after ${delayMs} ms`);
-      const isListed = memberOf(leader!).fitness.clusterAlarms.some(
+      const isListed = memberOf(leader!).background.fitness.clusterAlarms.some(
         (alarm) => alarm.nodeId === old.id && alarm.kind === kind,
       );
       const isReported = hasAlarm(old) && isListed && !hasAlarm(leader!);

@@ -31,7 +31,8 @@ export const FAULT_DURATION_MS = 12_000;
 export function abstainWhile(holds: (member: Member) => boolean): MutationHooks {
   return {
     started: ({ member }) => {
-      const { raft, fitness } = member;
+      const { raft } = member;
+      const { fitness } = member.background;
       const tick = fitness.tick.bind(fitness);
       fitness.tick = () => {
         tick();
@@ -49,7 +50,9 @@ export function cutBetween({ network }: FaultTargets, one: SimNode, other: SimNo
 
 /** Has the leader propose a command. */
 export function propose({ world }: FaultTargets, leader: SimNode, command: LoggedCommand): void {
-  world.after(leader.process, 0, EventKind.Work, () => memberOf(leader).proposer.propose(command));
+  world.after(leader.process, 0, EventKind.Work, () =>
+    memberOf(leader).writes.proposer.propose(command),
+  );
 }
 
 /** Has a member read a key. `onEnd` gets the error, or undefined if the read was served. */

@@ -199,7 +199,7 @@ t.test("another member's alarm fails no probe", async (t) => {
   const page = await openGateway(t, `127.0.0.1:${cluster.ports.get(0)}`, member.options.clusterId);
   const nodeId = added[0]!;
   for (const kind of [AlarmKind.Corrupt, AlarmKind.NoSpace]) {
-    member.maintenance.handleReport(nodeId, {
+    member.background.maintenance.handleReport(nodeId, {
       type: FrameType.AlarmSet,
       body: { nodeId, kind, action: AlarmAction.Raise },
     });

@@ -58,9 +58,9 @@ t.test('writes are rejected while the apply backlog is too long', async (t) => {
   const data = encodeCommand(put);
   const count = APPLY_BACKLOG_MAX + 10 * APPLY_SLICE_ENTRIES;
   for (let id = 0; id < count; id += 1) handleWrite(lone.member, responder, id, data, put);
-  while (lone.member.applier.backlog < APPLY_BACKLOG_MAX) await nextTick();
+  while (lone.member.applying.applier.backlog < APPLY_BACKLOG_MAX) await nextTick();
   await t.rejects(lone.write(put), { code: ErrorCode.TooManyRequests });
-  while (lone.member.applier.backlog >= APPLY_BACKLOG_MAX) await nextTick();
+  while (lone.member.applying.applier.backlog >= APPLY_BACKLOG_MAX) await nextTick();
   // On a slow machine, the age of the oldest write is a second reason to reject.
   while (lone.member.isWriteOverdue) await nextTick();
   t.strictSame(told.refused, []);

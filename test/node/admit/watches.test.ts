@@ -11,7 +11,7 @@ const WATCHES = 3_500;
 
 t.test('watches are reauthorized in batches and deliver no denied event', async (t) => {
   const lone = await LoneMember.start(t);
-  const { proposer } = lone.member;
+  const { proposer } = lone.member.writes;
   const anybody = clientOf(t, [lone.endpoint]);
   await anybody.changeAuth({ action: AuthAction.RoleAdd, role: ROOT });
   await addUser(anybody, ROOT);

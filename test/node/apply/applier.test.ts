@@ -22,6 +22,7 @@ import {
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { Applier } from '../../../src/node/apply/applier.ts';
+import { WriteReplies } from '../../../src/node/apply/write-replies.ts';
 import { Lessor, NO_TERM } from '../../../src/node/leases/lessor.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
 import { Proposals } from '../../../src/node/propose/proposals.ts';
@@ -53,22 +54,25 @@ async function createStage(t: Test, lookMs = 0, location = createMemoryLocation(
   const metrics = new NodeMetrics();
   const answered: number[] = [];
   const lessor = new Lessor({ store, clock, pacer: { run: () => {} }, propose: () => false });
-  const applier = new Applier({
-    store,
-    clock,
-    proposals,
+  const latency = { recordWrite: ({ id }: { id: number }) => answered.push(id) };
+  const common = { store, clock, proposals, metrics, latency };
+  const writeReplies = new WriteReplies({
+    ...common,
     lessor,
-    metrics,
+    member: {
+      header: (revision) => ({ clusterId: 1n, nodeId: 0, revision, term: TERM }),
+      redirect: (_responder, id) => told.push(`${id} lost`),
+    },
+  });
+  const applier = new Applier({
+    ...common,
     slowApplyMs: 100,
-    mayApply: () => true,
+    replies: writeReplies,
+    flushPacer: { mayApply: () => true },
+    expiry: { lessor, pacer: { applied: () => {} } },
+    maintenance: { beginCheck: () => {} },
+    membership: { configurationAt: () => CONFIGURATION, applied: () => {} },
     schedulePump: () => told.push('pump'),
-    onResponded: ({ id }) => answered.push(id),
-    header: (revision) => ({ clusterId: 1n, nodeId: 0, revision, term: TERM }),
-    configurationAt: () => CONFIGURATION,
-    onExpired: () => {},
-    onHashCheck: () => {},
-    onConfiguration: () => {},
-    onLost: ({ id }) => told.push(`${id} lost`),
   });
   const responder: Responder = {
     ...NO_FLOW_CONTROL,
@@ -91,7 +95,7 @@ async function createStage(t: Test, lookMs = 0, location = createMemoryLocation(
     }
     applier.add([entry]);
   };
-  return { store, lessor, applier, commit, told, replies, metrics, answered };
+  return { store, lessor, applier, writeReplies, commit, told, replies, metrics, answered };
 }
 
 function put(key: string, lease = 0n): LoggedCommand {
@@ -193,19 +197,19 @@ function deletion(from: string, end: string) {
 }
 
 t.test('a large deletion responds when it ends, and other writes continue', async (t) => {
-  const { applier, commit, told, replies, store, count } = await createLargeStage(t);
+  const { applier, writeReplies, commit, told, replies, store, count } = await createLargeStage(t);
   commit(deletion('big/', 'big0'), 1);
   commit(put('other'), 2);
   applier.run();
   t.strictSame(told, ['2 answered']);
   t.equal(store.deletions.count(), 1);
-  while (applier.deleteStep()) t.strictSame(told, ['2 answered']);
+  while (writeReplies.deleteStep()) t.strictSame(told, ['2 answered']);
   t.strictSame(told, ['2 answered', '1 answered']);
   t.match(replies[1], { type: FrameType.DeleteRange, body: { deleted: count } });
 });
 
 t.test('a write to keys being deleted waits, and so do all later entries', async (t) => {
-  const { applier, commit, told, store } = await createLargeStage(t);
+  const { applier, writeReplies, commit, told, store } = await createLargeStage(t);
   commit(deletion('big/', 'big0'), 1);
   commit(put('big/7'), 2);
   commit(put('other'), 3);
@@ -213,14 +217,14 @@ t.test('a write to keys being deleted waits, and so do all later entries', async
   t.strictSame(told, []);
   t.equal(applier.backlog, 2);
   t.notOk(applier.canRun, 'nobody asks in vain');
-  while (applier.deleteStep());
+  while (writeReplies.deleteStep());
   applier.run();
   t.strictSame(told, ['1 answered', '2 answered', '3 answered']);
   t.equal(store.deletions.count(), 0);
 });
 
 t.test('a deletion retried while in progress gets the result of the first', async (t) => {
-  const { applier, commit, told, replies, store, count } = await createLargeStage(t);
+  const { applier, writeReplies, commit, told, replies, store, count } = await createLargeStage(t);
   commit({ type: FrameType.SessionOpen, body: { ttlSeconds: 60 } });
   applier.run();
   const session = store.applied().index;
@@ -232,7 +236,7 @@ t.test('a deletion retried while in progress gets the result of the first', asyn
   applier.run();
   t.strictSame(told, ['3 answered'], 'nobody waits behind what writes nothing');
   const { revision } = replies[0]!.body;
-  while (applier.deleteStep());
+  while (writeReplies.deleteStep());
   t.strictSame(told, ['3 answered', '1 answered', '2 answered']);
   const body = { deleted: count, revision: revision - 1 };
   t.match(replies.slice(1), [{ body }, { body }]);
@@ -242,20 +246,20 @@ t.test('a deletion retried while in progress gets the result of the first', asyn
 });
 
 t.test('a write that a snapshot covers fails with LeaderChanged', async (t) => {
-  const { applier, commit, told, store } = await createStage(t);
+  const { applier, writeReplies, commit, told, store } = await createStage(t);
   const ahead = await openStore(createMemoryLocation());
   t.teardown(() => ahead.close());
   for (const id of [1, 2, 3]) commit(put(`k${id}`), id);
   for (let entries = 0; entries < 2; entries += 1) account(ahead);
   await replace(store, ahead);
   applier.clear();
-  applier.snapshotInstalled();
+  writeReplies.snapshotInstalled();
   const unknown = `refused ${ErrorCode.LeaderChanged}`;
   t.strictSame(told, [`1 ${unknown}`, `2 ${unknown}`], 'the third is behind it');
 });
 
 t.test('a deletion that a snapshot completes fails with LeaderChanged', async (t) => {
-  const { applier, commit, told, store } = await createLargeStage(t);
+  const { applier, writeReplies, commit, told, store } = await createLargeStage(t);
   const ahead = await openStore(createMemoryLocation());
   t.teardown(() => ahead.close());
   await replace(ahead, store);
@@ -266,7 +270,7 @@ t.test('a deletion that a snapshot completes fails with LeaderChanged', async (t
   while (ahead.deletions.step());
   await replace(store, ahead);
   applier.clear();
-  applier.snapshotInstalled();
+  writeReplies.snapshotInstalled();
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
 });
 
@@ -361,7 +365,7 @@ t.test('further large deletions wait when there are many', async (t) => {
 t.test(
   'a large transaction is prepared in steps and responds when its keys are gone',
   async (t) => {
-    const { store, applier, commit, told } = await createStage(t);
+    const { store, applier, writeReplies, commit, told } = await createStage(t);
     for (let i = 0; i < 2 * DELETE_AT_ONCE_KEYS_MAX; i += 1) commit(put(`k${i}`));
     while (applier.canRun) applier.run();
     const revision = store.revision();
@@ -371,7 +375,7 @@ t.test(
     t.equal(store.revision(), revision, 'nothing is applied in the first step');
     while (applier.canRun) applier.run();
     t.same(told, ['2 answered']);
-    while (applier.deleteStep());
+    while (writeReplies.deleteStep());
     t.same(told, ['2 answered', '1 answered']);
     t.equal(store.keyCount(), 2);
   },

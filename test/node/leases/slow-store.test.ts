@@ -18,7 +18,9 @@ async function start(t: Test) {
   const lone = await LoneMember.start(t, {
     clock: { ...system, nowMs: () => system.nowMs() + skippedMs },
   });
-  const { store, applier, expiry } = lone.member;
+  const { store } = lone.member;
+  const { applier } = lone.member.applying;
+  const { expiry } = lone.member.background;
   const { unflushedBytes } = store;
   for (const id of [1n, 2n]) {
     await lone.write({ type: FrameType.LeaseGrant, body: { id, ttlSeconds: TTL_SECONDS } });
@@ -52,7 +54,7 @@ t.test('a keep-alive does not wait for the store, unless its lease is being revo
   await committed(1);
   const ofRevoked = keepAlive(2n);
   t.equal(await keepAlive(1n), TTL_SECONDS);
-  t.equal(lone.member.applier.backlog, 1);
+  t.equal(lone.member.applying.applier.backlog, 1);
   resume();
   await revoked;
   t.equal(await ofRevoked, 0);

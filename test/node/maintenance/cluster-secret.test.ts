@@ -10,7 +10,8 @@ import { LoneMember } from '../lone-member.ts';
 t.test('a missing secret is proposed, but not after a pending request to disable', async (t) => {
   const lone = await LoneMember.start(t);
   await enableAuth(t, [lone.endpoint]);
-  const { raft, store, proposer } = lone.member;
+  const { raft, store } = lone.member;
+  const { proposer } = lone.member.writes;
   const proposalsWith = (secret: Buffer | undefined): unknown[] => {
     const proposed: unknown[] = [];
     ensureClusterSecret({

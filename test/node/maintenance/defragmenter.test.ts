@@ -86,7 +86,7 @@ t.test('every member shrinks while clients write and read and a backup is open',
   for (const [id, { member }] of cluster.nodes) {
     const own = connect({ endpoints: [`127.0.0.1:${cluster.ports.get(id)}`] });
     await cluster.client([id]).get('marker');
-    const backup = await member.snapshots.open(BACKUP_LIMITS);
+    const backup = await member.background.snapshots.open(BACKUP_LIMITS);
     const { beforeBytes, afterBytes } = await own.defragment();
     t.ok(beforeBytes > 12 * MIB && afterBytes < 3 * MIB, `${beforeBytes} to ${afterBytes} bytes`);
     let backupBytes = 0;
@@ -159,7 +159,8 @@ t.test('too little disk space is an error that gives the sizes', async (t) => {
 
 t.test('requests share the next run, and only so many may wait', async (t) => {
   const { lone } = await startLone(t);
-  const { defragmenter, metrics } = lone.member;
+  const { defragmenter } = lone.member.background;
+  const { metrics } = lone.member;
   const requests = Array.from({ length: 1 + DEFRAG_REQUESTS_MAX }, () => defragmenter.request());
   await t.rejects(defragmenter.request(), { code: ErrorCode.TooManyRequests });
   await Promise.all(requests);
@@ -182,7 +183,7 @@ t.test('a member stops in mid-copy, and its directory is defragmented offline', 
   const stop = interceptFileCalls(dataDir, (call) => {
     if (call === 'open store/defragment/journal') copying.resolve();
   });
-  const rejected = t.rejects(lone.member.defragmenter.request(), FAILED);
+  const rejected = t.rejects(lone.member.background.defragmenter.request(), FAILED);
   await copying.promise;
   await lone.stop();
   stop();

@@ -136,14 +136,14 @@ t.test('a newer command is rejected after a downgrade entry, applied or not', as
 
   // All that stood in the log before leaves it, so that older members may come.
   const { member } = cluster.nodes.get(0)!;
-  t.equal(member.logTrim.versionMin, PROTOCOL_VERSION);
-  while (member.logTrim.versionMin !== version) await nextTick();
+  t.equal(member.background.logTrim.versionMin, PROTOCOL_VERSION);
+  while (member.background.logTrim.versionMin !== version) await nextTick();
   t.ok(member.raft.log.startIndex > 0);
   t.equal(member.store.clusterVersion(), version, 'it is not raised by itself');
 
   await client.downgrade({ action: DowngradeAction.Cancel, version: 0 });
   t.match(await client.v2.put('/a', '1'), { index: 1 });
-  t.equal(member.logTrim.versionMin, PROTOCOL_VERSION);
+  t.equal(member.background.logTrim.versionMin, PROTOCOL_VERSION);
 });
 
 t.test('a member that missed the start of a downgrade does not end it as leader', async (t) => {
@@ -159,7 +159,7 @@ t.test('a member that missed the start of a downgrade does not end it as leader'
   // Once the others have trimmed their logs, the stopped member can only get a snapshot.
   await untilVersion(cluster, version);
   for (const { member } of cluster.nodes.values()) {
-    while (member.logTrim.versionMin !== version) await nextTick();
+    while (member.background.logTrim.versionMin !== version) await nextTick();
   }
   const { member } = await cluster.startNode(late);
   await untilVersion(cluster, version);

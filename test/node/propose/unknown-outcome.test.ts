@@ -29,7 +29,8 @@ function createResponder(): { readonly responder: Responder; readonly told: stri
 t.test('a write whose log index is reused fails with LeaderChanged', async (t) => {
   const { member } = await LoneMember.start(t);
   const { responder, told } = createResponder();
-  const { raft, proposals, proposer } = member;
+  const { raft } = member;
+  const { proposals, proposer } = member.writes;
   // The first write of a term follows a stamp.
   const index = core.lastIndex(raft) + 2;
   const old = { index, term: raft.term - 1, responder, id: 1, command: put, receivedMs: 0 };
@@ -43,10 +44,10 @@ t.test('a membership change that a snapshot covers fails with LeaderChanged', as
   const { responder, told } = createResponder();
   const place = { name: '', address: '127.0.0.1', port: 1, clientPort: 0 };
   const add = { kind: MemberStepKind.Add, id: NO_NODE, ...place, isLearner: true };
-  member.membership.change(responder, 1, { steps: [add], force: false });
+  member.cluster.membership.change(responder, 1, { steps: [add], force: false });
   const index = core.lastIndex(member.raft);
-  member.membership.snapshotInstalled(index - 1);
+  member.cluster.membership.snapshotInstalled(index - 1);
   t.strictSame(told, [], 'it is behind the snapshot');
-  member.membership.snapshotInstalled(index);
+  member.cluster.membership.snapshotInstalled(index);
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
 });

@@ -273,7 +273,7 @@ t.test('a member aborts a stalled snapshot, and its file stops growing', async (
   const quotaBytes = 4_000_000;
   const { endpoint, member } = await LoneMember.start(t, { maintenance: { quotaBytes } });
   const client = clientOf(t, [endpoint]);
-  const view = await member.snapshots.open({ ...BACKUP_LIMITS, stallMsMax: 0 });
+  const view = await member.background.snapshots.open({ ...BACKUP_LIMITS, stallMsMax: 0 });
   const overwrite = async (): Promise<number> => {
     const { revision } = await client.put('k', Buffer.alloc(500_000));
     await client.compact(revision, { physical: true });

@@ -19,7 +19,7 @@ function tlsFor(address) {
   return { peer: { ...own, trustedCaFile: authority.caFile, clientCertificates } };
 }
 
-const standingOf = (cluster, id) => cluster.nodes.get(id).member.standing;
+const standingOf = (cluster, id) => cluster.nodes.get(id).member.cluster.standing;
 
 async function conflictOf(cluster, id) {
   while (standingOf(cluster, id).conflict === undefined) await nextTick();
@@ -30,7 +30,7 @@ async function conflictOf(cluster, id) {
 async function addAt(cluster, place, more = {}) {
   const { added } = await cluster.client([0]).addMember({ ...place, isLearner: true });
   const { member } = await cluster.startNode(added[0], { place, ...more });
-  while (member.standing.isBehind) await nextTick();
+  while (member.cluster.standing.isBehind) await nextTick();
 }
 
 /** Stops all members and founds a second history. Returns the old directory of one member. */

@@ -100,8 +100,8 @@ t.test(
     await until(() => memberOf(cluster, 0).metrics.watchStreams === 1);
 
     for (const id of [1, 2]) await cluster.startNode(id);
-    await until(() => memberOf(cluster, 0).standing.conflict !== undefined);
-    t.match(memberOf(cluster, 0).standing.conflict, { kind: ConflictKind.Rival });
+    await until(() => memberOf(cluster, 0).cluster.standing.conflict !== undefined);
+    t.match(memberOf(cluster, 0).cluster.standing.conflict, { kind: ConflictKind.Rival });
     await t.rejects(watch, { code: ErrorCode.CorruptCluster });
     t.equal(await read(cluster, 1, 'k'), 'old', 'the others go on');
 
@@ -143,9 +143,9 @@ t.test('a member that meets a rival stops the other members of its history', asy
   // The old member knows the address of member 0, but not that of the new member 1.
   cluster.ports.set(2, oldPort);
   await cluster.startNode(2, { dataDir: oldDirectory });
-  await until(() => memberOf(cluster, 1).standing.conflict !== undefined);
-  const { history } = memberOf(cluster, 2).standing;
-  t.strictSame(memberOf(cluster, 1).standing.conflict, { kind: 'rival', peer: 0, history });
+  await until(() => memberOf(cluster, 1).cluster.standing.conflict !== undefined);
+  const { history } = memberOf(cluster, 2).cluster.standing;
+  t.strictSame(memberOf(cluster, 1).cluster.standing.conflict, { kind: 'rival', peer: 0, history });
 });
 
 t.test('a founder that is rolled back to before the cluster grew stops', async (t) => {
@@ -160,8 +160,8 @@ t.test('a founder that is rolled back to before the cluster grew stops', async (
   await stop(cluster, 0);
 
   await cluster.startNode(0, { dataDir: copy });
-  await until(() => memberOf(cluster, 0).standing.conflict !== undefined);
-  t.match(memberOf(cluster, 0).standing.conflict, { kind: ConflictKind.RolledBack });
+  await until(() => memberOf(cluster, 0).cluster.standing.conflict !== undefined);
+  t.match(memberOf(cluster, 0).cluster.standing.conflict, { kind: ConflictKind.RolledBack });
   await cluster.client([1, 2]).put('k', 'new');
   await stop(cluster, 0);
   await t.rejects(cluster.startNode(0, { ...FORCE, dataDir: copy }), {
@@ -175,7 +175,7 @@ t.test('a wiped member holds local reads and watches until it has caught up', as
   wipe(cluster, 0);
   await cluster.startNode(0, { foundingWaitMs: FOUNDING_WAIT_MS });
   const member = memberOf(cluster, 0);
-  await until(() => member.standing.own.isRejoining);
+  await until(() => member.cluster.standing.own.isRejoining);
   const request = { ...healthProbe(true), key: Buffer.from('k') };
   t.ok(readLocally(member, healthProbe(true)).reply, 'the liveness probe passes');
   const late = readLocally(member, request);
@@ -201,7 +201,8 @@ t.test('a member that cannot record its readmission keeps running, and tries aga
   const obstacle = join(cluster.directoryOf(2), 'incarnation.tmp');
   mkdirSync(obstacle);
   await cluster.startNode(1);
-  const { standing, options } = memberOf(cluster, 2);
+  const { standing } = memberOf(cluster, 2).cluster;
+  const { options } = memberOf(cluster, 2);
   const { saveIncarnation } = options.directory;
   let attempts = 0;
   options.directory.saveIncarnation = (own) => {
@@ -217,10 +218,11 @@ t.test('a member that cannot record its readmission keeps running, and tries aga
 t.test('a joining member with a term but no members is not taken for a founder', async (t) => {
   const cluster = await GrowingCluster.start(t, { electionMs: 500 });
   await untilAdmitted(cluster, [0]);
-  const leader = memberOf(cluster, 0).incarnationGuard.introduce(1);
+  const leader = memberOf(cluster, 0).cluster.incarnationGuard.introduce(1);
   cluster.ports.set(1, await cluster.choosePort());
   await cluster.startNode(1);
-  const { raft, incarnationGuard, standing } = memberOf(cluster, 1);
+  const { raft } = memberOf(cluster, 1);
+  const { incarnationGuard, standing } = memberOf(cluster, 1).cluster;
   // A restart between its first message and its first entry leaves it so, under a new incarnation.
   raft.term = 1;
   const evidence = { ...leader.evidence, relation: Relation.Listed };
@@ -233,8 +235,9 @@ t.test('a removal does not rely on a voter that has stored nothing', async (t) =
   const cluster = await startThree(t);
   const leader = await cluster.leader();
   const [empty, removed] = ALL.filter((id) => id !== leader);
-  const { raft, incarnationGuard, membership } = memberOf(cluster, leader);
-  const shown = memberOf(cluster, empty).incarnationGuard.introduce(leader);
+  const { raft } = memberOf(cluster, leader);
+  const { incarnationGuard, membership } = memberOf(cluster, leader).cluster;
+  const shown = memberOf(cluster, empty).cluster.incarnationGuard.introduce(leader);
   const evidence = { ...shown.evidence, commitIndex: 0 };
   incarnationGuard.handleIntroduction(empty, { ...shown, cluster: NO_INCARNATION, evidence }, true);
   const progress = raft.progress.get(empty);
@@ -253,7 +256,8 @@ t.test('the alarm of a store ends with it', async (t) => {
   const leader = await cluster.leader();
   const victim = leader === 2 ? 1 : 2;
   await stop(cluster, victim);
-  const { proposer, store, metrics } = memberOf(cluster, leader);
+  const { proposer } = memberOf(cluster, leader).writes;
+  const { store, metrics } = memberOf(cluster, leader);
   const body = { nodeId: victim, kind: AlarmKind.NoSpace, action: AlarmAction.Raise };
   proposer.propose({ type: FrameType.AlarmSet, body });
   await until(() => store.alarms().length === 1);
@@ -266,11 +270,12 @@ t.test('the alarm of a store ends with it', async (t) => {
 
 t.test('a member that lost its WAL keeps its store, and is readmitted', async (t) => {
   const cluster = await startThree(t);
-  const { incarnation } = memberOf(cluster, 2).standing.own;
+  const { incarnation } = memberOf(cluster, 2).cluster.standing.own;
   await stop(cluster, ...ALL);
   rmSync(join(cluster.directoryOf(2), 'wal'), { recursive: true });
   await cluster.startNode(2);
-  const { store, standing } = memberOf(cluster, 2);
+  const { store } = memberOf(cluster, 2);
+  const { standing } = memberOf(cluster, 2).cluster;
   t.equal(store.revision(), 2);
   t.ok(standing.own.isRejoining && standing.own.incarnation !== incarnation);
   t.notMatch(readdirSync(cluster.directoryOf(2)).join(), 'set-aside');
@@ -297,7 +302,7 @@ t.test('an empty directory is never forced', async (t) => {
   await stop(cluster, 0, 1);
   wipe(cluster, 0);
   await cluster.startNode(0, { foundingWaitMs: FOUNDING_WAIT_MS });
-  await until(() => memberOf(cluster, 0).standing.own.isRejoining);
+  await until(() => memberOf(cluster, 0).cluster.standing.own.isRejoining);
   await stop(cluster, 0);
   await t.rejects(cluster.startNode(0, { ...FORCE, acceptsDataLoss: true }), {
     kind: FaultKind.ForceRefused,
@@ -310,7 +315,7 @@ t.test('a member that is forced beside a working majority stops, and the rest go
   await stop(cluster, 2);
   await cluster.client([0, 1]).put('k', 'new');
   await cluster.startNode(2, { ...FORCE, foundingWaitMs: 60_000 });
-  await until(() => memberOf(cluster, 2).standing.conflict !== undefined);
+  await until(() => memberOf(cluster, 2).cluster.standing.conflict !== undefined);
   t.equal(memberOf(cluster, 2).raft.leader, NO_NODE);
   await cluster.client([0, 1]).put('k', 'newer');
   t.strictSame([...cluster.faults.keys()], []);
@@ -347,10 +352,10 @@ t.test('a member stops once it commits past a change of the members that it lack
   const client = cluster.client([0]);
   const member = memberOf(cluster, 2);
   introduceLaterMember(member, { commitIndex: member.raft.log.commitIndex + 10 });
-  t.equal(member.standing.conflict, undefined, 'it may only lag');
+  t.equal(member.cluster.standing.conflict, undefined, 'it may only lag');
   for (let count = 0; count < 10; count += 1) await client.put('k', 'fork');
-  await until(() => member.standing.conflict !== undefined);
-  t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
+  await until(() => member.cluster.standing.conflict !== undefined);
+  t.match(member.cluster.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
 });
 
 t.test('a member stops if it commits in a later term than a change that it lacks', async (t) => {
@@ -358,7 +363,7 @@ t.test('a member stops if it commits in a later term than a change that it lacks
   const member = memberOf(cluster, 2);
   const position = { commitIndex: 1_000, commitTerm: member.raft.term - 1 };
   t.throws(() => introduceLaterMember(member, position), { code: ErrorCode.ClusterMismatch });
-  t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
+  t.match(member.cluster.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
 });
 
 t.test('an upgraded sole founder stops for a later member without a history number', async (t) => {
@@ -370,7 +375,7 @@ t.test('an upgraded sole founder stops for a later member without a history numb
   const member = memberOf(cluster, 0);
   const unnumbered = { cluster: NO_INCARNATION, recorded: NO_INCARNATION };
   t.throws(() => introduceLaterMember(member, { commitIndex: 1_000 }, unnumbered));
-  t.match(member.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
+  t.match(member.cluster.standing.conflict, { kind: ConflictKind.RolledBack, peer: 9 });
 });
 
 t.test('a leader steps down for a later configuration without a history number', async (t) => {
@@ -384,20 +389,20 @@ t.test('a leader steps down for a later configuration without a history number',
   const unnumbered = { cluster: NO_INCARNATION, recorded: NO_INCARNATION };
   introduceLaterMember(member, { commitIndex: 1_000, commitTerm: member.raft.term }, unnumbered);
   t.equal(member.raft.leader, NO_NODE);
-  t.ok(member.standing.isBehind);
+  t.ok(member.cluster.standing.isBehind);
 });
 
 t.test('a superseded member names the entries that only it has, and stays stopped', async (t) => {
   const cluster = await startThree(t);
-  const { history } = memberOf(cluster, 2).standing;
+  const { history } = memberOf(cluster, 2).cluster.standing;
   await stop(cluster, 2);
   await cluster.client([0, 1]).put('k', 'only here');
   await read(cluster, 1, 'k');
   await stop(cluster, 0, 1);
   await cluster.startNode(2, FORCE);
   t.equal(await read(cluster, 2, 'k'), 'old');
-  t.not(memberOf(cluster, 2).standing.history, history);
-  t.match(memberOf(cluster, 2).standing.ancestors, [{ history }]);
+  t.not(memberOf(cluster, 2).cluster.standing.history, history);
+  t.match(memberOf(cluster, 2).cluster.standing.ancestors, [{ history }]);
 
   await cluster.startNode(1);
   t.match(await cluster.fault(1), {
@@ -406,7 +411,7 @@ t.test('a superseded member names the entries that only it has, and stays stoppe
   });
   await stop(cluster, 1, 2);
   await cluster.startNode(1);
-  t.match(memberOf(cluster, 1).standing.conflict, { kind: ConflictKind.Superseded });
+  t.match(memberOf(cluster, 1).cluster.standing.conflict, { kind: ConflictKind.Superseded });
 });
 
 t.test('a member ignores a removal by another history', async (t) => {
@@ -421,8 +426,8 @@ t.test('a member ignores a removal by another history', async (t) => {
   await client.put('k', 'second');
 
   await cluster.startNode(1);
-  await until(() => memberOf(cluster, 1).standing.conflict !== undefined);
-  t.match(memberOf(cluster, 1).standing.conflict, { kind: ConflictKind.Rival });
+  await until(() => memberOf(cluster, 1).cluster.standing.conflict !== undefined);
+  t.match(memberOf(cluster, 1).cluster.standing.conflict, { kind: ConflictKind.Rival });
   t.strictSame([...cluster.faults.keys()], []);
 });
 

@@ -163,7 +163,7 @@ export class Checker implements RunObserver, WorkloadObserver {
 
   /** Checks that the history which a conflict names, or the loss that causes it, exists. */
   #checkConflict({ member, machine, clusterId, state }: Run): void {
-    const kind = member!.standing.conflict?.kind;
+    const kind = member!.cluster.standing.conflict?.kind;
     if (kind === undefined) return;
     const { histories, excuses } = this.tracker;
     const hasRival = histories.some(

@@ -17,7 +17,8 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
     {
       accidents: ['volume missing at start'],
       mutationHooks: {
-        started: ({ member: { incarnationGuard: guard } }) => {
+        started: ({ member }) => {
+          const { incarnationGuard: guard } = member.cluster;
           const handle = guard.handleIntroduction.bind(guard);
           guard.handleIntroduction = (peer, sent, isDialled) => {
             const own = guard.introduce(peer).cluster;
@@ -36,7 +37,8 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
     {
       accidents: ['rollback'],
       mutationHooks: {
-        started: ({ member: { standing } }) => {
+        started: ({ member }) => {
+          const { standing } = member.cluster;
           standing.stop = () => {};
         },
       },
@@ -51,7 +53,8 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
     {
       accidents: ['wipe'],
       mutationHooks: {
-        started: ({ member: { standing } }) => {
+        started: ({ member }) => {
+          const { standing } = member.cluster;
           Object.defineProperty(standing, 'isBehind', { value: false });
         },
       },

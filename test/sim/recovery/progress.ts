@@ -78,7 +78,8 @@ export class Progress {
  */
 function isIntact(run: Run, [committed, ...pending]: readonly Configuration[]): boolean {
   const { volume, machine } = run;
-  const { raft, isStopped, standing } = run.member!;
+  const { raft, isStopped } = run.member!;
+  const { standing } = run.member!.cluster;
   const { memoryLoss, replacedSinceMs } = volume.provenance;
   if (isStopped || volume.condition.isFull || volume !== machine.volume) return false;
   // A conflict lasts until an operator acts. The checker has verified that it has a cause.

@@ -81,7 +81,7 @@ async function startLeaderless(t: Test): Promise<number> {
       onFatal: (cause) => t.fail(`the node failed: ${cause}`),
     });
   const [node, other] = await Promise.all([start(0), start(1)]);
-  while (node.member.standing.isBehind) await nextTick();
+  while (node.member.cluster.standing.isBehind) await nextTick();
   await other.stop({ handsOver: false });
   while (node.member.raft.leader !== NO_NODE) await nextTick();
   const gateway = await startGateway({

@@ -10,7 +10,11 @@ import {
 } from '../../../include/metrics.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { counter, gauge, histogram } from '../../base/metrics.ts';
-import type { Member } from '../member/member.ts';
+import type { Store } from '../../kvstore/store.ts';
+import type { NodeMetrics } from './node-metrics.ts';
+
+/** The sources of these metrics. */
+export type LatencySources = { readonly metrics: NodeMetrics; readonly store: Store };
 
 /** The name of each request type in etcd's labels. Three differ from kvorum's names. */
 const ETCD_NAMES: ReadonlyMap<FrameType, string> = new Map<FrameType, string>([
@@ -24,11 +28,11 @@ const ETCD_NAMES: ReadonlyMap<FrameType, string> = new Map<FrameType, string>([
 const V2_TYPES: readonly FrameType[] = [FrameType.V2Write, FrameType.V2Expire];
 
 /** Returns the latency metric families. */
-export function latencyFamilies(member: Member): MetricFamily[] {
+export function latencyFamilies(member: LatencySources): MetricFamily[] {
   return [...requestFamilies(member), ...compactionFamilies(member), ...stateFamilies(member)];
 }
 
-function requestFamilies({ metrics }: Member): MetricFamily[] {
+function requestFamilies({ metrics }: LatencySources): MetricFamily[] {
   const applied = (type: FrameType): readonly MetricLabel[] => [
     ['version', V2_TYPES.includes(type) ? 'v2' : 'v3'],
     ['op', ETCD_NAMES.get(type)!],
@@ -55,7 +59,7 @@ function requestFamilies({ metrics }: Member): MetricFamily[] {
   ];
 }
 
-function compactionFamilies({ metrics: { compactions }, store }: Member): MetricFamily[] {
+function compactionFamilies({ metrics: { compactions }, store }: LatencySources): MetricFamily[] {
   const name = 'etcd_debugging_mvcc_db_compaction';
   return [
     counter(`${name}_keys_total`, 'Revisions removed by compaction.', store.compactedCount()),
@@ -80,7 +84,7 @@ function compactionFamilies({ metrics: { compactions }, store }: Member): Metric
 }
 
 /** Returns the metrics of operations on the whole store: hashes, backups and snapshots. */
-function stateFamilies({ metrics }: Member): MetricFamily[] {
+function stateFamilies({ metrics }: LatencySources): MetricFamily[] {
   return [
     histogram(
       'etcd_mvcc_hash_duration_seconds',

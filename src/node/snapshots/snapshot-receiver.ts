@@ -4,20 +4,39 @@
  * from the current leader. A newer stream replaces one that an earlier leader began.
  */
 
-import type { NodeId } from '../../include/node.ts';
-import { ErrorCode, KvorumError } from '../../include/rpc.ts';
-import type { SnapshotWriter } from '../kvstore/store.ts';
-import type { SnapshotReceiver } from '../rpc/snapshots/receiver.ts';
-import type { Member } from './member/member.ts';
-import type { SnapshotEnded } from './metrics/peer-snapshots.ts';
+import type { Log } from '../../../include/log.ts';
+import type { NodeId, SnapshotMeta } from '../../../include/node.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { SnapshotWriter, Store } from '../../kvstore/store.ts';
+import type { SnapshotReceiver } from '../../rpc/snapshots/receiver.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { SnapshotEnded } from '../metrics/peer-snapshots.ts';
+
+/** What IncomingSnapshots needs of its member. */
+export type ReceivingMember = {
+  readonly options: {
+    readonly log: Log;
+    readonly clock: Clock;
+    readonly metrics: NodeMetrics;
+    readonly onFatal: (cause: unknown) => void;
+  };
+  readonly raft: { readonly leader: NodeId };
+  readonly store: Pick<Store, 'importSnapshot'>;
+  readonly isStopped: boolean;
+  readonly isInstalling: boolean;
+  readonly isCorrupt: boolean;
+  isRepairing: boolean;
+  readonly snapshotArrived: (from: NodeId, meta: SnapshotMeta) => void;
+};
 
 /** Receives a member's incoming snapshots. */
 export class IncomingSnapshots {
-  readonly #member: Member;
+  readonly #member: ReceivingMember;
   #current: object | undefined;
   #writer: SnapshotWriter | undefined;
 
-  constructor(member: Member) {
+  constructor(member: ReceivingMember) {
     this.#member = member;
   }
 

@@ -3,18 +3,22 @@
  * installation has finished (Member.isInstalling).
  */
 
+import type { Log } from '../../../include/log.ts';
 import type { LogIndex, NodeId, SnapshotMeta } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
+import type { Store } from '../../kvstore/store.ts';
 import type { Applier } from '../apply/applier.ts';
+import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import * as core from '../raft/raft.ts';
-import type { MemberOptions } from './options.ts';
 
 /** What a SnapshotInstaller needs from its member. */
-export type SnapshotInstallerOptions = Pick<
-  MemberOptions,
-  'raft' | 'store' | 'log' | 'metrics' | 'onFatal'
-> & {
+export type SnapshotInstallerOptions = {
+  readonly raft: core.Raft;
+  readonly store: Store;
+  readonly log: Log;
+  readonly metrics: NodeMetrics;
+  readonly onFatal: (cause: unknown) => void;
   readonly applier: Pick<Applier, 'clear'>;
   readonly health: { readonly isCorrupt: boolean };
   readonly isStopped: () => boolean;

@@ -12,16 +12,40 @@ import {
   type MetricFamily,
   REQUEST_SECONDS_BOUNDS,
 } from '../../../include/metrics.ts';
+import type { MaintenanceSettings } from '../../../include/node.ts';
 import { NO_NODE, type NodeStatus, Role } from '../../../include/node.ts';
 import { ERRORS, FrameType } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import { counter, gauge, histogram } from '../../base/metrics.ts';
-import type { Member } from '../member/member.ts';
-import { REQUEST_NAMES } from '../metrics/node-metrics.ts';
-import { latencyFamilies } from './latency-families.ts';
+import type { DiskSpace } from '../disk/disk-space.ts';
+import type { Raft } from '../raft/raft.ts';
+import type { Wal } from '../wal/wal.ts';
+import { type LatencySources, latencyFamilies } from './latency-families.ts';
+import { REQUEST_NAMES } from './node-metrics.ts';
+
+/** What the metrics read of a member. */
+export type MemberFigures = LatencySources & {
+  readonly raft: Raft;
+  readonly isInstalling: boolean;
+  readonly options: {
+    readonly maintenance: MaintenanceSettings;
+    readonly wal: Wal;
+    readonly space: DiskSpace;
+  };
+  readonly writes: { readonly proposals: { readonly count: number } };
+  readonly applying: { readonly applier: { readonly backlog: number } };
+  readonly reads: { readonly count: number };
+  readonly readServer: { readonly longReadCount: number };
+  readonly background: {
+    readonly defragmenter: { readonly isRunning: boolean };
+    readonly maintenance: {
+      readonly scrub: Readonly<Record<'readBytes' | 'count' | 'ageSeconds', number>>;
+    };
+  };
+};
 
 /** Returns all metric families of a member except the network and process ones. */
-export function memberFamilies(member: Member, status: NodeStatus): MetricFamily[] {
+export function memberFamilies(member: MemberFigures, status: NodeStatus): MetricFamily[] {
   return [
     ...clusterFamilies(member, status),
     ...membershipFamilies(member, status),
@@ -37,7 +61,7 @@ export function memberFamilies(member: Member, status: NodeStatus): MetricFamily
   ];
 }
 
-function membershipFamilies({ metrics }: Member, status: NodeStatus): MetricFamily[] {
+function membershipFamilies({ metrics }: MemberFigures, status: NodeStatus): MetricFamily[] {
   const alarms = listAlarms(status);
   const rejected = [...metrics.promotionsRejected].map(([code, value]) => ({
     labels: [['Reason', ERRORS.get(code)!.text] as const],
@@ -64,7 +88,7 @@ function membershipFamilies({ metrics }: Member, status: NodeStatus): MetricFami
 }
 
 /** Reports the etcd feature gates that have an equivalent in kvorum. */
-function featureFamily({ options: { maintenance } }: Member): MetricFamily {
+function featureFamily({ options: { maintenance } }: MemberFigures): MetricFamily {
   const compares = maintenance.corruptCheckMs > 0;
   const features = [
     ['CompactHashCheck', compares],
@@ -83,8 +107,9 @@ function featureFamily({ options: { maintenance } }: Member): MetricFamily {
   );
 }
 
-function clusterFamilies(member: Member, status: NodeStatus): MetricFamily[] {
-  const { metrics, proposals, store, isInstalling } = member;
+function clusterFamilies(member: MemberFigures, status: NodeStatus): MetricFamily[] {
+  const { metrics, store, isInstalling } = member;
+  const { proposals } = member.writes;
   const version = [{ labels: [['server_version', status.version]], value: 1 }] as const;
   return [
     gauge('etcd_server_has_leader', 'Whether a leader is known.', status.leader !== NO_NODE),
@@ -150,7 +175,7 @@ function clusterFamilies(member: Member, status: NodeStatus): MetricFamily[] {
   ];
 }
 
-function diskFamilies({ metrics, defragmenter, options: { wal } }: Member): MetricFamily[] {
+function diskFamilies({ metrics, background, options: { wal } }: MemberFigures): MetricFamily[] {
   return [
     histogram(
       'etcd_disk_wal_fsync_duration_seconds',
@@ -192,12 +217,12 @@ function diskFamilies({ metrics, defragmenter, options: { wal } }: Member): Metr
     gauge(
       'etcd_disk_defrag_inflight',
       'Whether the store is being defragmented.',
-      defragmenter.isRunning,
+      background.defragmenter.isRunning,
     ),
   ];
 }
 
-function spaceFamilies({ options: { space } }: Member): MetricFamily[] {
+function spaceFamilies({ options: { space } }: MemberFigures): MetricFamily[] {
   const { freeBytes = [], totalBytes = [] } = space.sample ?? {};
   return [
     gauge('kvorum_disk_free_bytes', "Free space on the store's file system.", freeBytes),
@@ -206,8 +231,8 @@ function spaceFamilies({ options: { space } }: Member): MetricFamily[] {
 }
 
 /** Returns the metrics of the scrub, which verifies the whole store file. */
-function scrubFamilies({ store, maintenance }: Member): MetricFamily[] {
-  const { readBytes, count, ageSeconds } = maintenance.scrub;
+function scrubFamilies({ store, background }: MemberFigures): MetricFamily[] {
+  const { readBytes, count, ageSeconds } = background.maintenance.scrub;
   const isCorrupt = store.corruption() !== undefined;
   return [
     gauge('kvorum_store_damaged', 'Whether corruption was detected in the store file.', isCorrupt),
@@ -221,7 +246,7 @@ function scrubFamilies({ store, maintenance }: Member): MetricFamily[] {
   ];
 }
 
-function storeFamilies({ metrics, store }: Member, status: NodeStatus): MetricFamily[] {
+function storeFamilies({ metrics, store }: MemberFigures, status: NodeStatus): MetricFamily[] {
   const { watches, lagging } = store.watches.counts();
   return [
     gauge(
@@ -274,7 +299,7 @@ function storeFamilies({ metrics, store }: Member, status: NodeStatus): MetricFa
   ];
 }
 
-function writeFamilies({ metrics }: Member): MetricFamily[] {
+function writeFamilies({ metrics }: MemberFigures): MetricFamily[] {
   const { puts, putBytes, deletions, txns, ranges } = metrics.writes;
   return [
     counter('etcd_mvcc_put_total', 'Puts applied, including those in transactions.', puts),
@@ -297,7 +322,7 @@ function writeFamilies({ metrics }: Member): MetricFamily[] {
   ];
 }
 
-function leaseFamilies({ metrics }: Member): MetricFamily[] {
+function leaseFamilies({ metrics }: MemberFigures): MetricFamily[] {
   const { leaseTtls, leasesRevoked, leasesExpired } = metrics.writes;
   const renewed = metrics.requests.of(FrameType.LeaseKeepAlive)!.count;
   return [
@@ -322,7 +347,13 @@ function leaseFamilies({ metrics }: Member): MetricFamily[] {
   ];
 }
 
-function loadFamilies({ metrics, raft, reads, applier, readServer }: Member): MetricFamily[] {
+function loadFamilies({
+  metrics,
+  raft,
+  reads,
+  applying,
+  readServer,
+}: MemberFigures): MetricFamily[] {
   return [
     counter(
       'kvorum_leased_read_rounds_total',
@@ -354,7 +385,11 @@ function loadFamilies({ metrics, raft, reads, applier, readServer }: Member): Me
       'Requests rejected because too many were pending.',
       metrics.rejectedRequests,
     ),
-    gauge('kvorum_apply_backlog', 'Committed entries waiting to be applied.', applier.backlog),
+    gauge(
+      'kvorum_apply_backlog',
+      'Committed entries waiting to be applied.',
+      applying.applier.backlog,
+    ),
     gauge('kvorum_reads_waiting', 'Reads waiting for a read index.', reads.count),
     gauge(
       'kvorum_reads_under_way',

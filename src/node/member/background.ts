@@ -1,0 +1,46 @@
+import { Expiry } from '../leases/expiry.ts';
+import { Defragmenter } from '../maintenance/defragmenter.ts';
+import type { Fitness } from '../maintenance/fitness.ts';
+import { MemberMaintenance } from '../maintenance/maintenance.ts';
+import { Throttle } from '../maintenance/throttle.ts';
+import type { ReadIndexQueue } from '../read/read-index-queue.ts';
+import { SnapshotExports } from '../snapshots/snapshot-exports.ts';
+import { LogTrim } from './log-trim.ts';
+import type { MemberLoop } from './options.ts';
+import type { WritePath } from './write-path.ts';
+
+/** A member's background work. */
+export type Background = {
+  /** Slows the long tasks down while clients are active. */
+  readonly throttle: Throttle;
+  readonly maintenance: MemberMaintenance;
+  readonly fitness: Fitness;
+  readonly expiry: Expiry;
+  readonly logTrim: LogTrim;
+  readonly snapshots: SnapshotExports;
+  readonly defragmenter: Defragmenter;
+};
+
+/** Creates the background work. @param servedCount counts the reads and writes so far */
+export function createBackground(
+  { options, schedulePump, isStoreOpen: isOpen }: MemberLoop,
+  { proposer, flushPacer, v2Clock }: WritePath,
+  reads: ReadIndexQueue,
+  servedCount: () => number,
+): Background {
+  const { raft, wal, store, clock, log, metrics, transport, space, limits } = options;
+  const { maintenance, logKept, protocolVersion, isDiskFull, onFatal } = options;
+  const throttle = new Throttle(clock, servedCount);
+  const task = { store, clock, metrics, throttle, isOpen };
+  const diskTask = { ...task, log, maintenance, space, isDiskFull, schedulePump };
+  const health = new MemberMaintenance({ ...diskTask, raft, transport, proposer, flushPacer });
+  return {
+    throttle,
+    maintenance: health,
+    fitness: health.fitness,
+    expiry: new Expiry({ raft, store, clock, v2Clock, proposer, reads, health, servedCount }),
+    logTrim: new LogTrim({ raft, wal, store, clock, logKept, space, limits, protocolVersion }),
+    snapshots: new SnapshotExports({ ...task, quotaBytes: maintenance.quotaBytes, onFatal }),
+    defragmenter: new Defragmenter({ ...diskTask, onFatal }),
+  };
+}

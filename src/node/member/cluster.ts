@@ -1,0 +1,75 @@
+/** The part of a member that knows the other members, and its own standing among them. */
+
+import type { ReplyHeader } from '../../../include/rpc.ts';
+import type { MemberMaintenance } from '../maintenance/maintenance.ts';
+import { LeaderTransfers } from '../membership/leader-transfers.ts';
+import { Membership } from '../membership/membership.ts';
+import { FirstElection } from '../peers/first-election.ts';
+import type { Versions } from '../peers/versions.ts';
+import { Admission } from '../standing/admission.ts';
+import { IncarnationGuard } from '../standing/incarnation-guard.ts';
+import { Standing } from '../standing/standing.ts';
+import type { MemberLoop } from './options.ts';
+
+/** Membership and leadership. */
+export type Cluster = {
+  readonly membership: Membership;
+  readonly transfers: LeaderTransfers;
+  readonly firstElection: FirstElection;
+  readonly standing: Standing;
+  readonly incarnationGuard: IncarnationGuard;
+  readonly admission: Admission;
+};
+
+/** Creates a member's view of its cluster. */
+export function createCluster(
+  loop: MemberLoop,
+  versions: Versions,
+  health: MemberMaintenance,
+): Cluster {
+  const { options, schedulePump, redirect } = loop;
+  const { raft, store, clock, log, metrics, transport, directory, random, roster } = options;
+  const { peerWaitMs, isStandalone, onRemoved, onDiscard, onFatal } = options;
+  const header = (): ReplyHeader => loop.header(store.revision());
+  const transfers = new LeaderTransfers({ raft, clock, redirect, header });
+  const firstElection = new FirstElection({ raft, transport, clock, peerWaitMs, schedulePump });
+  const membership = new Membership({
+    raft,
+    clock,
+    log,
+    metrics,
+    transport,
+    roster,
+    transfers,
+    header,
+    redirect,
+    onRemoved,
+    learnersMax: options.limits.learnersMax,
+    isStillEmpty: (id) => incarnationGuard.isStillEmpty(id),
+    applied: () => store.applied().configuration,
+  });
+  const common = { raft, store, transport, log };
+  const standing = new Standing({ ...common, directory, clock, isStandalone, onFatal });
+  const incarnationGuard = new IncarnationGuard({
+    ...common,
+    directory,
+    standing,
+    random,
+    onDiscard,
+    onRemoved,
+    onFatal,
+    onChanged: () => {
+      admission.schedule();
+      schedulePump();
+    },
+  });
+  const admission = new Admission({
+    ...common,
+    versions,
+    incarnationGuard,
+    health,
+    roster,
+    random,
+  });
+  return { membership, transfers, firstElection, standing, incarnationGuard, admission };
+}

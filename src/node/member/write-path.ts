@@ -1,0 +1,80 @@
+/** The part of a member that takes a write from its admission into the Raft log. */
+
+import type { Command, ErrorCode, OnceCommand } from '../../../include/rpc.ts';
+import { FlushPacer } from '../apply/flush-pacer.ts';
+import { V2Clock } from '../leases/v2-clock.ts';
+import { Versions } from '../peers/versions.ts';
+import { completeWrite } from '../propose/complete-write.ts';
+import { Proposals } from '../propose/proposals.ts';
+import { Proposer } from '../propose/proposer.ts';
+import { WriteQueue } from '../propose/write-queue.ts';
+import type { MemberLoop } from './options.ts';
+
+/** Estimated bytes that a write adds to the store beyond its own size: two records' headers. */
+const WRITE_BYTES = 128;
+
+/** Returns the error that the member's health rejects a write with, or 0. */
+export type CheckWrite = (command: Command | OnceCommand, sizeBytes: number) => ErrorCode | 0;
+
+/** The queue of writes, the proposer, and the writes that wait to be applied. */
+export type WritePath = {
+  readonly queue: WriteQueue;
+  readonly proposer: Proposer;
+  readonly proposals: Proposals;
+  readonly versions: Versions;
+  /** Holds writes back while the store's flushes fall behind. */
+  readonly flushPacer: FlushPacer;
+  readonly v2Clock: V2Clock;
+};
+
+/** Creates a member's write path. */
+export function createWritePath(
+  { options, schedulePump, redirect }: MemberLoop,
+  check: CheckWrite,
+): WritePath {
+  const { raft, store, clock, transport, metrics, protocolVersion } = options;
+  const { space, flushBudgetBytesMin, onFatal } = options;
+  const proposals = new Proposals();
+  const proposer = new Proposer({
+    raft,
+    clock,
+    metrics,
+    protocolVersion,
+    proposals,
+    redirect,
+    schedulePump,
+    admits: (command) => versions.admits(command),
+    isAuthEnabled: () => store.auth.status().isEnabled,
+  });
+  const versions: Versions = new Versions({
+    raft,
+    store,
+    clock,
+    transport,
+    protocolVersion,
+    propose: (command) => proposer.propose(command),
+  });
+  const flushPacer = new FlushPacer({
+    store,
+    clock,
+    space,
+    metrics,
+    flushBudgetBytesMin,
+    schedulePump,
+    onFatal,
+  });
+  const v2Clock = new V2Clock({ raft, store, clock });
+  const leader = { v2Clock, store, options };
+  const queue = new WriteQueue({
+    clock,
+    admit: (isHeld) =>
+      flushPacer.admit(raft.uncommittedBytes + proposals.count * WRITE_BYTES, isHeld),
+    // These checks come after the wait, during which their outcome may change.
+    propose: (responder, id, data, command) => {
+      const write = check(command, data.length) || completeWrite(leader, { data, command });
+      if (typeof write === 'number') responder.reject(id, write, undefined);
+      else proposer.proposeFor(responder, id, write.data, write.command);
+    },
+  });
+  return { queue, proposer, proposals, versions, flushPacer, v2Clock };
+}
