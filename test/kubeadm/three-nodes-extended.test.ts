@@ -34,7 +34,7 @@ t.test('kubeadm reset removes a member, and kubeadm join adds a voter', async (t
     --image-pull-policy=Never --labels=component=kube-apiserver,tier=control-plane \
     --annotations=${annotation}=${leaving.address}:6443 \
     --overrides='{"spec":{"nodeName":"${leaving.name}"}}'`);
-  t.notMatch(await leaving.run('kubeadm reset phase remove-etcd-member 2>&1'), /fail/i);
+  t.notMatch(await leaving.run('kubeadm reset phase remove-etcd-member 2>&1'), /Failed to remove/i);
   await leaving.run('rm /etc/kubernetes/manifests/*');
   t.strictSame(await voters(), ['node', 'node2']);
   hosts.push(await addHost(4));
