@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { metricsText } from '../../src/gateway/http/metrics-text.ts';
+import { metricsText } from '../../src/gateway/monitoring/metrics-text.ts';
 import { createNode } from '../../src/kvorum.ts';
 import { certificateFamily } from '../../src/node/metrics/network-families.ts';
 import { backupFamilies } from '../../src/server/backup/metrics.ts';

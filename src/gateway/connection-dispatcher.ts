@@ -35,17 +35,17 @@ import { Inflation } from './grpc/inflation.ts';
 import { admit } from './http/access-rules.ts';
 import type { Exchange } from './http/exchange.ts';
 import { FastHttp1 } from './http/fast-http1.ts';
-import { type HttpServerOptions, serveHttp } from './http/http-server.ts';
 import { Http1Server } from './http/http1.ts';
 import { Http2Exchange } from './http/http2-exchange.ts';
-import type { Pages } from './http/pages.ts';
 import { RequestTimeouts } from './http/request-timeouts.ts';
 import { ResponseCache } from './http/response-cache.ts';
+import { type HttpServerOptions, serveHttp } from './http-server.ts';
 import { CloseQueue } from './http2/close-queue.ts';
 import { Http2Connection } from './http2/connection.ts';
 import { PREFACE } from './http2/frames.ts';
 import { KeepAlive } from './http2/keep-alive.ts';
 import type { Http2Stream } from './http2/stream.ts';
+import type { Pages } from './monitoring/pages.ts';
 
 /** Time a new connection has to send the bytes that identify its protocol. */
 const FIRST_BYTES_MS = 60_000;

@@ -8,7 +8,6 @@ import { encode } from '../../src/etcd/protobuf/encode.ts';
 import { fromJson, JsonError, toJson } from '../../src/etcd/protobuf/json.ts';
 import { ProtobufError } from '../../src/etcd/protobuf/wire.ts';
 import { Outboxes } from '../../src/gateway/calls/outbox.ts';
-import { JsonSplitter } from '../../src/gateway/http/json-splitter.ts';
 import { Http2Connection } from '../../src/gateway/http2/connection.ts';
 import { H2Flag, H2Frame } from '../../src/gateway/http2/frames.ts';
 import {
@@ -17,6 +16,7 @@ import {
   HpackReader,
   writeHeaderBlock,
 } from '../../src/gateway/http2/hpack.ts';
+import { JsonSplitter } from '../../src/gateway/json/json-splitter.ts';
 import { SegmentPool } from '../../src/rpc/frames/segment-pool.ts';
 import { drawMessage, MESSAGE_TYPES } from '../etcd/protobuf/draw-messages.ts';
 import { frame, headersFrame, OPENING, REQUEST, u32 } from '../gateway/http2/raw-http2.ts';

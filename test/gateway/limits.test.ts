@@ -30,7 +30,7 @@ import type { NodeClient } from '../../src/gateway/calls/node-client.ts';
 import { Outbox, Outboxes } from '../../src/gateway/calls/outbox.ts';
 import { MessageReader } from '../../src/gateway/grpc/message-reader.ts';
 import type { Exchange, ExchangeListener } from '../../src/gateway/http/exchange.ts';
-import { BODY_FACTOR_MAX, JsonCall } from '../../src/gateway/http/json-call.ts';
+import { BODY_FACTOR_MAX, JsonCall } from '../../src/gateway/json/json-call.ts';
 import { addLease } from '../../src/gateway/v3/lease.ts';
 import { addWatch } from '../../src/gateway/v3/watch.ts';
 

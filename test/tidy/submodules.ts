@@ -55,6 +55,8 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     TOP,
     'ui',
     'v2',
+    'monitoring',
+    'json',
     'http',
     'connections',
     'grpc',

@@ -4,7 +4,7 @@
  */
 
 import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
-import type { Page } from '../http/pages.ts';
+import type { Page } from '../monitoring/pages.ts';
 
 /** Same-origin CSP: a script in a stored value cannot run, and no data can be sent elsewhere. */
 const POLICY =

@@ -7,7 +7,7 @@ import type { CallerSampler } from '../calls/caller-sampler.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { handleSession } from '../http/cookie.ts';
 import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
-import type { Page, Pages } from '../http/pages.ts';
+import type { Page, Pages } from '../monitoring/pages.ts';
 import type { Siblings } from '../threads/siblings.ts';
 import type { WatchStreams } from '../v3/watch.ts';
 import { ClusterPage } from './cluster-page.ts';

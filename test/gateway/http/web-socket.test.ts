@@ -9,8 +9,8 @@ import { MESSAGE_BYTES_MAX } from '../../../include/gateway.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
 import type { Exchange } from '../../../src/gateway/http/exchange.ts';
-import { BODY_FACTOR_MAX } from '../../../src/gateway/http/json-call.ts';
 import { openWebSocket } from '../../../src/gateway/http/web-socket.ts';
+import { BODY_FACTOR_MAX } from '../../../src/gateway/json/json-call.ts';
 import { startInProcess } from '../in-process.ts';
 import { clientFrame, WebSocketOp } from './web-socket-client.ts';
 

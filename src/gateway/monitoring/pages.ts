@@ -6,11 +6,11 @@
 import type { EtcdRelease } from '../../../include/gateway.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Methods } from '../calls/methods.ts';
-import { type Exchange, respondWith } from './exchange.ts';
+import { type Exchange, respondWith } from '../http/exchange.ts';
+import { openApiText } from '../json/openapi.ts';
 import { healthPages } from './health-pages.ts';
 import { handleLogLevel } from './log-page.ts';
 import { createMetricsPage, type MetricsSources } from './metrics-page.ts';
-import { openApiText } from './openapi.ts';
 
 /** An HTTP endpoint: its allowed methods and its handler. */
 export type Page = {

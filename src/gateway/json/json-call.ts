@@ -19,14 +19,14 @@ import type { Outbox } from '../calls/outbox.ts';
 import { PendingRequests } from '../calls/pending-requests.ts';
 import { principalFromToken } from '../calls/principal.ts';
 import { deadlineMs } from '../grpc/timeout.ts';
-import { cookieToken } from './cookie.ts';
+import { cookieToken } from '../http/cookie.ts';
 import {
   CORS_HEADERS,
   type Exchange,
   type ExchangeListener,
   respondText,
   respondWith,
-} from './exchange.ts';
+} from '../http/exchange.ts';
 import { errorLine, httpStatusOf, respondError } from './json-errors.ts';
 import { JsonSplitter } from './json-splitter.ts';
 

@@ -22,8 +22,8 @@ import { listAlarms } from '../../base/alarms.ts';
 import type { Clock } from '../../base/clock.ts';
 import { isHostName } from '../../rpc/connections/remote-name.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { type Exchange, respondText, respondWith, TEXT_TYPE } from '../http/exchange.ts';
 import { isStalled, probeRead } from '../v3/probe.ts';
-import { type Exchange, respondText, respondWith, TEXT_TYPE } from './exchange.ts';
 import type { HealthCounts } from './health-counts.ts';
 
 /** Runs one health check. Rejects with the reason if it fails. */

@@ -10,7 +10,7 @@ import {
   HTTP_STATUS,
   type RpcStatus,
 } from '../../../include/gateway.ts';
-import { type Exchange, respondText, respondWith } from './exchange.ts';
+import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
 
 /** The HTTP status that etcd 3.6 uses for a call cancelled by its client. */
 const CLIENT_CLOSED = 499;

@@ -6,7 +6,7 @@ import { FrameType } from '../../../include/rpc.ts';
 import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { principalFromToken } from '../calls/principal.ts';
-import { type Exchange, respondText, respondWith } from './exchange.ts';
+import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
 
 /** Maximum size of the request body. */
 const BODY_BYTES_MAX = 1_024;

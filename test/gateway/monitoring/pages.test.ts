@@ -10,7 +10,7 @@ import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
 import { TEXT_TYPE } from '../../../src/gateway/http/exchange.ts';
-import { METRICS_TEXT_TYPE } from '../../../src/gateway/http/metrics-text.ts';
+import { METRICS_TEXT_TYPE } from '../../../src/gateway/monitoring/metrics-text.ts';
 import type { NodeOptions } from '../../../src/node/node.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { GrowingCluster } from '../../node/growing-cluster.ts';

@@ -1,14 +1,14 @@
 /** Routes an HTTP request to the JSON gateway, an operator endpoint or etcd's v2 API. */
 
-import type { EtcdRelease } from '../../../include/gateway.ts';
-import type { Clock } from '../../base/clock.ts';
-import type { Budget } from '../calls/budget.ts';
-import type { Methods } from '../calls/methods.ts';
-import { type Exchange, respondText, respondWith } from './exchange.ts';
-import { JsonCall } from './json-call.ts';
-import { respondNotAllowed, respondNotFound } from './json-errors.ts';
-import type { Pages } from './pages.ts';
-import { cleanPath, decodePath, encodePath } from './paths.ts';
+import type { EtcdRelease } from '../../include/gateway.ts';
+import type { Clock } from '../base/clock.ts';
+import type { Budget } from './calls/budget.ts';
+import type { Methods } from './calls/methods.ts';
+import { type Exchange, respondText, respondWith } from './http/exchange.ts';
+import { cleanPath, decodePath, encodePath } from './http/paths.ts';
+import { JsonCall } from './json/json-call.ts';
+import { respondNotAllowed, respondNotFound } from './json/json-errors.ts';
+import type { Pages } from './monitoring/pages.ts';
 
 /** Dependencies for serving HTTP. */
 export type HttpServerOptions = {

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { counter, gauge, Histogram, histogram } from '../../../src/base/metrics.ts';
-import { metricsText } from '../../../src/gateway/http/metrics-text.ts';
+import { metricsText } from '../../../src/gateway/monitoring/metrics-text.ts';
 
 t.test('metric families are written in the Prometheus text format, sorted by name', async (t) => {
   const times = new Histogram([0.001, 2]);
