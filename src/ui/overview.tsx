@@ -1,23 +1,56 @@
 /** The overview page: cluster health, each member's activity, events and backups. */
 
+import { useSignal } from '@preact/signals';
 import type {
   ClusterView,
   MemberActivity,
   MemberLog,
   MemberView,
+  RequestStats,
 } from '../../include/dashboard.ts';
 import { getJson } from './api-client.ts';
 import { BackupStatus } from './backup-status.tsx';
 import { Charts } from './charts.tsx';
 import { ErrorAlert } from './error-alert.tsx';
-import { showBytes, showNumber, showSeconds } from './format.ts';
+import { showBytes, showMoment, showNumber, showSeconds } from './format.ts';
 import { HeadedTable } from './headed-table.tsx';
 import { assessHealth } from './health.ts';
-import { showName } from './key-text.ts';
+import { escapeHidden, showName } from './key-text.ts';
 import { memberName, nodeName, readClusterView } from './member-names.ts';
 import { usePolled } from './polled.ts';
-import { Requests } from './requests.tsx';
-import { Timeline } from './timeline-view.tsx';
+import { buildTimeline, describeClockSkew } from './timeline.ts';
+
+/** Lines that are shown at first. */
+const LINES = 8;
+
+function Timeline({ logs }: { logs: readonly MemberLog[] }) {
+  const isWhole = useSignal(false);
+  const events = buildTimeline(logs);
+  const shown = isWhole.value ? events : events.slice(0, LINES);
+  return (
+    <section>
+      <h2>Recent events</h2>
+      <ErrorAlert text={describeClockSkew(logs)} />
+      <ol class="times">
+        {shown.map(({ atMs, level, text }) => (
+          <li key={`${atMs} ${text}`} class={`health ${level}`}>
+            <time class="quiet">{showMoment(atMs)}</time> {escapeHidden(text)}
+          </li>
+        ))}
+      </ol>
+      {events.length > LINES && (
+        <button
+          type="button"
+          onClick={() => {
+            isWhole.value = !isWhole.value;
+          }}
+        >
+          {isWhole.value ? 'Show fewer' : `Show all ${events.length}`}
+        </button>
+      )}
+    </section>
+  );
+}
 
 const POLL_MS = 2_000;
 const LOG_POLL_MS = 5_000;
@@ -134,4 +167,38 @@ function Row({ member, applyRate }: { member: MemberView; applyRate: number }) {
       ))}
     </tr>
   );
+}
+
+function Requests({ members }: { members: readonly MemberView[] }) {
+  const kinds = addUp(members);
+  return (
+    <section>
+      <h2>Requests</h2>
+      {kinds.length === 0 && <p class="quiet">No recent requests.</p>}
+      <HeadedTable heads={kinds.length === 0 ? [] : ['Type', 'Per second', 'p50', 'p99']}>
+        {kinds.map(([kind, { rate, p50, p99 }]) => (
+          <tr key={kind}>
+            <th scope="row">{kind.replaceAll('_', ' ')}</th>
+            <td>{showNumber(rate)}</td>
+            <td>{showSeconds(p50)}</td>
+            <td>{showSeconds(p99)}</td>
+          </tr>
+        ))}
+      </HeadedTable>
+    </section>
+  );
+}
+
+/** Sums the members' rates and takes their worst latencies. Sorts by descending rate. */
+function addUp(members: readonly MemberView[]): readonly (readonly [string, RequestStats])[] {
+  const sums = new Map<string, RequestStats>();
+  for (const [kind, work] of members.flatMap(({ requests = {} }) => Object.entries(requests))) {
+    const { rate, p50, p99 } = sums.get(kind) ?? { rate: 0, p50: 0, p99: 0 };
+    sums.set(kind, {
+      rate: rate + work.rate,
+      p50: Math.max(p50, work.p50),
+      p99: Math.max(p99, work.p99),
+    });
+  }
+  return [...sums].sort(([, a], [, b]) => b.rate - a.rate);
 }

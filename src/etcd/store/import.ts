@@ -17,7 +17,9 @@ import {
   KEY_BYTES_MAX,
   LONG_KEYS_VERSION,
   NEVER_COMPACTED,
+  OLD_KEY_BYTES_MAX,
   PASSWORD_HASH_BYTES_MAX,
+  REQUEST_BYTES_MAX,
   ROLE_BYTES_MAX,
   ROOT,
   Table,
@@ -26,7 +28,8 @@ import { REQUEST_BYTES_CEILING } from '../../../include/limits.ts';
 import { isRoleTooLarge } from '../../kvstore/auth/change-auth.ts';
 import { Arena } from '../../kvstore/map/arena.ts';
 import { saveClusterVersion } from '../../kvstore/records/cluster-version.ts';
-import { encodeRevisionKey, headMain } from '../../kvstore/records/key.ts';
+import { encodeRevisionKey, headKey, headMain } from '../../kvstore/records/key.ts';
+import { noOversized, type OversizedCounts } from '../../kvstore/records/oversized.ts';
 import { encodeRevision, RevisionKind } from '../../kvstore/records/revision.ts';
 import {
   type AuthTable,
@@ -49,8 +52,45 @@ import {
 import { RevisionReader } from '../database/revisions.ts';
 import { withFile } from '../file-source.ts';
 import { addStep, encodeLeaseId, KeyChains, type KeySinks } from './key-chains.ts';
-import { OversizedTracker } from './oversized-tracker.ts';
 import { PairSorter } from './pair-sorter.ts';
+
+// Finds keys and values above an older release's limits (records/oversized.ts) during an import.
+
+/** The oversized keys and values found so far. */
+class OversizedTracker {
+  #hasAny = false;
+  #longCount = 0;
+  /** Pairs that are too large although their keys are not too long, with their revisions. */
+  readonly #large: { readonly key: Buffer; readonly revision: Buffer }[] = [];
+
+  /** Checks a revision. Call it once per revision. */
+  trackRevision(revision: RevisionReader): void {
+    const { keyStart, keyEnd, valueStart, valueEnd, main, sub } = revision;
+    const keyBytes = keyEnd - keyStart;
+    const isLong = keyBytes > OLD_KEY_BYTES_MAX;
+    if (!isLong && keyBytes + valueEnd - valueStart <= REQUEST_BYTES_MAX) return;
+    this.#hasAny = true;
+    if (isLong) return;
+    this.#large.push({ key: Buffer.from(revision.key), revision: encodeRevisionKey(main, sub) });
+  }
+
+  /** Checks a pair that is being written to a table. */
+  trackPair(table: Table, key: Buffer): void {
+    if (table === Table.Keys && key.length > OLD_KEY_BYTES_MAX) this.#longCount += 1;
+  }
+
+  /**
+   * Returns the totals. If anything was oversized, the latest revision counts as its last change.
+   */
+  count(map: ByteMap, newestMain: number): OversizedCounts {
+    if (!this.#hasAny) return noOversized();
+    const live = this.#large.filter(({ key, revision }) => {
+      const record = map.get(Table.Keys, key);
+      return record !== undefined && headKey(record).equals(revision);
+    });
+    return { longCount: this.#longCount, largeCount: live.length, newestMain };
+  }
+}
 
 /** Bytes processed per event-loop iteration. A pair counts as its value plus PAIR_BYTES. */
 const YIELD_INTERVAL_BYTES = 512 * 1024;

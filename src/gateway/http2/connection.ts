@@ -18,15 +18,16 @@ import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { Outbox, type Outboxes } from '../calls/outbox.ts';
 import type { CloseQueue } from './close-queue.ts';
 import { FloodGuard } from './flood-guard.ts';
-import { FrameSplitter } from './frame-splitter.ts';
 import {
   CONNECTION_WINDOW_BYTES,
   ConnectionError,
   FRAME_BYTES_MAX,
+  FRAME_HEAD_BYTES,
   H2Error,
   H2Flag,
   H2Frame,
   H2Setting,
+  PREFACE,
   STREAM_WINDOW_BYTES,
   UPLOAD_FRAME_BYTES_MIN,
   unpad,
@@ -38,6 +39,44 @@ import { HEADER_LIST_BYTES_MAX, HpackError, HpackReader } from './hpack.ts';
 import { areRequestHeaders } from './request-headers.ts';
 import { Sender } from './sender.ts';
 import { adjustSendWindow, Http2Stream, type StreamOwner } from './stream.ts';
+
+/** Receives a frame whose payload is a view of the socket's chunk. Returns false to stop. */
+type OnFrame = (type: number, flags: number, streamId: number, payload: Buffer) => boolean;
+
+/** Splits a connection's input into frames without interpreting them. */
+class FrameSplitter {
+  #rest: Buffer | undefined = undefined;
+  #hasPreface = false;
+
+  /** Consumes the next chunk. @throws ConnectionError */
+  push(chunk: Buffer, onFrame: OnFrame): void {
+    const buffer = this.#rest === undefined ? chunk : Buffer.concat([this.#rest, chunk]);
+    let at = 0;
+    if (!this.#hasPreface) {
+      if (buffer.length < PREFACE.length) {
+        this.#rest = buffer;
+        return;
+      }
+      if (!buffer.subarray(0, PREFACE.length).equals(PREFACE)) {
+        throw new ConnectionError(H2Error.Protocol, 'invalid connection preface');
+      }
+      this.#hasPreface = true;
+      at = PREFACE.length;
+    }
+    while (buffer.length - at >= FRAME_HEAD_BYTES) {
+      const length = buffer.readUIntBE(at, 3);
+      if (length > FRAME_BYTES_MAX) throw new ConnectionError(H2Error.FrameSize, 'frame too large');
+      const end = at + FRAME_HEAD_BYTES + length;
+      if (end > buffer.length) break;
+      const streamId = buffer.readUInt32BE(at + 5) & 0x7fff_ffff;
+      const payload = buffer.subarray(at + FRAME_HEAD_BYTES, end);
+      if (!onFrame(buffer[at + 3]!, buffer[at + 4]!, streamId, payload)) return;
+      at = end;
+    }
+    // Copy the remainder: a view would pin the chunk. The next chunk is appended to it.
+    this.#rest = at === buffer.length ? undefined : Buffer.from(buffer.subarray(at));
+  }
+}
 
 /** Time the client has to read the GOAWAY before the socket is destroyed. */
 const LINGER_MS = 1_000;

@@ -5,7 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { GATEWAY_TIMEOUT_MS, LOGIN_TIMEOUT_MS } from '../../../include/gateway.ts';
+import { GATEWAY_TIMEOUT_MS, GrpcCode, LOGIN_TIMEOUT_MS } from '../../../include/gateway.ts';
 import {
   AuthAction,
   AuthQueryKind,
@@ -30,12 +30,41 @@ import {
 import type { AuthUserChangePasswordRequest } from '../../etcd/schema/auth-users.ts';
 import type { Permission as PermissionMessage } from '../../etcd/schema/authpb.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
-import type { Call } from '../calls/call.ts';
+import { type Call, RpcError } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
 import { checkRoot } from './check-root.ts';
-import { decodeHashedPassword, UNUSABLE_HASH } from './password-fields.ts';
+
+/**
+ * A stored hash that no password matches. It differs from the empty hash, which marks a user who
+ * can never be given a password.
+ */
+const UNUSABLE_HASH = '*';
+
+const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
+const BCRYPT_HASH = /^\$2[aby]\$(?:0[4-9]|[12]\d|3[01])\$[./A-Za-z0-9]{53}$/;
+
+/** Longest `hashedPassword` that is parsed. A valid one has 80 characters. */
+const FIELD_CHARACTERS_MAX = 1_024;
+
+/**
+ * Decodes a `hashedPassword` field: a bcrypt hash in base64. Line breaks are ignored, as in Go,
+ * because the `base64` command wraps its output.
+ *
+ * @throws KvorumError NoPasswordUser if it is not base64, which is etcd's error for this case
+ * @throws RpcError if it does not contain a bcrypt hash
+ */
+function decodeHashedPassword(field: string): string {
+  if (field.length <= FIELD_CHARACTERS_MAX) {
+    const text = field.replace(/[\r\n]/g, '');
+    if (!BASE64.test(text)) throw new KvorumError(ErrorCode.NoPasswordUser);
+    const hash = Buffer.from(text, 'base64').toString('latin1');
+    if (BCRYPT_HASH.test(hash)) return hash;
+  }
+  const reason = 'kvorum: hashedPassword must be a base64-encoded bcrypt hash ($2a$, $2b$ or $2y$)';
+  throw new RpcError(GrpcCode.InvalidArgument, reason);
+}
 
 /** Hashes a password. */
 export type HashPassword = (password: string) => Promise<string>;

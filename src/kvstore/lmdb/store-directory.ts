@@ -18,12 +18,13 @@ import { dirname, join } from 'node:path';
 import {
   type BulkLoad,
   type ByteMap,
+  SNAPSHOT_CHUNK_BYTES,
   StoreError,
   type StoreLocation,
+  type Table,
 } from '../../../include/kvstore.ts';
 import { createLayeredMap } from '../map/layered-map.ts';
 import { isLong } from '../map/long-keys.ts';
-import { copyWithChecksums } from './add-checksums.ts';
 import { createBulkLoader } from './bulk-load.ts';
 import { beginOpening, confirmOpening } from './crash-loop-marker.ts';
 import { copyDirectoryOf } from './defragment.ts';
@@ -154,4 +155,29 @@ async function openMap(file: string, trees: LmdbTrees, retry: FullDiskRetry): Pr
   await syncDirectory(dirname(file));
   await syncDirectory(dirname(dirname(file)));
   return map;
+}
+
+// Migrates a file from a release without record checksums, by copying its records into a new map
+// that adds them. Corruption that already exists goes undetected.
+
+/** Copies all records of a file into a bulk load, and makes them durable. */
+async function copyWithChecksums({ root, trees }: LmdbTrees, fill: BulkLoad): Promise<void> {
+  const transaction = root.useReadTransaction();
+  let unsettledBytes = 0;
+  try {
+    for (const [table, tree] of trees.entries()) {
+      for (const key of tree.getKeys({ transaction })) {
+        const shared = tree.getBinaryFast(key, { transaction });
+        if (shared === undefined) continue;
+        fill.put(table as Table, key, shared.subarray(0, shared.length));
+        unsettledBytes += shared.length;
+        if (unsettledBytes < SNAPSHOT_CHUNK_BYTES) continue;
+        unsettledBytes = 0;
+        await fill.settle();
+      }
+    }
+  } finally {
+    transaction.done();
+  }
+  await fill.end();
 }

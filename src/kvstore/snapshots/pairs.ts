@@ -7,10 +7,12 @@ import { crc32 } from 'node:zlib';
 import { SESSION_CACHE_BYTES_MAX, Table } from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING } from '../../../include/limits.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { headMain, readCounter } from '../records/key.ts';
-import { TABLE_KEY_BYTES_MAX } from '../state/lease-table.ts';
+import { headMain, isKeyRecord, readCounter } from '../records/key.ts';
+import { isRevisionPair } from '../records/revision.ts';
+import { isAuthPair } from '../state/auth-table.ts';
+import { isLeaseKey, isLeasePair, TABLE_KEY_BYTES_MAX } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { isValidPair } from './check-pair.ts';
+import { isV2Pair } from '../state/v2-table.ts';
 import { END_BYTES, END_MARK, LONG_KEY, PAIR_HEADER_BYTES, SNAPSHOT_TABLES } from './stream.ts';
 
 /**
@@ -186,4 +188,33 @@ function keyBytes(bytes: Buffer, offset: number): number {
 /** Returns the error for a corrupt snapshot. */
 export function corruptSnapshotError(reason: string): KvorumError {
   return new KvorumError(ErrorCode.FrameMalformed, `kvorum: the snapshot is corrupt: ${reason}`);
+}
+
+// Validates the pairs of a received snapshot: the lengths and kinds that later reads rely on. Meta
+// and Sessions are validated when the store's state is loaded.
+//
+// The checksum only proves that a snapshot arrived as sent, not that the sender's data was valid.
+
+/** Returns whether a key and a value are a well-formed pair of the table. */
+export function isValidPair(table: Table, key: Buffer, value: Buffer): boolean {
+  switch (table) {
+    case Table.Keys:
+    case Table.Tombstones:
+      return isKeyRecord(value);
+    case Table.Revisions:
+      return isRevisionPair(key, value);
+    case Table.Leases:
+      return isLeasePair(key, value);
+    case Table.LeaseKeys:
+      return isLeaseKey(key, value);
+    case Table.Auth:
+      return isAuthPair(key, value);
+    case Table.V2:
+      return isV2Pair(key, value);
+    case Table.LongKeys:
+      return false;
+    case Table.Meta:
+    case Table.Sessions:
+      return true;
+  }
 }

@@ -5,6 +5,7 @@
  */
 
 import {
+  COMPACTION_MS_BOUNDS,
   DISK_SECONDS_BOUNDS,
   LONG_SECONDS_BOUNDS,
   LOOP_SECONDS_BOUNDS,
@@ -15,9 +16,33 @@ import { type ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { Histogram } from '../../base/metrics.ts';
 import type { Raft } from '../raft/raft.ts';
 import { AppliedWrites } from './applied-writes.ts';
-import { CompactionTimes } from './compaction-times.ts';
 import { LatencyByType } from './latency-by-type.ts';
 import { PeerSnapshots } from './peer-snapshots.ts';
+
+/** The compaction timings of one member since it started. */
+class CompactionTimes {
+  /** Duration of each step in milliseconds. A step blocks the event loop. */
+  readonly steps = new Histogram(COMPACTION_MS_BOUNDS);
+  /** Milliseconds from the first step to the end of the last, including pauses. */
+  readonly totals = new Histogram(COMPACTION_MS_BOUNDS);
+  /** When the last compaction ended, in Unix seconds, or 0 if none has. */
+  lastSeconds = 0;
+  #beganMs: number | undefined;
+
+  /** Records a step. */
+  stepped(beganMs: number, endedMs: number): void {
+    this.#beganMs ??= beganMs;
+    this.steps.observe(endedMs - beganMs);
+  }
+
+  /** Records the end of a compaction. */
+  ended(nowMs: number, wallMs: number): void {
+    if (this.#beganMs === undefined) return;
+    this.totals.observe(nowMs - this.#beganMs);
+    this.#beganMs = undefined;
+    this.lastSeconds = Math.floor(wallMs / 1_000);
+  }
+}
 
 /** The request types whose latency is measured, with their label values. */
 export const REQUEST_NAMES: readonly (readonly [type: FrameType, name: string])[] = [

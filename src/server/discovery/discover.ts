@@ -5,13 +5,36 @@
  */
 
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
-import { type Discovery, type ServerConfig, ServerError } from '../../../include/server.ts';
+import {
+  type Discovery,
+  type RegistryConfig,
+  type ServerConfig,
+  ServerError,
+} from '../../../include/server.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { memberAddress } from '../urls.ts';
 import { registerAndWait } from './bootstrap.ts';
 import { newClusterOf } from './new-cluster.ts';
-import { openRegistry } from './open-registry.ts';
+import type { Registry } from './registry.ts';
+
+/** Key prefix of v3 discovery registries in both etcd and kvorum. */
+const PREFIX = '/_etcd/registry';
+
+/** Opens a registry. @throws KvorumError (as rejection) */
+async function openRegistry(config: RegistryConfig): Promise<Registry> {
+  if (config.protocol === 'v2') {
+    const { openV2Registry } = await import('./v2-registry.ts');
+    return openV2Registry(config.url, config.files);
+  }
+  const root = `${PREFIX}/${config.token}/`;
+  if (config.protocol === 'native') {
+    const { openNativeRegistry } = await import('./native-registry.ts');
+    return openNativeRegistry(config.endpoint, root, config.token, config.files);
+  }
+  const { openJsonRegistry } = await import('./json-registry.ts');
+  return openJsonRegistry({ ...config, root });
+}
 
 /** A new cluster, and which of its members this server is. */
 type Discovered = { readonly id: NodeId; readonly cluster: ClusterConfig };

@@ -2,22 +2,29 @@
  * Applies the entries of etcd's WAL that its database lacks, as etcd does when it starts.
  *
  * etcd logs a request first and checks it when it applies it, so the WAL also holds requests that
- * were rejected. Each entry is checked again here (apply-checks.ts).
+ * were rejected. Each entry is checked again here.
  */
 
 import type { EtcdAlarm } from '../../../include/etcd-files.ts';
-import { type ByteMap, CLUSTER, FLUSH_BYTES } from '../../../include/kvstore.ts';
+import { AlarmKind, type ByteMap, CLUSTER, FLUSH_BYTES } from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING, TXN_OPS_CEILING } from '../../../include/limits.ts';
-import { ERRORS, ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { type Command, ERRORS, ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { Passwords } from '../../base/passwords/passwords.ts';
 import { corruptFileError } from '../../etcd/corruption.ts';
 import type { EtcdLog, LoggedEntry } from '../../etcd/wal/read-log.ts';
+import { authorize } from '../../kvstore/auth/check-access.ts';
 import { locationOfMap } from '../../kvstore/snapshots/restore.ts';
 import { openStore, type Store } from '../../kvstore/store.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import { applyCommand } from '../../node/state-machine/apply-command.ts';
-import { isAuthorized, isBlockedByAlarm } from './apply-checks.ts';
-import { alarmChangeOf, type Change, changeOf, principalOf } from './raft-request.ts';
+import { growsStore } from '../../node/state-machine/no-space.ts';
+import {
+  alarmChangeOf,
+  type Change,
+  changeOf,
+  type EtcdPrincipal,
+  principalOf,
+} from './raft-request.ts';
 
 /** The entry type of normal requests. Other types are membership changes. */
 const REQUEST = 0;
@@ -128,4 +135,41 @@ function apply(
 
 function unusable(index: number, code: ErrorCode): Error {
   return corruptFileError(`entry ${index} of its log: ${ERRORS.get(code)?.text}`);
+}
+
+// The checks that etcd makes when it applies a logged request: alarms, then permissions. They
+// follow etcd's newest release.
+//
+// They differ from kvorum's own (check-access.ts) in three ways. A key operation fails if any user
+// or role has changed since its sender was authenticated. A change to users or roles does not.
+// Compactions and lease grants are authorized before they are logged, and not again.
+
+/** CORRUPT blocks every change to keys and leases; NOSPACE blocks those that add data. */
+function isBlockedByAlarm(alarms: readonly EtcdAlarm[], command: Command): boolean {
+  return alarms.some(({ kind }) => {
+    if (kind === AlarmKind.Corrupt) return command.type !== FrameType.Auth;
+    return kind === AlarmKind.NoSpace && growsStore(command);
+  });
+}
+
+/** Returns true if etcd permits the request, given the store's current users and roles. */
+function isAuthorized(store: Store, principal: EtcdPrincipal, command: Command): boolean {
+  const { auth } = store;
+  const { isEnabled, revision } = auth.status();
+  if (!isEnabled) return true;
+  const user = { user: principal.user, authRevision: revision, isVouchedFor: false };
+  const mayUseKeys = (): boolean =>
+    principal.authRevision >= revision && authorize(auth, user, command) === 0;
+  switch (command.type) {
+    case FrameType.Compact:
+    case FrameType.LeaseGrant:
+      return true;
+    case FrameType.Auth:
+      return auth.checkRoot(user) === 0;
+    case FrameType.LeaseRevoke:
+      if (auth.checkRoot(user) === 0 || mayUseKeys()) return true;
+      return store.leaseKeys(command.body.id).length === 0;
+    default:
+      return mayUseKeys();
+  }
 }

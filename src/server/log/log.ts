@@ -7,12 +7,35 @@
 import pino, { type DestinationStream } from 'pino';
 import type { Log, LogEvent, LogLevel } from '../../../include/log.ts';
 import type { NodeId } from '../../../include/node.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { LogConfig, LogStyle } from '../../../include/server.ts';
 import { printableLines } from '../../base/printable.ts';
 import { createLevelledLog, type LevelledLog } from '../../node/member/levelled-log.ts';
-import { withEtcdMessages } from './etcd-messages.ts';
 import { LogFile } from './log-file.ts';
 import { createLineFormat } from './log-lines.ts';
+
+// Repeats some events in etcd's wording, for scripts that read the log of `kvorum etcd`. Container
+// images and test libraries wait for these lines without a time limit.
+
+const PEER_CONNECTED = 'established TCP streaming connection with remote peer';
+const READY = 'ready to serve client requests';
+
+/** Returns a log that writes etcd's message after each event that has one. */
+function withEtcdMessages(log: Log): Log {
+  /** The events that must still occur before the member is ready. */
+  const awaited = new Set(['gateway started', 'member published']);
+  const info: LogEvent = (event, fields) => {
+    log.info(event, fields);
+    if (event === 'peer online') log.info(PEER_CONNECTED, { peer: fields?.peer });
+    if (awaited.delete(event) && awaited.size === 0) log.info(READY);
+  };
+  const error: LogEvent = (event, fields) => {
+    log.error(event, fields);
+    if (event === 'node stopped for good')
+      log.error(new KvorumError(ErrorCode.MemberRemoved).message);
+  };
+  return { debug: log.debug, info, warn: log.warn, error };
+}
 
 /** A log destination: a stream, or the descriptor of stdout or stderr. */
 export type LogDestination = DestinationStream | 1 | 2;

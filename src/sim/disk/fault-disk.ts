@@ -13,7 +13,6 @@
 
 import type { Random } from '../../base/random.ts';
 import type { Disk, DiskDone, FileId } from '../../node/disk/disk.ts';
-import { bytesOf, type Content, contentFrom, put } from './file-content.ts';
 
 /** Sectors survive or vanish as a whole. */
 const SECTOR_BYTES = 512;
@@ -379,4 +378,29 @@ function loseSectors(random: Random, file: FaultFile): void {
   }
   Object.assign(file.cached, contentFrom(bytesOf(file.stable)));
   file.unsynced = [];
+}
+
+/** A file's bytes. The buffer's spare capacity is zero-filled. */
+type Content = { buffer: Buffer; sizeBytes: number };
+
+/** Creates file content from a copy of `bytes`. */
+function contentFrom(bytes: Buffer): Content {
+  return { buffer: Buffer.from(bytes), sizeBytes: bytes.length };
+}
+
+/** Returns the bytes without copying them. They are valid until the next `put`. */
+function bytesOf({ buffer, sizeBytes }: Content): Buffer {
+  return buffer.subarray(0, sizeBytes);
+}
+
+/** Writes bytes at an offset, growing the buffer if necessary. */
+function put(content: Content, offset: number, bytes: Buffer): void {
+  const end = offset + bytes.length;
+  if (content.buffer.length < end) {
+    const used = bytesOf(content);
+    content.buffer = Buffer.alloc(2 * end);
+    used.copy(content.buffer);
+  }
+  bytes.copy(content.buffer, offset);
+  content.sizeBytes = Math.max(content.sizeBytes, end);
 }

@@ -3,18 +3,18 @@
  * one folder at a time, with its actions, its contents and a link to its parent.
  */
 
+import './keys.css';
 import { signal, useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
 import { toBase64 } from '../api-client.ts';
-import { readKey } from '../key-text.ts';
+import { readKey, showKey } from '../key-text.ts';
 import { navigate, route } from '../navigation.ts';
 import { parentOf } from './folder.ts';
 import { FolderView } from './folder-view.tsx';
 import { KeyView, NewKey } from './key-view.tsx';
 import { folderLink, keyLink, newKeyLink, type Open, readKeysRoute, v2Link } from './links.ts';
-import { ParentLink } from './parent-link.tsx';
 import { Tree } from './tree.tsx';
 import { V2File, V2Tree } from './v2-tree.tsx';
-import './keys.css';
 
 const ALL: Uint8Array = new Uint8Array(0);
 
@@ -152,4 +152,17 @@ function DetailPane({ open, hasTable, onOpen, onOpenFolder, onChanged }: DetailP
         />
       );
   }
+}
+
+type ParentLinkProps = { readonly to: Uint8Array; readonly onUp: (to: Uint8Array) => void };
+
+/** Renders the link and focuses it, because the button that was pressed has been removed. */
+function ParentLink({ to, onUp }: ParentLinkProps) {
+  const button = useRef<HTMLButtonElement>(null);
+  useEffect(() => button.current?.focus(), []);
+  return (
+    <button ref={button} type="button" class="entry up" onClick={() => onUp(to)}>
+      {to.length === 0 ? 'All keys' : showKey(to)}
+    </button>
+  );
 }

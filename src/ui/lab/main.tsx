@@ -1,20 +1,87 @@
 /** The laboratory: runs the simulator in the browser, to observe a cluster and inject faults. */
 
+import '../main.css';
+import './lab.css';
 import { effect } from '@preact/signals';
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
+import type { LabMessage, LabSnapshot } from '../../../include/laboratory.ts';
+import { type Flight, Ring } from '../cluster-drawing.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
 import { columnsOf, Logs } from '../log-drawing.tsx';
+import { nodeName } from '../member-names.ts';
 import { Controls } from './controls.tsx';
-import { Headline, Notes } from './event-log.tsx';
 import { ExperimentForm } from './experiment-form.tsx';
 import { FaultControls, Messages } from './fault-controls.tsx';
 import { Lessons } from './lessons.tsx';
 import { readLink, writeLink } from './link.ts';
-import { MovingRing, reducedMotion } from './moving-ring.tsx';
 import { Player } from './player.ts';
-import '../main.css';
-import './lab.css';
+
+/** Matches if the user prefers reduced motion. */
+const reducedMotion: MediaQueryList = matchMedia('(prefers-reduced-motion: reduce)');
+
+function MovingRing({ player }: { player: Player }) {
+  const moment = player.shown.value;
+  if (moment === undefined) return null;
+  const { members, messages, cut, frozen } = moment;
+  const atMs = player.atMs.value;
+  const { isScene } = player;
+  const toggleLink = (one: number, other: number): void => {
+    const isCut = cut.some(([low, high]) => low === one && high === other);
+    void player.injectFault({ do: isCut ? 'mend' : 'cut', between: [one, other] });
+  };
+  const choose = (id: number): void => {
+    player.chosen.value = id;
+  };
+  return (
+    <Ring
+      members={members}
+      cut={cut}
+      frozen={frozen}
+      flights={messages.map((message) => flightOf(message, atMs))}
+      chosen={isScene ? undefined : player.chosen.value}
+      {...(isScene ? {} : { onMember: choose, onLink: toggleLink })}
+    />
+  );
+}
+
+/** Returns a message's position, which is fixed halfway with reduced motion. */
+function flightOf(message: LabMessage, atMs: number): Flight {
+  const { id, sentMs, arrivesMs } = message;
+  const share = (atMs - sentMs) / Math.max(1, arrivesMs - sentMs);
+  const progress = reducedMotion.matches ? 0.5 : Math.min(1, Math.max(0, share));
+  return { ...message, key: String(id), progress };
+}
+
+/** Number of lines shown, and of moments searched for them. */
+const LINES = 9;
+const MOMENTS = 300;
+
+function Notes({ player, moment }: { player: Player; moment: LabSnapshot }) {
+  const notes = player.isScene ? moment.notes : notesUpTo(player, moment);
+  return <pre class="notes">{notes.join('\n') || ' '}</pre>;
+}
+
+function Headline({ moment: { members, comment, end } }: { moment: LabSnapshot }) {
+  if (end !== undefined) return <h1>{end}</h1>;
+  const leaders = members.filter(({ role }) => role === 'leader');
+  const newest = leaders.sort((one, other) => other.term - one.term)[0];
+  const isWell = newest !== undefined;
+  return (
+    <>
+      <h1 class={`health ${isWell ? 'well' : 'bad'}`}>
+        {isWell ? `${nodeName(newest.id)} is the leader in term ${newest.term}.` : 'No leader.'}
+      </h1>
+      {comment !== undefined && <p>{comment}</p>}
+    </>
+  );
+}
+
+function notesUpTo({ recording }: Player, { atMs }: LabSnapshot): readonly string[] {
+  const end = recording.slotAt(atMs) + 1;
+  const moments = recording.moments.slice(Math.max(0, end - MOMENTS), end);
+  return moments.flatMap(({ notes }) => notes).slice(-LINES);
+}
 
 const player = new Player();
 

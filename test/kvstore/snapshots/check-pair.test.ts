@@ -5,7 +5,7 @@ import { Table } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
-import { isValidPair } from '../../../src/kvstore/snapshots/check-pair.ts';
+import { isValidPair } from '../../../src/kvstore/snapshots/pairs.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { applyRandomCommands } from '../../fuzz/random-store.ts';

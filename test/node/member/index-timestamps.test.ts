@@ -1,6 +1,6 @@
 import t from 'tap';
 import { MILESTONES_MAX } from '../../../include/node.ts';
-import { IndexTimestamps } from '../../../src/node/member/index-timestamps.ts';
+import { IndexTimestamps } from '../../../src/node/member/request-latency.ts';
 
 t.test('an index has the time of the first batch that contains it', async (t) => {
   const milestones = new IndexTimestamps();
