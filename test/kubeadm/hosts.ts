@@ -42,7 +42,9 @@ export async function prepareMachine(): Promise<void> {
   const home = await isolate((directory) => run(`${build} ${directory}/image '${BINARY}'`));
   await run(`mkdir ~/bin ~/patches; ln -s '${BINARY}' ~/bin/kvorum`);
   process.env.PATH = `${home}/bin:${process.env.PATH}`;
-  const patch = { spec: { containers: [{ name: 'etcd', ...PROBES }] } };
+  // Without a cgroup for all pods, the default request would let every kubectl starve etcd.
+  const resources = { requests: { cpu: '1' } };
+  const patch = { spec: { containers: [{ name: 'etcd', resources, ...PROBES }] } };
   writeFileSync(join(home, 'patches/etcd.json'), JSON.stringify(patch));
   await startContainerd();
   await importLayout(join(home, 'image-kubeadm'), `localhost/etcd:${KVORUM_TAG}`);
