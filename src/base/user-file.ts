@@ -4,6 +4,7 @@
  */
 
 import { closeSync, openSync, readSync } from 'node:fs';
+import { codeTextOf } from './errors.ts';
 import { decodeUserText, findEncodingFault, SAVE_AS_UTF8 } from './user-text.ts';
 
 /** The default size limit, which stops a wrong path such as /dev/zero from filling the memory. */
@@ -58,7 +59,7 @@ export function readUserBytes(path: string, options: UserFileOptions = {}): Buff
   try {
     bytes = readAtMost(path, bytesMax + 1);
   } catch (cause) {
-    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    const code = codeTextOf(cause);
     const text = `cannot read ${name} (${code}): ${REMEDIES.get(code) ?? remedy}`;
     throw new UserFileError(code, text, { cause });
   }

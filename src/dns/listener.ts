@@ -13,6 +13,7 @@ import {
   DNS_UNREAD_BYTES_MAX,
 } from '../../include/dns.ts';
 import { assert } from '../base/assert.ts';
+import { messageOf } from '../base/errors.ts';
 import { formatEndpoint } from '../client/routing/endpoint.ts';
 import { ConnectionQuota } from '../rpc/connections/quota.ts';
 import { type DatagramOptions, openDatagrams } from './datagrams.ts';
@@ -59,7 +60,7 @@ export async function openPort(place: DnsAddress, options: PortOptions): Promise
       if (place.port === 0 && tries < BIND_ATTEMPTS_MAX) continue;
       connections.close();
       const where = formatEndpoint(place.host, place.port);
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = messageOf(cause);
       throw new Error(`cannot listen for DNS on ${where}: ${reason}`, { cause });
     }
   }

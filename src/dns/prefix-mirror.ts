@@ -9,6 +9,7 @@ import { DNS_KEY_BYTES_MAX } from '../../include/dns.ts';
 import { CLUSTER, EventKind, type KeyValue } from '../../include/kvstore.ts';
 import type { Log } from '../../include/log.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../include/rpc.ts';
+import { messageOf } from '../base/errors.ts';
 import { ResumableWatch, type WatchSink } from '../client/operations/resumable-watch.ts';
 import { rangeRequest, watchRequest } from '../client/requests/key-requests.ts';
 import type { MemberClient } from '../client/routing/member-client.ts';
@@ -84,7 +85,7 @@ export class PrefixMirror implements WatchSink {
     try {
       table.keepOnly(prefix, await this.#read());
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = messageOf(cause);
       log.debug('names cannot be read', { prefix, reason, againMs: RETRY_MS });
       node.clock.after(RETRY_MS, () => this.onFailed());
       return;

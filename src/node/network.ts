@@ -36,6 +36,7 @@ import {
 import type { TlsNodeSettings } from '../../include/tls.ts';
 import { assert } from '../base/assert.ts';
 import type { Clock } from '../base/clock.ts';
+import { messageOf } from '../base/errors.ts';
 import { memoryBudget } from '../base/memory.ts';
 import { counter } from '../base/metrics.ts';
 import type { Random } from '../base/random.ts';
@@ -535,7 +536,7 @@ export class Network {
         peer.snapshotSizeBytes = 0;
       }
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = messageOf(cause);
       log.warn('snapshot stream failed', { peer: to, reason });
       ended(false);
       return onDone(false, index);

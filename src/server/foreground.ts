@@ -7,6 +7,7 @@ import type { Log } from '../../include/log.ts';
 import { FaultKind, NodeFault } from '../../include/node.ts';
 import { type ServerConfig, ServerError, ServerExitCode } from '../../include/server.ts';
 import { createSystemClock } from '../base/clock.ts';
+import { messageOf } from '../base/errors.ts';
 import { startServer } from './server.ts';
 import { findServiceManager, type ServiceManager } from './service-manager.ts';
 import type { StartObserver } from './start-observer.ts';
@@ -81,5 +82,5 @@ function exitCodeOf(cause: unknown): ServerExitCode {
 }
 
 function textOf(cause: unknown): string {
-  return cause instanceof Error ? cause.message : String(cause);
+  return messageOf(cause);
 }

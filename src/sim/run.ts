@@ -4,6 +4,7 @@
  * byte.
  */
 
+import { messageOf } from '../base/errors.ts';
 import { createRandom, type Random } from '../base/random.ts';
 import { checkHistory } from './checks/check-history.ts';
 import { GroundTruth } from './checks/ground-truth.ts';
@@ -58,7 +59,7 @@ export class SimFailure extends Error {
   readonly #trace: string;
 
   constructor(seed: number, { trace, eventCount }: World, cause: unknown) {
-    super(`seed ${seed}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    super(`seed ${seed}: ${messageOf(cause)}`, { cause });
     this.seed = seed;
     this.eventCount = eventCount;
     this.property = cause instanceof Violation ? cause.property : 'nothing breaks';

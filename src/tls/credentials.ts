@@ -8,6 +8,7 @@ import { CERTIFICATE_WARNING_DAYS } from '../../include/certificates.ts';
 import type { Log } from '../../include/log.ts';
 import { TLS_RELOAD_MS } from '../../include/tls.ts';
 import type { Clock, Timer } from '../base/clock.ts';
+import { messageOf } from '../base/errors.ts';
 import { FilePoller } from './file-poller.ts';
 import { subjectOf } from './pem-files.ts';
 import {
@@ -84,7 +85,7 @@ export class Credentials {
     try {
       loaded = loadCredentials(this.#files, this.#clock.wallMs());
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = messageOf(cause);
       this.#log.error('new credentials refused, the old ones go on', { reason });
       return;
     }

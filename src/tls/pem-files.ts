@@ -7,6 +7,7 @@ import type { KeyObject, X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
 import { TLS_FILE_BYTES_MAX } from '../../include/tls.ts';
+import { codeTextOf } from '../base/errors.ts';
 import { normalizePem } from '../base/pem.ts';
 import { readUserBytes } from '../base/user-file.ts';
 import { nodeCrypto } from './node-tls.ts';
@@ -30,7 +31,7 @@ export function readPemFile(file: PemFile): Buffer {
     const isPipe = statSync(file.path).isFIFO();
     bytes = isPipe ? Buffer.alloc(0) : readUserBytes(file.path, { bytesMax: TLS_FILE_BYTES_MAX });
   } catch (cause) {
-    const code = cause instanceof Error && 'code' in cause ? cause.code : String(cause);
+    const code = codeTextOf(cause);
     if (code === 'ENOENT') rejectFile(file, 'no such file: check the path', cause);
     if (code === 'EACCES') rejectFile(file, 'permission denied: check its owner and mode', cause);
     if (code === 'EFBIG') rejectFile(file, `exceeds the limit of ${TLS_FILE_BYTES_MAX} bytes`);

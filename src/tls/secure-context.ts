@@ -61,7 +61,7 @@ export const Trust = {
   /** Against the CAs in `trustedCaFile`, or the system's CAs if there is none. */
   Authorities: 'authorities',
   /** No verification. */
-  SkipVerify: 'anybody',
+  SkipVerify: 'skip-verify',
 } as const;
 /** One of the values of Trust. */
 export type Trust = (typeof Trust)[keyof typeof Trust];

@@ -10,7 +10,8 @@ import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { BackupError } from '../../../include/backup.ts';
-import { syncDirectory } from '../../node/start/directory-files.ts';
+import { codeOf } from '../../base/errors.ts';
+import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { type Body, type Listed, missingFile, reasonOf, type Target } from './target.ts';
 
 /** Bytes read or written at once. Other work of the thread runs in between. */
@@ -41,7 +42,7 @@ export class DirectoryTarget implements Target {
         fs.closeSync(file);
         fs.rmSync(draft, { force: true });
       }
-      syncDirectory(dirname(path));
+      syncDirectoryNow(dirname(path));
     } catch (cause) {
       throw this.#failure('write', name, cause);
     }
@@ -108,7 +109,7 @@ export class DirectoryTarget implements Target {
 }
 
 function isAbsent(cause: unknown): boolean {
-  return cause instanceof Error && 'code' in cause && cause.code === 'ENOENT';
+  return codeOf(cause) === 'ENOENT';
 }
 
 /** Creates a directory and its parents, and makes their entries durable. */
@@ -116,6 +117,6 @@ function createDirectory(path: string): void {
   const first = fs.mkdirSync(path, { recursive: true, mode: 0o700 });
   if (first === undefined) return;
   for (let each = path; each.length >= first.length; each = dirname(each)) {
-    syncDirectory(dirname(each));
+    syncDirectoryNow(dirname(each));
   }
 }

@@ -1,6 +1,7 @@
 /** The interface of a backup target: a store of files with names such as `folder/file`. */
 
 import { BackupError } from '../../../include/backup.ts';
+import { messageOf } from '../../base/errors.ts';
 
 /** The content of a file to store. */
 export type Body = {
@@ -59,7 +60,7 @@ export function missingFile(url: string, name: string): BackupError {
 /** Returns the message of anything that was thrown. */
 export function reasonOf(cause: unknown): string {
   if (cause instanceof AggregateError) return cause.errors.map(reasonOf).join(', ');
-  return cause instanceof Error ? cause.message : String(cause);
+  return messageOf(cause);
 }
 
 /** Reads a stream into one buffer. @param what names the stream if it exceeds `bytesMax` */

@@ -5,6 +5,7 @@
  * fields are ignored.
  */
 
+import { messageOf } from '../../base/errors.ts';
 import { type EnumType, type Field, Kind, type Message, type MessageType } from './schema.ts';
 import { MESSAGE_DEPTH_MAX } from './wire.ts';
 
@@ -129,7 +130,7 @@ function parse(text: string): unknown {
       return isInexact && source !== undefined && /^-?\d+$/.test(source) ? BigInt(source) : value;
     });
   } catch (error) {
-    throw new JsonError(error instanceof Error ? error.message : String(error));
+    throw new JsonError(messageOf(error));
   }
 }
 

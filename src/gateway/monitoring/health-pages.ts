@@ -20,6 +20,7 @@ import { NO_NODE } from '../../../include/node.ts';
 import { FrameType, sinceVersion } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
 import { isHostName } from '../../rpc/connections/remote-name.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Exchange, respondText, respondWith, TEXT_TYPE } from '../http/exchange.ts';
@@ -111,7 +112,7 @@ async function handleChecks(
     selected.map((name) =>
       run(name).then(
         () => '',
-        (error: unknown) => (error instanceof Error ? error.message : String(error)),
+        (error: unknown) => messageOf(error),
       ),
     ),
   );
@@ -160,6 +161,6 @@ async function unhealthyReason(
     else await probeRead(node, 'linearizable', READY_TIMEOUT_MS);
     return '';
   } catch (error) {
-    return `RANGE ERROR:${error instanceof Error ? error.message : String(error)}`;
+    return `RANGE ERROR:${messageOf(error)}`;
   }
 }

@@ -9,6 +9,7 @@ import {
   MemberStepKind,
   type MembersReport,
 } from '../../../include/rpc.ts';
+import { messageOf } from '../../base/errors.ts';
 import { quote } from '../../base/go-json.ts';
 import type { Member } from '../../etcd/schema/cluster.ts';
 import { memberIdOf } from '../calls/member-id.ts';
@@ -132,7 +133,7 @@ function urlsIn(body: string): string[] {
   try {
     parsed = JSON.parse(Buffer.from(body, 'latin1').toString());
   } catch (error) {
-    throw new MessageError(400, error instanceof Error ? error.message : String(error));
+    throw new MessageError(400, messageOf(error));
   }
   if (typeof parsed !== 'object' || parsed === null || !('peerURLs' in parsed)) return [];
   const { peerURLs } = parsed;

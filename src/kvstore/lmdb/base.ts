@@ -28,6 +28,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
 import { createSystemClock } from '../../base/clock.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
 import type { MapBase } from '../map/base.ts';
 import { copyFrom } from '../map/copy-from.ts';
 import { isEmptyRange, type PairCursor } from '../map/pair-cursor.ts';
@@ -148,7 +149,7 @@ class LmdbBase implements LmdbFileBase {
       this.#lastCommitMs = await this.#commit(this.#writer, records);
     } catch (cause) {
       if (cause instanceof StoreError) throw cause;
-      const text = cause instanceof Error ? cause.message : String(cause);
+      const text = messageOf(cause);
       if (isLmdbError(cause) && CORRUPT_PAGE_CODES.has(cause.code))
         throw this.#corruptions.corruption(text, cause);
       const remedy = 'free some space or check the disk, then restart';
@@ -390,7 +391,7 @@ function asCorruption(cause: unknown, corruptions: CorruptionTracker): unknown {
 
 /** Recognizes LMDB errors by their numeric `code`. */
 function isLmdbError(cause: unknown): cause is Error & { readonly code: number } {
-  return cause instanceof Error && 'code' in cause && typeof cause.code === 'number';
+  return typeof codeOf(cause) === 'number';
 }
 
 /** Converts bounds. By default, a reverse lmdb-js range includes its start and excludes its end. */

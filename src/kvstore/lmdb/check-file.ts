@@ -17,6 +17,7 @@
 
 import * as fs from 'node:fs';
 import { StoreError } from '../../../include/kvstore.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
 import { MAP_BYTES_MAX } from './address-space.ts';
 import { FLAGS_OFFSET, isPageSize, META_LAST_PAGE_OFFSET } from './pages.ts';
 
@@ -48,7 +49,7 @@ export function checkLmdbFile(path: string): number {
     file = fs.openSync(path, fs.constants.O_RDWR);
   } catch (cause) {
     if (isMissing(cause)) return 0;
-    const text = cause instanceof Error ? cause.message : String(cause);
+    const text = messageOf(cause);
     const remedy = "make the file readable and writable by this process's user";
     const message = `cannot open the store ${path}: ${text}; ${remedy}`;
     throw new StoreError(message, path, { cause });
@@ -72,7 +73,7 @@ export function findMetaFault(file: number): string | undefined {
 }
 
 function isMissing(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+  return codeOf(error) === 'ENOENT';
 }
 
 /** What is wrong with a file, or else its size up to its last page in use. */

@@ -1,8 +1,8 @@
 /** Replaces a store's file with another, atomically and durably. */
 
-import { constants } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { syncDirectory } from '../../base/sync-directory.ts';
 import { lockFileOf } from './lock-file.ts';
 
 /** Renames a synced store file that is not open over the one at `to`. */
@@ -11,14 +11,4 @@ export async function replaceStoreFile(from: string, to: string): Promise<void> 
   // The old file may still have readers. They must not share the new file's lock file.
   await rm(lockFileOf(to), { force: true });
   await syncDirectory(dirname(to));
-}
-
-/** Makes a directory's entries durable. */
-export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, constants.O_RDONLY | constants.O_DIRECTORY);
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }

@@ -22,6 +22,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
+import { messageOf } from '../../base/errors.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
 import { untilAborted } from '../../base/until-aborted.ts';
 import type { MapBase } from '../map/base.ts';
@@ -145,7 +146,7 @@ export class ReplaceableBase implements MapBase {
       await this.#catchUpAndSwitch(copy, signal);
     } catch (cause) {
       if (this.#failure !== undefined) throw this.#failure;
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = messageOf(cause);
       const message = `kvorum: defragmentation failed: ${reason}`;
       throw new KvorumError(ErrorCode.DefragmentFailed, message, { cause });
     } finally {
@@ -181,7 +182,7 @@ export class ReplaceableBase implements MapBase {
       await replaceStoreFile(copyPath, this.#path);
       this.#file = this.#adopt(openLmdbTrees(this.#path));
     } catch (cause) {
-      const text = cause instanceof Error ? cause.message : String(cause);
+      const text = messageOf(cause);
       const what = `cannot replace the store ${this.#path} with its defragmented copy: ${text}`;
       const remedy = 'check the disk, then restart; no data was lost';
       this.#failure = new StoreError(`${what}; ${remedy}`, this.#path, { cause });

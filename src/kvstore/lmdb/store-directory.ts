@@ -23,6 +23,8 @@ import {
   type StoreLocation,
   type Table,
 } from '../../../include/kvstore.ts';
+import { messageOf } from '../../base/errors.ts';
+import { syncDirectory } from '../../base/sync-directory.ts';
 import { createLayeredMap } from '../map/layered-map.ts';
 import { isLong } from '../map/long-keys.ts';
 import { createBulkLoader } from './bulk-load.ts';
@@ -30,7 +32,7 @@ import { beginOpening, confirmOpening } from './crash-loop-marker.ts';
 import { copyDirectoryOf } from './defragment.ts';
 import { LongKeySpool } from './long-key-spool.ts';
 import { type FullDiskRetry, NO_RETRY } from './preallocate.ts';
-import { replaceStoreFile, syncDirectory } from './replace-file.ts';
+import { replaceStoreFile } from './replace-file.ts';
 import { ReplaceableBase } from './replaceable-base.ts';
 import { type LmdbTrees, openLmdbTrees } from './trees.ts';
 
@@ -141,7 +143,7 @@ async function withPath<T>(path: string, run: () => Promise<T>): Promise<T> {
     return await run();
   } catch (cause) {
     if (cause instanceof StoreError) throw cause;
-    const text = cause instanceof Error ? cause.message : String(cause);
+    const text = messageOf(cause);
     const remedy = 'check the directory, its permissions and the disk';
     const message = `cannot use the store in ${path}: ${text}; ${remedy}`;
     throw new StoreError(message, path, { cause });

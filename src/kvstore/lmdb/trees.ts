@@ -10,6 +10,7 @@ import {
   Table,
   UNUSABLE_STORE_REMEDY,
 } from '../../../include/kvstore.ts';
+import { messageOf } from '../../base/errors.ts';
 import { Arena } from '../map/arena.ts';
 import { copyFrom } from '../map/copy-from.ts';
 import { chooseMapBytes, mappableBytes } from './address-space.ts';
@@ -181,7 +182,7 @@ function openTrees(path: string, mapBytes: number): LmdbTrees {
     };
   } catch (cause) {
     if (cause instanceof StoreError) throw cause;
-    const text = cause instanceof Error ? cause.message : String(cause);
+    const text = messageOf(cause);
     const remedy = 'check the file, its permissions and the space on the disk';
     throw new StoreError(`cannot open the store ${path}: ${text}; ${remedy}`, path, { cause });
   }

@@ -7,6 +7,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
+import { codeOf } from '../../base/errors.ts';
 import { compareBytes, copyInto, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
 import { SortedRecordReader } from '../map/sorted-records.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
@@ -71,7 +72,7 @@ parentPort?.on('message', (request: LmdbWriteRequest) => {
     report(writeAll(file, request));
   } catch (error) {
     const { message } = error instanceof Error ? error : new Error(String(error));
-    report({ message, code: error instanceof Error && 'code' in error ? error.code : undefined });
+    report({ message, code: codeOf(error) });
   }
 });
 

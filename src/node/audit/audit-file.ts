@@ -21,6 +21,7 @@ import {
   NodeFault,
 } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { codeTextOf } from '../../base/errors.ts';
 import { rotateLog } from '../../base/log-rotation.ts';
 import { AuditBuffer } from './audit-buffer.ts';
 import type { AuditTrail } from './connection-audit.ts';
@@ -47,7 +48,7 @@ export async function openAuditFile(
 
 /** Returns the fault for an audit log that cannot be opened. */
 export function auditFileFault(path: string, cause: unknown): NodeFault {
-  const what = `cannot be opened as the audit log (${reasonOf(cause)})`;
+  const what = `cannot be opened as the audit log (${codeTextOf(cause)})`;
   const remedy = 'give a file in a directory that the node may write to';
   return new NodeFault(FaultKind.Configuration, what, { path, remedy, cause });
 }
@@ -158,7 +159,7 @@ export class AuditFile implements AuditTrail {
       if (this.#sizeBytes >= this.#settings.fileBytesMax) await this.#rotate();
     } catch (cause) {
       this.#countDropped(bytes.subarray(0, offset), lineCount);
-      if (!this.#isFailing) this.#warn(reasonOf(cause));
+      if (!this.#isFailing) this.#warn(codeTextOf(cause));
       this.#isFailing = true;
       return false;
     } finally {
@@ -195,7 +196,7 @@ export class AuditFile implements AuditTrail {
       await rotateLog(path, { naming: 'numbered', filesMax }, this.#clock.wallMs());
       await this.#reopen();
     } catch (cause) {
-      this.#log.warn('audit log not put aside', { path, reason: reasonOf(cause) });
+      this.#log.warn('audit log not put aside', { path, reason: codeTextOf(cause) });
     }
   }
 
@@ -212,7 +213,7 @@ export class AuditFile implements AuditTrail {
       this.#isDisplaced = false;
     } catch (cause) {
       if (!this.#isDisplaced)
-        this.#log.warn('audit log not reopened', { path, reason: reasonOf(cause) });
+        this.#log.warn('audit log not reopened', { path, reason: codeTextOf(cause) });
       this.#isDisplaced = true;
     }
   }
@@ -229,8 +230,4 @@ export class AuditFile implements AuditTrail {
   #warn(reason: string): void {
     this.#log.warn('audit log not written', { path: this.#settings.path, reason });
   }
-}
-
-function reasonOf(cause: unknown): string {
-  return cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
 }

@@ -17,6 +17,7 @@ import { chmodSync, closeSync, constants, fstatSync, openSync, unlinkSync } from
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
+import { codeOf } from '../../base/errors.ts';
 
 /** A lock that is held. */
 export type DirectoryLock = {
@@ -145,8 +146,4 @@ function lockedFault(directory: string, cause: unknown): NodeFault {
       cause,
     },
   );
-}
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : undefined;
 }

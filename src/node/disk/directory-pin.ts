@@ -8,6 +8,7 @@
 
 import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
+import { codeOf } from '../../base/errors.ts';
 import type { Disk } from './disk.ts';
 
 /** A directory that is held open. */
@@ -30,7 +31,7 @@ export function pinDirectory(path: string): DirectoryPin {
       const { dev, ino } = statSync(path, { bigint: true });
       return dev === opened.dev && ino === opened.ino;
     } catch (error) {
-      return !GONE_CODES.includes((error as NodeJS.ErrnoException).code);
+      return !GONE_CODES.includes(codeOf(error));
     }
   };
   return {

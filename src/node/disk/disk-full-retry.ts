@@ -14,6 +14,7 @@
 import type { Log } from '../../../include/log.ts';
 import { DISK_FULL_RETRY_MS } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { codeOf } from '../../base/errors.ts';
 import type { Disk, DiskDone } from './disk.ts';
 
 /** An operation that may fail on a full disk. It calls back once. */
@@ -23,7 +24,7 @@ const DISK_FULL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
 
 /** Returns whether an error means that the disk is full or the user's disk quota is exceeded. */
 export function isDiskFullError(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && DISK_FULL_CODES.includes(error.code);
+  return DISK_FULL_CODES.includes(codeOf(error));
 }
 
 /** Retries a node's disk operations while the disk is full. */

@@ -14,8 +14,9 @@
 import * as fs from 'node:fs';
 import { open, stat, statfs, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { callbackify, promisify } from 'node:util';
+import { callbackify } from 'node:util';
 import { freeGradually } from '../../base/free-gradually.ts';
+import { syncDirectory, syncDirectoryNow } from '../../base/sync-directory.ts';
 import { isDsyncDurable } from '../../base/synced-writes.ts';
 
 /** An opaque handle to an open file. */
@@ -62,7 +63,7 @@ export type Disk = {
   readonly measureSpace?: (storeFile: string) => Promise<SpaceSample | undefined>;
 };
 
-const { O_CREAT, O_DIRECTORY, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = fs.constants;
+const { O_CREAT, O_DSYNC, O_RDWR, O_TRUNC } = fs.constants;
 
 /** Owner-only access, because the log contains the values that clients wrote. */
 const FILE_MODE = 0o600;
@@ -99,7 +100,7 @@ export function createSystemDisk(syncs = true, platform = process.platform): Dis
     rename: (from, to, done) => {
       fs.rename(from, to, (error) => {
         if (error !== null) done(error);
-        else syncDirectory(dirname(to), done);
+        else callbackify(syncDirectory)(dirname(to), done);
       });
     },
     remove: (path, done) => callbackify(removeGradually)(path, done),
@@ -189,30 +190,9 @@ async function removeGradually(path: string): Promise<void> {
   try {
     await unlink(path);
     // Sync before truncating, so that a crash cannot leave a partial file under this name.
-    await promisify(syncDirectory)(dirname(path));
+    await syncDirectory(dirname(path));
     await freeGradually(file);
   } finally {
     await file.close();
   }
-}
-
-function syncDirectoryNow(directory: string): void {
-  const file = fs.openSync(directory, O_RDONLY | O_DIRECTORY);
-  try {
-    fs.fsyncSync(file);
-  } finally {
-    fs.closeSync(file);
-  }
-}
-
-function syncDirectory(directory: string, done: DiskDone): void {
-  fs.open(directory, O_RDONLY | O_DIRECTORY, (error, file) => {
-    if (error !== null) {
-      done(error);
-      return;
-    }
-    fs.fsync(file, (syncError) => {
-      fs.close(file, (closeError) => done(syncError ?? closeError));
-    });
-  });
 }

@@ -15,6 +15,7 @@ import type { Log } from '../../../include/log.ts';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
 import { TLS_RELOAD_MS } from '../../../include/tls.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { codeTextOf } from '../../base/errors.ts';
 import { normalizePem } from '../../base/pem.ts';
 import { readUserBytes } from '../../base/user-file.ts';
 import { FilePoller } from '../../tls/file-poller.ts';
@@ -153,7 +154,7 @@ export function readKeyFile(field: 'pub-key' | 'priv-key', path: string): KeyFil
   try {
     return { path, content: readUserBytes(path) };
   } catch (cause) {
-    const reason = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    const reason = codeTextOf(cause);
     const what = `${field} ${path} cannot be read (${reason})`;
     throw fault(what, 'specify a file that this user can read', cause);
   }

@@ -20,6 +20,7 @@ import {
 import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
 import { untilAborted } from '../../base/until-aborted.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
@@ -219,6 +220,6 @@ export class Defragmenter {
 
 function asDefragmentError(cause: unknown): KvorumError {
   if (cause instanceof KvorumError && cause.code === ErrorCode.DefragmentFailed) return cause;
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = messageOf(cause);
   return new KvorumError(ErrorCode.DefragmentFailed, `kvorum: defragmentation failed: ${reason}`);
 }

@@ -29,6 +29,7 @@ import {
   type NodeId,
   PROMISE_MS_MAX,
 } from '../../../include/node.ts';
+import { codeOf } from '../../base/errors.ts';
 import { type DirectoryLock, lockDirectory } from '../disk/directory-lock.ts';
 import { type DirectoryPin, pinDirectory } from '../disk/directory-pin.ts';
 import type { IncarnationStorage, OwnIncarnation } from '../standing/own-incarnation.ts';
@@ -281,7 +282,7 @@ export function readIdentity(path: string): Identity | undefined {
     return parseIdentity(fs.readFileSync(identityPath, 'utf8'), identityPath);
   } catch (error) {
     if (error instanceof NodeFault) throw error;
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
+    if (codeOf(error) === 'ENOENT') return undefined;
     throw unusableFault(path, error);
   }
 }

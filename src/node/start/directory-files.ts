@@ -3,6 +3,8 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
+import { syncDirectoryNow } from '../../base/sync-directory.ts';
 
 /** Only the owner may enter a directory. */
 export const DIRECTORY_MODE = 0o700;
@@ -15,7 +17,7 @@ export function makeDirectory(path: string): void {
   fs.accessSync(path, fs.constants.R_OK | fs.constants.W_OK | fs.constants.X_OK);
   if (first === undefined) return;
   for (let created = path; created.length >= first.length; created = dirname(created)) {
-    syncDirectory(dirname(created));
+    syncDirectoryNow(dirname(created));
   }
 }
 
@@ -36,26 +38,16 @@ export function writeFileAtomically(path: string, name: string, text: string): v
       fs.closeSync(file);
     }
     fs.renameSync(draft, join(path, name));
-    syncDirectory(path);
+    syncDirectoryNow(path);
   } catch (error) {
     throw unusableFault(path, error);
   }
 }
 
-/** Syncs a directory, which makes its entries durable. */
-export function syncDirectory(path: string): void {
-  const directory = fs.openSync(path, 'r');
-  try {
-    fs.fsyncSync(directory);
-  } finally {
-    fs.closeSync(directory);
-  }
-}
-
 /** Returns the fault for a system error in a data directory. */
 export function unusableFault(path: string, cause: unknown): NodeFault {
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  const isFull = cause instanceof Error && 'code' in cause && cause.code === 'ENOSPC';
+  const reason = messageOf(cause);
+  const isFull = codeOf(cause) === 'ENOSPC';
   return new NodeFault(
     FaultKind.DirectoryUnusable,
     `the data directory cannot be used: ${reason}`,

@@ -13,8 +13,10 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
+import { messageOf } from '../../base/errors.ts';
+import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { formatIncarnation, type OwnIncarnation } from '../standing/own-incarnation.ts';
-import { hasFiles, makeDirectory, syncDirectory, writeFileAtomically } from './directory-files.ts';
+import { hasFiles, makeDirectory, writeFileAtomically } from './directory-files.ts';
 import { ANCESTORS_NAME, CONFLICT_NAME } from './standing-files.ts';
 
 /** The content of the file. */
@@ -81,10 +83,10 @@ export function moveAside(path: string, name: string, parts = DATA_NAMES): void 
       const hasContent = fs.statSync(from, { throwIfNoEntry: false })?.isFile() || hasFiles(from);
       if (hasContent && !fs.existsSync(join(target, part))) fs.renameSync(from, join(target, part));
     }
-    syncDirectory(target);
-    syncDirectory(path);
+    syncDirectoryNow(target);
+    syncDirectoryNow(path);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     const remedy = 'move the files in wal/ and store/ elsewhere, then start with the same flags';
     const what = `the old data cannot be moved aside: ${reason}`;
     throw new NodeFault(FaultKind.DirectoryUnusable, what, { path, remedy, cause });

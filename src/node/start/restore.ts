@@ -21,6 +21,7 @@ import {
 } from '../../../include/node.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { createRandom, generateSeed, type Random } from '../../base/random.ts';
+import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { createLmdbLocation } from '../../kvstore/lmdb/store-directory.ts';
 import {
   type FillStore,
@@ -36,7 +37,7 @@ import {
   readIdentity,
   rewriteIdentity,
 } from './data-directory.ts';
-import { DIRECTORY_MODE, syncDirectory } from './directory-files.ts';
+import { DIRECTORY_MODE } from './directory-files.ts';
 
 /** The name of the file that records where a restored directory's state came from. */
 export const ORIGIN_NAME = 'origin';
@@ -157,7 +158,7 @@ export async function restoreDirectory(options: RestoreOptions): Promise<Restore
     const restored = await fillDirectory(options.createLayout?.(draft) ?? draft, options);
     if (exists) moveContent(draft, path);
     else fs.renameSync(draft, path);
-    syncDirectory(exists ? path : dirname(path));
+    syncDirectoryNow(exists ? path : dirname(path));
     return restored;
   } catch (cause) {
     if (fs.existsSync(draft)) fs.rmSync(draft, { recursive: true, force: true });
@@ -174,7 +175,7 @@ function moveContent(draft: string, path: string): void {
   const rank = (name: string): number => Number(name === 'identity') - Number(name === 'wal');
   for (const name of fs.readdirSync(draft).sort((a, b) => rank(a) - rank(b))) {
     fs.renameSync(join(draft, name), join(path, name));
-    syncDirectory(path);
+    syncDirectoryNow(path);
   }
   fs.rmdirSync(draft);
   try {

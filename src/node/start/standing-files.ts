@@ -17,8 +17,9 @@ import {
   FaultKind,
   NodeFault,
 } from '../../../include/node.ts';
+import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { formatIncarnation, type IncarnationStorage } from '../standing/own-incarnation.ts';
-import { syncDirectory, writeFileAtomically } from './directory-files.ts';
+import { writeFileAtomically } from './directory-files.ts';
 
 /** The file that keeps a member with a conflict stopped. */
 export const CONFLICT_NAME = 'conflict';
@@ -113,7 +114,7 @@ function writeLines(path: string, name: string, lines: readonly string[]): void 
     writeFileAtomically(path, name, `format ${FORMAT_VERSION}\n${lines.join('\n')}\n`);
   } else if (fs.existsSync(join(path, name))) {
     fs.rmSync(join(path, name));
-    syncDirectory(path);
+    syncDirectoryNow(path);
   }
 }
 

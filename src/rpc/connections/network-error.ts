@@ -1,5 +1,6 @@
 /** Translates socket error codes into messages that say what to do. */
 
+import { messageOf } from '../../base/errors.ts';
 import { TLS_ERROR_MESSAGES, tlsCode } from '../../tls/error-messages.ts';
 
 const MESSAGES: ReadonlyMap<string, string> = new Map([
@@ -39,5 +40,5 @@ export function describeNetworkError(cause: unknown, otherwise: string): string 
   const code = systemCode(cause);
   if (code !== undefined)
     return MESSAGES.get(code) ?? TLS_ERROR_MESSAGES.get(tlsCode(cause)) ?? code;
-  return cause instanceof Error ? cause.message : String(cause);
+  return messageOf(cause);
 }

@@ -15,6 +15,7 @@ import {
   KvorumError,
   type SnapshotTotals,
 } from '../../../include/rpc.ts';
+import { messageOf } from '../../base/errors.ts';
 import { decodeSnapshotBegin, decodeSnapshotEnd, writeSnapshotReply } from '../codecs/snapshot.ts';
 import type { Connection } from '../connections/connection.ts';
 import { malformed } from '../frames/body-reader.ts';
@@ -126,7 +127,7 @@ class IncomingStream {
   }
 
   #reject(cause: unknown): void {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     const error = new KvorumError(ErrorCode.SnapshotFailed, reason, { cause });
     this.#connection.reject(error, CloseReason.Local);
   }

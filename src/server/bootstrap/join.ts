@@ -12,8 +12,9 @@
 import type { MembersReply } from '../../../include/client.ts';
 import { JOINER_LOOKUP_VERSION } from '../../../include/login.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { ServerError } from '../../../include/server.ts';
+import { hasCode } from '../../base/errors.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { PeerListener } from '../../node/network.ts';
 import type { MemberAddress } from '../../node/node.ts';
@@ -145,10 +146,6 @@ async function identifyByDials(
   }
   if (failure !== undefined) throw failure;
   return undefined;
-}
-
-function hasCode(cause: unknown, code: ErrorCode): boolean {
-  return cause instanceof KvorumError && cause.code === code;
 }
 
 function joinedAs(id: NodeId, clusterId: bigint, { endpoints }: JoinSettings): MemberIdentity {

@@ -14,10 +14,10 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
 import { createSystemClock } from '../../base/clock.ts';
+import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { lockDirectory } from '../../node/disk/directory-lock.ts';
 import {
   makeDirectory,
-  syncDirectory,
   unusableFault,
   writeFileAtomically,
 } from '../../node/start/directory-files.ts';
@@ -87,7 +87,7 @@ export async function resetReplica(dataDir: string): Promise<string | undefined>
   try {
     const target = state === 'removed' ? moveMemberAside(dataDir) : undefined;
     rmSync(join(dataDir, FILE.name));
-    syncDirectory(dataDir);
+    syncDirectoryNow(dataDir);
     return target;
   } catch (cause) {
     throw cause instanceof NodeFault ? cause : unusableFault(dataDir, cause);
@@ -105,7 +105,7 @@ function moveMemberAside(dataDir: string): string {
   for (const file of MEMBER_FILES) {
     if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(target, file));
   }
-  syncDirectory(target);
-  syncDirectory(dataDir);
+  syncDirectoryNow(target);
+  syncDirectoryNow(dataDir);
   return target;
 }

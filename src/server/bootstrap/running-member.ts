@@ -2,6 +2,7 @@
 
 import type { Log } from '../../../include/log.ts';
 import type { NodeId } from '../../../include/node.ts';
+import { messageOf } from '../../base/errors.ts';
 import { connectToOwnNode, type MembershipClient, type OwnNode } from './member-client.ts';
 
 /** Delay before the next attempt, in milliseconds. */
@@ -37,7 +38,7 @@ export async function repeatUntilDone(
       failedCount += 1;
       // The first attempt may fail while a member that has just joined receives its data.
       const level = failedCount === 1 ? 'debug' : 'warn';
-      log[level](event, { reason: cause instanceof Error ? cause.message : String(cause) });
+      log[level](event, { reason: messageOf(cause) });
     }
     await new Promise<void>((resolve) => void setTimeout(resolve, RETRY_MS).unref());
   }

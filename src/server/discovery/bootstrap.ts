@@ -11,6 +11,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { MEMBER_NAME_BYTES_MAX } from '../../../include/node.ts';
 import { ServerError } from '../../../include/server.ts';
+import { retry } from '../../base/retry.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { isAddress, NODES_MAX } from '../../node/peers/nodes-conf.ts';
 import type { NewMember } from './new-cluster.ts';
@@ -78,21 +79,17 @@ export async function registerAndWait(
 }
 
 /** Retries with backoff until the registry responds; it may start later than the members. */
-async function retryWithBackoff<T>(
+function retryWithBackoff<T>(
   attempt: () => Promise<T>,
   report: (text: string) => void,
   pause: (ms: number) => Promise<unknown> = setTimeout,
 ): Promise<T> {
-  for (let seconds = 1; ; ) {
-    try {
-      return await attempt();
-    } catch (cause) {
-      if (!(cause instanceof UnavailableError)) throw cause;
-      seconds = Math.min(seconds * 2, RETRY_SECONDS_MAX);
-      report(`${cause.message}; retrying in ${seconds} s`);
-      await pause(seconds * 1_000);
-    }
-  }
+  return retry(attempt, (cause, count) => {
+    if (!(cause instanceof UnavailableError)) throw cause;
+    const seconds = Math.min(2 ** count, RETRY_SECONDS_MAX);
+    report(`${cause.message}; retrying in ${seconds} s`);
+    return pause(seconds * 1_000);
+  });
 }
 
 function readSize(text: string | undefined): number {

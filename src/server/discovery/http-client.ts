@@ -5,6 +5,7 @@ import type { Agent, IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { TlsFiles } from '../../../include/server.ts';
 import { assert } from '../../base/assert.ts';
+import { messageOf } from '../../base/errors.ts';
 import { normalizePem } from '../../base/pem.ts';
 import { readUserBytes } from '../../base/user-file.ts';
 import { REGISTRY_TIMEOUT_MS, UnavailableError } from './registry.ts';
@@ -60,7 +61,7 @@ export function unavailableError(
   { url, serverName = 'the registry' }: Pick<HttpRequest, 'url' | 'serverName'>,
   cause: unknown,
 ): UnavailableError {
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = messageOf(cause);
   return new UnavailableError(`${serverName} at ${new URL(url).origin}: ${reason}`, { cause });
 }
 

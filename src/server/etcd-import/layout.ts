@@ -19,11 +19,8 @@
 import { existsSync, lstatSync, readlinkSync, symlinkSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ServerError } from '../../../include/server.ts';
-import {
-  makeDirectory,
-  syncDirectory,
-  writeFileAtomically,
-} from '../../node/start/directory-files.ts';
+import { syncDirectoryNow } from '../../base/sync-directory.ts';
+import { makeDirectory, writeFileAtomically } from '../../node/start/directory-files.ts';
 
 const ANCHOR_NAME = 'anchor';
 
@@ -82,7 +79,7 @@ export function updateDowngradeLink(dataDir: string, isAllowed: boolean): void {
   if (isNeeded === isDowngradeLink(link)) return;
   if (isNeeded) symlinkSync(LINK_TARGET, link);
   else unlinkSync(link);
-  syncDirectory(dataDir);
+  syncDirectoryNow(dataDir);
 }
 
 /** Returns true if etcd or kvorum has stored a member here. */

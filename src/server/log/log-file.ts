@@ -9,6 +9,7 @@
 import { closeSync, existsSync, fstatSync, openSync, writeSync } from 'node:fs';
 import type { Log } from '../../../include/log.ts';
 import { type LogRotation, ServerError } from '../../../include/server.ts';
+import { codeTextOf } from '../../base/errors.ts';
 import { rotateLogSync } from '../../base/log-rotation.ts';
 
 /** An append-only log file. */
@@ -45,7 +46,7 @@ export class LogFile {
     } catch (cause) {
       // Report the first dropped line on stderr, which may still be read.
       if (this.#droppedLines === 0) {
-        const reason = `cannot write to ${this.path} (${reasonOf(cause)})`;
+        const reason = `cannot write to ${this.path} (${codeTextOf(cause)})`;
         process.stderr.write(
           `${reason}: lines are dropped until it is reopened or has space again\n`,
         );
@@ -66,7 +67,7 @@ export class LogFile {
       }
     } catch (cause) {
       process.stderr.write(
-        `cannot rotate ${this.path} (${reasonOf(cause)}): check its directory\n`,
+        `cannot rotate ${this.path} (${codeTextOf(cause)}): check its directory\n`,
       );
     }
   }
@@ -84,7 +85,7 @@ export class LogFile {
     try {
       this.#reopenFile();
     } catch (cause) {
-      log.warn('log file not reopened', { path: this.path, reason: reasonOf(cause) });
+      log.warn('log file not reopened', { path: this.path, reason: codeTextOf(cause) });
       return;
     }
     const droppedLines = this.#droppedLines;
@@ -95,10 +96,6 @@ export class LogFile {
 
 /** Returns the error for a log file that cannot be opened. */
 export function logFileError(path: string, cause: unknown): ServerError {
-  const reason = `cannot open the log file ${path} (${reasonOf(cause)})`;
+  const reason = `cannot open the log file ${path} (${codeTextOf(cause)})`;
   return new ServerError(`${reason}: choose a file in a writable directory`);
-}
-
-function reasonOf(cause: unknown): string {
-  return cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
 }

@@ -1,6 +1,7 @@
 /** Detects ports that are in use before the server starts anything. */
 
 import { ServerError } from '../../../include/server.ts';
+import { messageOf } from '../../base/errors.ts';
 import { checkListenAddress, type ListenAddress } from '../../gateway/connections/listen.ts';
 
 /**
@@ -13,6 +14,6 @@ export async function checkPortsFree(places: readonly ListenAddress[]): Promise<
   try {
     for (const place of places) await checkListenAddress(place);
   } catch (cause) {
-    throw new ServerError(cause instanceof Error ? cause.message : String(cause));
+    throw new ServerError(messageOf(cause));
   }
 }

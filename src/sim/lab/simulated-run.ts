@@ -6,6 +6,7 @@
 
 import type { Experiment, Intervention, LabSnapshot } from '../../../include/laboratory.ts';
 import type { RaftMemberView } from '../../../include/raft-view.ts';
+import { messageOf } from '../../base/errors.ts';
 import { UNREACHABLE_VIEW } from '../../gateway/ui/raft-views.ts';
 import { summarizeEntry } from '../../node/state-machine/entry-summary.ts';
 import type { SimNode } from '../cluster/sim-node.ts';
@@ -104,7 +105,7 @@ export class SimulatedRun {
       const { answered, terms } = this.#run.checkOutcome();
       this.#end = `All is well: ${answered} requests answered, ${terms} leaders.`;
     } catch (cause) {
-      this.#end = cause instanceof Error ? cause.message : String(cause);
+      this.#end = messageOf(cause);
     }
   }
 
