@@ -1,7 +1,7 @@
 # Builds, tests and packages kvorum. Targets install their npm dependencies first.
 #
 #   make                     compile to build/ and package the binary target/kvorum
-#   make run                 run a development cluster (CONF=nodes.conf, DATA=data);
+#   make run                 build the binary, and run a cluster (CONF=nodes.conf, DATA=data);
 #                            TLS=1 generates certificates and enables TLS
 #   make test                run the quick suite; T=test/rpc selects tests, and UPDATE=1
 #                            regenerates the expected output of text scripts
@@ -134,7 +134,8 @@ target/kvorum: $(packaged)
 $(ARM64_BINARY): $(packaged)
 	node scripts/package.ts --arch=arm64 $(if $(FAST),--no-code-cache) '$@'
 
-run: $(deps) $(pages)
+# The binary is the client for the second terminal.
+run: target/kvorum
 	node src/main.ts dev --conf '$(CONF)' --data-dir '$(DATA)' $(if $(TLS),--tls)
 
 # With the compile cache, each source file is stripped of its types and compiled only once.

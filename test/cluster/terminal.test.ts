@@ -13,7 +13,7 @@ import { kvorum, PseudoTerminal, plainLines } from './pseudo-terminal.ts';
 const COLUMNS = 80;
 const ROOT = resolve(import.meta.dirname, '../..');
 /** What is installed is not looked at: a test installs nothing. */
-const MAKE = `make -s -C '${ROOT}' -o node_modules/.kvorum-installed`;
+const MAKE = `make -s -C '${ROOT}' -o node_modules/.kvorum-installed -o target/kvorum`;
 
 /** A directory with a nodes.conf. */
 async function prepare(t: Test, count: number): Promise<{ directory: string; ports: number[] }> {

@@ -1,32 +1,30 @@
-/** The buffers that iterators over an LMDB tree return. */
+/** trees.ts replaces lmdb-js's undocumented `readKey`. This fails if an upgrade changes it. */
 
 import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
-import { CHECKSUM_BYTES } from '../../../src/kvstore/lmdb/checksum.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
 
-/** In the place of a record's seal. */
-const NO_SEAL = Buffer.alloc(CHECKSUM_BYTES);
-
-t.test('an iterator returns its values as copies in pooled memory', async (t) => {
-  const { root, trees } = openLmdbTrees(join(await temporaryDirectory(t), 'store.lmdb'));
+t.test('iterators return what readKey makes of a buffer, a start and an end', async (t) => {
+  const { root, trees, lending } = openLmdbTrees(join(t.testdir(), 'store.lmdb'));
   t.teardown(() => root.close());
-  const tree = trees[Table.Keys]!;
-  const values = Array.from({ length: 500 }, (_, slot) => Buffer.alloc(slot, slot % 256));
+  const keys = [Buffer.from([0, 1]), Buffer.from([4]), Buffer.from('key')];
   root.transactionSync(() => {
-    for (const [slot, value] of values.entries()) {
-      const key = Buffer.from(String(slot).padStart(3, '0'));
-      tree.putSync(key, Buffer.concat([NO_SEAL, value]), { append: false });
-    }
+    for (const key of keys) trees[Table.Keys]!.putSync(key, Buffer.alloc(8), { append: false });
   });
-  const found = [...tree.getRange({ start: Buffer.from('000') })];
-  t.strictSame(
-    found.map(({ key }) => Number(key.toString())),
-    [...values.keys()],
-  );
-  t.ok(Buffer.concat(found.map(({ value }) => value)).equals(Buffer.concat(values)));
-  const memories = new Set(found.map(({ value }) => value.buffer));
-  t.ok(memories.size < found.length / 10, `${memories.size} memories`);
+  for (const tree of [trees[Table.Keys]!, lending[Table.Keys]!]) {
+    const own = Reflect.get(tree, 'readKey');
+    const made = new Set<Buffer>();
+    Reflect.set(tree, 'readKey', (...args: unknown[]) => {
+      const key = own(...args);
+      made.add(key);
+      return key;
+    });
+    const read = [...tree.getKeys({}), ...tree.getRange({}).map(({ key }) => key)];
+    t.strictSame(read, [...keys, ...keys]);
+    t.ok(
+      read.every((key) => made.has(key)),
+      'each key comes from the replacement',
+    );
+  }
 });
