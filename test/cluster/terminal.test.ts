@@ -89,7 +89,7 @@ t.test('make run logs an election in short lines, with a colour per node', async
   );
   t.ok(online >= 0 && online < places[1]!, 'a peer is online before a pre-vote is given');
   t.equal(lines.at(-2), `Live Raft view: http://127.0.0.1:${ports[3]}/ui/raft`);
-  const next = `make && target/kvorum --endpoints 127.0.0.1:${ports[0]} put a 10`;
+  const next = `target/kvorum --endpoints 127.0.0.1:${ports[0]} put a 10`;
   t.match(lines.at(-1), next, 'what to try next is the last line');
   terminal.type('\x03');
   await terminal.shown('node stopped');

@@ -42,8 +42,8 @@ async function printNextStep(
     await client.get('a').finally(close);
   });
   if ((await Promise.allSettled(served)).some(({ status }) => status === 'rejected')) return;
-  // When running from source, the client binary must be built first.
-  const program = process.argv[1]?.endsWith('.ts') ? 'make && target/kvorum' : 'kvorum';
+  // `make run` runs from source, and builds the binary as the client.
+  const program = process.argv[1]?.endsWith('.ts') ? 'target/kvorum' : 'kvorum';
   const endpoint = ownEndpoint(first);
   const flag = endpoint === ENDPOINT_DEFAULT ? '' : ` --endpoints ${endpoint}`;
   const next = `${program}${flag}${clientFlags} put a 10`;
