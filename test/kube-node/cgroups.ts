@@ -7,6 +7,9 @@ import { until } from './processes.ts';
 /** Where Linux mounts the hierarchies. */
 export const CGROUP_ROOT = '/sys/fs/cgroup';
 
+/** A node runs a dozen servers, so on a busy machine it gets the share of four test files. */
+const CPU_WEIGHTS = { 'cpu.shares': '4096', 'cpu.weight': '400' };
+
 /** A group, and the arguments of mount(8) for its hierarchy. */
 export type Cgroup = {
   readonly path: string;
@@ -29,6 +32,9 @@ export function createCgroups(name: string): Cgroup[] {
       fs.mkdirSync(path);
       for (const file of controllers.includes('cpuset') ? ['cpuset.cpus', 'cpuset.mems'] : []) {
         fs.writeFileSync(join(path, file), fs.readFileSync(join(parent, file)));
+      }
+      for (const [file, weight] of Object.entries(CPU_WEIGHTS)) {
+        if (fs.existsSync(join(path, file))) fs.writeFileSync(join(path, file), weight);
       }
       return [{ path, mountPoint, type, options }];
     },

@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import t from 'tap';
 import { needsAll, skipFile, skipFileWithout } from '../requirements.ts';
 import { overrideCpuTime } from '../runner/cpu-time.ts';
 import { CGROUP_ROOT, type Cgroup, cpuSecondsOf, createCgroups, removeCgroup } from './cgroups.ts';
@@ -52,6 +53,8 @@ export async function isolate(prepare?: (directory: string) => unknown): Promise
   skipFileWithout('unshare', 'ip');
   const canUnshare = spawnSync('unshare', [...UNSHARE.split(' '), 'true']).status === 0;
   skipFile(needsAll({ 'root and namespaces': canUnshare }));
+  // The isolated process has the timeout.
+  t.setTimeout(0);
   const directory = mkdtempSync(join(tmpdir(), 'kvorum-node-'));
   try {
     await prepare?.(directory);
@@ -91,9 +94,10 @@ function mountCgroups(cgroups: readonly Cgroup[]): string[] {
   const commands = [`umount -R ${CGROUP_ROOT}`, `mount -t tmpfs cgroups ${CGROUP_ROOT}`];
   for (const { mountPoint, type, options } of cgroups) {
     commands.push(`mkdir -p ${mountPoint}; mount -t ${type} -o ${options} cgroup ${mountPoint}`);
-    // In version 2, the root must have no processes in order to delegate controllers.
-    const leaf = `${mountPoint}/init`;
-    if (type === 'cgroup2') commands.push(`mkdir ${leaf}; echo $$ >${leaf}/cgroup.procs`);
+    if (type !== 'cgroup2' && !options.split(',').includes('cpu')) continue;
+    // In the root, each thread of a daemon would get as much CPU time as all containers together.
+    // In version 2, it would also keep the root from delegating controllers.
+    commands.push(`mkdir ${mountPoint}/init; echo $$ >${mountPoint}/init/cgroup.procs`);
   }
   return commands;
 }
