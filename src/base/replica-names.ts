@@ -3,6 +3,9 @@
 /** Maximum size of a set: its first member, and as many as can wait for promotion at once. */
 export const REPLICAS_MAX = 9;
 
+/** Ends the name of a member that is about to be removed, and that sends its clients elsewhere. */
+export const LEAVING_SUFFIX = ' (leaving)';
+
 /** A host name, split at its ordinal. */
 export type ReplicaName = {
   readonly prefix: string;

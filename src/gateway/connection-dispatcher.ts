@@ -141,15 +141,20 @@ export class ConnectionDispatcher {
     else this.#detectProtocol(socket);
   };
 
+  /** Has HTTP and gRPC clients reconnect. Requests in flight continue. */
+  drain(): void {
+    for (const connection of this.#connections) connection.shutdown();
+    this.#http1.closeIdle();
+    this.#fastHttp1?.closeIdle();
+  }
+
   /** Gives in-flight requests up to STOP_MS to finish, then closes all connections. */
   async close(): Promise<void> {
     this.#tlsAcceptor?.close();
     this.#keepAlive.close();
     this.#timeouts.stop();
-    for (const connection of this.#connections) connection.shutdown();
+    this.drain();
     for (const stream of this.#relayed) stream.destroy();
-    this.#http1.closeIdle();
-    this.#fastHttp1?.closeIdle();
     const { clock, traffic } = this.#options;
     const closed = [...traffic.sockets].map(
       (socket) => new Promise<void>((resolve) => socket.once('close', () => resolve())),

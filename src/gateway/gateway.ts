@@ -79,7 +79,7 @@ export type Gateway = {
 export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const node = new NodeClient(options);
   const leaderMonitor = new LeaderMonitor(node, options.electionMs);
-  const { tracer, place = singleThreadSlot() } = options;
+  const { clock, log, tls, access, tracer, place = singleThreadSlot() } = options;
   const counts = new SharedCounters(place);
   const siblings = new Siblings(place, options.clock);
   const meters = new CallMeters(options.clock, counts);
@@ -92,13 +92,13 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const v2 = options.hasV2 === true ? new V2Api(node, hash, siblings).serve : undefined;
   const traffic = new ClientTraffic(counts, options.connectionsMax);
   const healthCounts = new HealthCounts(options.clock);
+  const drain = siblings.share('drain', (): void => dispatcher.drain());
   const counted = { meters, traffic, healthCounts, siblings, streams };
-  const operatorPages = createPages({ node, methods, release, clock: options.clock, ...counted });
+  const operatorPages = createPages({ node, methods, release, clock, drain, ...counted });
   const { callers } = meters;
   const sources = { node, callers, streams, siblings, faults: options.faults };
   const ui = options.hasUi === true ? createUiPages(sources) : undefined;
   const pages = new Map([...operatorPages, ...(ui?.pages ?? [])]);
-  const { clock, log, tls, access } = options;
   const common = { clock, log, tls, node, release, traffic, threadCount: place.count };
   const dispatcher = new ConnectionDispatcher({
     ...common,

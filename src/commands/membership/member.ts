@@ -13,7 +13,7 @@ import { findNodeId, parseAnyMemberId, parseMemberId } from '../line/member-ids.
 import type { Flags } from '../line/settings.ts';
 import type { MemberChanged } from '../printers/printer.ts';
 import { awaitVoters } from '../terminal/member-progress.ts';
-import { explainAbsentCluster, type Scale, scaleMembers } from './scale.ts';
+import { DRAIN_MS, explainAbsentCluster, type Scale, scaleMembers } from './scale.ts';
 
 const FORCE_FLAGS = {
   force: {
@@ -103,6 +103,10 @@ const MEMBER_SCALE_FLAGS = {
     type: 'string',
     requiresArg: true,
     describe: 'peer URL of any pod of the StatefulSet, as http://NAME-ORDINAL.DOMAIN:PORT',
+  },
+  drain: {
+    type: 'boolean',
+    describe: `make a member fail /readyz for ${DRAIN_MS / 1000} s before it is removed`,
   },
   'pods-file': {
     type: 'string',
@@ -256,7 +260,8 @@ const scaleCommand = defineCommand({
     const reason = path === undefined ? path : await explainAbsentCluster(scale, path);
     if (reason !== undefined) return context.terminal.writeError(`No change: ${reason}\n`);
     const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
-    await scaleMembers(client, scale, (reply, removed) => {
+    const drainMs = argv.drain === true ? DRAIN_MS : 0;
+    await scaleMembers(client, { ...scale, drainMs }, (reply, removed) => {
       const done: MemberChanged[] = [
         ...reply.added.map((id) => ({ id, became: 'added to' as const })),
         ...removed.map((id) => ({ id, became: 'removed from' as const })),

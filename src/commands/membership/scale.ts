@@ -5,8 +5,13 @@ import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChangedMembersReply, Client, Member, MemberChange } from '../../../include/client.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { ordinalIn, type ReplicaName, replicaHosts } from '../../base/replica-names.ts';
+import { ErrorCode, KvorumError, Retry } from '../../../include/rpc.ts';
+import {
+  LEAVING_SUFFIX,
+  ordinalIn,
+  type ReplicaName,
+  replicaHosts,
+} from '../../base/replica-names.ts';
 import { readUserFile } from '../../base/user-file.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
@@ -20,6 +25,9 @@ const VOTER_CHECKS_MAX = 25;
 
 /** Milliseconds in which a running replica accepts a connection. */
 const CONNECT_TIMEOUT_MS = 5_000;
+
+/** Milliseconds for the chart's readiness probe to fail three times, and for clients to move. */
+export const DRAIN_MS = 12_000;
 
 /** A set of replicas and the size that it should have. */
 export type Scale = { readonly name: ReplicaName; readonly port: number; readonly count: number };
@@ -121,30 +129,57 @@ async function checkVoters(
   }
 }
 
+/** Returns the changes of name after which exactly the members in `ids` are marked as leaving. */
+function planMarks(members: readonly Member[], ids: readonly number[]): MemberChange[] {
+  return members.flatMap(({ id, name }) => {
+    // A member without a name has never started, and must remain recognizable as such.
+    if (name === '' || name.endsWith(LEAVING_SUFFIX) === ids.includes(id)) return [];
+    const next = ids.includes(id) ? name + LEAVING_SUFFIX : name.slice(0, -LEAVING_SUFFIX.length);
+    return { update: id, name: next };
+  });
+}
+
 /**
  * Adds and removes members until they match. The leader's safety checks apply to each change.
  * Fails first, even if no change is due, if a voter is down that a rollout needs.
  *
+ * @param scale with `drainMs` above 0, members are marked as leaving for that long before removal
  * @param onChanged receives the reply to each change, and the ids that it removed
  * @throws CommandError, KvorumError (as rejection)
  */
 export async function scaleMembers(
   client: Pick<Client, 'members' | 'changeMembers' | 'status'>,
-  scale: Scale,
+  scale: Scale & { readonly drainMs: number },
   onChanged: (reply: ChangedMembersReply, removed: readonly number[]) => void,
 ): Promise<void> {
+  const mark = async (members: readonly Member[], ids: readonly number[]): Promise<void> => {
+    const marks = planMarks(members, ids);
+    if (marks.length === 0) return;
+    await client.changeMembers(marks);
+    if (ids.length > 0) await sleep(scale.drainMs);
+  };
   for (let attempt = 1; ; attempt += 1) {
     const { members } = await client.members();
     const changes = planScale(members, scale);
     if (attempt === 1) await checkVoters(client, members, scale);
-    if (changes.length === 0) return;
+    const removed = changes.flatMap((change) => ('remove' in change ? change.remove : []));
     try {
-      const removed = changes.flatMap((change) => ('remove' in change ? change.remove : []));
+      // This also clears the marks of a run that was interrupted.
+      await mark(members, scale.drainMs > 0 ? removed : []);
+      if (changes.length === 0) return;
       onChanged(await client.changeMembers(changes), removed);
     } catch (cause) {
-      const isBusy = cause instanceof KvorumError && cause.code === ErrorCode.ChangeUnderWay;
-      if (!isBusy || attempt >= ATTEMPTS_MAX) throw cause;
+      if (!isTransient(cause) || attempt >= ATTEMPTS_MAX) {
+        await mark((await client.members()).members, []);
+        throw cause;
+      }
       await sleep(RETRY_MS);
     }
   }
+}
+
+/** The outcome is unknown if, for example, the removed member was the one to respond. */
+function isTransient(cause: unknown): boolean {
+  if (!(cause instanceof KvorumError)) return false;
+  return cause.code === ErrorCode.ChangeUnderWay || cause.retry === Retry.Unknown;
 }

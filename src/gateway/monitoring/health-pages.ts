@@ -4,11 +4,11 @@
  *
  *   /livez    serializable_read: this member can read its own state
  *   /readyz   data_corruption, linearizable_read, non_learner, serializable_read, disk_writable,
- *             peers_reached
+ *             peers_reached, not_leaving
  *
  * A probe reports on its own member, so another member's alarm does not fail it.
  *
- * etcd lacks the last two checks. /readyz lists them only when they fail, so a ready member
+ * etcd lacks the last three checks. /readyz lists them only when they fail, so a ready member
  * responds as etcd does. /livez ignores the disk, because a restart does not repair it.
  *
  * Each check also has its own subpath. `?exclude=CHECK` skips a check, and `?verbose` lists each.
@@ -21,20 +21,22 @@ import { FrameType, sinceVersion } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
+import { LEAVING_SUFFIX } from '../../base/replica-names.ts';
 import { isHostName } from '../../rpc/connections/remote-name.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Exchange, respondText, respondWith, TEXT_TYPE } from '../http/exchange.ts';
+import { rosterOf } from '../v3/cluster.ts';
 import { isStalled, probeRead } from '../v3/probe.ts';
 import type { HealthCounts } from './health-counts.ts';
 
 /** Runs one health check. Rejects with the reason if it fails. */
-type Check = (node: NodeClient, uptimeMs: number) => Promise<void>;
+type Check = (node: NodeClient, uptimeMs: number, drain: () => void) => Promise<void>;
 
 /** Milliseconds for which a restarted member waits for its peers; CoreDNS caches for 30 s. */
 const STALE_DNS_MS = 40_000;
 
 /** The checks that etcd does not have. */
-const OWN_CHECKS = ['disk_writable', 'peers_reached'];
+const OWN_CHECKS = ['disk_writable', 'peers_reached', 'not_leaving'];
 
 const CHECKS: Readonly<Record<string, Check>> = {
   data_corruption: async (node) => {
@@ -64,6 +66,16 @@ const CHECKS: Readonly<Record<string, Check>> = {
     );
     if (missing !== undefined) throw new Error(`${missing.address} has not been reached yet`);
   },
+  // A load balancer that drops a member keeps its connections. Each probe closes them, because
+  // clients may return here until the load balancer has reacted.
+  not_leaving: async (node, _, drain) => {
+    const request = { type: FrameType.MemberList, body: { serializable: true } } as const;
+    const { members } = rosterOf(await node.requestLocal(request, LIVE_TIMEOUT_MS));
+    if (!members.some(({ id, name }) => id === node.nodeId && name.endsWith(LEAVING_SUFFIX)))
+      return;
+    drain();
+    throw new Error('the member is about to be removed');
+  },
 };
 
 /** The checks of each endpoint. */
@@ -83,9 +95,11 @@ export function healthPages(
   node: NodeClient,
   counts: HealthCounts,
   clock: Pick<Clock, 'nowMs'>,
+  drain: () => void,
 ): [path: string, page: (exchange: Exchange) => void][] {
   const startedMs = clock.nowMs();
-  const run = (name: string): Promise<void> => CHECKS[name]!(node, clock.nowMs() - startedMs);
+  const run = (name: string): Promise<void> =>
+    CHECKS[name]!(node, clock.nowMs() - startedMs, drain);
   const pages: [string, (exchange: Exchange) => void][] = [
     ['/health', (exchange) => void handleHealth(node, counts, exchange)],
   ];

@@ -26,13 +26,15 @@ export type Pages = ReadonlyMap<string, Page>;
 export type PageSources = MetricsSources & {
   readonly methods: Methods;
   readonly clock: Clock;
+  /** Has the clients of all threads reconnect. */
+  readonly drain: () => void;
 };
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 
 /** Creates a node's operator endpoints. */
 export function createPages(sources: PageSources): Pages {
-  const { node, healthCounts, methods, release } = sources;
+  const { node, healthCounts, methods, release, clock, drain } = sources;
   const pages = new Map<string, Page>();
   const get = (path: string, handle: (exchange: Exchange) => void): void => {
     pages.set(path, { methods: ['GET'], handle });
@@ -46,7 +48,7 @@ export function createPages(sources: PageSources): Pages {
     methods: ['GET', 'HEAD'],
     handle: createMetricsPage(sources),
   });
-  for (const [path, handle] of healthPages(node, healthCounts, sources.clock)) get(path, handle);
+  for (const [path, handle] of healthPages(node, healthCounts, clock, drain)) get(path, handle);
   pages.set('/config/local/log', {
     methods: ['PUT'],
     handle: (exchange) => handleLogLevel(node, exchange),

@@ -4,12 +4,15 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
+import type { Client, MemberChange } from '../../../include/client.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { parseReplicaName } from '../../../src/base/replica-names.ts';
 import { ExitCode } from '../../../src/commands/line/errors.ts';
 import {
   explainAbsentCluster,
   findMissingVoters,
   planScale,
+  scaleMembers,
 } from '../../../src/commands/membership/scale.ts';
 import { runCommand } from '../fake-terminal.ts';
 
@@ -63,6 +66,23 @@ t.test('no cluster is needed before the install, or to repair the only pod', asy
   t.match(await explain(1, 'one'), 'first replaces 127.0.0.1');
   t.equal(await explain(1, 'three'), undefined, 'members must be removed');
   t.equal(await explain(3, 'three'), undefined, 'two of three pods must respond');
+});
+
+t.test('a member is marked before its removal, and unmarked if that is rejected', async (t) => {
+  const members = [0, 1].map((id) => ({ id, name: `kv-${id}`, address: `kv-${id}.peers` }));
+  const names: string[] = [];
+  const client = {
+    members: async () => ({ members }),
+    status: async () => ({ nodeId: 0, peers: [] }),
+    changeMembers: async ([change]: [MemberChange]) => {
+      if (!('update' in change)) throw new KvorumError(ErrorCode.UnhealthyCluster);
+      members[change.update]!.name = change.name!;
+      names.push(change.name!);
+    },
+  } as unknown as Client;
+  const scaling = scaleMembers(client, { name, port: 7001, count: 1, drainMs: 1 }, () => {});
+  await t.rejects(scaling, { code: ErrorCode.UnhealthyCluster });
+  t.strictSame(names, ['kv-1 (leaving)', 'kv-1']);
 });
 
 t.test('bad arguments are rejected before any request', async (t) => {

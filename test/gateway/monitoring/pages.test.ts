@@ -1,6 +1,7 @@
 /** The operator endpoints, on a healthy node and on a hung node. */
 
 import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
@@ -8,6 +9,7 @@ import { type LogFields, NO_LOG } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom } from '../../../src/base/random.ts';
+import { LEAVING_SUFFIX } from '../../../src/base/replica-names.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
 import { TEXT_TYPE } from '../../../src/gateway/http/exchange.ts';
 import { METRICS_TEXT_TYPE } from '../../../src/gateway/monitoring/metrics-text.ts';
@@ -209,6 +211,28 @@ t.test("another member's alarm fails no probe", async (t) => {
     t.equal((await page(path)).status, 200, path);
   }
   t.equal((await page('/health')).status, 503, 'the check for alerting reports it');
+});
+
+t.test('a leaving member is not ready, and has its gRPC clients reconnect', async (t) => {
+  const cluster = await GrowingCluster.start(t);
+  const gateway = await startGateway({
+    listens: [{ host: '127.0.0.1', port: 0 }],
+    endpoint: `127.0.0.1:${cluster.ports.get(0)}`,
+    clusterId: cluster.nodes.get(0)!.member.options.clusterId,
+    nodeId: 0,
+    clock: createSystemClock(),
+    random: createRandom(1),
+    log: NO_LOG,
+  });
+  t.teardown(gateway.stop);
+  const origin = `http://127.0.0.1:${gateway.ports[0]}`;
+  const session = connectHttp2(origin);
+  await once(session, 'remoteSettings');
+  await cluster.client().updateMember(0, { name: `kv-0${LEAVING_SUFFIX}` });
+  const [response] = await Promise.all([fetch(`${origin}/readyz`), once(session, 'goaway')]);
+  t.match(await response.text(), '[-]not_leaving failed');
+  await cluster.client().updateMember(0, { name: 'kv-0' });
+  t.equal((await fetch(`${origin}/readyz`)).status, 200);
 });
 
 t.test('health and metrics endpoints time out with 503 if the node hangs', async (t) => {
