@@ -1,7 +1,7 @@
 /** Lints and renders the chart, and compares it with the program's settings and version. */
 
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import { parse, parseAllDocuments } from 'yaml';
@@ -10,6 +10,8 @@ import schema from '../../packaging/helm/kvorum/values.schema.json' with { type:
 import { readConfigFile } from '../../src/commands/server/config-file.ts';
 import { SETTING_NAMES, SettingGroup, settingOf } from '../../src/server/settings/table.ts';
 import { skipFileWithout } from '../requirements.ts';
+import { RECIPES } from './recipes.ts';
+import { ACCEPTED, REFUSED, TESTED_ELSEWHERE } from './value-changes.ts';
 
 skipFileWithout('helm');
 
@@ -18,6 +20,8 @@ const directory = t.testdir();
 
 /** An existing Secret saves the CPU time of generating keys. */
 const OWN_TLS = 'tls.existingSecret=own';
+
+const GIT_OPS = 'gitOps=true,auth.existingSecret=root';
 
 function helm(...args: string[]) {
   return spawnSync('helm', args, { encoding: 'utf8', env: { ...process.env, HOME: directory } });
@@ -31,11 +35,16 @@ function render(...values: string[]) {
   return Object.fromEntries(objects.map((each) => [`${each.kind}/${each.metadata.name}`, each]));
 }
 
-/** Returns the settings in the config file of pod 0, as the server reads them. */
+/** Returns the settings in the config file and the variables of pod 0. */
 function settingsOf(objects: ReturnType<typeof render>): Record<string, string> {
   const path = join(directory, 'config.yaml');
-  writeFileSync(path, objects['ConfigMap/db-kvorum'].data['db-kvorum-0.yaml']);
-  return Object.fromEntries([...readConfigFile(path)].map(([name, { text }]) => [name, text]));
+  writeFileSync(path, objects['ConfigMap/db-kvorum-members'].data['db-kvorum-0.yaml']);
+  const settings = [...readConfigFile(path)].map(([name, { text }]) => [name, text]);
+  const { env } = objects['StatefulSet/db-kvorum'].spec.template.spec.containers[0];
+  for (const { name, value } of env) {
+    settings.push([name.replace('KVORUM_', '').replaceAll('_', '-').toLowerCase(), value]);
+  }
+  return Object.fromEntries(settings);
 }
 
 t.test('the chart passes helm lint, and has the version of package.json', async (t) => {
@@ -72,9 +81,96 @@ t.test(
   },
 );
 
-t.test('the members run under a given service account', async (t) => {
-  const { spec } = render(OWN_TLS, 'serviceAccountName=backup')['StatefulSet/db-kvorum'];
-  t.equal(spec.template.spec.serviceAccountName, 'backup');
+t.test("every pod takes the user's metadata, scheduling and security settings", async (t) => {
+  const values = [
+    'commonLabels.a=x,podLabels.b=x,commonAnnotations.c=x,podAnnotations.d=x,nodeSelector.e=x',
+    'tolerations[0].key=x,priorityClassName=x,serviceAccountName=x,imagePullSecrets[0].name=x',
+    'affinity.nodeAffinity.f=x,topologySpreadConstraints[0].topologyKey=x',
+    'podSecurityContext.runAsUser=7,securityContext.readOnlyRootFilesystem=false',
+  ];
+  const modes = ['gitOps=false', 'forceNewCluster=db-kvorum-0', GIT_OPS];
+  for (const object of modes.flatMap((mode) => Object.values(render(OWN_TLS, mode, ...values)))) {
+    t.match(object.metadata, { labels: { a: 'x' }, annotations: { c: 'x' } }, object.kind);
+    const pod = object.kind === 'Pod' ? object : object.spec?.template;
+    if (pod === undefined) continue;
+    t.match(pod.metadata, { labels: { a: 'x', b: 'x' }, annotations: { c: 'x', d: 'x' } });
+    t.match(pod.spec, {
+      nodeSelector: { e: 'x' },
+      tolerations: [{ key: 'x' }],
+      priorityClassName: 'x',
+      serviceAccountName: 'x',
+      imagePullSecrets: [{ name: 'x' }],
+      affinity: { nodeAffinity: { f: 'x' } },
+      topologySpreadConstraints: [{ topologyKey: 'x' }],
+      securityContext: { runAsUser: 7 },
+    });
+    for (const { securityContext } of pod.spec.containers.concat(pod.spec.initContainers ?? [])) {
+      t.match(securityContext, { readOnlyRootFilesystem: false, capabilities: { drop: ['ALL'] } });
+    }
+  }
+});
+
+t.test('a setting changes only the pod template, and keeps its text', async (t) => {
+  const extra = 'config.log-level=warn,extraEnv[0].name=KVORUM_LOG_LEVEL,extraEnv[0].value=debug';
+  const objects = render(OWN_TLS, extra, 'config.audit-log=/tmp/$(POD_NAME),config.cors={a,b}');
+  const shared = 'ConfigMap/db-kvorum-members';
+  t.strictSame(objects[shared], render(OWN_TLS)[shared]);
+  t.has(settingsOf(objects), { 'audit-log': '/tmp/$$(POD_NAME)', cors: 'a,b' });
+  const overridden = JSON.stringify(objects['StatefulSet/db-kvorum']).match(/LOG_LEVEL.*?}/g);
+  t.strictSame(overridden, ['LOG_LEVEL","value":"debug"}']);
+});
+
+t.test('with gitOps there are no hooks, and two renders are equal', async (t) => {
+  const objects = render(OWN_TLS, GIT_OPS);
+  t.strictSame(render(OWN_TLS, GIT_OPS), objects);
+  t.notMatch(JSON.stringify(objects), 'helm.sh/hook');
+  const forced = render(OWN_TLS, GIT_OPS, 'forceNewCluster=db-kvorum-0,forceToken=once');
+  t.equal(settingsOf(forced)['force-token'], 'once');
+});
+
+t.test('the alerts and the dashboard cover a renamed subchart', async (t) => {
+  const read = (...path: string[]): string => readFileSync(join(CHART, ...path), 'utf8');
+  // Neither a chart nor an npm package can contain a link to the other's file.
+  for (const name of ['alerts.yaml', 'dashboard.json']) {
+    const isCopy = read('files', name) === read('../../monitoring', name);
+    t.ok(isCopy, `files/${name} is a copy of packaging/monitoring/${name}`);
+  }
+  const parts = 'serviceMonitor.enabled=true,prometheusRule.enabled=true,dashboard.enabled=true';
+  const objects = render(OWN_TLS, 'enabled=true,fullnameOverride=etcd', parts);
+  const [{ relabelings }] = objects['ServiceMonitor/etcd'].spec.endpoints;
+  t.match(relabelings, [{ targetLabel: 'job', replacement: 'kvorum-etcd-peers' }]);
+  for (const { rules } of objects['PrometheusRule/etcd'].spec.groups) {
+    for (const { expr } of rules) t.match(expr, '{job="kvorum-etcd-peers", namespace="default"');
+  }
+  t.equal(objects['ConfigMap/etcd-dashboard'].data['kvorum.json'], read('files/dashboard.json'));
+});
+
+t.test("the NetworkPolicy opens the peer port to the chart's pods only", async (t) => {
+  const values = 'networkPolicy.enabled=true,networkPolicy.clients[0].ipBlock.cidr=10.0.0.0/8';
+  const matchLabels = { 'app.kubernetes.io/name': 'kvorum', 'app.kubernetes.io/instance': 'db' };
+  t.strictSame(render(OWN_TLS, values)['NetworkPolicy/db-kvorum'].spec.ingress, [
+    { ports: [{ port: 7001 }, { port: 2379 }], from: [{ podSelector: { matchLabels } }] },
+    { ports: [{ port: 2379 }], from: [{ ipBlock: { cidr: '10.0.0.0/8' } }] },
+    { ports: [{ port: 2381 }], from: [{ namespaceSelector: {} }] },
+  ]);
+});
+
+t.test('each value and each recipe of the manual has a case on the real node', async (t) => {
+  const pathsOf = (value: object): string[] =>
+    Object.entries(value).flatMap(([key, child]) => {
+      const isGroup =
+        typeof child === 'object' && !['resources', 'podSecurityContext'].includes(key);
+      const below = isGroup ? pathsOf(child) : [];
+      return below.length === 0 ? key : below.map((path) => `${key}.${path}`);
+    });
+  const tried = [...Object.values(ACCEPTED).flat(), ...Object.keys(REFUSED), ...TESTED_ELSEWHERE];
+  for (const path of pathsOf(parse(readFileSync(join(CHART, 'values.yaml'), 'utf8')))) {
+    t.ok(new RegExp(`(^|,)${path}\\b`).test(tried.join()), `value-changes.ts has ${path}`);
+  }
+  const sources = globSync(`${import.meta.dirname}/*.ts`)
+    .map((path) => readFileSync(path))
+    .join();
+  for (const section of RECIPES.keys()) t.ok(sources.includes(`follow('${section}'`), section);
 });
 
 t.test('without TLS and authentication there are no Secrets', async (t) => {
@@ -87,10 +183,13 @@ t.test('without TLS and authentication there are no Secrets', async (t) => {
   t.equal(objects['PodDisruptionBudget/db-kvorum'].spec.maxUnavailable, 1);
 });
 
-t.test('a force has a token, and an upgrade waits for DNS caches', async (t) => {
+t.test('a force has a token, and only an image of 0.3 waits for DNS caches', async (t) => {
   const objects = render(OWN_TLS, 'forceNewCluster=db-kvorum-0');
   t.match(settingsOf(objects), { 'force-new-cluster': 'true', 'force-token': /^revision-1-\d+$/ });
-  t.equal(objects['StatefulSet/db-kvorum'].spec.minReadySeconds, 30);
+  t.equal(objects['StatefulSet/db-kvorum'].spec.minReadySeconds, 0);
+  const old = render(OWN_TLS, 'image.tag=0.3.0');
+  t.equal(old['StatefulSet/db-kvorum'].spec.minReadySeconds, 30);
+  t.notMatch(JSON.stringify(old), /--check-config|--pods-file|--drain/);
 });
 
 t.test('unknown and contradictory values are rejected', async (t) => {
@@ -99,6 +198,11 @@ t.test('unknown and contradictory values are rejected', async (t) => {
     ['tls.enable=false', 'enable'],
     ['config.quota=1', 'quota'],
     ['config.force-new-cluster=true', 'force-new-cluster'],
+    ['gitOps=true', 'set auth.existingSecret'],
+    [`${GIT_OPS},tls.existingSecret=`, 'set tls.existingSecret'],
+    [`${GIT_OPS},forceNewCluster=db-kvorum-0`, 'set forceToken'],
+    ['prometheusRule.enabled=true', 'needs serviceMonitor.enabled'],
+    ['config.cors={}', 'empty list'],
     ['replicas=0', 'replicas'],
     ['tls.certManager.issuerRef.name=ca', 'not both'],
     ['tls.enabled=false', 'no effect without tls.enabled'],

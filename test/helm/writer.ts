@@ -1,61 +1,97 @@
-/** A client of the chart's Service: it writes through the JSON gateway of any ready pod. */
+/** Two clients that write through the chart's Service: the library, and one without retries. */
 
 import { once } from 'node:events';
-import { Agent, request } from 'node:https';
+import { readFileSync } from 'node:fs';
+import { request } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Kubelet } from './kubelet.ts';
+import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { connect } from '../../src/client/connect.ts';
+import { until } from '../kube-node/processes.ts';
 
-const WRITE_INTERVAL_MS = 100;
-const REQUEST_TIMEOUT_MS = 10_000;
+const SERVICE = 'kvorum.default.svc.cluster.local';
+const WRITE_INTERVAL_MS = 400;
+const DIAL_TIMEOUT_MS = 3_000;
 
-/** Sends a call to a pod's client port. Resolves with undefined if no response arrives. */
-export async function post(agent: Agent, host: string, path: string, body: object, token = '') {
-  const headers = token === '' ? {} : { authorization: token };
-  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
-  const sent = request({ host, port: 2379, method: 'POST', path, headers, agent, signal });
-  try {
-    const [response] = await once(sent.on('error', () => {}).end(JSON.stringify(body)), 'response');
-    const reply = (await json(response)) as { token?: string; message?: string };
-    return { isOk: response.statusCode === 200, ...reply };
-  } catch {
-    return undefined;
+/** Below the time for which DNS is cached, so a cluster that waits for DNS fails a write. */
+const WRITE_TIMEOUT_MS = 20_000;
+
+/** Repeats a failed connection attempt, as gRPC does. No request has been sent then. */
+async function dial(signal: AbortSignal): Promise<TLSSocket> {
+  const [ca, cert, key] = ['ca.crt', 'tls.crt', 'tls.key'].map((name) => readFileSync(name));
+  for (;;) {
+    const socket = connectTls({ host: SERVICE, port: 2379, ca, cert, key });
+    try {
+      await once(socket, 'secureConnect', { signal: AbortSignal.timeout(DIAL_TIMEOUT_MS) });
+      return socket;
+    } catch (cause) {
+      socket.destroy();
+      if (signal.aborted) throw cause;
+      await sleep(WRITE_INTERVAL_MS);
+    }
   }
 }
 
-/** Writes new keys until it is stopped. */
+/** Sends one call to the JSON gateway. Each has a new connection, so all pods get some. */
+export async function post(path: string, body: object, token = ''): Promise<{ token?: string }> {
+  const signal = AbortSignal.timeout(WRITE_TIMEOUT_MS);
+  const socket = await dial(signal);
+  const headers = token === '' ? {} : { authorization: token };
+  const sent = request({ method: 'POST', path, headers, signal, createConnection: () => socket });
+  const [response] = await once(sent.on('error', () => {}).end(JSON.stringify(body)), 'response');
+  const reply = (await json(response)) as { token?: string; message?: string };
+  if (response.statusCode !== 200) throw new Error(reply.message);
+  return reply;
+}
+
+/** Writes new keys until it is stopped. It reads the Secrets' files from the working directory. */
 export class Writer {
   /** The keys whose writes were acknowledged. */
   readonly acknowledged: string[] = [];
-  readonly #agent: Agent;
-  readonly #running: Promise<void>;
+  readonly failures: string[] = [];
+  readonly #running: Promise<unknown>;
   #isStopping = false;
 
-  /** It verifies the pods' certificates for the Service's name. */
-  constructor(kubelet: Kubelet, ca: string, password: string) {
-    this.#agent = new Agent({ keepAlive: true, ca, servername: 'kvorum.default.svc' });
-    this.#running = this.#run(kubelet, password);
+  constructor() {
+    const password = readFileSync('password', 'utf8');
+    const client = connect({
+      endpoints: [`${SERVICE}:2379`],
+      tls: { trustedCaFile: 'ca.crt', certFile: 'tls.crt', keyFile: 'tls.key' },
+      user: 'root',
+      password,
+      requestTimeoutMs: WRITE_TIMEOUT_MS,
+    });
+    let token: string | undefined;
+    this.#running = Promise.all([
+      this.#run('library', (key) => client.put(key, '')).then(() => client.close()),
+      this.#run('http', async (key) => {
+        token ??= (await post('/v3/auth/authenticate', { name: 'root', password })).token;
+        await post('/v3/kv/put', { key: btoa(key) }, token);
+      }),
+    ]);
+  }
+
+  /** Resolves when each client has made a further write. */
+  async progress(): Promise<void> {
+    const before = this.acknowledged.length;
+    const clients = (): unknown[] =>
+      this.acknowledged.slice(before).map((key) => key.split('/')[1]);
+    await until('a write', () => new Set(clients()).size === 2 || this.failures.length > 0);
   }
 
   /** Resolves when the last write has ended. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     await this.#running;
-    this.#agent.destroy();
   }
 
-  async #run(kubelet: Kubelet, password: string): Promise<void> {
-    let token: string | undefined;
-    for (let count = 0; !this.#isStopping; count += 1) {
-      await sleep(WRITE_INTERVAL_MS);
-      const ready = [...kubelet.pods].filter(({ isReady }) => isReady);
-      const host = ready[count % ready.length]?.address;
-      if (host === undefined) continue;
-      const login = { name: 'root', password };
-      token ??= (await post(this.#agent, host, '/v3/auth/authenticate', login))?.token;
-      const key = `write/${count}`;
-      const reply = await post(this.#agent, host, '/v3/kv/put', { key: btoa(key) }, token);
-      if (reply?.isOk) this.acknowledged.push(key);
+  async #run(client: string, put: (key: string) => Promise<unknown>): Promise<void> {
+    for (; !this.#isStopping; await sleep(WRITE_INTERVAL_MS)) {
+      const key = `write/${client}/${new Date().toISOString()}`;
+      await put(key).then(
+        () => this.acknowledged.push(key),
+        (cause) => this.failures.push(`${key}: ${cause}`),
+      );
     }
   }
 }

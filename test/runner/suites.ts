@@ -86,7 +86,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
 const LONGEST = 'test/{differential/**/*,packaging/install*,sim/mutations,lifecycle/*}.test.ts';
 
 /** Files that add a bridge to the machine. Chromium aborts its requests when an address appears. */
-const BRIDGED = 'test/{chaos/*,helm/cluster}.test.ts';
+const BRIDGED = 'test/chaos/*.test.ts';
 
 /** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
 const ALWAYS_QUICK = ['test/cluster/leader-kill.test.ts'];

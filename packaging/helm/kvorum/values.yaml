@@ -1,101 +1,149 @@
-# See docs/operate/helm.md. values.schema.json rejects unknown settings.
+# See docs/operate/helm.md. values.schema.json rejects unknown settings. It also accepts `enabled`,
+# for the `condition` of a parent chart.
 
-# Number of members, from 1 to 9. Change it with `helm upgrade`, never with `kubectl scale`.
+# replicas is the number of members, from 1 to 9. Never change it with `kubectl scale`.
 replicas: 3
 
 image:
-  # The image of `make image`, under the name with which you pushed it.
+  # image.repository is the name under which you pushed the image of `make image`.
   repository: kvorum
-  # Default: the chart's appVersion.
+  # image.tag defaults to the chart's appVersion.
   tag: ""
+  # image.digest pins the image, as sha256:HEX.
+  digest: ""
+  # image.pullPolicy is Always, IfNotPresent or Never.
   pullPolicy: IfNotPresent
+# imagePullSecrets lists the Secrets for the registry, each as {name: NAME}.
 imagePullSecrets: []
 
-# Replaces the name that is derived from the release. It cannot be changed after the install.
+# gitOps renders the chart for Argo CD or `kubectl apply`: without hooks, and the same every time.
+gitOps: false
+
+# nameOverride replaces "kvorum" in names and labels. It cannot be changed after the install.
+nameOverride: ""
+# fullnameOverride replaces the name that is derived from the release. It cannot be changed either.
 fullnameOverride: ""
-# The DNS domain of the Kubernetes cluster. It cannot be changed after the install.
+# clusterDomain is the DNS domain of the Kubernetes cluster. It cannot be changed either.
 clusterDomain: cluster.local
 
-# Each pod's volume. Kubernetes does not let an upgrade change these.
 persistence:
+  # persistence.size is the size of each pod's volume. An upgrade cannot change it.
   size: 8Gi
-  # Default: the cluster's default class.
+  # persistence.storageClass defaults to the cluster's default class. An upgrade cannot change it.
   storageClass: ""
 
 tls:
-  # TLS for clients and mTLS for peers. It cannot be changed after the install.
+  # tls.enabled turns on TLS for clients and mTLS for peers. It cannot be changed after the install.
   enabled: true
-  # A Secret with tls.crt, tls.key and ca.crt. Default: the chart generates a CA and a certificate.
+  # tls.existingSecret has tls.crt, tls.key and ca.crt. By default, the chart generates them.
   existingSecret: ""
   certManager:
-    # The cert-manager issuer that signs the certificate, such as {name: ca, kind: ClusterIssuer}.
+    # tls.certManager.issuerRef signs the certificate, such as {name: ca, kind: ClusterIssuer}.
     issuerRef: {}
-  # Additional DNS names for the certificate, such as that of a load balancer.
+  # tls.extraHosts adds DNS names to the certificate, such as that of a load balancer.
   extraHosts: []
-  # Require a certificate from clients too.
+  # tls.clientCertAuth requires a certificate from clients too.
   clientCertAuth: false
 
 auth:
+  # auth.enabled turns on authentication.
   enabled: true
-  # A Secret with root's password in the key `password`. Default: the chart generates one.
+  # auth.existingSecret has root's password in the key `password`. By default, it is generated.
   existingSecret: ""
 
-# Continuous backup is on if `target` or `existingClaim` is set. Intervals go in `config`.
+# backup is on if `target` or `existingClaim` is set. Intervals go in `config`.
 backup:
-  # s3://BUCKET/PREFIX, optionally with ?endpoint=URL&region=NAME.
+  # backup.target is s3://BUCKET/PREFIX, optionally with ?endpoint=URL&region=NAME.
   target: ""
-  # A Secret whose key `credentials` has the format of ~/.aws/credentials.
+  # backup.credentialsSecret has the key `credentials`, in the format of ~/.aws/credentials.
   credentialsSecret: ""
-  # A ReadWriteMany PersistentVolumeClaim to back up to, instead of S3.
+  # backup.existingClaim is a ReadWriteMany PersistentVolumeClaim to back up to, instead of S3.
   existingClaim: ""
-  # age public keys to which backups are encrypted.
+  # backup.recipients lists the age public keys to which backups are encrypted.
   recipients: []
-  # A Secret whose key `identity` is the age private key. Only `autoRestore` needs it.
+  # backup.identitySecret has the age private key in the key `identity`, for `autoRestore`.
   identitySecret: ""
-  # Restore the latest backup when no pod has data.
+  # backup.autoRestore restores the latest backup when no pod has data.
   autoRestore: false
 
-# The name of the pod that continues alone at its next start, after a majority is lost.
+# forceNewCluster names the pod that continues alone at its next start, after a majority is lost.
 forceNewCluster: ""
+# forceToken is any text, which forces at most once. By default, each upgrade generates one.
+forceToken: ""
 
-# Further settings of `kvorum serve`, by their YAML keys, such as `quota-bytes: 4GiB`.
+# config has further settings of `kvorum serve`, by their YAML keys, such as `quota-bytes: 4GiB`.
 config: {}
 
-# The Service for clients, on port 2379.
 service:
+  # service.type is the type of the Service for clients, on port 2379.
   type: ClusterIP
+  # service.annotations are added to that Service.
   annotations: {}
 
-# Needs the Prometheus Operator's CRDs.
-serviceMonitor:
+networkPolicy:
+  # networkPolicy.enabled limits ingress to the members. Only the chart's pods reach the peer port.
   enabled: false
+  # networkPolicy.clients is the `from` list of port 2379. Default: all pods of this namespace.
+  clients: []
+  # networkPolicy.metrics is the `from` list of port 2381. Default: all pods of the cluster.
+  metrics: []
+  # networkPolicy.extraIngress has further rules, such as one for `listen-dns`.
+  extraIngress: []
+
+serviceMonitor:
+  # serviceMonitor.enabled has the Prometheus Operator scrape the members.
+  enabled: false
+  # serviceMonitor.interval is the time between scrapes.
   interval: 30s
+  # serviceMonitor.labels are those by which your Prometheus selects it.
   labels: {}
 
-# Lets evictions take down one pod at a time.
+prometheusRule:
+  # prometheusRule.enabled installs kvorum's alerts for this release. It needs serviceMonitor.
+  enabled: false
+  # prometheusRule.labels are those by which your Prometheus selects it.
+  labels: {}
+
+dashboard:
+  # dashboard.enabled puts the Grafana dashboard in a ConfigMap.
+  enabled: false
+  # dashboard.labels are those by which Grafana's sidecar finds it. Default: grafana_dashboard: "1".
+  labels: {}
+  # dashboard.annotations are added to that ConfigMap, for example to choose a folder.
+  annotations: {}
+
 podDisruptionBudget:
+  # podDisruptionBudget.enabled lets evictions take down only one member at a time.
   enabled: true
 
-# Keeps the pods on different nodes: required, preferred or none. `affinity` can override it.
+# antiAffinity keeps the members on different nodes: required, preferred or none.
 antiAffinity: preferred
+# affinity applies to all pods. Its podAntiAffinity replaces `antiAffinity`, for the members only.
 affinity: {}
+# topologySpreadConstraints apply to all pods.
 topologySpreadConstraints: []
+# nodeSelector applies to all pods.
 nodeSelector: {}
+# tolerations apply to all pods.
 tolerations: []
+# priorityClassName applies to all pods.
 priorityClassName: ""
 
-# kvorum derives its buffer sizes from the memory limit.
+# resources are those of a member. kvorum derives its buffer sizes from the memory limit.
 resources:
   requests:
     cpu: 100m
     memory: 256Mi
 
-# How long a pod may take to join, restore or recover before it is restarted.
+# startupTimeoutSeconds is how long a pod may take to join, restore or recover before it restarts.
 startupTimeoutSeconds: 3600
+# minReadySeconds pauses a rollout after each pod. Kubernetes ignores it before 1.34.
+minReadySeconds: 0
+# shutdownDelaySeconds is how long a deleted pod serves while the Service drops it. It needs
+# Kubernetes 1.30.
+shutdownDelaySeconds: 3
 
-# How long an upgrade waits after a pod is ready, so that DNS caches drop its old address.
-minReadySeconds: 30
-
+# podSecurityContext applies to all pods.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -104,12 +152,33 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
+# securityContext overrides fields for all containers. By default, they have a read-only root, no
+# capabilities and no privilege escalation.
+securityContext: {}
 
-# An existing ServiceAccount for the members, such as one with an IAM role for backups to S3.
+# serviceAccountName is an existing ServiceAccount for all pods, such as one with an IAM role for S3.
 serviceAccountName: ""
 
+# commonLabels are added to all objects and pods.
+commonLabels: {}
+# commonAnnotations are added to all objects and pods.
+commonAnnotations: {}
+# podLabels are added to all pods.
 podLabels: {}
+# podAnnotations are added to all pods.
 podAnnotations: {}
+# extraEnv has further variables for the server.
 extraEnv: []
+# extraVolumes are added to all pods.
 extraVolumes: []
+# extraVolumeMounts mount those volumes.
 extraVolumeMounts: []
+
+# tasks are the pods that are not members: those of `kvorum-scale` and of `helm test`.
+tasks:
+  # tasks.podLabels override `podLabels`, for example to keep out a sidecar that never exits.
+  podLabels: {}
+  # tasks.podAnnotations override `podAnnotations`.
+  podAnnotations: {}
+  # tasks.resources default to requests of 50m and 128Mi, and limits of 1 CPU and 256Mi.
+  resources: {}

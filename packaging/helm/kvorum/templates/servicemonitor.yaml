@@ -2,12 +2,9 @@
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
-  name: {{ include "kvorum.name" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- merge (include "kvorum.labels" . | fromYaml) .Values.serviceMonitor.labels | toYaml | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" . "labels" .Values.serviceMonitor.labels) | nindent 2 }}
 spec:
-  # The headless Service also lists the pods that are not ready. Its name becomes the `job` label.
+  # The headless Service also lists the pods that are not ready.
   selector:
     matchLabels:
       {{- include "kvorum.releaseLabels" . | nindent 6 }}
@@ -15,4 +12,8 @@ spec:
   endpoints:
     - port: metrics
       interval: {{ .Values.serviceMonitor.interval }}
+      relabelings:
+        - action: replace
+          targetLabel: job
+          replacement: {{ include "kvorum.metricsJob" . }}
 {{- end }}

@@ -1,11 +1,7 @@
 {{- include "kvorum.validate" . }}
 {{- $name := include "kvorum.name" . }}
-{{- /* The Secrets to mount, by their folder in /etc/kvorum. */}}
-{{- $secrets := dict }}
-{{- if .Values.tls.enabled }}{{ $_ := set $secrets "tls" (include "kvorum.tlsSecret" .) }}{{ end }}
-{{- if .Values.auth.enabled }}{{ $_ := set $secrets "root" (include "kvorum.rootSecret" .) }}{{ end }}
-{{- with .Values.backup.credentialsSecret }}{{ $_ := set $secrets "backup-credentials" . }}{{ end }}
-{{- with .Values.backup.identitySecret }}{{ $_ := set $secrets "backup-identity" . }}{{ end }}
+{{- $fixed := dict "kvorum/peers" (include "kvorum.peers" .) "kvorum/persistence" (toJson .Values.persistence) }}
+{{- $delay := ternary .Values.shutdownDelaySeconds 3 (hasKey .Values "shutdownDelaySeconds") | int }}
 {{- $affinity := deepCopy .Values.affinity }}
 {{- if and (ne .Values.antiAffinity "none") (not (hasKey $affinity "podAntiAffinity")) }}
 {{- $selector := dict "matchLabels" (include "kvorum.selector" . | fromYaml) }}
@@ -17,56 +13,35 @@
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-  annotations:
-    kvorum/peers: {{ include "kvorum.peers" . | quote }}
+  {{- include "kvorum.metadata" (dict "root" . "annotations" $fixed) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers
   # No pod is ready without a majority, so they must start together. Updates still go one by one.
   podManagementPolicy: Parallel
-  minReadySeconds: {{ .Values.minReadySeconds }}
+  {{- /* Members of release 0.3 find a replaced pod only after DNS caches have expired. */}}
+  minReadySeconds: {{ max .Values.minReadySeconds (ternary 0 30 (empty (include "kvorum.isOldImage" .))) }}
   selector:
     matchLabels:
       {{- include "kvorum.selector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- merge (include "kvorum.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
-      annotations:
-        checksum/settings: {{ include "kvorum.settings" . | sha256sum | quote }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- include "kvorum.podMetadata" (list . "member") | nindent 6 }}
     spec:
       {{- include "kvorum.podSpec" . | nindent 6 }}
-      {{- with .Values.serviceAccountName }}
-      serviceAccountName: {{ quote . }}
-      {{- end }}
+      terminationGracePeriodSeconds: {{ add 30 $delay }}
       {{- with $affinity }}
       affinity:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.topologySpreadConstraints }}
-      topologySpreadConstraints:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       containers:
         - name: kvorum
           {{- include "kvorum.container" . | nindent 10 }}
           args:
-            - serve
+            {{- include "kvorum.serverArgs" . | nindent 12 }}
             - --config=/etc/kvorum/config/$(POD_NAME).yaml
-            - --data-dir=/var/lib/kvorum/data
-            - --listen=$(POD_NAME).{{ include "kvorum.peerDomain" . }}:7001
           env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.name
+            {{- include "kvorum.serverEnv" . | nindent 12 }}
             # This and the following variables are for `kubectl exec POD -- kvorum ...`.
             - name: KVORUM_ENDPOINTS
               value: $(POD_NAME).{{ include "kvorum.peerDomain" . }}:7001
@@ -81,13 +56,19 @@ spec:
               containerPort: 2381
             - name: peer
               containerPort: 7001
+          {{- if and $delay (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
+          lifecycle:
+            preStop:
+              sleep:
+                seconds: {{ $delay }}
+          {{- end }}
           startupProbe:
             httpGet:
               path: /livez
               port: metrics
-            periodSeconds: 2
+            periodSeconds: 1
             timeoutSeconds: 3
-            failureThreshold: {{ div .Values.startupTimeoutSeconds 2 }}
+            failureThreshold: {{ int .Values.startupTimeoutSeconds }}
           livenessProbe:
             httpGet:
               path: /livez
@@ -105,45 +86,9 @@ spec:
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           volumeMounts:
-            - name: data
-              mountPath: /var/lib/kvorum
-            - name: tmp
-              mountPath: /tmp
-            - name: config
-              mountPath: /etc/kvorum/config
-              readOnly: true
-            {{- range $folder, $_ := $secrets }}
-            - name: {{ $folder }}
-              mountPath: /etc/kvorum/{{ $folder }}
-              readOnly: true
-            {{- end }}
-            {{- if .Values.backup.existingClaim }}
-            - name: backups
-              mountPath: /var/backups/kvorum
-            {{- end }}
-            {{- with .Values.extraVolumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            {{- include "kvorum.volumeMounts" . | nindent 12 }}
       volumes:
-        - name: tmp
-          emptyDir: {}
-        - name: config
-          configMap:
-            name: {{ $name }}
-        {{- range $folder, $secret := $secrets }}
-        - name: {{ $folder }}
-          secret:
-            secretName: {{ $secret | quote }}
-            defaultMode: 0440
-        {{- end }}
-        {{- with .Values.backup.existingClaim }}
-        - name: backups
-          persistentVolumeClaim:
-            claimName: {{ . | quote }}
-        {{- end }}
-        {{- with .Values.extraVolumes }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "kvorum.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

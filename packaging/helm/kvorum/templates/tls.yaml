@@ -7,10 +7,7 @@
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
-  name: {{ $name }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" . "wave" "-2") | nindent 2 }}
 spec:
   secretName: {{ include "kvorum.tlsSecret" . }}
   commonName: {{ $commonName | quote }}
@@ -41,26 +38,17 @@ spec:
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}-ca
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-  annotations:
-    helm.sh/resource-policy: keep
+  {{- include "kvorum.metadata" (dict "root" . "suffix" "ca" "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 type: kubernetes.io/tls
 data:
   tls.crt: {{ b64enc $ca.Cert }}
   tls.key: {{ b64enc $ca.Key }}
 ---
+# This is kept because older pods and rollbacks need it after a change to tls.existingSecret.
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ include "kvorum.tlsSecret" . }}
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
-  annotations:
-    kvorum/hosts: {{ $hosts | quote }}
+  {{- include "kvorum.metadata" (dict "root" . "suffix" "tls" "annotations" (dict "helm.sh/resource-policy" "keep" "kvorum/hosts" $hosts)) | nindent 2 }}
 type: kubernetes.io/tls
 data:
   {{- toYaml $data | nindent 2 }}
@@ -69,10 +57,7 @@ data:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ $name }}-ca
-  namespace: {{ .Release.Namespace | quote }}
-  labels:
-    {{- include "kvorum.labels" . | nindent 4 }}
+  {{- include "kvorum.metadata" (dict "root" . "suffix" "ca") | nindent 2 }}
 data:
   ca.crt: {{ $ca.Cert | quote }}
 {{- end }}
