@@ -17,7 +17,8 @@ skipFile(needsAll({ 'user and PID namespaces (unshare)': hasNamespaces }));
 
 /** Starts kvorum as process 1. `stop` sends it a signal and returns its exit code. */
 function startFirst(t: Test, args: readonly string[]) {
-  const outer = spawn('unshare', [...UNSHARE, ...COMMAND, ...args]);
+  const env = { ...process.env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' };
+  const outer = spawn('unshare', [...UNSHARE, ...COMMAND, ...args], { env });
   t.teardown(() => outer.kill('SIGKILL'));
   const stop = async (signal: NodeJS.Signals): Promise<number> => {
     const children = readFileSync(`/proc/${outer.pid}/task/${outer.pid}/children`, 'utf8');
@@ -41,6 +42,7 @@ t.test('a signal ends a command that waits for a server', async (t) => {
     [['snapshot', 'save', join(dir, 'copy')], 'SIGTERM', 130],
     [['backup', 'drill', dir], 'SIGTERM', 130],
     [['backup', 'restore-prefix', dir, '--prefix=a'], 'SIGTERM', 130],
+    [['backup', 'list', `s3://bucket?endpoint=http://127.0.0.1:${port}`], 'SIGTERM', 130],
     [['service', 'register', 'web', '--port=80'], 'SIGTERM', 0],
     [['etcdctl', 'get', 'k'], 'SIGQUIT', 131],
   ] as const) {

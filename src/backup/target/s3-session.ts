@@ -85,6 +85,7 @@ export class S3Session {
   readonly #origin: string;
   readonly #stallMsMax: number;
   readonly #client: S3Client;
+  readonly #closing = new AbortController();
   /** Why a role's credentials were not renewed. The SDK keeps using the old ones meanwhile. */
   #renewalFailure: string | undefined;
 
@@ -116,6 +117,14 @@ export class S3Session {
       responseChecksumValidation: 'WHEN_REQUIRED',
       expectContinueHeader: false,
     });
+    // This step runs for each attempt, so a request that `close` has broken is not retried.
+    this.#client.middlewareStack.add(
+      (next) => (request) => {
+        this.#closing.signal.throwIfAborted();
+        return next(request);
+      },
+      { step: 'deserialize' },
+    );
   }
 
   /** Makes calls of the client. @param what starts an error's message @throws S3Error */
@@ -146,7 +155,9 @@ export class S3Session {
     return new S3Error(`${what}: ${text}; ${remedy}`, isTemporary, isMissing);
   }
 
+  /** Fails the requests in flight, and all later ones. */
   close(): void {
+    this.#closing.abort();
     this.#client.destroy();
   }
 

@@ -42,7 +42,7 @@ export function listBackups(context: CommandContext, argv: ArgumentsCamelCase): 
 /** Reads all files of all timelines, or of the one given. Fails if there is any problem. */
 export function verifyBackups(context: CommandContext, argv: ArgumentsCamelCase): Promise<void> {
   const { terminal } = context;
-  return withBackup(context, argv, async ({ reader, readerFor, line }) => {
+  return withBackup(context, argv, async ({ reader, readerFor, line, signal }) => {
     const { target, identities } = reader;
     const timelines = await readTimelines(target, argv.timeline as string | undefined);
     let problemCount = 0;
@@ -50,6 +50,7 @@ export function verifyBackups(context: CommandContext, argv: ArgumentsCamelCase)
       const files = [...timeline.snapshots, ...timeline.changes];
       const sizeBytes = sizeOf(timeline);
       const problems = await verifyTimeline(readerFor(sizeBytes), timeline);
+      signal.throwIfAborted();
       line.clear();
       problemCount += problems.length;
       for (const problem of problems) terminal.write(`${problem}\n`);

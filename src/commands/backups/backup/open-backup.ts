@@ -57,7 +57,12 @@ export async function withBackup(
         };
         return { ...reader, onRead };
       };
-      return use({ reader, line, signal, readerFor });
+      // A target that has stalled must not delay an interrupt.
+      signal.addEventListener('abort', () => reader.target.close());
+      return use({ reader, line, signal, readerFor }).catch((cause: unknown) => {
+        if (cause instanceof BackupError) signal.throwIfAborted();
+        throw cause;
+      });
     }).finally(() => reader.target.close());
   } catch (cause) {
     line.clear();
