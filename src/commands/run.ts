@@ -4,6 +4,7 @@
  */
 
 import { basename } from 'node:path';
+import { codeOf, messageOf } from '../base/errors.ts';
 import { commandArguments, type ParsedArguments } from './line/arguments.ts';
 import { COMPLETE_COMMAND, type NamedCommand, subcommandsOf } from './line/command.ts';
 import { type CommandContext, closeClients } from './line/context.ts';
@@ -38,7 +39,7 @@ const ETCDCTL_COMMANDS = ['etcdctl', 'etcdutl'];
 export async function runProcess(): Promise<void> {
   endOnUnhandledSignals();
   process.stdout.on('error', (error: Error) => {
-    if ('code' in error && error.code === 'EPIPE') process.exit(EXIT_BROKEN_PIPE);
+    if (codeOf(error) === 'EPIPE') process.exit(EXIT_BROKEN_PIPE);
     throw error;
   });
   let isInputOpen = false;
@@ -209,6 +210,6 @@ async function reportFailure(
     terminal.writeError(await explainUsage(failure, args));
     return;
   }
-  const text = failure instanceof Error ? failure.message : String(failure);
+  const text = messageOf(failure);
   terminal.writeError(`Error: ${text}\n`);
 }

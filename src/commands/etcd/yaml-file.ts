@@ -7,6 +7,7 @@
  */
 
 import type { ScalarTag } from 'yaml';
+import { messageOf } from '../../base/errors.ts';
 import { readUserFile, YAML_COMMENT } from '../../base/user-file.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { parseGoInteger } from './go-flags.ts';
@@ -57,7 +58,7 @@ export async function readYamlFile(path: string): Promise<YamlFile> {
     if (error !== undefined) throw error;
     content = document?.toJS() ?? {};
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw invalidFile(`cannot read ${path}: ${reason}`);
   }
   if (isMap(content)) return { map: content, repeatedKeys: [...new Set(repeatedKeys)] };

@@ -1,6 +1,7 @@
 /** `kvorum lease grant|revoke|timetolive|list|keep-alive`: manages leases. */
 
 import { ERRORS, ErrorCode, KvorumError } from '../../../include/errors.ts';
+import { messageOf } from '../../base/errors.ts';
 import { commandArguments, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
@@ -126,7 +127,7 @@ function readSeconds(text: string): number {
   try {
     return parseInteger(text);
   } catch (error) {
-    return rejectArguments(`bad TTL (${error instanceof Error ? error.message : error})`);
+    return rejectArguments(`bad TTL (${messageOf(error)})`);
   }
 }
 

@@ -1,6 +1,7 @@
 /** Client endpoint discovery through DNS SRV records: `etcdctl --discovery-srv`. */
 
 import { resolveSrv } from 'node:dns/promises';
+import { messageOf } from '../../base/errors.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { CommandError, ExitCode } from './errors.ts';
 
@@ -32,7 +33,7 @@ export async function findClientEndpoints(
         return records.map(({ name, port }) => `${scheme}://${formatEndpoint(name, port)}`);
       }
     } catch (cause) {
-      failures.push(cause instanceof Error ? cause.message : String(cause));
+      failures.push(messageOf(cause));
     }
   }
   const reason = failures.length === 0 ? 'no SRV records found' : failures.join(' and ');

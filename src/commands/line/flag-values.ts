@@ -4,6 +4,7 @@
  * digits.
  */
 
+import { messageOf } from '../../base/errors.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
 import { CommandError, ExitCode, rejectArguments, UsageError } from './errors.ts';
@@ -83,7 +84,7 @@ export function readFlag<T>(name: string, text: string, parse: () => T): T {
   try {
     return parse();
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new UsageError(
       `invalid argument ${JSON.stringify(text)} for "--${name}" flag: ${reason}`,
     );

@@ -3,6 +3,7 @@
 import type { Client } from '../../../include/client.ts';
 import type { SessionInfo } from '../../../include/kvstore.ts';
 import type { SessionListReply } from '../../../include/rpc.ts';
+import { messageOf } from '../../base/errors.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -55,7 +56,7 @@ function readSession(text: string): number {
   try {
     return parseInteger(text);
   } catch (error) {
-    return rejectArguments(`bad session ID (${error instanceof Error ? error.message : error})`);
+    return rejectArguments(`bad session ID (${messageOf(error)})`);
   }
 }
 

@@ -1,6 +1,7 @@
 /** `kvorum log-level`: changes the log level of running nodes until they restart. */
 
 import { LOG_LEVELS } from '../../../include/log.ts';
+import { messageOf } from '../../base/errors.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -28,7 +29,7 @@ export const command: Command = defineCommand({
         context.terminal.write(`${endpoint}: log level set to ${level}\n`);
       } catch (failure) {
         failedCount += 1;
-        const reason = failure instanceof Error ? failure.message : String(failure);
+        const reason = messageOf(failure);
         context.terminal.writeError(`Failed to set the log level of ${endpoint} (${reason})\n`);
       }
     }

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../../include/client.ts';
+import { messageOf } from '../../base/errors.ts';
 
 /** The size, concurrency and pace of the puts. */
 export type PutLoad = {
@@ -46,7 +47,7 @@ export async function putAll(client: Client, load: PutLoad): Promise<PutStats> {
       await client.put(key, value);
       times.push((performance.now() - startMs) / 1_000);
     } catch (cause) {
-      const reason = cause instanceof Error ? cause.message : String(cause);
+      const reason = messageOf(cause);
       failures.set(reason, (failures.get(reason) ?? 0) + 1);
     }
     inFlight -= 1;

@@ -1,6 +1,7 @@
 /** `kvorum init`: writes a commented nodes.conf. */
 
 import { writeFileSync } from 'node:fs';
+import { codeTextOf } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
@@ -35,7 +36,7 @@ function createFile(path: string): void {
   try {
     writeFileSync(path, DEV_NODES_CONF, { flag: 'wx' });
   } catch (cause) {
-    const code = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    const code = codeTextOf(cause);
     const what = code === 'EEXIST' ? `${path} already exists` : `cannot write ${path} (${code})`;
     throw new CommandError(ExitCode.BadFile, `${what}: choose another path with --conf`);
   }

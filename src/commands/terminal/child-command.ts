@@ -2,6 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
+import { codeOf } from '../../base/errors.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The command to run and its environment. */
@@ -89,7 +90,7 @@ const SIGNAL_TEXTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 function notRunText(program: string, error: Error): string {
-  const code = 'code' in error ? error.code : undefined;
+  const code = codeOf(error);
   const isPath = program.includes('/');
   if (code === 'ENOENT' && !isPath) return `exec: "${program}": executable file not found in $PATH`;
   if (code === 'ENOENT') return `fork/exec ${program}: no such file or directory`;

@@ -3,7 +3,7 @@
 import type { Client, Operation } from '../../../../include/client.ts';
 import { TXN_OPS_MAX } from '../../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
-import { reasonOf } from '../../../backup/target/target.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { BATCH_BYTES } from '../transfer/write-batch.ts';
 import type { Difference } from './prefix-differences.ts';
@@ -60,7 +60,7 @@ export class GuardedWrites {
     } catch (cause) {
       const isTooLarge = cause instanceof KvorumError && LIMIT_ERRORS.includes(cause.code);
       if (isTooLarge && writes.length > 1) return false;
-      const what = `stopped after ${this.#writtenCount} keys: ${reasonOf(cause)}`;
+      const what = `stopped after ${this.#writtenCount} keys: ${messageOf(cause)}`;
       const first = isTooLarge ? 'raise --max-request-bytes on the members, and ' : '';
       throw new CommandError(ExitCode.Error, `${what}; ${first}run the command again to finish`);
     }

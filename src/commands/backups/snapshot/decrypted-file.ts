@@ -2,7 +2,7 @@
 
 import { createReadStream, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { reasonOf } from '../../../backup/target/target.ts';
+import { messageOf } from '../../../base/errors.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { withInterruptCleanup } from '../../line/interrupts.ts';
@@ -46,7 +46,7 @@ async function* decrypted(path: string, keyFile: string): AsyncIterable<Uint8Arr
     yield* decrypt(input, readIdentities(keyFile));
   } catch (cause) {
     const remedy = 'check --backup-identity-file, and that the snapshot is complete and unaltered';
-    const what = `cannot decrypt ${path}: ${reasonOf(cause)}`;
+    const what = `cannot decrypt ${path}: ${messageOf(cause)}`;
     throw new CommandError(ExitCode.BadFile, `${what}; ${remedy}`);
   } finally {
     input.destroy();

@@ -7,6 +7,7 @@
 import { fstatSync, type Stats, statSync } from 'node:fs';
 import { open, readlink, realpath, rename, rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { syncDirectory } from '../../../base/sync-directory.ts';
 import { rejectArguments } from '../../line/errors.ts';
 import { isTtyStream, type Terminal } from '../../terminal/terminal.ts';
 
@@ -41,8 +42,7 @@ export async function openDestination(terminal: Terminal, path: string): Promise
       if (!isDirect || existing.isBlockDevice()) await file.sync();
       if (isDirect) return;
       await rename(written, final);
-      const directory = await open(dirname(final), 'r');
-      await directory.sync().finally(() => directory.close());
+      await syncDirectory(dirname(final));
     },
     close: async () => {
       await file.close();

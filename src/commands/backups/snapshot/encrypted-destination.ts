@@ -2,7 +2,7 @@
 
 import { TransformStream, type TransformStreamDefaultController } from 'node:stream/web';
 import { checkRecipients, encrypt } from '../../../backup/format/encryption.ts';
-import { reasonOf } from '../../../backup/target/target.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { rejectArguments } from '../../line/errors.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 import { type Destination, openDestination } from './destination.ts';
@@ -16,7 +16,7 @@ export async function openEncryptedDestination(
   try {
     checkRecipients(recipients);
   } catch (cause) {
-    rejectArguments(reasonOf(cause));
+    rejectArguments(messageOf(cause));
   }
   const destination = await openDestination(terminal, path);
   let control: TransformStreamDefaultController<Buffer>;

@@ -6,6 +6,7 @@
  *   consul kv export      {"key":"a","flags":0,"value":"MTA="}
  */
 
+import { messageOf } from '../../../base/errors.ts';
 import { findEncodingFault, SAVE_AS_UTF8, UserTextDecoder } from '../../../base/user-text.ts';
 import { inputError, type JsonObject, JsonObjects } from './json-objects.ts';
 import {
@@ -80,7 +81,7 @@ export class ImportReader {
         if (pair?.key.length === 0) throw new Error('expected a key that is not empty');
         if (pair !== undefined) pairs.push({ ...pair, line: object.line });
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         const place = object.list === undefined ? '' : `element ${object.position}: `;
         throw inputError(object.line, `${place}${reason}`);
       }

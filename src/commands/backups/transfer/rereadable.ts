@@ -8,6 +8,7 @@ import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { addAbortSignal, Readable } from 'node:stream';
+import { messageOf } from '../../../base/errors.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 
 /** The most that is kept in memory. */
@@ -100,5 +101,5 @@ async function* chunksOf(file: FileHandle, bytesMax: number): AsyncGenerator<Buf
 }
 
 function fileError(error: unknown): CommandError {
-  return new CommandError(ExitCode.BadFile, error instanceof Error ? error.message : `${error}`);
+  return new CommandError(ExitCode.BadFile, messageOf(error));
 }

@@ -2,6 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { KvorumError, Retry } from '../../../../include/errors.ts';
+import { retry } from '../../../base/retry.ts';
 import { UnavailableError } from '../../../server/discovery/registry.ts';
 
 /** Delay between retries, in milliseconds. */
@@ -27,16 +28,14 @@ export async function retryTransient<T>(
   { serverName, signal, onWarning }: RetryOptions,
   attempt: () => Promise<T>,
 ): Promise<T> {
-  for (let failedCount = 0; ; failedCount += 1) {
-    signal.throwIfAborted();
-    try {
-      const result = await attempt();
-      if (failedCount > 0) onWarning(`${serverName} is available again`);
-      return result;
-    } catch (error) {
-      if (!isTransient(error)) throw error;
-      if (failedCount === 0) onWarning(`${serverName} is unavailable: ${error.message}`);
-      await wait(RETRY_PAUSE_MS, undefined, { signal }).catch(() => {}); // the loop handles abort
-    }
-  }
+  signal.throwIfAborted();
+  let hasFailed = false;
+  const result = await retry(attempt, async (error) => {
+    if (!isTransient(error)) throw error;
+    if (!hasFailed) onWarning(`${serverName} is unavailable: ${error.message}`);
+    hasFailed = true;
+    await wait(RETRY_PAUSE_MS, undefined, { signal }).catch(() => signal.throwIfAborted());
+  });
+  if (hasFailed) onWarning(`${serverName} is available again`);
+  return result;
 }

@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { messageOf } from '../../../base/errors.ts';
 import { parseEndpoint } from '../../../client/routing/endpoint.ts';
 import { rejectArguments } from '../../line/errors.ts';
 
@@ -52,7 +53,7 @@ function tcpCheck(place: string): Check {
       return undefined;
     } catch (cause) {
       signal.throwIfAborted();
-      return `${name}: ${cause instanceof Error ? cause.message : String(cause)}`;
+      return `${name}: ${messageOf(cause)}`;
     } finally {
       socket.destroy();
     }

@@ -8,6 +8,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../../../include/client.ts';
 import type { Registration, ServiceEndpoint } from '../../../../include/recipes.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { untilAborted } from '../../../base/until-aborted.ts';
 import { registerService } from '../../../client/recipes/services.ts';
 import { type Check, runChecks } from './checks.ts';
@@ -83,7 +84,7 @@ async function register(options: KeepOptions): Promise<Registration | string> {
   try {
     return await registerService(client, name, endpoint, { ttlSeconds });
   } catch (cause) {
-    return cause instanceof Error ? cause.message : String(cause);
+    return messageOf(cause);
   }
 }
 

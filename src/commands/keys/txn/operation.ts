@@ -5,6 +5,7 @@
  */
 
 import type { Operation } from '../../../../include/client.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { commandArguments } from '../../line/arguments.ts';
 import { CommandError, ExitCode, rejectArguments } from '../../line/errors.ts';
 import { tokenizeEtcdctlLine } from '../../line/etcdctl-tokenizer.ts';
@@ -83,6 +84,6 @@ function readFlags<T extends Flags>(words: readonly string[], flags: T, isEtcdct
   try {
     return parseInnerCommand(words, flags, isEtcdctl);
   } catch (error) {
-    throw new FlagError(error instanceof Error ? error.message : String(error));
+    throw new FlagError(messageOf(error));
   }
 }

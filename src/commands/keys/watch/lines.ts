@@ -6,6 +6,7 @@
  */
 
 import type { Watcher } from '../../../../include/client.ts';
+import { messageOf } from '../../../base/errors.ts';
 import type { CommandContext, Invocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { tokenizeEtcdctlLine } from '../../line/etcdctl-tokenizer.ts';
@@ -68,6 +69,6 @@ function readLine(line: string, { terminal, isEtcdctl = false }: CommandContext)
     const argv = parseInnerCommand(tokens.words, WATCH_LINE_FLAGS, isEtcdctl);
     return { kind: 'watch', wanted: readWatch(argv, terminal.environment) };
   } catch (error) {
-    return { kind: 'invalid', reason: error instanceof Error ? error.message : String(error) };
+    return { kind: 'invalid', reason: messageOf(error) };
   }
 }

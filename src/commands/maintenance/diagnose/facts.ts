@@ -8,6 +8,7 @@ import type {
   MemberRecord,
   NodeId,
 } from '../../../../include/node.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { formatEndpoint } from '../../../client/routing/endpoint.ts';
 import { formatIncarnation } from '../../../node/standing/own-incarnation.ts';
 
@@ -178,7 +179,7 @@ export function mergeFindings(all: readonly Findings[]): Findings {
 
 /** Returns the findings for a path or URL that could not be read. */
 export function unreadablePath(location: string, cause: unknown): Findings {
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = messageOf(cause);
   return { sources: [], unreadable: [{ kind: 'path', location, reason, isRunning: false }] };
 }
 

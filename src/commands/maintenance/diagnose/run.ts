@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ArgumentsCamelCase } from 'yargs';
 import { parseLocation } from '../../../backup/target/location.ts';
+import { codeOf } from '../../../base/errors.ts';
 import { usesTls } from '../../../client/routing/transport.ts';
 import { readNodesConf } from '../../../node/peers/nodes-conf-file.ts';
 import { asideName } from '../../../node/start/incarnation-file.ts';
@@ -83,7 +84,7 @@ async function readPath(
     if (backup !== undefined) return backup;
     return isLocal ? readDirectory(shown) : unreadablePath(shown, 'it holds no backups');
   } catch (cause) {
-    const isMissing = cause instanceof Error && 'code' in cause && cause.code === 'ENOENT';
+    const isMissing = codeOf(cause) === 'ENOENT';
     const missing = 'it does not exist; to query a running member, use --endpoints';
     return unreadablePath(shown, isMissing ? missing : cause);
   }

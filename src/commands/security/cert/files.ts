@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import type { CertificateInfo, CertificatePair } from '../../../../include/certificates.ts';
+import { codeTextOf } from '../../../base/errors.ts';
 import { normalizePem } from '../../../base/pem.ts';
 import { readUserBytes } from '../../../base/user-file.ts';
 import { describeCertificate, findAuthorityFault } from '../../../tls/certificates/describe.ts';
@@ -137,7 +138,7 @@ function attempt<T>(path: string, done: 'read' | 'created' | 'written', act: () 
   try {
     return act();
   } catch (cause) {
-    const reason = cause instanceof Error && 'code' in cause ? String(cause.code) : String(cause);
+    const reason = codeTextOf(cause);
     throw badFile(`${path} cannot be ${done} (${reason})`);
   }
 }
