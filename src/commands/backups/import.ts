@@ -11,6 +11,7 @@ import type { Client } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/errors.ts';
 import { REQUEST_BYTES_MAX, TXN_OPS_MAX } from '../../../include/kvstore.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
+import { hasCode } from '../../base/errors.ts';
 import { encodingNamed } from '../../base/user-text.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
@@ -267,8 +268,7 @@ class Importer {
       granted = this.#client.grantLease(ttlSeconds, { id }).then(
         () => {},
         (error: unknown) => {
-          const alreadyExists =
-            error instanceof KvorumError && error.code === ErrorCode.LeaseExists;
+          const alreadyExists = hasCode(error, ErrorCode.LeaseExists);
           if (!alreadyExists) throw explainFailure(error, linesText(lineNumber, lineNumber));
         },
       );

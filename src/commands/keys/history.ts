@@ -2,8 +2,9 @@
 
 import type { HistoryEntry, OperatorClient } from '../../../include/client.ts';
 import { NO_TIME, TIMES_REVISIONS_MAX } from '../../../include/kvstore.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { textToBytes } from '../../base/byte-text.ts';
+import { hasCode } from '../../base/errors.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -71,7 +72,7 @@ async function* withTimes(
 async function addTimes(client: OperatorClient, batch: HistoryEntry[]): Promise<TimedEntry[]> {
   const revisions = batch.map(({ revision }) => revision);
   const reply = await client.times({ revisions, atMs: NO_TIME }).catch((cause: unknown) => {
-    if (cause instanceof KvorumError && cause.code === ErrorCode.ClusterTooOld) return undefined;
+    if (hasCode(cause, ErrorCode.ClusterTooOld)) return undefined;
     throw cause;
   });
   return batch.map((entry, slot) => ({ ...entry, timeMs: reply?.timesMs[slot] ?? NO_TIME }));

@@ -5,6 +5,7 @@
 
 import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
+import { hasCode } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type Invocation, openInvocation } from '../line/context.ts';
@@ -70,8 +71,7 @@ async function defragmentEndpoint(
     return describeResult(await client.defragment({ endpoint, ...timeout }));
   } catch (failure) {
     // Scheduled jobs must keep succeeding during a rolling upgrade.
-    if (!(failure instanceof KvorumError) || failure.code !== ErrorCode.ClusterTooOld)
-      throw failure;
+    if (!hasCode(failure, ErrorCode.ClusterTooOld)) throw failure;
     return 'left unchanged: releases before 0.3 reuse free space, but cannot return it';
   }
 }

@@ -2,6 +2,7 @@
 
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import {
@@ -147,8 +148,7 @@ export async function checkHealth(
     const tls = scheme === 'https' ? (settings.tls ?? {}) : undefined;
     const client = openClient(context, { ...settings, tls }, [endpoint]);
     await client.get(HEALTH_KEY).catch((failure: unknown) => {
-      const isDenied =
-        failure instanceof KvorumError && failure.code === ErrorCode.PermissionDenied;
+      const isDenied = hasCode(failure, ErrorCode.PermissionDenied);
       if (!isDenied) throw failure;
     });
     const tookMs = performance.now() - startedMs;

@@ -2,7 +2,8 @@
 
 import type { Client } from '../../../include/client.ts';
 import { ROOT } from '../../../include/kvstore.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { commandArguments, type ParsedArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -25,17 +26,13 @@ async function enable(client: Client): Promise<void> {
   try {
     await client.enableAuth();
   } catch (error) {
-    if (!hasErrorCode(error, ErrorCode.RootRoleMissing)) throw error;
+    if (!hasCode(error, ErrorCode.RootRoleMissing)) throw error;
     await client.addRole(ROOT).catch((failure: unknown) => {
-      if (!hasErrorCode(failure, ErrorCode.RoleExists)) throw failure;
+      if (!hasCode(failure, ErrorCode.RoleExists)) throw failure;
     });
     await client.grantRole(ROOT, ROOT);
     await client.enableAuth();
   }
-}
-
-function hasErrorCode(error: unknown, code: ErrorCode): boolean {
-  return error instanceof KvorumError && error.code === code;
 }
 
 const disableCommand = defineCommand({

@@ -13,6 +13,7 @@ import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
 import { planRestore } from '../../../backup/restore/plan.ts';
 import { finishBackgroundWork } from '../../../backup/restore/replay.ts';
 import { withRestoredStore } from '../../../backup/restore/restore.ts';
+import { hasCode } from '../../../base/errors.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { surveyNodes } from '../../line/survey.ts';
@@ -62,7 +63,7 @@ async function hashCluster(client: Client, revision: number): Promise<HashResult
   if (leader === undefined) return undefined;
   const at = { endpoint: leader.endpoint };
   const reply = await client.hashKv({ ...at, revision }).catch((cause: unknown) => {
-    if (!(cause instanceof KvorumError && cause.code === ErrorCode.Compacted)) throw cause;
+    if (!hasCode(cause, ErrorCode.Compacted)) throw cause;
     // The compact revision itself can be hashed only as the current one.
     return client.hashKv(at);
   });

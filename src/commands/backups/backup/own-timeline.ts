@@ -1,12 +1,13 @@
 /** Finds the timeline of a running cluster, so that another cluster's data never reaches it. */
 
 import type { OperatorClient } from '../../../../include/client.ts';
-import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
+import { ErrorCode } from '../../../../include/rpc.ts';
 import { readHeads } from '../../../backup/catalog.ts';
 import { timelinesOf } from '../../../backup/lineage.ts';
 import { timelineNeeded } from '../../../backup/restore/choose-timeline.ts';
 import type { Target } from '../../../backup/target/target.ts';
 import { createSystemClock } from '../../../base/clock.ts';
+import { hasCode } from '../../../base/errors.ts';
 import { backupViewOf } from '../../../client/operations/backup-view.ts';
 import { ClusterMonitor } from '../../../client/operations/cluster-monitor.ts';
 import { noBackups } from './open-backup.ts';
@@ -36,7 +37,7 @@ async function readHistory(client: OperatorClient): Promise<number | undefined> 
   try {
     return (await client.standing()).history;
   } catch (cause) {
-    if (cause instanceof KvorumError && cause.code === ErrorCode.ClusterTooOld) return undefined;
+    if (hasCode(cause, ErrorCode.ClusterTooOld)) return undefined;
     throw cause;
   }
 }

@@ -3,6 +3,7 @@
 import type { OperatorClient } from '../../../../include/client.ts';
 import { type Configuration, NO_NODE, STANDING_VERSION } from '../../../../include/node.ts';
 import { ErrorCode, KvorumError, type StatusReply } from '../../../../include/rpc.ts';
+import { hasCode } from '../../../base/errors.ts';
 import { DISCOVERED_MAX } from '../../../client/operations/discovery.ts';
 import { roleName } from '../../../client/operations/status-rows.ts';
 import { parseEndpoint } from '../../../client/routing/endpoint.ts';
@@ -85,7 +86,7 @@ async function explain(
   if (LOGIN_ERRORS.includes(code)) return { reason: message, isRunning: true };
   const isRunning = await probe().then(
     () => false,
-    (cause: unknown) => cause instanceof KvorumError && cause.code === ErrorCode.UserEmpty,
+    (cause: unknown) => hasCode(cause, ErrorCode.UserEmpty),
   );
   return { reason: isRunning ? NO_LOGIN : message, isRunning };
 }
