@@ -208,6 +208,18 @@ export type Hello = {
   readonly targetId: NodeId;
   /** Only in the response to a peer that speaks INCARNATIONS_VERSION. */
   readonly introduction?: Introduction;
+  /** Only in the response to a client that speaks STANDING_VERSION. */
+  readonly lineage?: Lineage;
+};
+
+/** A node's history and its origin, from which a client recognizes a restore or a force. */
+export type Lineage = {
+  /** NO_INCARNATION while the node has none. */
+  readonly history: number;
+  /** The cluster has run without a history number, so its history may have been renumbered. */
+  readonly isUpgraded: boolean;
+  /** The histories from which this one was forced or restored, oldest first. */
+  readonly ancestors: readonly number[];
 };
 
 /** A native client that connected to the client port, and whose bytes the gateway relays. */

@@ -65,6 +65,7 @@ import {
 import { Authenticator, type AuthenticatorOptions } from './admit/authenticator.ts';
 import { serveClient } from './admit/client-connection.ts';
 import { Forwarder } from './admit/forwarder.ts';
+import { lineageOf } from './admit/standing.ts';
 import type { Member } from './member/member.ts';
 import { networkFamilies } from './metrics/network-families.ts';
 import { PeerLocator } from './peers/locator.ts';
@@ -238,6 +239,7 @@ export class Network {
       log,
       protocolVersion,
       introducer: this.#introducer(),
+      lineage: () => lineageOf(member),
       hostsOf: (id) => this.#peers.get(id)?.route.hosts,
       clusterVersion: () => member.background.logTrim.versionMin,
       isMember: (id) => member.raft.progress.has(id),

@@ -1,7 +1,7 @@
 /** Reports a member's standing from its local state, so that it needs no quorum. */
 
 import { NO_INCARNATION } from '../../../include/node.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { FrameType, type Lineage } from '../../../include/rpc.ts';
 import type { Member } from '../member/member.ts';
 import * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
@@ -35,4 +35,17 @@ export function handleStanding(member: Member, responder: Responder, id: number)
     configuration: { ...configuration, roster: configuration.roster ?? options.roster },
   };
   responder.respond(id, { type: FrameType.Standing, body });
+}
+
+/** Returns the lineage that the handshake reports to a client. */
+export function lineageOf({ raft, cluster }: Member): Lineage {
+  const { standing, incarnationGuard } = cluster;
+  const { incarnations } = raft.configuration;
+  // A forced number counts before it is committed. The next leader may replace a first number.
+  const latest = standing.history === NO_INCARNATION ? undefined : incarnations?.cluster;
+  return {
+    history: latest ?? standing.history,
+    isUpgraded: (incarnations ?? standing.own).isUpgraded,
+    ancestors: incarnationGuard.ancestors.map(({ history }) => history),
+  };
 }

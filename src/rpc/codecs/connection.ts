@@ -4,7 +4,12 @@
  * Byte tables: docs/internals/protocol.md#handshake, #control-frames.
  */
 
-import { INCARNATIONS_VERSION } from '../../../include/node.ts';
+import {
+  ANCESTORS_MAX,
+  INCARNATIONS_VERSION,
+  NO_NODE,
+  STANDING_VERSION,
+} from '../../../include/node.ts';
 import {
   ConnectionRole,
   ERROR_TEXT_BYTES_MAX,
@@ -14,6 +19,7 @@ import {
   HELLO_MAGIC,
   type Hello,
   KvorumError,
+  type Lineage,
   PROTOCOL_VERSION_MIN,
   type Redirect,
 } from '../../../include/rpc.ts';
@@ -36,6 +42,7 @@ export function writeHello(writer: FrameWriter, hello: Hello): void {
   writer.node(hello.nodeId);
   writer.node(hello.targetId);
   if (hello.introduction !== undefined) putIntroduction(writer, hello.introduction);
+  if (hello.lineage !== undefined) putLineage(writer, hello.lineage);
   writer.end();
 }
 
@@ -66,8 +73,26 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
   const hello = { version, role, clusterId, nodeId, targetId };
   const mayIntroduce = role === ConnectionRole.Peer && version >= INCARNATIONS_VERSION;
   const introduction = mayIntroduce && body.leftBytes > 0 ? readIntroduction(body) : undefined;
+  const isToClient = role === ConnectionRole.Client && nodeId !== NO_NODE;
+  const hasLineage = isToClient && version >= STANDING_VERSION && body.leftBytes > 0;
+  const lineage = hasLineage ? readLineage() : undefined;
   body.close();
-  return introduction === undefined ? hello : { ...hello, introduction };
+  return { ...hello, ...(introduction && { introduction }), ...(lineage && { lineage }) };
+}
+
+function putLineage(writer: FrameWriter, { history, isUpgraded, ancestors }: Lineage): void {
+  writer.u64(history);
+  writer.flag(isUpgraded);
+  writer.u32(ancestors.length);
+  for (const ancestor of ancestors) writer.u64(ancestor);
+}
+
+function readLineage(): Lineage {
+  const history = body.u64('history');
+  const isUpgraded = body.flag('is upgraded');
+  const length = body.u32('ancestors');
+  if (length > ANCESTORS_MAX) throw malformed('ancestors', `${length} exceeds ${ANCESTORS_MAX}`);
+  return { history, isUpgraded, ancestors: Array.from({ length }, () => body.u64('ancestor')) };
 }
 
 /**

@@ -35,6 +35,7 @@ import {
   HELLO_TIMEOUT_MS,
   type Hello,
   KvorumError,
+  type Lineage,
   type MemberReport,
   PEER_QUEUED_BYTES_MAX,
   PROTOCOL_VERSION,
@@ -117,6 +118,8 @@ export type ServerOptions = Listener & {
   readonly clusterVersion?: () => number;
   /** Without it the server neither sends nor reads introductions. */
   readonly introducer?: Introducer | undefined;
+  /** Returns the lineage to send to a client. */
+  readonly lineage?: () => Lineage;
   /**
    * A client, or a member that makes requests, completed the handshake. Set onFrame and onClose
    * here: frames may follow at once.
@@ -413,14 +416,18 @@ export class Server {
     const isIntroduced =
       hello.role === ConnectionRole.Peer && hello.version >= INCARNATIONS_VERSION;
     const introduction = isIntroduced ? introducer?.introduce(hello.nodeId) : undefined;
+    const { protocolVersion: version = PROTOCOL_VERSION, lineage } = this.#options;
+    const sendsLineage =
+      hello.role === ConnectionRole.Client && Math.min(hello.version, version) >= STANDING_VERSION;
     writeHello(connection.writer, {
-      version: this.#options.protocolVersion ?? PROTOCOL_VERSION,
+      version,
       role: hello.role,
       // The caller is not authenticated yet, so do not disclose a cluster id that it lacks.
       clusterId: hello.clusterId === 0n ? 0n : clusterId,
       nodeId,
       targetId: hello.nodeId,
       ...(introduction && { introduction: introductionFor(hello.version, introduction) }),
+      ...(sendsLineage && lineage && { lineage: lineage() }),
     });
     switch (hello.role) {
       case ConnectionRole.Client:
