@@ -16,6 +16,7 @@
 #   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan,
 #                            COMBINED=1 overlaps directory faults on five members
 #   make hostile             measure a client's throughput during a flood of hostile connections
+#   make soak                check that the client library's heap stays flat over 100,000 cycles
 #   make fuzz                fuzz every decoder; CASES=10000000 sets the number of cases
 #   make bench               benchmark kvorum and the installed etcd, or ETCD=path,path;
 #                            BENCH=--check reports regressions from the recorded ratios
@@ -69,7 +70,7 @@ pages := build/ui.js build/lab.js
 laboratory := $(sources) $(shell find src/ui src/sim scripts -type f 2>/dev/null)
 
 .PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab docs screenshots
-.PHONY: client unlink-global lint typecheck-tests fmt install uninstall deb dist image clean help
+.PHONY: client soak unlink-global lint typecheck-tests fmt install uninstall deb dist image clean help
 .DELETE_ON_ERROR:
 
 all: target/kvorum
@@ -165,6 +166,9 @@ chaos: target/kvorum
 
 hostile: target/kvorum
 	node test/chaos/hostile.ts
+
+soak: $(deps)
+	node --expose-gc test/client/soak.ts
 
 fuzz: $(deps)
 	node test/fuzz/main.ts

@@ -208,14 +208,18 @@ export type Watcher = AsyncIterable<WatchEvents> & {
   readonly close: () => Promise<void>;
 };
 
-/** Thrown when a watch ends because its next revision has been compacted. */
+/**
+ * Thrown when a watch ends because its next revision has been compacted, or because the cluster was
+ * restored. In the second case, `cause` has the code ClusterRestored. Read the keys again.
+ */
 export class WatchError extends KvorumError {
-  /** The oldest revision from which a watch can start. */
+  /** The oldest revision from which a watch can start; after a restore, the current revision. */
   readonly compactRevision: number;
 
-  constructor(compactRevision: number) {
+  constructor(compactRevision: number, cause?: KvorumError) {
     const text = ERRORS.get(ErrorCode.Compacted)?.text;
-    super(ErrorCode.Compacted, `${text}: the oldest available revision is ${compactRevision}`);
+    const detail = cause?.message ?? `the oldest available revision is ${compactRevision}`;
+    super(ErrorCode.Compacted, `${text}: ${detail}`, cause && { cause });
     this.compactRevision = compactRevision;
   }
 }
@@ -243,9 +247,9 @@ export type HeldLease = {
   /** The granted TTL. */
   readonly ttlSeconds: number;
   /**
-   * Aborted when the lease is or may be gone: it expired, it was revoked, the client was closed, or
-   * a full TTL has passed since the last successful renewal was sent. The signal's reason gives the
-   * cause. `release` and `stop` do not abort it.
+   * Aborted when the lease is or may be gone: it expired, it was revoked, the cluster was restored,
+   * the client was closed, or a full TTL has passed since the last successful renewal was sent. The
+   * signal's reason gives the cause. `release` and `stop` do not abort it.
    */
   readonly lost: AbortSignal;
   /** Registers a callback that runs after each renewal. */

@@ -94,6 +94,8 @@ export type ChangeOptions = {
   readonly startRevision?: number;
   /** Closes the watch, which ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
+  /** Called for each invalid value, which the watch then skips. Default: the iteration throws. */
+  readonly onInvalid?: (error: InvalidValueError) => void;
 };
 
 /** A Watcher that yields decoded values, one revision at a time. */
@@ -134,6 +136,9 @@ export type Collection<T> = {
    * key. On a conflict `change` runs again, until it succeeds or `signal` aborts. Nothing is
    * written if it throws or the value stays the same. An existing key keeps its lease; `lease` and
    * `ttlSeconds` apply only when the key is created.
+   *
+   * JSON that `change` leaves alone is stored as it was, including fields that the schema does not
+   * know. Changing a part that the schema transforms throws InvalidValueError.
    */
   readonly update: (
     key: string,
@@ -165,11 +170,12 @@ export type ViewChange<T> = Change<T> & { readonly previous: T | undefined };
  * shows the collection as it was at one revision, so a transaction's writes appear together.
  *
  * During an outage the view keeps its contents, and catches up afterwards. If the revisions that it
- * missed have been compacted, it reloads and reports the differences as one set of changes.
+ * missed have been compacted, or the cluster was restored, it reloads and reports the differences
+ * as one set of changes.
  */
 export type LiveView<T> = ReadonlyMap<string, T> &
   AsyncDisposable & {
-    /** The revision that the contents reflect. It never decreases. */
+    /** The revision that the contents reflect. Only a restore without a bump lowers it. */
     readonly revision: number;
     /**
      * Aborted if the view has stopped following changes: the client was closed, or the cluster

@@ -31,6 +31,8 @@
  *   closed. The write may have taken effect.
  * - TimedOut, LeaderChanged, Stopped: returned by a node for a write without a session. The write
  *   may have taken effect.
+ * - ClusterRestored: the cluster was restored or forced during the request. Later requests work.
+ * - ClusterMismatch: the endpoints now belong to an unrelated cluster.
  * - BadEndpoint: an endpoint is not `host:port`.
  * - BadCredentials: a file in `tls` is unusable. The message names it.
  * - FrameMalformed: an argument or a transaction is invalid. The message says where.
@@ -175,6 +177,11 @@ export type ClientOptions = {
   readonly password?: string;
   /** A token issued by a node, or a JWT, to use instead of `user` and `password`. */
   readonly token?: string;
+  /**
+   * Returns a new token when the cluster rejects `token`, so that requests, watches and leases
+   * continue. It must not use this client. If it throws, they fail with InvalidAuthToken.
+   */
+  readonly refreshToken?: () => string | Promise<string>;
   /** Called synchronously on connects, disconnects, redirects and retries. Must not throw. */
   readonly onEvent?: (event: ClientEvent) => void;
 };

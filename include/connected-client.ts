@@ -74,8 +74,9 @@ export type ClientExtensions = AsyncDisposable & {
 /**
  * A client with all methods: those of Client, and ClientExtensions. Disposing of it closes it.
  *
- * A wrong argument type, or an unknown field in a transaction, fails with FrameMalformed. Any other
- * unknown option emits one process warning. Results can be passed to JSON.stringify.
+ * A wrong argument type, or a misspelled field that would change what a transaction writes, fails
+ * with FrameMalformed. Any other unknown option emits one process warning. Results can be passed to
+ * JSON.stringify.
  */
 export type ConnectedClient = ClientExtensions & Omit<CoreClient, keyof ClientExtensions>;
 
@@ -84,6 +85,9 @@ export type AnyKey = Bytes | Pick<TypedKey<unknown>, 'client' | 'key'>;
 
 /** A test of a key in a transaction builder. */
 export type KeyTest = Omit<Condition, 'key'> | { readonly exists: boolean };
+
+/** A test of a typed key's value. Like any test of a value, it fails if the key is missing. */
+export type ValueTest<T> = { readonly value: T; readonly operator?: '=' | '!=' };
 
 /** The result of a built transaction, with one result per operation of the executed branch. */
 export type TransactionOutcome<Then, Else> =
@@ -95,8 +99,11 @@ export type TransactionOutcome<Then, Else> =
  * Each method returns a new builder, and nothing is sent before `commit`.
  */
 export type TransactionBuilder<Then extends unknown[] = [], Else extends unknown[] = []> = {
-  /** Adds a condition on a key. */
-  readonly when: (key: AnyKey, test: KeyTest) => TransactionBuilder<Then, Else>;
+  /** Adds a condition on a key. For a typed key, `value` is a value of its collection. */
+  readonly when: {
+    <T>(key: TypedKey<T>, test: ValueTest<T>): TransactionBuilder<Then, Else>;
+    (key: AnyKey, test: KeyTest): TransactionBuilder<Then, Else>;
+  };
   /** Adds the condition that a lock, leadership or job of this namespace is still held. */
   readonly whenHeld: (holder: Pick<HeldLock, 'key' | 'token'>) => TransactionBuilder<Then, Else>;
   readonly put: {

@@ -91,6 +91,7 @@ export const ErrorCode = {
   BadEndpoint: 99,
   NotHeld: 100,
   BadCredentials: 101,
+  ClusterRestored: 102,
   // Authentication and authorization.
   AuthFailed: 112,
   NoPasswordUser: 113,

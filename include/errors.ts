@@ -392,6 +392,16 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
       text: 'a certificate, key, CA or revocation list cannot be used',
     },
   ],
+  [
+    ErrorCode.ClusterRestored,
+    {
+      name: 'ClusterRestored',
+      retry: Retry.Never,
+      text:
+        'kvorum: the cluster was restored or recovered by force, so earlier revisions, leases ' +
+        'and locks are invalid: read again',
+    },
+  ],
   ...AUTH_ERRORS,
   ...DOWNGRADE_ERRORS,
 ]);

@@ -17,7 +17,8 @@
  * alone cannot guarantee this, so the protected resource should also reject any fencing token lower
  * than the highest it has seen.
  *
- * If `signal` aborts, a waiting call rejects with the signal's reason and leaves the queue. All
+ * If `signal` aborts, a waiting call rejects at once with the signal's reason, and leaves the queue
+ * in the background. A handle whose `lost` has aborted releases what it still holds. All
  * other failures are KvorumErrors: those of the client, and
  * - NotHeld: the holder's or waiter's lease was lost, or its key was deleted.
  */
@@ -63,7 +64,7 @@ export type Lock = {
    *
    * With an explicit lease, the lock is re-entrant, as in etcd: all callers that use the lease hold
    * the lock together, and the first release frees it for all. If the request fails with an unknown
-   * outcome, retrying with the same lease keeps the place in the queue.
+   * outcome, a retry with the same lease within RECIPE_TTL_SECONDS keeps the place in the queue.
    */
   readonly acquire: (options?: WaitOptions) => Promise<HeldLock>;
   /** Acquires the lock if it is free. Resolves with undefined if it is held. */

@@ -6,8 +6,8 @@
  *   await mail.work(async (job) => send(job.value), { concurrency: 4, signal });
  */
 
-import type { CallOptions, Operation } from './client-data.ts';
-import type { Collection, JsonOptions } from './client-values.ts';
+import type { CallOptions, GetOptions, Operation } from './client-data.ts';
+import type { Collection, Entry, JsonOptions, ListOptions } from './client-values.ts';
 import type { WaitOptions } from './recipes.ts';
 
 /** Default number of deliveries after which a job becomes a dead letter. */
@@ -15,6 +15,9 @@ export const JOB_ATTEMPTS_MAX = 10;
 
 /** Default seconds before `work` lets a job whose handler failed be delivered again. */
 export const JOB_RETRY_DELAY_SECONDS = 5;
+
+/** Maximum characters of a dead letter's reason. A longer one is truncated. */
+export const DEAD_REASON_LENGTH_MAX = 1_000;
 
 /** Options for a work queue. */
 export type WorkQueueOptions<T> = JsonOptions<T> & {
@@ -40,6 +43,8 @@ export type AckOptions = WaitOptions & {
 export type NackOptions = WaitOptions & {
   /** Minimum whole seconds before the job is delivered again. Default: 0. */
   readonly delaySeconds?: number;
+  /** Why the job failed. It is stored if the job becomes a dead letter. */
+  readonly reason?: string;
 };
 
 /**
@@ -76,8 +81,25 @@ export type WorkOptions<T> = WaitOptions & {
   readonly concurrency?: number;
   /** Delay before a failed job is delivered again. Default: JOB_RETRY_DELAY_SECONDS. */
   readonly retryDelaySeconds?: number;
-  /** Called when a handler or an acknowledgement fails. Default: emit a process warning. */
+  /**
+   * Called when a handler or an acknowledgement fails. If it throws or rejects, the worker emits a
+   * process warning and continues. Default: emit a process warning.
+   */
   readonly onError?: (error: unknown, job: Job<T>) => void;
+};
+
+/** A job that will not be delivered again. Its key is the job's ID. */
+export type DeadLetter = Entry<unknown> & {
+  /** Why its last attempt failed. Missing if a worker of release 0.3 gave the job up. */
+  readonly reason?: string;
+};
+
+/** The collection of a queue's dead letters, whose entries also have a reason. */
+export type DeadLetters = Omit<Collection<unknown>, 'entry' | 'list'> & {
+  readonly entry: (id: string, options?: GetOptions) => Promise<DeadLetter | undefined>;
+  readonly list: (
+    options?: ListOptions,
+  ) => Promise<{ readonly revision: number; readonly entries: readonly DeadLetter[] }>;
 };
 
 /** The number of jobs in each state, at one revision. */
@@ -109,5 +131,5 @@ export type WorkQueue<T> = {
   readonly work: (handler: (job: Job<T>) => unknown, options?: WorkOptions<T>) => Promise<void>;
   readonly counts: (options?: CallOptions) => Promise<JobCounts>;
   /** Jobs that used all their attempts or did not match the schema, by ID, until deleted. */
-  readonly deadLetters: Collection<unknown>;
+  readonly deadLetters: DeadLetters;
 };

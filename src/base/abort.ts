@@ -30,3 +30,40 @@ function notify(this: AbortSignal): void {
   for (const listener of listenersOf.get(this) ?? []) listener();
   listenersOf.delete(this);
 }
+
+/**
+ * Runs `run` with a signal that aborts with any of `signals`. Unlike AbortSignal.any in Node.js 20,
+ * this leaves nothing on a long-lived signal.
+ */
+export async function withAnySignal<T>(
+  signals: readonly (AbortSignal | undefined)[],
+  run: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  for (const signal of signals) signal?.throwIfAborted();
+  const any = new AbortController();
+  const stops = signals.map((signal) => signal && onAbort(signal, () => any.abort(signal.reason)));
+  try {
+    return await run(any.signal);
+  } finally {
+    for (const stop of stops) stop?.();
+  }
+}
+
+/** Settles like `result`, or rejects with the signal's reason as soon as that aborts. */
+export function unlessAborted<T>(
+  signal: AbortSignal | undefined,
+  result: T | Promise<T>,
+): Promise<T> {
+  if (!signal) return Promise.resolve(result);
+  return new Promise((resolve, reject) => {
+    const stop = onAbort(signal, () => {
+      stop();
+      reject(signal.reason);
+    });
+    if (signal.aborted) {
+      stop();
+      reject(signal.reason);
+    }
+    Promise.resolve(result).finally(stop).then(resolve, reject);
+  });
+}

@@ -29,16 +29,19 @@ import {
   LoginMethod,
   REQUEST_TIMEOUT_MS,
 } from '../../include/rpc.ts';
+import { unlessAborted } from '../base/abort.ts';
 import { type Clock, createSystemClock } from '../base/clock.ts';
 import { checkPassword } from '../base/passwords/check-password.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { FileSettings } from '../tls/server-side.ts';
 import { authRequests } from './operations/auth.ts';
+import { awaitCleanUps, cleanUp, reversibly } from './operations/clean-up.ts';
 import { readHistory } from './operations/history.ts';
 import { LeaseKeeper, RENEWALS_PER_TTL } from './operations/lease-keeper.ts';
 import { memberRequests } from './operations/members.ts';
 import { readPages } from './operations/pages.ts';
+import { RUNTIME, type Runtime } from './operations/runtime.ts';
 import { v2Requests } from './operations/v2.ts';
 import { IterableWatch } from './operations/watcher.ts';
 import {
@@ -53,7 +56,7 @@ import {
   watchRequest,
 } from './requests/key-requests.ts';
 import { swapReply, swapRequest, txnRequest } from './requests/transactions.ts';
-import { type Credentials, credentialsOf } from './routing/credentials.ts';
+import { type Credentials, credentialsOf, tokenCredentials } from './routing/credentials.ts';
 import { type Endpoint, parseEndpoint } from './routing/endpoint.ts';
 import { Router } from './routing/router.ts';
 import {
@@ -111,6 +114,7 @@ export type Machine = ClientEnvironment;
 
 /** The client components that requests use. */
 type ClientParts = {
+  readonly [RUNTIME]: Runtime;
   readonly clock: Clock;
   readonly router: Router;
   readonly send: SendRequest;
@@ -129,11 +133,13 @@ const ignoreEvent = (_event: ClientEvent): void => {};
  * keeps the process alive.
  *
  * @param environment defaults to the real clock and random source
+ * @param followsRestores false for tools that inspect members of several histories
  * @throws KvorumError BadEndpoint, AuthFailed, PasswordTooLong, BadCredentials
  */
 export function connect(
   options: ClientOptions,
   environment: Partial<ClientEnvironment> = {},
+  followsRestores = false,
 ): OperatorClient {
   const endpoints = parseEndpoints(options.endpoints);
   const clock = environment.clock ?? createSystemClock();
@@ -142,6 +148,7 @@ export function connect(
   const injected = environment.openStream && { open: environment.openStream, close: () => {} };
   const transport = injected ?? openTransport(options, clock, environment.fileSettings);
   const openStream = transport.open;
+  const random = environment.random ?? createRandom(generateSeed());
   const router = new Router({
     endpoints,
     credentials,
@@ -151,15 +158,23 @@ export function connect(
     // A program that embeds a node talks only to that node.
     discoversMembers: injected === undefined,
     clock,
-    random: environment.random ?? createRandom(generateSeed()),
+    followsRestores,
+    random,
     openStream,
     onEvent: options.onEvent ?? ignoreEvent,
   });
   const send = createSendRequest(router, options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS);
   const keeper = new LeaseKeeper(router, clock, (id) => revoke(send, id, {}));
-  const parts: ClientParts = { clock, router, send, keeper, nextWatchId: createWatchIdGenerator() };
+  const lifetime = createLifetime(router, random, () => {
+    keeper.close();
+    router.close();
+    transport.close();
+  });
+  const nextWatchId = createWatchIdGenerator();
+  const parts: ClientParts = { ...lifetime, clock, router, send, keeper, nextWatchId };
 
   return {
+    ...lifetime,
     endpoints: endpoints.map((endpoint) => endpoint.name),
     ...keyRequests(parts),
     ...txnRequests(parts),
@@ -170,18 +185,43 @@ export function connect(
     snapshot: async (onChunk, callOptions = {}) => {
       const endpoint =
         callOptions.endpoint === undefined ? endpoints[0]! : parseEndpoint(callOptions.endpoint);
+      // The download has a connection of its own, which cannot replace an expired token.
+      if (credentials?.refresh) await unlessAborted(callOptions.signal, credentials.refresh());
       const { downloadSnapshot } = await import('./operations/snapshot-download.ts');
       const from = { endpoint, dialTimeoutMs, clock, openStream, credentials };
       return downloadSnapshot(from, onChunk, callOptions);
     },
     ...memberRequests(send),
     ...authRequests(send),
-    close: async () => {
-      keeper.close();
-      router.close();
-      transport.close();
-    },
   };
+}
+
+/** Returns a client's runtime, and the `close` method that ends it. */
+function createLifetime(
+  router: Router,
+  random: Random,
+  disconnect: () => void,
+): Pick<ClientParts, typeof RUNTIME> & Pick<Client, 'close'> {
+  const closing = new AbortController();
+  const closed = new AbortController();
+  const runtime: Runtime = {
+    clock: router.clock,
+    random,
+    history: () => router.history,
+    closing: closing.signal,
+    closed: closed.signal,
+    cleanUps: new Set(),
+    prefix: '',
+  };
+  const close = async (): Promise<void> => {
+    const stopped = new KvorumError(ErrorCode.Stopped, 'the client is closed');
+    closing.abort(stopped);
+    if (runtime.cleanUps.size > 0 && router.isConnected) await awaitCleanUps(lifetime);
+    disconnect();
+    closed.abort(stopped);
+  };
+  const lifetime = { [RUNTIME]: runtime, close };
+  return lifetime;
 }
 
 type KeyRequests = Pick<Client, 'put' | 'get' | 'range' | 'delete' | 'pages'>;
@@ -280,13 +320,20 @@ type LeaseRequests = Pick<
   | 'keepLease'
 >;
 
-function leaseRequests({ clock, send, keeper }: ClientParts): LeaseRequests {
-  const grantLease: Client['grantLease'] = (ttlSeconds, callOptions = {}) =>
-    send(
-      callOptions,
-      () => ({ type: FrameType.LeaseGrant, body: grantRequest(ttlSeconds, callOptions) }),
-      pickGrant,
+function leaseRequests(parts: ClientParts): LeaseRequests {
+  const { clock, router, send, keeper } = parts;
+  const grantLease: Client['grantLease'] = (ttlSeconds, callOptions = {}) => {
+    const build = () => ({
+      type: FrameType.LeaseGrant,
+      body: grantRequest(ttlSeconds, callOptions),
+    });
+    return reversibly(
+      parts,
+      callOptions.signal,
+      (signal) => send({ ...callOptions, signal }, build, pickGrant),
+      ({ id }, call) => revoke(send, id, call),
     );
+  };
   const keepAliveLease: Client['keepAliveLease'] = (id, callOptions = {}) =>
     send(
       callOptions,
@@ -318,8 +365,13 @@ function leaseRequests({ clock, send, keeper }: ClientParts): LeaseRequests {
       const granted = await grantLease(ttlSeconds, callOptions);
       // After a slow grant the local estimate of the remaining TTL is too low, so renew at once.
       const isLate = clock.nowMs() - sentMs > (granted.ttlSeconds * 1_000) / RENEWALS_PER_TTL;
-      if (isLate) return adoptLease(granted.id, callOptions);
-      return keeper.keep(granted.id, granted.ttlSeconds, sentMs);
+      if (!isLate) return keeper.keep(granted.id, granted.ttlSeconds, sentMs);
+      const { history } = router;
+      return adoptLease(granted.id, callOptions).catch((error: unknown) => {
+        const isCancelled = callOptions.signal?.aborted === true;
+        if (isCancelled) void cleanUp(parts, [history], (call) => revoke(send, granted.id, call));
+        throw error;
+      });
     },
     adoptLease,
     keepLease: adoptLease,
@@ -425,8 +477,15 @@ function leaseIdRequest(id: bigint): LeaseKeepAliveRequest {
   return { id: leaseOf(id) };
 }
 
-function credentialsFromOptions({ user, password, token }: ClientOptions): Credentials | undefined {
-  if (token !== undefined) return credentialsOf({ method: LoginMethod.Token, token });
+function credentialsFromOptions(options: ClientOptions): Credentials | undefined {
+  const { user, password, token, refreshToken } = options;
+  if (token !== undefined) return tokenCredentials(token, refreshToken);
+  if (refreshToken) {
+    throw new KvorumError(
+      ErrorCode.AuthFailed,
+      'refreshToken needs the option token to start with',
+    );
+  }
   if (user === undefined) return undefined;
   if (password === undefined) {
     throw new KvorumError(ErrorCode.AuthFailed, `a password is required for user ${user}`);

@@ -8,7 +8,8 @@ import type { ConnectedClient, ConnectOptions, Endpoints } from '../../include/c
 import { type ClientEnvironment, connect as connectCore } from './connect.ts';
 import { type GivenOptions, plainOptions, resolveOptions } from './extensions/connect-options.ts';
 import { extendClient, extendClientKeepingJson } from './extensions/extend-client.ts';
-import { checkType, TYPES } from './requests/argument-checks.ts';
+import { runtimeOf } from './operations/runtime.ts';
+import { checkType, TYPES, warn } from './requests/argument-checks.ts';
 
 export * from '../../include/client-values.ts';
 export * from '../../include/connected-client.ts';
@@ -64,7 +65,17 @@ export function connect(
   const environment: Partial<ClientEnvironment> = second as ClientEnvironment;
   const first = TYPES.object.accepts(target) ? target : { endpoints: target };
   const given = { ...options, ...plainOptions(first as object) } as GivenOptions;
-  const core = connectCore(resolveOptions(given, process.env), environment);
+  const core = connectCore(resolveOptions(given, process.env), environment, true);
+  warnOfRestores(core);
   const isReleasedForm = first === target && Array.isArray(given.endpoints);
   return isReleasedForm ? extendClientKeepingJson(core) : extendClient(core);
+}
+
+function warnOfRestores(client: Client): void {
+  const onRestored = (): void => {
+    const what = `the cluster at ${client.endpoints.join()} was restored or recovered by force`;
+    warn(`${what}: this client continues there without its leases and locks`, 'KVORUM_RESTORED');
+    warnOfRestores(client);
+  };
+  runtimeOf(client).history().addEventListener('abort', onRestored, { once: true });
 }

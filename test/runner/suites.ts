@@ -62,7 +62,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   cluster: ['cluster/*', 'client/recipes/failover', 'server/bootstrap/join'],
   // Files that take more than about 4 s of CPU time, most of them to start many nodes or stores.
   integration: [
-    'client/{operations/watch,recipes/transact,recipes/work-queue,values/live-view}',
+    'client/{events/*,operations/watch,recipes/transact,recipes/work-queue,values/live-view}',
     'commands/{etcdctl-aliases,process,snapshot/{encrypted,snapshot},transfer/transfer,user-input}',
     'gateway/{any-request,cancellation,streams,users,http/release}',
     'gateway/{ui/live,ui/pages,v2/keys,v2/pages}',

@@ -14,6 +14,7 @@ import type { ClientExtensions } from '../../../include/connected-client.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { disposeHeld } from '../operations/disposal.ts';
 import { mapWatcher } from '../operations/map-watcher.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions, type Fields } from '../requests/argument-checks.ts';
 import { CALL_FIELDS, PAGE_FIELDS, WATCH_FIELDS } from '../requests/option-fields.ts';
 import { checkTransaction } from './check-transaction.ts';
@@ -55,13 +56,17 @@ export function checkedClient(client: Client, present: Present): CheckedClient {
       return mapWatcher(client.watch(key, options), present, rethrow);
     },
     pages: (key, options) =>
-      checkedIterable('pages', options, PAGES_FIELDS, present, () => client.pages(key, options)),
+      checkedIterable(client, 'pages', options, PAGES_FIELDS, present, () =>
+        client.pages(key, options),
+      ),
     history: (key, options) =>
-      checkedIterable('history', options, CALL_FIELDS, present, () => client.history(key, options)),
+      checkedIterable(client, 'history', options, CALL_FIELDS, present, () =>
+        client.history(key, options),
+      ),
     v2: {
       ...checkedMethods('v2.', client.v2, V2_OPTIONS, present),
       watch: (path, options) =>
-        checkedIterable('v2.watch', options, V2_OPTIONS.wait.fields, present, () =>
+        checkedIterable(client, 'v2.watch', options, V2_OPTIONS.wait.fields, present, () =>
           client.v2.watch(path, options),
         ),
     },
@@ -108,7 +113,9 @@ function checkedMethod(
   };
 }
 
+/** Each of these iterations continues from a revision or index, so it fails after a restore. */
 async function* checkedIterable<Item>(
+  client: Client,
   owner: string,
   options: CallOptions | undefined,
   fields: Fields,
@@ -117,7 +124,14 @@ async function* checkedIterable<Item>(
 ): AsyncGenerator<Item> {
   checkOptions(owner, options, fields);
   try {
-    for await (const item of open()) yield present(item);
+    let history: AbortSignal | undefined;
+    for await (const item of open()) {
+      history ??= runtimeOf(client).history();
+      yield present(item);
+      options?.signal?.throwIfAborted();
+      history.throwIfAborted();
+    }
+    options?.signal?.throwIfAborted();
   } catch (error) {
     rethrow(error, options?.signal);
   }

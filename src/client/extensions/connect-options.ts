@@ -32,7 +32,8 @@ const ENDPOINTS: FieldType = {
   accepts: (value) => [value].flat().every(string.accepts),
 };
 
-const CONNECT_FIELDS: Fields<ClientOptions> = {
+/** The options of `connect`. */
+export const CONNECT_FIELDS: Fields<ClientOptions> = {
   endpoints: ENDPOINTS,
   tls: object,
   requestTimeoutMs: number,
@@ -42,6 +43,7 @@ const CONNECT_FIELDS: Fields<ClientOptions> = {
   user: string,
   password: string,
   token: string,
+  refreshToken: TYPES.function,
   onEvent: TYPES.function,
 };
 

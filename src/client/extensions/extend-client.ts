@@ -2,6 +2,7 @@
 
 import type { Client } from '../../../include/client.ts';
 import type { AcquireOptions, ConnectedClient } from '../../../include/connected-client.ts';
+import { RUNTIME, runtimeOf } from '../operations/runtime.ts';
 import { campaign } from '../recipes/election.ts';
 import { acquireLock, tryAcquireLock } from '../recipes/lock.ts';
 import { copyBytes } from '../recipes/recipe-key.ts';
@@ -45,14 +46,20 @@ export function extendClientKeepingJson(base: Client): ConnectedClient {
 
 function createClient(base: Client, present: Present): ConnectedClient {
   const checked = checkedClient(base, present);
+  const runtime = runtimeOf(base);
+  const inherited = { ...checked, [RUNTIME]: runtime };
   const client: ConnectedClient = {
-    ...checked,
+    ...inherited,
     adoptLease: checked.keepLease,
     queryAuth: checked.askAuth,
     namespace: (prefix) => {
       checkType('namespace: prefix', TYPES.bytes, prefix);
       if (prefix.length === 0) return client;
-      return extendClient({ ...base, ...namespacedMethods(base, copyBytes(prefix)) });
+      const bytes = copyBytes(prefix);
+      const inner = {
+        [RUNTIME]: { ...runtime, prefix: runtime.prefix + bytes.toString('latin1') },
+      };
+      return extendClient({ ...base, ...namespacedMethods(base, bytes), ...inner });
     },
     text: (prefix = '') => createCollection(client, prefix, TEXT_CODEC),
     json: (prefix = '', options = {}) => {

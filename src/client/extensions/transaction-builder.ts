@@ -9,8 +9,17 @@ import type {
   TransactionOutcome,
 } from '../../../include/connected-client.ts';
 import { OpKind, type TxnOpResult } from '../../../include/kvstore.ts';
+import { unlessAborted } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
-import { checkStrictly, checkType, invalidArgument, TYPES } from '../requests/argument-checks.ts';
+import {
+  checkOptions,
+  checkStrictly,
+  checkType,
+  invalidArgument,
+  TYPES,
+} from '../requests/argument-checks.ts';
+import { CALL_FIELDS } from '../requests/option-fields.ts';
+import { valueConditions } from '../values/value-condition.ts';
 
 /** An operation, and how to read its result. Encoding and decoding may be asynchronous. */
 type Step = {
@@ -18,13 +27,20 @@ type Step = {
   readonly read: (result: TxnOpResult) => unknown;
 };
 
+/** Returns the conditions of one test when the transaction is committed. */
+type Test = (call: CallOptions | undefined) => Condition[] | Promise<Condition[]>;
+
+/** A lock, leadership or job, or only its key and token. */
+type Holder = { readonly key: Buffer; readonly token: number; readonly lost?: AbortSignal };
+
 type Parts = {
-  readonly conditions: readonly Condition[];
+  readonly conditions: readonly Test[];
+  readonly holders: readonly Holder[];
   readonly success: readonly Step[];
   readonly failure: readonly Step[];
 };
 
-const EMPTY: Parts = { conditions: [], success: [], failure: [] };
+const EMPTY: Parts = { conditions: [], holders: [], success: [], failure: [] };
 
 /** Returns a builder of an empty transaction. */
 export function createTransactionBuilder(client: Client): TransactionBuilder {
@@ -44,11 +60,15 @@ class Builder {
   when(key: AnyKey, test: KeyTest): Builder {
     checkType('when: test', TYPES.object, test);
     const condition = { ...comparisonOf(test), key: this.#keyOf(key) };
-    return this.#with({ conditions: [...this.#parts.conditions, condition] });
+    const isEncoded = isTyped(key) && 'encode' in key && condition.value !== undefined;
+    const build: Test = (call) =>
+      isEncoded ? valueConditions(key as TypedKey<unknown>, condition, call) : [condition];
+    return this.#with({ conditions: [...this.#parts.conditions, build] });
   }
 
-  whenHeld({ key, token }: { readonly key: Buffer; readonly token: number }): Builder {
-    return this.when(key, { createRevision: token });
+  whenHeld(holder: Holder): Builder {
+    const holders = [...this.#parts.holders, holder];
+    return this.when(holder.key, { createRevision: holder.token }).#with({ holders });
   }
 
   put(key: Bytes | TypedKey<unknown>, value: unknown, options?: object): Builder {
@@ -91,13 +111,21 @@ class Builder {
   }
 
   async commit(options?: CallOptions): Promise<TransactionOutcome<unknown[], unknown[]>> {
-    const { conditions, success, failure } = this.#parts;
+    const { conditions, holders, success, failure } = this.#parts;
     const build = (steps: readonly Step[]) => Promise.all(steps.map((step) => step.build()));
-    const [then, otherwise] = await Promise.all([build(success), build(failure)]);
-    const reply = await this.#client.txn({ when: conditions, then, otherwise }, options);
+    checkOptions('txn', options, CALL_FIELDS);
+    const signal = options?.signal;
+    const tests = Promise.all(conditions.map((test) => test(options)));
+    const built = Promise.all([tests, build(success), build(failure)]);
+    const [tested, then, otherwise] = await unlessAborted(signal, built);
+    // The key of a lost holder can still exist with its token, for example after a restore.
+    const lost = holders.filter((holder) => holder.lost?.aborted === true);
+    const when = [...tested.flat(), ...lost.map(({ key }) => ({ key, createRevision: 0 }))];
+    const reply = await this.#client.txn({ when, then, otherwise }, options);
     const { succeeded, revision } = reply;
     const steps = succeeded ? success : failure;
-    const results = await Promise.all(reply.results.map((each, at) => steps[at]!.read(each)));
+    const reading = Promise.all(reply.results.map((each, at) => steps[at]!.read(each)));
+    const results = await unlessAborted(signal, reading);
     return { succeeded, revision, results };
   }
 

@@ -52,6 +52,7 @@ export async function* readHistory(
       return;
     } catch (error) {
       const isCompacted = error instanceof KvorumError && error.code === ErrorCode.Compacted;
+      if (error instanceof WatchError && error.cause !== undefined) throw error.cause;
       if (!isCompacted || hasYielded || restartCount >= RESTARTS_MAX) throw error;
       oldest = error instanceof WatchError ? error.compactRevision : 0;
     }

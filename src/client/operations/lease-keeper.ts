@@ -14,12 +14,15 @@ import {
   KvorumError,
   type LeaseKeepAliveReply,
   type Reply,
+  Retry,
 } from '../../../include/rpc.ts';
+import { onAbort } from '../../base/abort.ts';
 import type { Clock } from '../../base/clock.ts';
 import { DeadlineTimer } from '../routing/deadline-timer.ts';
 import type { LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 import { pickKeepAlive } from '../routing/send-request.ts';
+import { hasCode } from './retry.ts';
 
 /** Granularity of renewal times. */
 const RENEW_GRAIN_MS = 100;
@@ -39,14 +42,26 @@ class KeptLease implements HeldLease {
   dueMs = 0;
   /** The renewal in flight. */
   call: LinkCall | undefined = undefined;
+  /** Why the cluster has rejected renewals since the last successful one, if it has. */
+  rejection: KvorumError | undefined = undefined;
+  /** Stops listening for the end of the lease's history. */
+  stopListening: () => void = () => {};
 
   readonly #keeper: LeaseKeeper;
+  readonly #history: AbortSignal;
   #abort: AbortController | undefined = undefined;
   #cause: KvorumError | undefined = undefined;
   readonly #listeners: ((reply: LeaseKeepAliveReply) => void)[] = [];
 
-  constructor(keeper: LeaseKeeper, id: bigint, ttlSeconds: number, renewedMs: number) {
+  constructor(
+    keeper: LeaseKeeper,
+    history: AbortSignal,
+    id: bigint,
+    ttlSeconds: number,
+    renewedMs: number,
+  ) {
     this.#keeper = keeper;
+    this.#history = history;
     this.id = id;
     this.ttlSeconds = ttlSeconds;
     this.ttlMs = ttlSeconds * 1_000;
@@ -81,7 +96,8 @@ class KeptLease implements HeldLease {
 
   async release(): Promise<void> {
     this.#keeper.drop(this);
-    await this.#keeper.revoke(this.id);
+    // A restored cluster may have given the ID to another lease.
+    if (!this.#history.aborted) await this.#keeper.revoke(this.id);
   }
 }
 
@@ -107,7 +123,9 @@ export class LeaseKeeper {
    * @param renewedMs when the request that granted or last renewed the lease was sent
    */
   keep(id: bigint, ttlSeconds: number, renewedMs: number): HeldLease {
-    const lease = new KeptLease(this, id, ttlSeconds, renewedMs);
+    const { history } = this.#router;
+    const lease = new KeptLease(this, history, id, ttlSeconds, renewedMs);
+    lease.stopListening = onAbort(history, () => this.#lose(lease, history.reason));
     this.#kept.add(lease);
     this.#schedule(lease, renewedMs);
     return lease;
@@ -116,6 +134,7 @@ export class LeaseKeeper {
   /** Stops renewing a lease. */
   drop(lease: KeptLease): void {
     this.#kept.delete(lease);
+    lease.stopListening();
     if (lease.call !== undefined) this.#router.cancel(lease.call);
     lease.call = undefined;
     if (this.#kept.size === 0) this.#timer.stop();
@@ -126,7 +145,8 @@ export class LeaseKeeper {
     try {
       await this.#revoke(id);
     } catch (error) {
-      if (!(error instanceof KvorumError) || error.code !== ErrorCode.LeaseNotFound) throw error;
+      if (!hasCode(error, ErrorCode.LeaseNotFound) && !hasCode(error, ErrorCode.ClusterRestored))
+        throw error;
     }
   }
 
@@ -173,6 +193,7 @@ export class LeaseKeeper {
     }
     lease.ttlMs = renewal.ttlSeconds * 1_000;
     lease.renewedMs = sentMs;
+    lease.rejection = undefined;
     this.#schedule(lease, sentMs);
     lease.notifyRenewed(renewal);
   }
@@ -181,8 +202,10 @@ export class LeaseKeeper {
     lease.call = undefined;
     const nowMs = this.#clock.nowMs();
     const isOver = error.code === ErrorCode.Stopped || error.code === ErrorCode.LeaseNotFound;
+    if (error.retry === Retry.Never) lease.rejection = error;
     if (isOver || nowMs >= lease.renewedMs + lease.ttlMs) {
-      this.#lose(lease, error);
+      // The last attempt has almost no time, and its timeout would hide the cause.
+      this.#lose(lease, isOver ? error : (lease.rejection ?? error));
       return;
     }
     // The renewal failed early. Retry soon, until the lease expires.

@@ -85,6 +85,8 @@ export class ResumableWatch implements WatchListener<Link> {
 
   /** The first revision not received in full; 0 until a node reports its current revision. */
   #next: number;
+  /** The history to which `#next` belongs. */
+  #history: AbortSignal;
   /** Events of an incomplete revision. */
   #fragments: WatchEvent[] = [];
 
@@ -106,6 +108,7 @@ export class ResumableWatch implements WatchListener<Link> {
   constructor(options: ResumableWatchOptions) {
     this.#options = options;
     this.#next = options.request.startRevision;
+    this.#history = options.router.history;
   }
 
   /** Starts the watch. Call it once; it may call the sink's `onFailed` synchronously. */
@@ -254,7 +257,12 @@ export class ResumableWatch implements WatchListener<Link> {
       this.#cancel();
       return;
     }
-    if (this.#next === 0) this.#next = header.revision + 1;
+    if (this.#next === 0) {
+      this.#next = header.revision + 1;
+      this.#history = this.#options.router.history;
+    }
+    if (this.#history.aborted)
+      return this.#fail(new WatchError(header.revision, this.#history.reason));
     link.listen(this.#watchId, this);
     for (const pending of this.#progressRequests) this.#requestProgress(pending);
     this.#options.sink.onAccepted(this.#next, header);

@@ -2,13 +2,13 @@
 
 import { ErrorCode, KvorumError, Retry } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
-import { createRandom, generateSeed } from '../../base/random.ts';
 import { backoffMs, RETRY } from '../routing/backoff.ts';
-
-const random = createRandom(generateSeed());
+import { DeadlineTimer } from '../routing/deadline-timer.ts';
+import { runtimeOf } from './runtime.ts';
 
 /** Errors after which the same request fails again, but an operation that starts over does not. */
 const RESTARTABLE: readonly ErrorCode[] = [
+  ErrorCode.ClusterRestored,
   ErrorCode.Compacted,
   ErrorCode.LeaseNotFound,
   ErrorCode.SessionExpired,
@@ -21,17 +21,60 @@ export function isTransient(error: unknown): boolean {
   return error.retry !== Retry.Never || RESTARTABLE.includes(error.code);
 }
 
-/** Waits for the backoff after `failedCount` failures. @throws the reason of `signal` */
-export async function backOff(failedCount: number, signal: AbortSignal | undefined): Promise<void> {
-  signal?.throwIfAborted();
+/** Returns true for a KvorumError with this code. */
+export function hasCode(error: unknown, code: ErrorCode): boolean {
+  return error instanceof KvorumError && error.code === code;
+}
+
+/** Runs `attempt` until it succeeds or fails permanently. @throws the reason of `signal` */
+export async function persist<T>(
+  client: object,
+  signal: AbortSignal | undefined,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  for (let failedCount = 1; ; failedCount += 1) {
+    signal?.throwIfAborted();
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+    }
+    await backOff(failedCount, signal, client);
+  }
+}
+
+/**
+ * Waits for the backoff after `failedCount` failures.
+ *
+ * @param client whose clock to use; by default the system's
+ * @throws the reason of `signal`
+ */
+export function backOff(
+  failedCount: number,
+  signal: AbortSignal | undefined,
+  client: object = {},
+): Promise<void> {
+  return pause(client, backoffMs(RETRY, failedCount, runtimeOf(client).random), signal);
+}
+
+/** Waits on a client's clock. @throws the reason of `signal`; Stopped if the client is closed */
+export async function pause(
+  client: object,
+  delayMs: number,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { clock, closed } = runtimeOf(client);
+  const signals = signal ? [signal, closed] : [closed];
+  for (const each of signals) each.throwIfAborted();
   await new Promise<void>((resolve) => {
     const wake = (): void => {
-      clearTimeout(timer);
-      stopListening?.();
+      timer.stop();
+      for (const stop of stops) stop();
       resolve();
     };
-    const timer = setTimeout(wake, backoffMs(RETRY, failedCount, random));
-    const stopListening = signal && onAbort(signal, wake);
+    const timer = new DeadlineTimer(clock, wake);
+    const stops = signals.map((each) => onAbort(each, wake));
+    timer.scheduleAt(clock.nowMs() + delayMs);
   });
-  signal?.throwIfAborted();
+  for (const each of signals) each.throwIfAborted();
 }

@@ -21,6 +21,7 @@ import {
   type SnapshotSaveReply,
   type StatusReply,
 } from '../../../include/rpc.ts';
+import { onAbort } from '../../base/abort.ts';
 import type { Clock } from '../../base/clock.ts';
 import { decodeError, writePing } from '../../rpc/codecs/connection.ts';
 import { decodeReply } from '../../rpc/codecs/reply.ts';
@@ -70,8 +71,7 @@ export async function downloadSnapshot(
   signal?.throwIfAborted();
   const { clock } = options;
   const download = new Download(options, consume, format);
-  const abort = (): void => download.fail(signal?.reason);
-  signal?.addEventListener('abort', abort, { once: true });
+  const stopListening = signal && onAbort(signal, () => download.fail(signal.reason));
   const timer =
     timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => download.timeOut());
   const ticker = clock.every(CONNECTION_TICK_MS, () => download.tick());
@@ -80,7 +80,7 @@ export async function downloadSnapshot(
   } finally {
     ticker.cancel();
     timer?.cancel();
-    signal?.removeEventListener('abort', abort);
+    stopListening?.();
     download.connection.close();
   }
 }

@@ -21,6 +21,7 @@ import {
   type V2Reply,
   type WatchCancellation,
 } from '../../../include/rpc.ts';
+import { onAbort } from '../../base/abort.ts';
 import { CallState, requiresLogin } from '../routing/call.ts';
 import { internalRequest, withPrincipal } from '../routing/credentials.ts';
 import type { Link, LinkCall } from '../routing/link.ts';
@@ -178,9 +179,10 @@ export function waitForV2(
 ): Promise<V2Reply> {
   const { router } = options;
   return new Promise((resolve, reject) => {
+    signal?.throwIfAborted();
     const settle = (complete: () => void): void => {
       timer?.cancel();
-      signal?.removeEventListener('abort', onAbort);
+      stopListening?.();
       complete();
     };
     const wait = new V2Wait({
@@ -195,15 +197,13 @@ export function waitForV2(
       wait.end();
       settle(() => reject(cause));
     };
-    const onAbort = (): void => giveUp(signal?.reason);
     const late = new KvorumError(
       ErrorCode.DeadlineExceeded,
       `no matching event within ${timeoutMs} ms`,
     );
     const isTimed = timeoutMs !== Number.POSITIVE_INFINITY;
     const timer = isTimed ? router.clock.after(timeoutMs, () => giveUp(late)) : undefined;
-    if (signal?.aborted === true) return onAbort();
-    signal?.addEventListener('abort', onAbort);
+    const stopListening = signal && onAbort(signal, () => giveUp(signal.reason));
     wait.start();
   });
 }

@@ -4,16 +4,21 @@
  */
 
 import { WATCH_BUFFER_BYTES, type WatchEvents, type Watcher } from '../../../include/client.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { onAbort } from '../../base/abort.ts';
+import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
+import { onAbort, unlessAborted } from '../../base/abort.ts';
+import type { Timer } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
 import { ResumableWatch, type ResumableWatchOptions, type WatchSink } from './resumable-watch.ts';
+import { isTransient } from './retry.ts';
 
 /** Memory overhead of an event, in addition to its keys and values. */
 const EVENT_BYTES = 256;
 
 /** Buffered bytes at or below which a suspended watch resumes. */
 const RESUME_BYTES = WATCH_BUFFER_BYTES / 2;
+
+/** Milliseconds between the requests that keep a token in use while its watch is suspended. */
+const TOKEN_USE_MS = 1_000;
 
 type BufferedBatch = { readonly batch: WatchEvents; readonly sizeBytes: number };
 
@@ -32,6 +37,7 @@ export type IterableWatchOptions = Omit<ResumableWatchOptions, 'sink'> & {
 export class IterableWatch implements Watcher, WatchSink {
   readonly created: Promise<number>;
 
+  readonly #options: IterableWatchOptions;
   readonly #watch: ResumableWatch;
   readonly #yieldsProgress: boolean;
   #resolveCreated: (revision: number) => void = () => {};
@@ -42,11 +48,13 @@ export class IterableWatch implements Watcher, WatchSink {
   readonly #readers: Ring<PendingRead> = new Ring();
 
   #stopListening: (() => void) | undefined = undefined;
+  #tokenTimer: Timer | undefined = undefined;
   #hasEnded = false;
   /** The error that ended the watch, until it is thrown. Undefined if the user closed it. */
   #error: KvorumError | undefined = undefined;
 
   constructor(options: IterableWatchOptions) {
+    this.#options = options;
     this.#yieldsProgress = options.request.progressNotify;
     this.created = new Promise((resolve, reject) => {
       this.#resolveCreated = resolve;
@@ -94,6 +102,7 @@ export class IterableWatch implements Watcher, WatchSink {
   }
 
   onAccepted(next: number): void {
+    this.#tokenTimer?.cancel();
     this.#resolveCreated(next);
   }
 
@@ -112,7 +121,21 @@ export class IterableWatch implements Watcher, WatchSink {
     const sizeBytes = sizeOf(batch);
     this.#buffered.push({ batch, sizeBytes });
     this.#bufferedBytes += sizeBytes;
-    if (this.#bufferedBytes > WATCH_BUFFER_BYTES) this.#watch.hold();
+    if (this.#bufferedBytes > WATCH_BUFFER_BYTES) this.#suspend();
+  }
+
+  /** Suspends the watch. It needs a valid token to resume, and an unused token expires. */
+  #suspend(): void {
+    this.#watch.hold();
+    const { router } = this.#options;
+    if (router.credentials?.isToken !== true) return;
+    const onError = (error: KvorumError): void => {
+      if (!isTransient(error)) this.#tokenTimer?.cancel();
+    };
+    this.#tokenTimer?.cancel();
+    this.#tokenTimer = router.clock.every(TOKEN_USE_MS, () =>
+      router.start({ type: FrameType.Status }, undefined, TOKEN_USE_MS, () => {}, onError),
+    );
   }
 
   onFailed(error: KvorumError): void {
@@ -141,13 +164,15 @@ export class IterableWatch implements Watcher, WatchSink {
     this.#hasEnded = true;
     this.#error = error;
     this.#stopListening?.();
+    this.#tokenTimer?.cancel();
     this.#rejectCreated(error ?? closedError());
     for (let reader = this.#readers.shift(); reader !== undefined; reader = this.#readers.shift()) {
       this.#read(reader);
     }
-    await new Promise<void>((resolve) => {
+    const cancelled = new Promise<void>((resolve) => {
       this.#watch.end(error ?? closedError(), () => resolve());
     });
+    await unlessAborted(this.#options.signal, cancelled).catch(() => {});
   }
 }
 

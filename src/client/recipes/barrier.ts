@@ -2,8 +2,9 @@
 
 import type { Bytes, Client } from '../../../include/client.ts';
 import type { Barrier } from '../../../include/recipes.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { copyBytes } from './recipe-key.ts';
-import { awaitDeletion } from './watch-events.ts';
+import { awaitDeletion, readKey } from './watch-events.ts';
 
 /** Creates a handle for the barrier with this name. */
 export function createBarrier(client: Client, name: Bytes): Barrier {
@@ -15,8 +16,14 @@ export function createBarrier(client: Client, name: Bytes): Barrier {
     },
     release: async () => (await client.delete(key)).deleted > 0,
     wait: async ({ signal } = {}) => {
-      const { kvs, revision } = await client.range(key, { keysOnly: true });
-      if (kvs[0] !== undefined) await awaitDeletion(client, kvs[0], revision, signal);
+      let { kvs, revision } = await client.range(key, { keysOnly: true, signal });
+      while (kvs[0] !== undefined) {
+        const history = runtimeOf(client).history();
+        await awaitDeletion(client, kvs[0], revision, signal);
+        if (!history.aborted) return;
+        // A restore may have brought back an earlier barrier, which is not a release.
+        ({ kvs, revision } = await readKey(client, key, signal));
+      }
     },
   };
 }

@@ -4,22 +4,15 @@
  * A contender's key is `name/lease in hex`. The key under `name/` with the lowest create revision
  * is the holder. Each contender watches only its predecessor, so a release wakes one contender
  * instead of all.
- *
- * Invariant: a contender that failed or gave up has left the queue, or leaves it when its lease
- * ends.
  */
 
-import type { Bytes, Client, Operation } from '../../../include/client.ts';
+import type { Bytes, CallOptions, Client, Operation } from '../../../include/client.ts';
 import { type KeyValue, SortOrder, SortTarget } from '../../../include/kvstore.ts';
 import type { HoldOptions } from '../../../include/recipes.ts';
+import { unlessAborted } from '../../base/abort.ts';
+import { persist } from '../operations/retry.ts';
+import { acquire, type Holding, type HoldingOptions, notHeld } from './holding.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
-import {
-  acquireLease,
-  explainLoss,
-  notHeld,
-  type RecipeLease,
-  waitingSignal,
-} from './recipe-lease.ts';
 import { rangeResultAt } from './txn-results.ts';
 import { awaitDeletion } from './watch-events.ts';
 
@@ -38,15 +31,14 @@ export type Contender = {
 
 /** A contender's entry in the queue. */
 type QueueEntry = {
-  readonly recipeLease: RecipeLease;
+  readonly holding: Holding;
   readonly prefix: Buffer;
-  readonly key: Buffer;
   readonly token: number;
   /** The revision of the response to the enqueue transaction. */
   readonly revision: number;
   readonly isFirst: boolean;
-  /** Another contender with the same lease created the key. */
-  readonly isShared: boolean;
+  /** False if another contender with the same lease created the key. */
+  readonly isNew: boolean;
 };
 
 /** Joins the queue and waits until this contender is first. */
@@ -57,20 +49,10 @@ export async function contend(
   options: HoldOptions,
   signal: AbortSignal | undefined,
 ): Promise<Contender> {
-  signal?.throwIfAborted();
-  const recipeLease = await acquireLease(client, options, signal);
-  let entry: QueueEntry | undefined;
-  try {
-    entry = await enter(client, recipeLease, name, copyBytes(value));
-    const acquiredRevision = entry.isFirst
-      ? entry.revision
-      : await awaitPredecessors(client, entry, signal);
-    signal?.throwIfAborted();
-    return hold(client, entry, acquiredRevision);
-  } catch (error) {
-    await abandon(client, recipeLease, entry);
-    throw explainLoss(recipeLease, error);
-  }
+  return await acquire(client, holdingOptions(name, options, signal), async (holding) => {
+    const entry = await enter(holding, name, copyBytes(value));
+    return contenderOf(entry, entry.isFirst ? entry.revision : await awaitPredecessors(entry));
+  });
 }
 
 /** Joins the queue without waiting. Leaves again and returns undefined if it is not first. */
@@ -80,26 +62,24 @@ export async function tryContend(
   options: HoldOptions,
   signal?: AbortSignal,
 ): Promise<Contender | undefined> {
-  signal?.throwIfAborted();
-  const recipeLease = await acquireLease(client, options, signal);
-  let entry: QueueEntry | undefined;
-  try {
-    entry = await enter(client, recipeLease, name, Buffer.alloc(0));
-    if (entry.isFirst) return hold(client, entry, entry.revision);
-  } catch (error) {
-    await abandon(client, recipeLease, entry);
-    throw explainLoss(recipeLease, error);
-  }
-  await leave(client, entry);
-  return undefined;
+  return await acquire(client, holdingOptions(name, options, signal), async (holding) => {
+    const entry = await enter(holding, name, Buffer.alloc(0));
+    if (entry.isFirst) return contenderOf(entry, entry.revision);
+    // A key that existed before belongs to a waiter with the same lease.
+    if (entry.isNew) await unlessAborted(signal, holding.release());
+    else holding.abandon();
+    return undefined;
+  });
 }
 
 /** Returns the current holder's key-value pair, if any, and the revision of the read. */
 export async function readHolder(
   client: Client,
   name: Bytes,
+  call: CallOptions = {},
 ): Promise<{ readonly pair: KeyValue | undefined; readonly revision: number }> {
   const { kvs, revision } = await client.range(childKey(name, ''), {
+    ...call,
     prefix: true,
     sortTarget: SortTarget.Create,
     sortOrder: SortOrder.Ascend,
@@ -108,15 +88,18 @@ export async function readHolder(
   return { pair: kvs[0], revision };
 }
 
-async function enter(
-  client: Client,
-  recipeLease: RecipeLease,
+function holdingOptions(
   name: Bytes,
-  value: Buffer,
-): Promise<QueueEntry> {
-  const lease = recipeLease.lease.id;
+  hold: HoldOptions,
+  signal: AbortSignal | undefined,
+): HoldingOptions {
+  const keyOf = (lease: bigint): Buffer => childKey(name, lease.toString(16));
+  return { hold, keyOf, signal, wrapsLeaseError: true };
+}
+
+async function enter(holding: Holding, name: Bytes, value: Buffer): Promise<QueueEntry> {
+  const { client, key, lease, ended: signal } = holding;
   const prefix = childKey(name, '');
-  const key = childKey(name, lease.toString(16));
   const first: Operation = {
     get: prefix,
     prefix: true,
@@ -125,115 +108,48 @@ async function enter(
     limit: 1,
     keysOnly: true,
   };
-  const reply = await client.txn({
+  await holding.prepare();
+  const transaction = {
     when: [{ key, createRevision: 0 }],
-    then: [{ put: key, value, lease }, first],
+    then: [{ put: key, value, lease: lease.id }, first],
     otherwise: [{ get: key }, first],
-  });
-  const known = reply.succeeded ? undefined : rangeResultAt(reply, 0).kvs[0];
-  const token = known?.createRevision ?? reply.revision;
-  const entry: QueueEntry = {
-    recipeLease,
-    prefix,
-    key,
-    token,
-    revision: reply.revision,
-    isFirst: rangeResultAt(reply, 1).kvs[0]?.createRevision === token,
-    isShared: known !== undefined,
   };
-  if (known !== undefined && !known.value.equals(value)) await replace(client, entry, value);
-  return entry;
+  const reply = await client.txn(transaction, { signal });
+  const { succeeded: isNew, revision } = reply;
+  const known = isNew ? undefined : rangeResultAt(reply, 0).kvs[0];
+  const token = known?.createRevision ?? revision;
+  if (isNew) holding.own();
+  holding.watchKey(token, revision);
+  if (known !== undefined && !known.value.equals(value)) await holding.replace(value);
+  const isFirst = rangeResultAt(reply, 1).kvs[0]?.createRevision === token;
+  return { holding, prefix, token, revision, isFirst, isNew };
 }
 
 /** Waits until the contender has no predecessor. Returns a revision at which that was true. */
-async function awaitPredecessors(
-  client: Client,
-  entry: QueueEntry,
-  signal: AbortSignal | undefined,
-): Promise<number> {
-  const { key, prefix, token, recipeLease } = entry;
-  const waiting = waitingSignal(recipeLease, signal);
+async function awaitPredecessors({ holding, prefix, token }: QueueEntry): Promise<number> {
+  const { client, key, ended: signal } = holding;
+  const predecessor: Operation = {
+    get: prefix,
+    prefix: true,
+    maxCreateRevision: token - 1,
+    sortTarget: SortTarget.Create,
+    sortOrder: SortOrder.Descend,
+    limit: 1,
+    keysOnly: true,
+  };
+  const then = [{ get: key, keysOnly: true }, predecessor];
   for (;;) {
-    const reply = await client.txn({
-      then: [
-        { get: key, keysOnly: true },
-        {
-          get: prefix,
-          prefix: true,
-          maxCreateRevision: token - 1,
-          sortTarget: SortTarget.Create,
-          sortOrder: SortOrder.Descend,
-          limit: 1,
-          keysOnly: true,
-        },
-      ],
-    });
+    const reply = await persist(client, signal, () => client.txn({ then }, { signal }));
     if (rangeResultAt(reply, 0).kvs[0]?.createRevision !== token)
       throw notHeld('its key was deleted');
     const before = rangeResultAt(reply, 1).kvs[0];
     if (before === undefined) return reply.revision;
-    await awaitDeletion(client, before, reply.revision, waiting);
+    await awaitDeletion(client, before, reply.revision, signal);
   }
 }
 
-/** Returns the holder's handle, and monitors its key and lease until it leaves. */
-function hold(client: Client, entry: QueueEntry, revision: number): Contender {
-  const { key, token } = entry;
-  const { lease } = entry.recipeLease;
-  const lost = new AbortController();
-  const left = new AbortController();
-  const lose = (cause: unknown): void => {
-    if (!left.signal.aborted) lost.abort(cause);
-    left.abort();
-  };
-  const onLeaseLost = (): void => lose(notHeld('its lease was lost', lease.lost.reason));
-  lease.lost.addEventListener('abort', onLeaseLost, { once: true, signal: left.signal });
-  if (lease.lost.aborted) onLeaseLost();
-  awaitDeletion(client, { key, createRevision: token }, revision, left.signal).then(
-    () => lose(notHeld('its key was deleted')),
-    (error: unknown) => lose(notHeld('its key cannot be watched', error)),
-  );
-  return {
-    key,
-    token,
-    revision,
-    lost: lost.signal,
-    replace: (value) => replace(client, entry, value),
-    leave: async () => {
-      left.abort();
-      await leave(client, entry);
-    },
-  };
-}
-
-async function replace(client: Client, entry: QueueEntry, value: Buffer): Promise<void> {
-  const { key, token, recipeLease } = entry;
-  const { succeeded } = await client.txn({
-    when: [{ key, createRevision: token }],
-    then: [{ put: key, value, lease: recipeLease.lease.id }],
-  });
-  if (!succeeded) throw notHeld('its key was deleted');
-}
-
-/** Leaves the queue. Keeps the key if another contender re-created it with the same lease. */
-async function leave(client: Client, { recipeLease, key, token }: QueueEntry): Promise<void> {
-  if (recipeLease.isOwn) return recipeLease.lease.release();
-  await client.txn({ when: [{ key, createRevision: token }], then: [{ delete: key }] });
-}
-
-/**
- * Tries to leave the queue after a failure. Ignores errors so that the caller reports the original
- * failure. Keeps a key that another contender with the same lease created.
- */
-async function abandon(
-  client: Client,
-  recipeLease: RecipeLease,
-  entry: QueueEntry | undefined,
-): Promise<void> {
-  try {
-    if (recipeLease.isOwn) await recipeLease.lease.release();
-    else if (entry !== undefined && !entry.isShared) await leave(client, entry);
-  } catch {
-    // The key is deleted when the lease expires or its owner revokes it.
-  }
+function contenderOf({ holding, token }: QueueEntry, revision: number): Contender {
+  const { key, lost } = holding;
+  const replace = (value: Buffer): Promise<void> => holding.replace(value);
+  return { key, token, revision, lost, replace, leave: () => holding.release() };
 }

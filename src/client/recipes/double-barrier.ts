@@ -12,7 +12,7 @@
  * the others.
  */
 
-import type { Bytes, Client } from '../../../include/client.ts';
+import type { Bytes, Client, Transaction } from '../../../include/client.ts';
 import type {
   BarrierRound,
   DoubleBarrier,
@@ -20,18 +20,15 @@ import type {
   WaitOptions,
 } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { unlessAborted, withAnySignal } from '../../base/abort.ts';
+import { persist } from '../operations/retry.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { HOLD_FIELDS } from '../requests/option-fields.ts';
+import { acquire, type Holding, notHeld } from './holding.ts';
 import { childKey } from './recipe-key.ts';
-import {
-  acquireLease,
-  explainLoss,
-  notHeld,
-  type RecipeLease,
-  waitingSignal,
-} from './recipe-lease.ts';
 import { rangeResultAt } from './txn-results.ts';
-import { awaitEvent, watchEvents } from './watch-events.ts';
+import { awaitEvent, readKey, watchEvents } from './watch-events.ts';
 
 type Barrier = {
   readonly client: Client;
@@ -39,14 +36,6 @@ type Barrier = {
   /** Prefix of all waiter keys. */
   readonly waiters: Buffer;
   readonly ready: Buffer;
-};
-
-/** The result of an attempt to enter. */
-type Entry = {
-  /** No round was in progress, and this party's waiter key exists. */
-  readonly isIn: boolean;
-  readonly waiterCount: number;
-  readonly revision: number;
 };
 
 /**
@@ -76,99 +65,64 @@ async function enter(
   options: HoldOptions,
   { signal }: WaitOptions,
 ): Promise<BarrierRound> {
-  signal?.throwIfAborted();
-  const recipeLease = await acquireLease(barrier.client, options, signal);
-  const { lease } = recipeLease;
-  const waiter = Buffer.concat([barrier.waiters, Buffer.from(lease.id.toString(16))]);
-  const waiting = waitingSignal(recipeLease, signal);
-  try {
-    while (!(await tryEnter(barrier, waiter, recipeLease, waiting)))
-      await clearRound(barrier, waiting);
+  const { client, waiters } = barrier;
+  const keyOf = (lease: bigint): Buffer =>
+    Buffer.concat([waiters, Buffer.from(lease.toString(16))]);
+  return await acquire(client, { hold: options, keyOf, signal }, async (holding) => {
+    const history = runtimeOf(client).history();
+    await holding.prepare();
+    while (!(await tryEnter(barrier, holding))) await clearRound(barrier, holding.ended);
     // The lease may have ended since its last renewal. Another party then has this one's place.
-    const { kvs } = await barrier.client.range(waiter, { keysOnly: true });
+    const { kvs } = await readKey(client, holding.key, holding.ended);
     if (kvs.length === 0) throw notHeld('its key was deleted');
-    waiting.throwIfAborted();
-  } catch (error) {
-    await abandon(barrier, recipeLease, waiter);
-    throw explainLoss(recipeLease, error);
-  }
-  return {
-    lost: lease.lost,
-    leave: (waitOptions = {}) => leave(barrier, recipeLease, waiter, waitOptions),
-  };
+    const leave: BarrierRound['leave'] = async ({ signal: leaving } = {}) => {
+      await unlessAborted(leaving, holding.release());
+      await withAnySignal([leaving, history], (either) => clearRound(barrier, either));
+    };
+    return { lost: holding.lost, leave };
+  });
 }
 
 /** Enters and waits for the other parties. Returns false if the current round must end first. */
-async function tryEnter(
-  barrier: Barrier,
-  waiter: Buffer,
-  recipeLease: RecipeLease,
-  waiting: AbortSignal,
-): Promise<boolean> {
-  const { client, partyCount, ready } = barrier;
-  const { isIn, waiterCount, revision } = await makeWaiter(barrier, waiter, recipeLease);
-  if (!isIn) return false;
-  if (waiterCount < partyCount) return awaitReady(barrier, revision, waiting);
-
-  // This party is the last, or is surplus because the last has not yet created `ready`.
-  const isTooMany = waiterCount > partyCount;
-  await client.txn({
-    when: [{ key: ready, createRevision: 0 }],
-    then: [{ put: ready }],
-  });
-  if (isTooMany) await client.delete(waiter);
-  return !isTooMany;
+async function tryEnter(barrier: Barrier, holding: Holding): Promise<boolean> {
+  const { client, partyCount, waiters, ready } = barrier;
+  const { key, lease, ended: signal } = holding;
+  const when = [{ key: ready, createRevision: 0 }];
+  const count = { get: waiters, prefix: true, countOnly: true };
+  const then = [{ put: key, lease: lease.id }, count, { get: key }];
+  const reply = await client.txn({ when, then }, { signal });
+  if (!reply.succeeded) return false;
+  const waiterCount = rangeResultAt(reply, 1).count;
+  // A party is surplus if the last one has not yet created `ready`.
+  const isSurplus = waiterCount > partyCount;
+  if (!isSurplus) holding.watchKey(rangeResultAt(reply, 2).kvs[0]!.createRevision, reply.revision);
+  if (waiterCount < partyCount) await awaitReady(barrier, reply.revision, signal);
+  else await client.txn({ when, then: [{ put: ready }] }, { signal });
+  if (isSurplus) await client.delete(key, { signal });
+  return !isSurplus;
 }
 
-/** Creates this party's waiter key unless a round is in progress, and counts the waiters. */
-async function makeWaiter(
-  barrier: Barrier,
-  waiter: Buffer,
-  { lease }: RecipeLease,
-): Promise<Entry> {
-  const { client, waiters, ready } = barrier;
-  const reply = await client.txn({
-    when: [{ key: ready, createRevision: 0 }],
-    then: [
-      { put: waiter, lease: lease.id },
-      { get: waiters, prefix: true, countOnly: true },
-    ],
-  });
-  const { succeeded: isIn, revision } = reply;
-  return { isIn, waiterCount: isIn ? rangeResultAt(reply, 1).count : 0, revision };
-}
-
-/** Waits until the round is full. @returns true */
+/** Waits until the round is full. */
 async function awaitReady(
   { client, ready }: Barrier,
   knownRevision: number,
-  waiting: AbortSignal,
-): Promise<boolean> {
+  signal: AbortSignal,
+): Promise<void> {
   let revision = knownRevision;
-  while (!(await awaitEvent(client, ready, { startRevision: revision + 1 }, waiting))) {
-    const reply = await client.range(ready, { keysOnly: true });
-    if (reply.kvs.length > 0) return true;
+  while (!(await awaitEvent(client, ready, { startRevision: revision + 1 }, signal))) {
+    const reply = await readKey(client, ready, signal);
+    if (reply.kvs.length > 0) return;
     revision = reply.revision;
   }
-  return true;
-}
-
-async function leave(
-  barrier: Barrier,
-  recipeLease: RecipeLease,
-  waiter: Buffer,
-  { signal }: WaitOptions,
-): Promise<void> {
-  if (recipeLease.isOwn) await recipeLease.lease.release();
-  else await barrier.client.delete(waiter);
-  await clearRound(barrier, signal);
 }
 
 /** Waits until all parties have left, then ends the round. */
 async function clearRound(barrier: Barrier, signal: AbortSignal | undefined): Promise<void> {
   const { client, waiters, ready } = barrier;
+  const txn = (transaction: Transaction) =>
+    persist(client, signal, () => client.txn(transaction, { signal }));
   for (;;) {
-    const reply = await client.txn({
+    const reply = await txn({
       then: [
         { get: ready, keysOnly: true },
         { get: waiters, prefix: true, keysOnly: true },
@@ -178,7 +132,7 @@ async function clearRound(barrier: Barrier, signal: AbortSignal | undefined): Pr
     if (round === undefined) return;
     const inside = new Set(rangeResultAt(reply, 1).kvs.map(({ key }) => key.toString('latin1')));
     if (!(await awaitEmpty(barrier, inside, reply.revision, signal))) continue;
-    await client.txn({
+    await txn({
       when: [
         { key: ready, modRevision: round.modRevision },
         { key: waiters, prefix: true, createRevision: 0 },
@@ -207,18 +161,4 @@ async function awaitEmpty(
   }
   signal?.throwIfAborted();
   return false;
-}
-
-/** Tries to leave after a failure. Ignores errors so that the original failure is reported. */
-async function abandon(
-  { client }: Barrier,
-  recipeLease: RecipeLease,
-  waiter: Buffer,
-): Promise<void> {
-  try {
-    if (recipeLease.isOwn) await recipeLease.lease.release();
-    else await client.delete(waiter);
-  } catch {
-    // The key is deleted when the lease expires or its owner revokes it.
-  }
 }

@@ -1,14 +1,16 @@
 /** The leader election recipe. See include/recipes.ts. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Bytes, Client } from '../../../include/client.ts';
 import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
 import type { Election, HoldOptions, Leadership } from '../../../include/recipes.ts';
 import { disposeHeld } from '../operations/disposal.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { HOLD_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
 import { contend, readHolder } from './contender.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
-import { watchEvents } from './watch-events.ts';
+import { freshReads, watchEvents } from './watch-events.ts';
 
 /** Creates a handle for the election with this name. Sends no request until it is used. */
 export function createElection(client: Client, name: Bytes, options: HoldOptions = {}): Election {
@@ -44,22 +46,18 @@ async function* observe(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<KeyValue, void> {
   let lastYielded: KeyValue | undefined;
-  for (;;) {
-    const { pair, revision } = await readHolder(client, name);
-    if (signal?.aborted === true) return;
+  const read = () => readHolder(client, name, { signal });
+  for await (const { pair, revision } of freshReads(client, signal, read)) {
+    const history = runtimeOf(client).history();
     const startRevision = revision + 1;
     if (pair === undefined) {
       const prefix = childKey(name, '');
       await awaitCandidate(client, prefix, startRevision, signal);
       continue;
     }
-    if (
-      pair.createRevision !== lastYielded?.createRevision ||
-      pair.modRevision !== lastYielded.modRevision
-    ) {
-      yield pair;
-    }
+    if (!isDeepStrictEqual(pair, lastYielded)) yield pair;
     lastYielded = pair;
+    if (history.aborted) continue;
     for await (const value of valuesOf(client, pair.key, startRevision, signal)) {
       yield value;
       lastYielded = value;
@@ -76,7 +74,7 @@ async function* valuesOf(
 ): AsyncGenerator<KeyValue, void> {
   for await (const events of watchEvents(client, key, { startRevision }, signal)) {
     for (const event of events) {
-      if (event.kind === EventKind.Delete) return;
+      if (event.kind === EventKind.Delete || signal?.aborted === true) return;
       yield event.kv;
     }
   }

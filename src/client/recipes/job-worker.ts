@@ -5,22 +5,10 @@ import {
   type Job,
   type WorkOptions,
 } from '../../../include/work-queue.ts';
-import {
-  checkCount,
-  checkOptions,
-  checkType,
-  type Fields,
-  TYPES,
-  warn,
-} from '../requests/argument-checks.ts';
+import { describeError, notify } from '../operations/callbacks.ts';
+import { checkCount, checkOptions, checkType, TYPES, warn } from '../requests/argument-checks.ts';
+import { WORK_FIELDS } from '../requests/option-fields.ts';
 import type { Delivery } from './job.ts';
-
-const WORK_FIELDS: Fields<WorkOptions<unknown>> = {
-  concurrency: TYPES.number,
-  retryDelaySeconds: TYPES.number,
-  onError: TYPES.function,
-  signal: TYPES.signal,
-};
 
 /** Takes jobs and runs `handler` for each, until `signal` aborts or taking fails permanently. */
 export async function work<T>(
@@ -31,7 +19,7 @@ export async function work<T>(
   checkType('work: handler', TYPES.function, handler);
   checkOptions('work', options, WORK_FIELDS);
   const { concurrency = 1, retryDelaySeconds = JOB_RETRY_DELAY_SECONDS, signal } = options;
-  const { onError = warnOfFailure } = options;
+  const onError = options.onError ?? warnOfFailure;
   checkCount('concurrency', concurrency, 1);
   checkCount('retryDelaySeconds', retryDelaySeconds, 0);
 
@@ -41,8 +29,10 @@ export async function work<T>(
       if (!isSettled()) await job.ack();
     } catch (error) {
       // If this fails too, the claim expires and the job is delivered again.
-      await job.nack({ delaySeconds: retryDelaySeconds }).catch(() => {});
-      onError(error, job);
+      await job
+        .nack({ delaySeconds: retryDelaySeconds, reason: describeError(error) })
+        .catch(() => {});
+      void notify('onError', () => onError(error, job));
     }
   };
   let runningCount = 0;
@@ -72,5 +62,5 @@ export async function work<T>(
 }
 
 function warnOfFailure(error: unknown, { id, attempt }: Job<unknown>): void {
-  warn(`attempt ${attempt} of job ${id} failed: ${error}`, 'KVORUM_JOB_FAILED');
+  warn(`attempt ${attempt} of job ${id} failed: ${describeError(error)}`, 'KVORUM_JOB_FAILED');
 }

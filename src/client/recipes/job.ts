@@ -5,9 +5,11 @@
  * nothing.
  */
 
-import type { Client, HeldLease, Operation } from '../../../include/client.ts';
+import type { Operation } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import type { AckOptions, Job, NackOptions } from '../../../include/work-queue.ts';
+import type { AckOptions, Job } from '../../../include/work-queue.ts';
+import { withAnySignal } from '../../base/abort.ts';
+import { pause } from '../operations/retry.ts';
 import {
   checkCount,
   checkOptions,
@@ -16,64 +18,56 @@ import {
   invalidArgument,
   TYPES,
 } from '../requests/argument-checks.ts';
-import { type JobKeys, removal } from './job-keys.ts';
+import { CALL_FIELDS, NACK_FIELDS } from '../requests/option-fields.ts';
+import { bury } from './dead-letters.ts';
+import { Holding, notHeld } from './holding.ts';
+import type { Claim } from './job-claim.ts';
+import { removal } from './job-keys.ts';
+import { awaitDeletion } from './watch-events.ts';
 
 const ACK_FIELDS: Fields<AckOptions> = { operations: TYPES.array, signal: TYPES.signal };
-const NACK_FIELDS: Fields<NackOptions> = { delaySeconds: TYPES.number, signal: TYPES.signal };
 
-/** A job that this client has claimed. */
-export type Claim = {
-  readonly client: Client;
-  readonly id: string;
-  readonly keys: JobKeys;
-  readonly bytes: Buffer;
-  readonly attempt: number;
-  readonly token: number;
-  readonly lease: HeldLease;
-};
+/** Milliseconds before a claim is watched, from its creation on. A short job needs no watch. */
+const WATCH_DELAY_MS = 100;
 
 /** A job, and whether `ack` or `nack` has completed. */
 export type Delivery<T> = { readonly job: Job<T>; readonly isSettled: () => boolean };
 
 /** Creates the handle of a claimed job. */
 export function deliver<T>(claim: Claim, value: T, isLastAttempt: boolean): Delivery<T> {
-  const { id, keys, attempt, token, lease } = claim;
+  const { id, keys, attempt, token } = claim;
+  const { key, lost, settle, abandon } = holdClaim(claim);
   let outcome: 'acknowledged' | 'returned' | undefined;
   const ack: Job<T>['ack'] = async (options = {}) => {
     // Ignoring a misspelled `operations` would lose the job's writes.
-    checkStrictly('ack: options', options, ACK_FIELDS);
+    checkStrictly('ack: options', options, ACK_FIELDS, (name) => Object.hasOwn(CALL_FIELDS, name));
     const { operations = [], signal } = options;
     if (outcome === 'acknowledged') {
       if (operations.length === 0) return;
       throw invalidArgument('ack: the job is already acknowledged, so the operations cannot run');
     }
     if (outcome !== undefined) throw cannotAck(id, 'nack has already given it up');
-    if (!(await settle(claim, [...operations, ...removal(keys)], signal))) {
-      throw cannotAck(id, 'its claim was lost, so it may be delivered again', lease.lost.reason);
+    if (!(await settle([...operations, ...removal(keys)], signal))) {
+      throw cannotAck(id, 'its claim was lost, so it may be delivered again', lost.reason);
     }
     outcome = 'acknowledged';
   };
   const nack: Job<T>['nack'] = async (options = {}) => {
     checkOptions('nack', options, NACK_FIELDS);
-    const { delaySeconds = 0, signal } = options;
+    const { delaySeconds = 0, reason, signal } = options;
     checkCount('delaySeconds', delaySeconds, 0);
     if (outcome !== undefined) return;
     const delay = delaySeconds === 0 ? [] : [{ put: keys.delay, ttlSeconds: delaySeconds }];
     try {
-      await settle(
-        claim,
-        isLastAttempt ? burial(claim) : [{ delete: keys.claim }, ...delay],
-        signal,
-      );
-    } catch (error) {
-      releaseSoon(lease);
-      throw error;
+      const commit = (operations: readonly Operation[]) => settle(operations, signal);
+      if (isLastAttempt)
+        await bury(claim, reason ?? 'its last attempt was not acknowledged', commit);
+      else await commit([{ delete: keys.claim }, ...delay]);
     } finally {
+      abandon();
       outcome ??= 'returned';
     }
   };
-  const key = Buffer.from(keys.claim);
-  const { lost } = lease;
   const job = { id, value, attempt, key, token, lost, ack, nack };
   return {
     job: { ...job, [Symbol.asyncDispose]: () => nack() },
@@ -81,41 +75,51 @@ export function deliver<T>(claim: Claim, value: T, isLastAttempt: boolean): Deli
   };
 }
 
-/** Moves a claimed job to the dead letters. */
-export async function bury(claim: Claim, signal: AbortSignal | undefined): Promise<void> {
-  await settle(claim, burial(claim), signal);
-}
-
-/** Revokes a lease without waiting. If that fails, the lease expires by itself. */
-export function releaseSoon(lease: HeldLease): void {
-  lease.release().catch(() => {});
-}
-
 function cannotAck(id: string, reason: string, cause?: unknown): KvorumError {
   const message = `kvorum: cannot acknowledge job ${id}: ${reason}`;
   return new KvorumError(ErrorCode.NotHeld, message, cause === undefined ? {} : { cause });
 }
 
-function burial({ keys, bytes }: Claim): Operation[] {
-  return [...removal(keys), { put: keys.dead, value: bytes }];
-}
+/** A claim that is being renewed and watched. */
+type HeldClaim = Pick<Holding, 'key' | 'lost' | 'abandon'> & {
+  /** Runs operations if the claim is still held, then ends it. Returns false if it was lost. */
+  readonly settle: (
+    then: readonly Operation[],
+    signal: AbortSignal | undefined,
+  ) => Promise<boolean>;
+};
 
-/** Runs operations if the claim is still held, then ends it. Returns false if it was lost. */
-async function settle(
-  { client, keys, token, lease }: Claim,
-  then: readonly Operation[],
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  const ended = signal ? AbortSignal.any([lease.lost, signal]) : lease.lost;
-  try {
-    const { succeeded } = await client.txn(
-      { when: [{ key: keys.claim, createRevision: token }], then },
-      { timeoutMs: Number.POSITIVE_INFINITY, signal: ended },
-    );
-    releaseSoon(lease);
-    return succeeded;
-  } catch (error) {
-    if (lease.lost.aborted) return false;
-    throw error;
-  }
+function holdClaim({ client, keys, token, lease }: Claim): HeldClaim {
+  const holding = new Holding(client, lease, Buffer.from(keys.claim));
+  const { key, lost, ended } = holding;
+  const created = { key, createRevision: token };
+  let settling: Promise<unknown> | undefined;
+  holding.loseAfter(
+    pause(client, WATCH_DELAY_MS, ended)
+      .then(() => awaitDeletion(client, created, token, ended))
+      // The watch can report this worker's own deletion before the response does.
+      .then(() => settling),
+  );
+  const commit: HeldClaim['settle'] = async (then, signal) => {
+    try {
+      const { succeeded } = await withAnySignal([lost, signal], (either) =>
+        client.txn(
+          { when: [created], then },
+          { timeoutMs: Number.POSITIVE_INFINITY, signal: either },
+        ),
+      );
+      if (succeeded) holding.abandon();
+      else holding.lose(notHeld('its key was deleted'));
+      return succeeded;
+    } catch (error) {
+      if (lost.aborted) return false;
+      throw error;
+    }
+  };
+  const settle: HeldClaim['settle'] = (then, signal) => {
+    const result = commit(then, signal);
+    settling = Promise.allSettled([settling, result]);
+    return result;
+  };
+  return { key, lost, settle, abandon: () => holding.abandon() };
 }

@@ -11,11 +11,12 @@
 import type { Bytes, CallOptions, Client, Transaction } from '../../../include/client.ts';
 import { type KeyValue, OpKind } from '../../../include/kvstore.ts';
 import { PRIORITY_MAX, type Queue, type QueueItem } from '../../../include/recipes.ts';
-import { ErrorCode, KvorumError, type TxnReply } from '../../../include/rpc.ts';
+import { ErrorCode, KvorumError, type RangeReply, type TxnReply } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { createRandom, generateSeed, type Random } from '../../base/random.ts';
+import { reversibly } from '../operations/clean-up.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
-import { awaitEvent } from './watch-events.ts';
+import { awaitEvent, freshReads } from './watch-events.ts';
 
 /**
  * Hex digits of the priority (up to PRIORITY_MAX), the revision (up to 2^53) and the random part.
@@ -46,15 +47,25 @@ export function createQueue(
       await enqueue(client, prefix, random, copyBytes(value), priority, {});
     },
     take: async ({ signal } = {}) => {
-      for (;;) {
-        signal?.throwIfAborted();
-        const { item, revision } = await takeFirst(client, prefix);
+      // A timeout would lose an item that the transaction has removed.
+      const call = { signal, timeoutMs: Number.POSITIVE_INFINITY };
+      for await (const front of freshReads(client, signal, () =>
+        readFront(client, prefix, signal),
+      )) {
+        const item = await takeFirst(client, prefix, front.kvs, call);
         if (item !== undefined) return item;
-        const puts = { prefix: true, startRevision: revision + 1, noDelete: true };
-        await awaitEvent(client, prefix, puts, signal);
+        const puts = { prefix: true, startRevision: front.revision + 1, noDelete: true };
+        if (front.kvs.length === 0) await awaitEvent(client, prefix, puts, signal);
+      }
+      throw signal?.reason;
+    },
+    tryTake: async () => {
+      for (;;) {
+        const { kvs } = await readFront(client, prefix, undefined);
+        const item = await takeFirst(client, prefix, kvs, {});
+        if (item !== undefined || kvs.length === 0) return item;
       }
     },
-    tryTake: async () => (await takeFirst(client, prefix)).item,
   };
 }
 
@@ -82,23 +93,31 @@ export async function enqueue(
   }
 }
 
-/** Takes the first item that no other consumer has taken. */
+function readFront(
+  client: Client,
+  prefix: Buffer,
+  signal: AbortSignal | undefined,
+): Promise<RangeReply> {
+  const front = { prefix: true, limit: TRIED_MAX, keysOnly: true, uncounted: true };
+  return client.range(prefix, { ...front, signal });
+}
+
+/** Takes the first of these items that is left. If `signal` aborts, the item is put back. */
 async function takeFirst(
   client: Client,
   prefix: Buffer,
-): Promise<{ readonly item: QueueItem | undefined; readonly revision: number }> {
-  for (;;) {
-    const { kvs, revision } = await client.range(prefix, {
-      prefix: true,
-      limit: TRIED_MAX,
-      keysOnly: true,
-      uncounted: true,
-    });
-    const taking = takeFirstTxn(kvs);
-    if (taking === undefined) return { item: undefined, revision };
-    const taken = takenBy(await client.txn(taking));
-    if (taken !== undefined) return { item: itemOf(taken, prefix), revision };
-  }
+  kvs: readonly KeyValue[],
+  options: CallOptions,
+): Promise<QueueItem | undefined> {
+  const taking = takeFirstTxn(kvs);
+  if (taking === undefined) return undefined;
+  const taken = await reversibly(
+    client,
+    options.signal,
+    async (unsent) => takenBy(await client.txn(taking, { ...options, signal: unsent })),
+    async (pair, call) => pair && (await client.put(pair.key, pair.value, call)),
+  );
+  return taken && itemOf(taken, prefix);
 }
 
 /** Builds a transaction that deletes the first of the keys that still exists. */

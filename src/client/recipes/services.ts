@@ -12,14 +12,23 @@ import type {
   ServiceEndpoints,
   WaitOptions,
 } from '../../../include/recipes.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
+import { hasCode, pause } from '../operations/retry.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { HOLD_FIELDS } from '../requests/option-fields.ts';
+import { acquire, type Holding } from './holding.ts';
 import { childKey } from './recipe-key.ts';
-import { acquireLease, explainLoss, notHeld } from './recipe-lease.ts';
-import { watchEvents } from './watch-events.ts';
+import { awaitEvent, freshReads, readKey, watchEvents } from './watch-events.ts';
 
 /** The `Op` value that adds an endpoint in etcd's gRPC naming. */
 const OP_ADD = 0;
+
+/**
+ * Milliseconds before a replaced registration counts as lost. Two instances with one address would
+ * otherwise replace each other in a tight loop.
+ */
+const REPLACED_DELAY_MS = 1_000;
 
 /**
  * Registers an instance, which is discoverable until it is deregistered or its lease ends. Replaces
@@ -33,31 +42,46 @@ export async function registerService(
 ): Promise<Registration> {
   checkOptions('registerService', options, HOLD_FIELDS);
   const key = childKey(name, address);
-  const recipeLease = await acquireLease(client, options);
-  const lease = recipeLease.lease.id;
+  return await acquire(client, { hold: options, keyOf: () => key }, async (holding) => {
+    const { lease, lost, ended: signal } = holding;
+    const isReadable = await mayRead(holding);
+    holding.own();
+    const { revision } = await client.put(key, textOf({ address, metadata }), {
+      lease: lease.id,
+      signal,
+    });
+    const reason = 'its key was deleted or is registered by another instance';
+    if (isReadable) holding.loseAfter(awaitRemoval(holding, revision), reason);
+    return {
+      key,
+      lost,
+      update: async (next) => await holding.replace(textOf({ address, metadata: next })),
+      deregister: () => holding.release(),
+    };
+  });
+}
+
+/** A user who may only write the key can register, but cannot see its deletion. */
+async function mayRead({ client, key, ended: signal }: Holding): Promise<boolean> {
   try {
-    await client.put(key, textOf({ address, metadata }), { lease });
+    await client.range(key, { countOnly: true, signal });
+    return true;
   } catch (error) {
-    if (recipeLease.isOwn) await recipeLease.lease.release().catch(ignore);
-    throw explainLoss(recipeLease, error);
+    if (hasCode(error, ErrorCode.PermissionDenied)) return false;
+    throw error;
   }
-  const isOurs = { key, lease };
-  return {
-    key,
-    lost: recipeLease.lease.lost,
-    update: async (next) => {
-      const value = textOf({ address, metadata: next });
-      const { succeeded } = await client.txn({
-        when: [isOurs],
-        then: [{ put: key, value, lease }],
-      });
-      if (!succeeded) throw notHeld('its key was deleted or is registered by another instance');
-    },
-    deregister: async () => {
-      if (recipeLease.isOwn) await recipeLease.lease.release();
-      else await client.txn({ when: [isOurs], then: [{ delete: key }] });
-    },
-  };
+}
+
+/** Waits until the key is deleted, or is attached to another lease. */
+async function awaitRemoval(holding: Holding, putRevision: number): Promise<void> {
+  const { client, key, lease, ended: signal } = holding;
+  for (let revision = putRevision; ; ) {
+    await awaitEvent(client, key, { startRevision: revision + 1 }, signal);
+    const reply = await readKey(client, key, signal);
+    if (reply.kvs[0] === undefined) return;
+    if (reply.kvs[0].lease !== lease.id) return await pause(client, REPLACED_DELAY_MS, signal);
+    revision = reply.revision;
+  }
 }
 
 /** Returns the current instances of a service. */
@@ -75,10 +99,11 @@ export async function* watchService(
   { signal }: WaitOptions = {},
 ): AsyncGenerator<ServiceEndpoints, void> {
   const prefix = childKey(name, '');
-  for (;;) {
-    let { endpoints, revision } = await readEndpoints(client, prefix);
-    if (signal?.aborted === true) return;
+  const read = () => readEndpoints(client, prefix, signal);
+  for await (let { endpoints, revision } of freshReads(client, signal, read)) {
+    const history = runtimeOf(client).history();
     yield endpoints;
+    if (history.aborted) continue;
     const changes = { prefix: true, startRevision: revision + 1 };
     for await (const events of watchEvents(client, prefix, changes, signal)) {
       endpoints = withEvents(endpoints, prefix, events);
@@ -109,10 +134,11 @@ export async function countServices(client: Client, prefix: string): Promise<Map
 async function readEndpoints(
   client: Client,
   prefix: Buffer,
+  signal?: AbortSignal,
 ): Promise<{ readonly endpoints: ServiceEndpoints; readonly revision: number }> {
   const endpoints = new Map<string, ServiceEndpoint>();
   let revision = 0;
-  for await (const page of client.pages(prefix, { prefix: true })) {
+  for await (const page of client.pages(prefix, { prefix: true, signal })) {
     revision = page.revision;
     for (const kv of page.kvs) addEndpoint(endpoints, prefix, kv);
   }
@@ -161,5 +187,3 @@ function fieldOf(value: Buffer, name: 'Addr' | 'Metadata'): unknown {
     return undefined;
   }
 }
-
-const ignore = (): void => {};

@@ -16,7 +16,10 @@ import {
   type TransactOptions,
   type TransactResult,
 } from '../../../include/recipes.ts';
-import { ErrorCode, KvorumError, type RangeReply, type TxnReply } from '../../../include/rpc.ts';
+import { ErrorCode, type RangeReply, type TxnReply } from '../../../include/rpc.ts';
+import { unlessAborted } from '../../base/abort.ts';
+import { hasCode } from '../operations/retry.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { TRANSACT_FIELDS } from '../requests/option-fields.ts';
 import { copyBytes } from './recipe-key.ts';
@@ -35,10 +38,14 @@ type Prefetched = { readonly revision: number; readonly found: ReadonlyMap<strin
 
 const NOTHING_PREFETCHED: Prefetched = { revision: 0, found: new Map() };
 
+/** The errors of a read whose snapshot no longer exists. */
+const STALE_CODES = [ErrorCode.Compacted, ErrorCode.FutureRevision, ErrorCode.ClusterRestored];
+
 /** One run of the function. The maps are indexed by key as a latin1 string. */
 type Attempt = {
   readonly client: Client;
   readonly isolation: Isolation;
+  readonly signal: AbortSignal | undefined;
   readonly prefetched: Prefetched;
   readonly reads: Map<string, Read>;
   readonly writes: Map<string, Write>;
@@ -46,7 +53,7 @@ type Attempt = {
   first: Promise<RangeReply> | undefined;
   /** The highest revision of any read response. */
   revision: number;
-  /** The snapshot's revision has been compacted, so the attempt must restart. */
+  /** A compaction or restore has removed the snapshot, so the attempt must restart. */
   isStale: boolean;
 };
 
@@ -54,7 +61,8 @@ type Attempt = {
  * Runs an STM transaction. `run` reads and writes through `stm` and may run several times, so it
  * should have no other side effects. If it throws, nothing is written.
  *
- * @throws the reason of `options.signal` if that aborts between two attempts
+ * @throws the reason of `options.signal` as soon as that aborts. A commit that was already sent may
+ *   still take effect.
  */
 export async function transact<T>(
   client: Client,
@@ -66,11 +74,12 @@ export async function transact<T>(
   let prefetched = NOTHING_PREFETCHED;
   for (let attemptCount = 1; ; attemptCount += 1) {
     signal?.throwIfAborted();
-    const attempt = createAttempt(client, isolation, prefetched);
+    const attempt = createAttempt(client, isolation, prefetched, signal);
+    const history = runtimeOf(client).history();
     prefetched = NOTHING_PREFETCHED;
     try {
-      const result = await run(stmOf(attempt));
-      const outcome = await commit(attempt);
+      const result = await unlessAborted(signal, run(stmOf(attempt)));
+      const outcome = await commit(attempt, history);
       if (outcome.isCommitted) return { result, revision: outcome.revision, attemptCount };
       prefetched = outcome.prefetched;
     } catch (error) {
@@ -79,8 +88,14 @@ export async function transact<T>(
   }
 }
 
-function createAttempt(client: Client, isolation: Isolation, prefetched: Prefetched): Attempt {
+function createAttempt(
+  client: Client,
+  isolation: Isolation,
+  prefetched: Prefetched,
+  signal: AbortSignal | undefined,
+): Attempt {
   return {
+    signal,
     client,
     isolation,
     prefetched,
@@ -126,25 +141,25 @@ function read(attempt: Attempt, key: Bytes): Promise<Found> {
 
 /** Reads a key from the cluster, at the snapshot's revision if the isolation level uses one. */
 async function readFromCluster(attempt: Attempt, key: Buffer): Promise<Found> {
-  const { client, prefetched } = attempt;
+  const { client, prefetched, signal } = attempt;
   try {
     let reply: RangeReply;
     if (!isSnapshot(attempt)) {
-      reply = await client.range(key);
+      reply = await client.range(key, { signal });
     } else if (prefetched.revision > 0) {
-      reply = await client.range(key, { revision: prefetched.revision });
+      reply = await client.range(key, { revision: prefetched.revision, signal });
     } else if (attempt.first === undefined) {
-      attempt.first = client.range(key);
+      attempt.first = client.range(key, { signal });
       reply = await attempt.first;
       attempt.revision = reply.revision;
     } else {
       const { revision } = await attempt.first;
-      reply = await client.range(key, { revision });
+      reply = await client.range(key, { revision, signal });
     }
     if (!isSnapshot(attempt)) attempt.revision = Math.max(attempt.revision, reply.revision);
     return reply.kvs[0];
   } catch (error) {
-    if (error instanceof KvorumError && error.code === ErrorCode.Compacted) attempt.isStale = true;
+    if (STALE_CODES.some((code) => hasCode(error, code))) attempt.isStale = true;
     throw error;
   }
 }
@@ -153,19 +168,23 @@ type Outcome =
   | { readonly isCommitted: true; readonly revision: number }
   | { readonly isCommitted: false; readonly prefetched: Prefetched };
 
-async function commit(attempt: Attempt): Promise<Outcome> {
-  const { client, reads, writes } = attempt;
+async function commit(attempt: Attempt, history: AbortSignal): Promise<Outcome> {
+  const { client, reads, writes, signal } = attempt;
   const found = new Map<string, Found>();
   for (const [name, each] of reads) found.set(name, await each.found);
+  if (history.aborted) return { isCommitted: false, prefetched: NOTHING_PREFETCHED };
   if (writes.size === 0 && (isSnapshot(attempt) || !isChecked(attempt))) {
     return { isCommitted: true, revision: attempt.revision };
   }
   const keys = isChecked(attempt) ? [...reads.values()].map(({ key }) => key) : [];
-  const reply = await client.txn({
-    when: conditionsOf(attempt, found),
-    then: [...writes.values()].map(({ operation }) => operation),
-    otherwise: keys.map((key) => ({ get: key })),
-  });
+  const reply = await client.txn(
+    {
+      when: conditionsOf(attempt, found),
+      then: [...writes.values()].map(({ operation }) => operation),
+      otherwise: keys.map((key) => ({ get: key })),
+    },
+    { signal },
+  );
   if (reply.succeeded) return { isCommitted: true, revision: reply.revision };
   return { isCommitted: false, prefetched: prefetchedFrom(reply, keys) };
 }

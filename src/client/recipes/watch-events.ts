@@ -5,8 +5,9 @@
 
 import type { Bytes, Client, WatchOptions } from '../../../include/client.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
-import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { ErrorCode, type RangeReply } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
+import { hasCode, persist } from '../operations/retry.ts';
 
 /** Watch options. `startRevision` is the revision of the preceding read plus one. */
 export type WatchFrom = WatchOptions & { readonly startRevision: number };
@@ -16,7 +17,7 @@ export type CreatedKey = { readonly key: Buffer; readonly createRevision: number
 
 /**
  * Yields batches of events from complete revisions. Ends when `signal` aborts, or when the next
- * revision is compacted, in which case the caller must read again.
+ * revision is compacted or the cluster restored, in which case the caller must read again.
  */
 export async function* watchEvents(
   client: Client,
@@ -29,11 +30,13 @@ export async function* watchEvents(
   const close = (): void => void watcher.close();
   const stopListening = signal && onAbort(signal, close);
   try {
-    for await (const { events } of watcher) {
-      if (events.length > 0) yield events;
+    // `for await` would wait for the node to confirm the close, which an outage delays.
+    const batches = watcher[Symbol.asyncIterator]();
+    for (let next = await batches.next(); next.done !== true; next = await batches.next()) {
+      if (next.value.events.length > 0) yield next.value.events;
     }
   } catch (error) {
-    if (!(error instanceof KvorumError) || error.code !== ErrorCode.Compacted) throw error;
+    if (!hasCode(error, ErrorCode.Compacted)) throw error;
   } finally {
     stopListening?.();
     close();
@@ -71,9 +74,35 @@ export async function awaitDeletion(
 ): Promise<void> {
   let revision = knownRevision;
   while (!(await awaitEvent(client, key, deletionsAfter(revision), signal))) {
-    const reply = await client.range(key, { keysOnly: true });
+    const reply = await readKey(client, key, signal);
     if (reply.kvs[0]?.createRevision !== createRevision) return;
     revision = reply.revision;
+  }
+}
+
+/** Reads a key without its value. Waits through an outage. */
+export function readKey(
+  client: Client,
+  key: Bytes,
+  signal: AbortSignal | undefined,
+): Promise<RangeReply> {
+  return persist(client, signal, () => client.range(key, { keysOnly: true, signal }));
+}
+
+/**
+ * Yields a fresh read whenever the caller needs one, until `signal` aborts. Only the first read
+ * fails in an outage.
+ */
+export async function* freshReads<T>(
+  client: Client,
+  signal: AbortSignal | undefined,
+  read: () => Promise<T>,
+): AsyncGenerator<T, void> {
+  try {
+    yield await read();
+    for (;;) yield await persist(client, signal, read);
+  } catch (error) {
+    if (signal?.aborted !== true) throw error;
   }
 }
 

@@ -6,32 +6,34 @@
  * claims, the delays and as many jobs, so its cost does not depend on the length of the queue.
  */
 
-import type { CallOptions, Client, HeldLease } from '../../../include/client.ts';
-import type { Codec } from '../../../include/client-values.ts';
+import type { CallOptions, Client } from '../../../include/client.ts';
+import { type Codec, InvalidValueError } from '../../../include/client-values.ts';
 import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
 import { RECIPE_TTL_SECONDS } from '../../../include/recipes.ts';
 import {
-  type AddJobOptions,
   JOB_ATTEMPTS_MAX,
   type JobCounts,
   type WorkQueue,
   type WorkQueueOptions,
 } from '../../../include/work-queue.ts';
+import { unlessAborted } from '../../base/abort.ts';
 import { createRandom, generateSeed } from '../../base/random.ts';
-import { backOff, isTransient } from '../operations/retry.ts';
+import { persist } from '../operations/retry.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import {
   checkCount,
   checkOptions,
   checkType,
-  type Fields,
   knownOptions,
   TYPES,
   warn,
 } from '../requests/argument-checks.ts';
-import { CALL_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
+import { ADD_FIELDS, CALL_FIELDS, QUEUE_FIELDS, WAIT_FIELDS } from '../requests/option-fields.ts';
 import { jsonCodec, typedKey } from '../values/codecs.ts';
-import { createCollection } from '../values/collection.ts';
-import { bury, type Claim, type Delivery, deliver, releaseSoon } from './job.ts';
+import { bury, createDeadLetters } from './dead-letters.ts';
+import { revokeSoon } from './holding.ts';
+import { type Delivery, deliver } from './job.ts';
+import { type Claim, tryClaim, undoClaim } from './job-claim.ts';
 import { jobKeys } from './job-keys.ts';
 import { work } from './job-worker.ts';
 import { enqueue } from './queue.ts';
@@ -41,20 +43,14 @@ import { watchEvents } from './watch-events.ts';
 /** Available jobs that a worker tries to claim, in order, before it reads the queue again. */
 const CANDIDATES_MAX = 16;
 
-const QUEUE_FIELDS: Fields<WorkQueueOptions<unknown>> = {
-  schema: TYPES.schema,
-  ttlSeconds: TYPES.number,
-  attemptsMax: TYPES.number,
-};
-
-const ADD_FIELDS: Fields<AddJobOptions> = { ...CALL_FIELDS, priority: TYPES.number };
-
 type Queue<T> = {
   readonly client: Client;
   readonly name: string;
   readonly codec: Codec<T>;
   readonly ttlSeconds: number;
   readonly attemptsMax: number;
+  /** The last undo of a claim. Claiming that job again before it ends would count twice. */
+  undoing?: Promise<void>;
 };
 
 /** Creates a handle for a work queue. @param client must support `ttlSeconds` */
@@ -75,7 +71,10 @@ export function createWorkQueue<T>(
   return {
     add: async (value, given) => {
       const { priority = 0, ...call } = knownOptions('add', given, ADD_FIELDS);
-      const bytes = await typedKey(client, all.job, codec).encode(value);
+      const bytes = await unlessAborted(
+        call.signal,
+        typedKey(client, all.job, codec).encode(value),
+      );
       return await enqueue(client, Buffer.from(all.job), random, bytes, priority, call);
     },
     take: async (given) => (await take(queue, knownOptions('take', given, WAIT_FIELDS).signal)).job,
@@ -85,24 +84,19 @@ export function createWorkQueue<T>(
     },
     work: (handler, given = {}) => work((signal) => take(queue, signal), handler, given),
     counts: async (given) => await count(queue, knownOptions('counts', given, CALL_FIELDS)),
-    deadLetters: createCollection(client, all.dead, jsonCodec(undefined)),
+    deadLetters: createDeadLetters(client, name),
   };
 }
 
-async function take<T>(queue: Queue<T>, signal: AbortSignal | undefined): Promise<Delivery<T>> {
-  for (let failedCount = 0; ; ) {
-    signal?.throwIfAborted();
-    try {
+function take<T>(queue: Queue<T>, signal: AbortSignal | undefined): Promise<Delivery<T>> {
+  return persist(queue.client, signal, async () => {
+    for (;;) {
+      await unlessAborted(signal, queue.undoing);
       const found = await tryTake(queue, { signal });
       if (typeof found !== 'number') return found;
-      failedCount = 0;
       await awaitAvailable(queue, found, signal);
-    } catch (error) {
-      if (!isTransient(error)) throw error;
-      failedCount += 1;
-      await backOff(failedCount, signal);
     }
-  }
+  });
 }
 
 /** Claims the first available job. If there is none, returns the revision of the search. */
@@ -110,16 +104,8 @@ async function tryTake<T>(queue: Queue<T>, call: CallOptions): Promise<Delivery<
   for (;;) {
     const { ids, revision } = await findAvailable(queue, call);
     if (ids.length === 0) return revision;
-    const lease = await queue.client.holdLease(queue.ttlSeconds, call);
-    let delivery: Delivery<T> | undefined;
-    try {
-      const claim = await claimFirst(queue, ids, lease, call);
-      if (claim !== undefined) delivery = await admit(queue, claim, call.signal);
-      if (delivery !== undefined) return delivery;
-    } finally {
-      // This also removes a claim whose outcome is unknown.
-      if (delivery === undefined) releaseSoon(lease);
-    }
+    const delivery = await deliverFirst(queue, ids, call);
+    if (delivery !== undefined) return delivery;
   }
 }
 
@@ -134,34 +120,37 @@ async function findAvailable<T>(
     kvs.map(({ key }) => key.toString('utf8', Buffer.byteLength(prefix)));
   const prefixes = [all.claim, all.delay];
   const reply = await client.txn({ then: prefixes.map((get) => ({ get, ...keys })) }, call);
+  const history = runtimeOf(client).history();
   const busy = new Set(prefixes.flatMap((each, at) => idsOf(rangeResultAt(reply, at).kvs, each)));
   const limit = busy.size + CANDIDATES_MAX;
   const { kvs } = await client.range(all.job, { ...call, ...keys, limit });
+  history.throwIfAborted();
   return { ids: idsOf(kvs, all.job).filter((id) => !busy.has(id)), revision: reply.revision };
 }
 
-/** Claims the first of these jobs that is still available, and counts the attempt. */
-async function claimFirst<T>(
-  { client, name }: Queue<T>,
+/** Claims the first of these jobs that is still available. After a failure, undoes the claim. */
+async function deliverFirst<T>(
+  queue: Queue<T>,
   ids: readonly string[],
-  lease: HeldLease,
   call: CallOptions,
-): Promise<Claim | undefined> {
+): Promise<Delivery<T> | undefined> {
+  const { client, name, ttlSeconds } = queue;
+  const lease = await client.holdLease(ttlSeconds, call);
+  const history = runtimeOf(client).history();
   for (const id of ids) {
-    const keys = jobKeys(name, id);
-    const when = [
-      { key: keys.job, operator: '>', createRevision: 0 },
-      { key: keys.claim, createRevision: 0 },
-      { key: keys.delay, createRevision: 0 },
-    ] as const;
-    const claim = { put: keys.claim, lease: lease.id };
-    const then = [claim, { put: keys.attempts }, { get: keys.attempts }, { get: keys.job }];
-    const reply = await client.txn({ when, then }, call);
-    if (!reply.succeeded) continue;
-    const attempt = rangeResultAt(reply, 2).kvs[0]!.version;
-    const bytes = rangeResultAt(reply, 3).kvs[0]!.value;
-    return { client, id, keys, bytes, attempt, token: reply.revision, lease };
+    const candidate = { client, id, keys: jobKeys(name, id), lease };
+    try {
+      const claim = await tryClaim(candidate, call);
+      if (claim === undefined) continue;
+      const delivery = await admit(queue, claim, call);
+      if (delivery !== undefined) return delivery;
+      break;
+    } catch (error) {
+      queue.undoing = undoClaim(candidate, history);
+      throw error;
+    }
   }
+  revokeSoon(client, lease, history);
   return undefined;
 }
 
@@ -169,17 +158,27 @@ async function claimFirst<T>(
 async function admit<T>(
   { client, codec, attemptsMax }: Queue<T>,
   claim: Claim,
-  signal: AbortSignal | undefined,
+  call: CallOptions,
 ): Promise<Delivery<T> | undefined> {
-  if (claim.attempt <= attemptsMax) {
+  const { id, keys, bytes, attempt, token, lease } = claim;
+  let reason = `no attempt is left: attempt ${attempt - 1} lost its claim, or its worker crashed`;
+  if (attempt <= attemptsMax) {
     try {
-      const value = await typedKey(client, claim.keys.job, codec).decode(claim.bytes);
-      return deliver(claim, value, claim.attempt === attemptsMax);
+      const value = await unlessAborted(
+        call.signal,
+        typedKey(client, keys.job, codec).decode(bytes),
+      );
+      lease.lost.throwIfAborted();
+      return deliver(claim, value, attempt === attemptsMax);
     } catch (error) {
-      warn(`job ${claim.id} becomes a dead letter: ${error}`, 'KVORUM_INVALID_VALUE');
+      if (!(error instanceof InvalidValueError)) throw error;
+      warn(`job ${id} becomes a dead letter: ${error}`, 'KVORUM_INVALID_VALUE');
+      reason = String(error);
     }
   }
-  await bury(claim, signal);
+  lease.lost.throwIfAborted();
+  const when = [{ key: keys.claim, createRevision: token }];
+  await bury(claim, reason, (then) => client.txn({ when, then }, call));
   return undefined;
 }
 

@@ -107,9 +107,14 @@ export function knownOptions<Options extends object>(
   return Object.fromEntries(known) as Partial<Options>;
 }
 
-/** Checks the types of an object's fields, and also rejects an unknown field. */
-export function checkStrictly(path: string, value: unknown, fields: Fields): void {
-  const [unknown] = checkFields(path, value, fields);
+/** Checks the types of an object's fields, and rejects an unknown field unless it `isIgnored`. */
+export function checkStrictly(
+  path: string,
+  value: unknown,
+  fields: Fields,
+  isIgnored: (name: string) => boolean = () => false,
+): void {
+  const unknown = checkFields(path, value, fields).find((name) => !isIgnored(name));
   if (unknown !== undefined) {
     throw invalidArgument(`${path}: unknown field ${describeUnknown(unknown, fields)}`);
   }

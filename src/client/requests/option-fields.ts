@@ -4,7 +4,14 @@
  */
 
 import type * as Api from '../../../include/client.ts';
+import type { ViewOptions } from '../../../include/client-values.ts';
 import type { HoldOptions, TransactOptions, WaitOptions } from '../../../include/recipes.ts';
+import type {
+  AddJobOptions,
+  NackOptions,
+  WorkOptions,
+  WorkQueueOptions,
+} from '../../../include/work-queue.ts';
 import { type Fields, TYPES } from './argument-checks.ts';
 
 const { boolean, bytes, heldLease, lease, number, signal, string } = TYPES;
@@ -65,3 +72,22 @@ export const WATCH_FIELDS: Fields<Api.WatchOptions> = {
   endpoint: string,
   signal,
 };
+
+export const QUEUE_FIELDS: Fields<WorkQueueOptions<unknown>> = {
+  schema: TYPES.schema,
+  ttlSeconds: number,
+  attemptsMax: number,
+};
+
+export const ADD_FIELDS: Fields<AddJobOptions> = { ...CALL_FIELDS, priority: number };
+
+export const WORK_FIELDS: Fields<WorkOptions<unknown>> = {
+  concurrency: number,
+  retryDelaySeconds: number,
+  onError: TYPES.function,
+  signal,
+};
+
+export const NACK_FIELDS: Fields<NackOptions> = { delaySeconds: number, reason: string, signal };
+
+export const VIEW_FIELDS: Fields<ViewOptions> = { ...CALL_FIELDS, onInvalid: TYPES.function };

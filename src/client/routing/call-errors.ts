@@ -54,6 +54,11 @@ export function lostError(call: LinkCall, reason: string): KvorumError {
 export function rejectedError(call: LinkCall, error: KvorumError): KvorumError {
   if (call.kind !== CallKind.Write) return error;
   if (error.retry !== Retry.Unknown && error.code !== ErrorCode.SessionExpired) return error;
+  return withOutcome(call, error);
+}
+
+/** Returns a copy of an error that also states whether a write took effect. */
+export function withOutcome(call: LinkCall, error: KvorumError): KvorumError {
   return new KvorumError(error.code, `${error.message}${outcomeOf(call)}`, { cause: error });
 }
 

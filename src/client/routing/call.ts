@@ -67,7 +67,7 @@ export type Call<LinkType> = BagItem & {
   readonly only: LinkType | undefined;
   readonly startedMs: number;
   /** The timeout; Infinity for the client's internal calls. */
-  readonly timeoutMs: number;
+  timeoutMs: number;
   /** Receives the reply and the link that delivered it. */
   readonly resolve: (reply: Reply, place: LinkType) => void;
   readonly reject: (error: KvorumError) => void;
@@ -229,4 +229,29 @@ export function mayHaveTakenEffect<LinkType>(call: Call<LinkType>): boolean {
 export function isWatchCancel(request: Request): boolean {
   const { type } = request.type === FrameType.As ? request.request : request;
   return type === FrameType.WatchCancel;
+}
+
+/** Returns true if a call means the same in a restored cluster, and so may continue there. */
+export function survivesRestore<LinkType>(call: Call<LinkType>): boolean {
+  if (mayHaveTakenEffect(call)) return false;
+  const request = call.write ?? call.request;
+  switch (request.type) {
+    case FrameType.Range:
+      return request.body.revision === 0;
+    case FrameType.Put:
+      return request.body.lease === 0n;
+    case FrameType.V2Wait:
+      return request.body.fromIndex === 0;
+    case FrameType.DeleteRange:
+    case FrameType.LeaseGrant:
+    case FrameType.SessionOpen:
+    case FrameType.Login:
+    case FrameType.Status:
+    case FrameType.MemberList:
+    case FrameType.V2Read:
+    case FrameType.WatchCreate: // a resumed watch ends itself, with the new revision
+      return true;
+    default:
+      return false;
+  }
 }

@@ -5,13 +5,14 @@
  * authentication, the login is skipped. In both cases the client continues anonymously.
  */
 
+import type { ClientOptions } from '../../../include/client.ts';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import {
   type AsRequest,
   ErrorCode,
   type ForwardedPrincipal,
   FrameType,
-  type KvorumError,
+  KvorumError,
   LoginMethod,
   type LoginRequest,
   type LoginResult,
@@ -37,11 +38,41 @@ export type Credentials = {
   readonly mayRetryLogin: (endpoint: Endpoint) => boolean;
   /** True for a gateway, which sends requests on behalf of other principals. */
   readonly isGateway: boolean;
+  /** True for a token, which may expire while it is not used. */
+  readonly isToken?: boolean;
+  /** Replaces a rejected token. Rejects with KvorumError InvalidAuthToken. */
+  readonly refresh?: (() => Promise<void>) | undefined;
 };
 
-/** Returns the credentials of a user with a password or a token. */
+/** Returns the credentials of a user with a password. */
 export function credentialsOf(login: LoginRequest): Credentials {
   return { loginAt: () => login, onLogin: () => {}, mayRetryLogin: () => true, isGateway: false };
+}
+
+/** Returns the credentials of a user with a token. Concurrent refreshes share one request. */
+export function tokenCredentials(
+  initial: string,
+  refreshToken: ClientOptions['refreshToken'],
+): Credentials {
+  const login = { method: LoginMethod.Token, token: initial };
+  let refreshing: Promise<void> | undefined;
+  const replace = async (): Promise<void> => {
+    try {
+      const token = await refreshToken?.();
+      if (typeof token !== 'string') throw new TypeError('it must return a string');
+      login.token = token;
+    } catch (cause) {
+      const reason = `the cluster rejected the auth token, and refreshToken failed: ${cause}`;
+      throw new KvorumError(ErrorCode.InvalidAuthToken, reason, { cause });
+    }
+  };
+  const refresh = (): Promise<void> => {
+    refreshing ??= replace().finally(() => {
+      refreshing = undefined;
+    });
+    return refreshing;
+  };
+  return { ...credentialsOf(login), isToken: true, refresh: refreshToken ? refresh : undefined };
 }
 
 /**

@@ -26,6 +26,7 @@ import {
   ErrorCode,
   FrameType,
   KvorumError,
+  type Lineage,
   PROTOCOL_VERSION,
   type Redirect,
   type Reply,
@@ -91,6 +92,10 @@ export type LinkOwner = {
   readonly credentials: Credentials | undefined;
   /** The cluster's ID; 0n before its first response. */
   readonly clusterId: bigint;
+  /** Judges each node's history, and throws to refuse it. Without it, the cluster ID decides. */
+  readonly guard:
+    | { readonly admit: (link: Link, lineage: Lineage | undefined, hasSameId: boolean) => void }
+    | undefined;
   readonly onReady: (link: Link) => void;
   /** The connection failed or ended. Each of its calls then goes to `onUnsent` or `onLost`. */
   readonly onDown: (link: Link, reason: string) => void;
@@ -276,15 +281,16 @@ export class Link {
   /**
    * @param redirect the native address that the client port of a 0.2 node reported; followed once
    * @param isAsClient the node has rejected the Member role
+   * @param hasSameId false if the node has rejected the cluster ID, as it does after a restore
    */
-  #connect(redirect?: Redirect, isAsClient = false): void {
+  #connect(redirect?: Redirect, isAsClient = false, hasSameId = true): void {
     const { address, port } = redirect ?? { ...this.endpoint, address: this.endpoint.host };
-    const { clock, flushQueue, memberRole, dialTimeoutMs: timeoutMs } = this.#owner;
+    const { clock, flushQueue, memberRole, guard, dialTimeoutMs: timeoutMs } = this.#owner;
     const member = !isAsClient && memberRole?.appliesTo(this.endpoint) ? memberRole : undefined;
     const hello = {
       version: PROTOCOL_VERSION,
       role: member === undefined ? ConnectionRole.Client : ConnectionRole.Member,
-      clusterId: this.#owner.clusterId,
+      clusterId: hasSameId ? this.#owner.clusterId : 0n,
       nodeId: member?.nodeId ?? NO_NODE,
       targetId: NO_NODE,
     };
@@ -293,8 +299,12 @@ export class Link {
       { address, port, hello, limits: this.#limits, timeoutMs, clock, flushQueue, openStream },
       {
         onReady: (connection) => this.#onReady(connection),
+        onHello: ({ lineage }) => guard?.admit(this, lineage, hasSameId),
         onFailed: (reason, error) => {
+          const isOtherId =
+            reason === CloseReason.Refused && error.code === ErrorCode.ClusterMismatch;
           if (member && ROLE_REJECTIONS.includes(error.code)) this.#connect(redirect, true);
+          else if (guard && isOtherId && hasSameId) this.#connect(redirect, isAsClient, false);
           else this.#onEnd(reason, error);
         },
         onRedirect: redirect === undefined ? (place) => this.#connect(place) : undefined,
@@ -322,7 +332,7 @@ export class Link {
       return this.#sendQueued();
     }
     const isFinal = this.#loginError.retry === Retry.Never;
-    for (const call of this.#takeQueued()) {
+    for (const call of this.takeQueued()) {
       if (isFinal) this.#owner.onLoginRejected(call, this.#loginError);
       else this.#owner.onRejected(this, call, this.#loginError);
     }
@@ -403,7 +413,8 @@ export class Link {
     }
   }
 
-  #takeQueued(): LinkCall[] {
+  /** Removes and returns the calls that have not been sent. */
+  takeQueued(): LinkCall[] {
     const queued: LinkCall[] = [];
     for (let call = this.#queue.shift(); call !== undefined; call = this.#queue.shift()) {
       if (call.state === CallState.Queued) queued.push(call);
@@ -428,7 +439,7 @@ export class Link {
     const sent = this.#table.filter((call) => typeof call === 'object');
     this.#table.length = 0;
     this.#freeSlots.length = 0;
-    const unsent = this.#takeQueued();
+    const unsent = this.takeQueued();
     const listeners = [...this.#listeners.values()];
     this.#listeners.clear();
 

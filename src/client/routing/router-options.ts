@@ -12,6 +12,8 @@ export type RouterOptions = Pick<LinkOwner, 'clock' | 'dialTimeoutMs' | 'openStr
   readonly endpoints: readonly Endpoint[];
   /** The cluster to accept. Defaults to that of the first response. */
   readonly clusterId?: bigint | undefined;
+  /** Continue after a restore or force of the cluster; see history-guard.ts. */
+  readonly followsRestores?: boolean;
   /** Request the member list on each new connection. Applies only with a single endpoint. */
   readonly discoversMembers?: boolean;
   /** The first endpoint is this process's own node, which forwards requests if it can. */

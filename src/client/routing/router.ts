@@ -40,12 +40,14 @@ import {
   mayLogInAgain,
   mayRetry,
   overdueMs,
+  survivesRestore,
   writeOf,
 } from './call.ts';
-import { deadlineError, lostError, rejectedError } from './call-errors.ts';
+import { deadlineError, lostError, rejectedError, withOutcome } from './call-errors.ts';
 import { type Credentials, internalRequest } from './credentials.ts';
 import { DeadlineTimer } from './deadline-timer.ts';
 import type { Endpoint } from './endpoint.ts';
+import { HistoryGuard } from './history-guard.ts';
 import { KnownNodes } from './known-nodes.ts';
 import { Link, type LinkCall, type LinkOwner, type MemberRole } from './link.ts';
 import { discoverMembers, type ProbeOptions, probe } from './probe.ts';
@@ -63,6 +65,7 @@ export class Router implements LinkOwner {
   readonly openStream: OpenStream;
   readonly memberRole: MemberRole | undefined;
   readonly credentials: Credentials | undefined;
+  readonly guard: HistoryGuard | undefined;
 
   readonly #random: Random;
   readonly #onEvent: (event: ClientEvent) => void;
@@ -78,6 +81,7 @@ export class Router implements LinkOwner {
   #ticker: Timer | undefined = undefined;
   #tickCount = 0;
   #clusterId: bigint;
+  #history = new AbortController();
   #isClosed = false;
 
   constructor(options: RouterOptions) {
@@ -108,6 +112,18 @@ export class Router implements LinkOwner {
     const send: ProbeOptions['send'] = (request, ...rest) =>
       this.start(internalRequest(this.credentials, request), ...rest);
     this.#probing = { clock: this.clock, nodes: this.#nodes, send };
+    const onMove = (): void => this.#leaveHistory();
+    this.guard = options.followsRestores ? new HistoryGuard(this.#probing, onMove) : undefined;
+  }
+
+  /** Aborts with ClusterRestored when the client leaves the history that it is in now. */
+  get history(): AbortSignal {
+    return this.#history.signal;
+  }
+
+  /** True if the client has a connection to any node. */
+  get isConnected(): boolean {
+    return this.#nodes.all.some((link) => link.isConnected);
   }
 
   /** The cluster's ID; 0n before its first response. */
@@ -173,7 +189,7 @@ export class Router implements LinkOwner {
   close(): void {
     this.#sessions.end();
     this.#isClosed = true;
-    for (const call of [...this.#calls.all(), ...this.#internalCalls.all()]) {
+    for (const call of this.#allCalls()) {
       const reason = 'the client was closed';
       const isLost = mayHaveTakenEffect(call);
       this.#fail(
@@ -199,9 +215,12 @@ export class Router implements LinkOwner {
     link.notBeforeMs = nowMs + pauseMs;
     this.#nodes.failOverFrom(link);
     this.#onEvent({ kind: 'disconnected', endpoint: link.endpoint.name, reason });
+    const mismatch = this.guard?.takeMismatch();
+    if (mismatch !== undefined) this.#failAll(this.#allCalls(), mismatch);
   }
 
   onUnsent(link: Link, call: LinkCall): void {
+    if (call.state === CallState.Done) return;
     if (isOnlyFor(call, link)) {
       this.#fail(call, new KvorumError(ErrorCode.Unreachable, link.failure));
       return;
@@ -223,6 +242,7 @@ export class Router implements LinkOwner {
     if (this.#clusterId === 0n) this.#clusterId = reply.body.clusterId;
     this.#end(call);
     call.resolve(reply, link);
+    this.guard?.poll(link);
   }
 
   onRejected(link: Link, call: LinkCall, error: KvorumError): void {
@@ -246,7 +266,14 @@ export class Router implements LinkOwner {
   }
 
   onLoginRejected(call: LinkCall, error: KvorumError): void {
-    this.#fail(call, error);
+    const refresh = this.credentials?.refresh;
+    if (refresh === undefined || !mayLogInAgain(call, error.code)) return this.#fail(call, error);
+    call.loginCount += 1;
+    this.#parkUntil(call, Number.POSITIVE_INFINITY);
+    refresh().then(
+      () => call.state === CallState.Parked && this.#backOff(call, this.clock.nowMs()),
+      (failure: KvorumError) => this.#failAll([call], failure),
+    );
   }
 
   onRedirect(link: Link, call: LinkCall | undefined, redirect: Redirect): void {
@@ -287,6 +314,38 @@ export class Router implements LinkOwner {
     // A gateway gets its secret for the other nodes from its own node.
     for (const each of this.#nodes.all) if (each.isConnected) each.logIn();
     return true;
+  }
+
+  /** Drops everything that belongs to the old history. No link is connected at this point. */
+  #leaveHistory(): void {
+    const left = this.#history;
+    const error = new KvorumError(ErrorCode.ClusterRestored);
+    const calls = this.#allCalls();
+    const queued = this.#nodes.all.flatMap((link) => link.takeQueued());
+    this.#history = new AbortController();
+    this.#clusterId = 0n;
+    this.#sessions.forget();
+    left.abort(error);
+    this.#failAll(
+      calls.filter((call) => !survivesRestore(call)),
+      error,
+    );
+    for (const call of calls) {
+      if (call.state !== CallState.Done && call.session) this.#sessions.renumber(call);
+    }
+    for (const call of queued) {
+      if (call.state === CallState.Queued) this.#parkUntil(call, this.clock.nowMs());
+    }
+  }
+
+  #allCalls(): LinkCall[] {
+    return [...this.#calls.all(), ...this.#internalCalls.all()];
+  }
+
+  #failAll(calls: readonly LinkCall[], error: KvorumError): void {
+    for (const call of calls) {
+      if (call.state !== CallState.Done) this.#fail(call, withOutcome(call, error));
+    }
   }
 
   /** Returns the error to reject a new request with, or undefined to accept it. */
@@ -351,7 +410,7 @@ export class Router implements LinkOwner {
 
   #onTimer(nowMs: number): void {
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const call of [...this.#calls.all(), ...this.#internalCalls.all()]) {
+    for (const call of this.#allCalls()) {
       if (call.state !== CallState.Done && call.dueMs <= nowMs) this.#handleDue(call, nowMs);
       if (call.state !== CallState.Done) nextMs = Math.min(nextMs, call.dueMs);
     }
@@ -395,6 +454,7 @@ export class Router implements LinkOwner {
     let isWatched = false;
     for (const link of this.#nodes.all) {
       link.tick();
+      if (this.#calls.size === 0 && this.#clusterId !== 0n) this.guard?.poll(link);
       if (!link.isWatched) continue;
       isWatched = true;
       if (isCheckDue) probe(this.#probing, link);

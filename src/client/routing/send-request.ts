@@ -35,6 +35,7 @@ import {
 } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
+import { mayHaveTakenEffect } from './call.ts';
 import { parseEndpoint } from './endpoint.ts';
 import type { Router } from './router.ts';
 
@@ -50,6 +51,12 @@ export type SendRequest = <T>(
   endpoint?: string,
 ) => Promise<T>;
 
+/**
+ * Marks a signal that cancels a request only while it cannot have taken effect. Otherwise the
+ * request continues without a deadline, so that its sender learns what to undo.
+ */
+export const UNSENT_ONLY: unique symbol = Symbol.for('kvorum.unsentOnly');
+
 /** Creates the function that sends requests through a router. */
 export function createSendRequest(router: Router, requestTimeoutMs: number): SendRequest {
   return (options, build, pick, endpoint) =>
@@ -64,6 +71,10 @@ export function createSendRequest(router: Router, requestTimeoutMs: number): Sen
       signal.throwIfAborted();
       const request = build();
       const stopListening = onAbort(signal, () => {
+        if (call !== undefined && UNSENT_ONLY in signal && mayHaveTakenEffect(call)) {
+          call.timeoutMs = Number.POSITIVE_INFINITY;
+          return;
+        }
         if (call !== undefined) router.cancel(call);
         reject(signal.reason);
       });

@@ -121,6 +121,11 @@ export class Sessions {
     this.#owner.send({ type: FrameType.SessionEnd, body }, ignore, ignore);
   }
 
+  /** Drops the session without ending it. A restored cluster may give its ID to another client. */
+  forget(): void {
+    this.#current = undefined;
+  }
+
   #leave(call: LinkCall): void {
     this.#waiting.delete(call);
     if (this.#waiting.size > 0 || this.#opening === undefined) return;

@@ -1,24 +1,27 @@
 /** Collections: the keys under a prefix, with typed values. See include/client-values.ts. */
 
 import type { Client, Watcher } from '../../../include/client.ts';
-import type {
-  Change,
-  ChangeOptions,
-  ChangeSet,
-  Codec,
-  Collection,
-  Entry,
-  ListOptions,
-  TypedKey,
-  Updated,
-  ViewOptions,
-  WriteOptions,
+import {
+  type Change,
+  type ChangeOptions,
+  type ChangeSet,
+  type Codec,
+  type Collection,
+  type Entry,
+  InvalidValueError,
+  type ListOptions,
+  type TypedKey,
+  type Updated,
+  type WriteOptions,
 } from '../../../include/client-values.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
+import { unlessAborted } from '../../base/abort.ts';
+import { notify } from '../operations/callbacks.ts';
 import { backOff } from '../operations/retry.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { checkType, type Fields, knownOptions, TYPES } from '../requests/argument-checks.ts';
-import { CALL_FIELDS, GET_FIELDS } from '../requests/option-fields.ts';
-import { typedKey } from './codecs.ts';
+import { CALL_FIELDS, GET_FIELDS, VIEW_FIELDS } from '../requests/option-fields.ts';
+import { draftOf, typedKey } from './codecs.ts';
 import { openLiveView } from './live-view.ts';
 import { byRevision } from './revisions.ts';
 
@@ -27,8 +30,11 @@ const { lease, number, signal, string } = TYPES;
 const READ_FIELDS: Fields = { ...GET_FIELDS, ...CALL_FIELDS };
 const LIST_FIELDS: Fields<ListOptions> = { ...GET_FIELDS, ...CALL_FIELDS, limit: number };
 const WRITE_FIELDS: Fields<WriteOptions> = { ...CALL_FIELDS, lease, ttlSeconds: number };
-const CHANGE_FIELDS: Fields<ChangeOptions> = { startRevision: number, signal };
-const VIEW_FIELDS: Fields<ViewOptions> = { ...CALL_FIELDS, onInvalid: TYPES.function };
+const CHANGE_FIELDS: Fields<ChangeOptions> = {
+  startRevision: number,
+  signal,
+  onInvalid: TYPES.function,
+};
 
 /** Creates a collection. @param client must support `ttlSeconds` */
 export function createCollection<T>(
@@ -49,7 +55,7 @@ export function createCollection<T>(
   };
   const entry: Collection<T>['entry'] = async (key, options) => {
     const pair = await client.get(at(key).key, knownOptions('get', options, READ_FIELDS));
-    return pair === undefined ? undefined : await entryOf(pair);
+    return pair === undefined ? undefined : await unlessAborted(options?.signal, entryOf(pair));
   };
   const changeOf = async ({ kind, kv }: WatchEvent): Promise<Change<T>> =>
     kind === EventKind.Delete
@@ -65,20 +71,20 @@ export function createCollection<T>(
       let revision = 0;
       for await (const page of client.pages(prefix, known)) {
         revision = page.revision;
-        for (const pair of page.kvs) entries.push(await entryOf(pair));
+        for (const pair of page.kvs) entries.push(await unlessAborted(known.signal, entryOf(pair)));
       }
       return { revision, entries };
     },
-    ...writeMethods(at),
+    ...writeMethods(at, codec),
     watch: (options) => {
-      const known = { ...knownOptions('watch', options, CHANGE_FIELDS), prefix: true };
-      const watcher = client.watch(prefix, known);
+      const { onInvalid, ...known } = knownOptions('watch', options, CHANGE_FIELDS);
+      const watcher = client.watch(prefix, { ...known, prefix: true });
       const close = (): Promise<void> => watcher.close();
       return {
         created: watcher.created,
         close,
         [Symbol.asyncDispose]: close,
-        [Symbol.asyncIterator]: () => changeSets(watcher, changeOf),
+        [Symbol.asyncIterator]: () => changeSets(watcher, changeOf, onInvalid, known.signal),
       };
     },
     view: async (options) => {
@@ -91,18 +97,20 @@ export function createCollection<T>(
 
 function writeMethods<T>(
   at: (key: string) => TypedKey<T>,
+  codec: Codec<T>,
 ): Pick<Collection<T>, 'put' | 'create' | 'delete' | 'update'> {
   return {
     put: async (name, value, options) => {
       const { client, key, encode } = at(name);
       const known = knownOptions('put', options, WRITE_FIELDS);
-      const { revision } = await client.put(key, await encode(value), known);
+      const bytes = await unlessAborted(known.signal, encode(value));
+      const { revision } = await client.put(key, bytes, known);
       return { revision };
     },
     create: async (name, value, options) => {
       const { client, key, encode } = at(name);
       const known = knownOptions('create', options, WRITE_FIELDS);
-      const bytes = await encode(value);
+      const bytes = await unlessAborted(known.signal, encode(value));
       return (await client.compareAndSwap(key, { absent: true }, bytes, known)).succeeded;
     },
     delete: async (name, options) => {
@@ -111,38 +119,58 @@ function writeMethods<T>(
     },
     update: async (name, change, options) => {
       checkType('update: the second argument', TYPES.function, change);
-      return await update(at(name), change, knownOptions('update', options, WRITE_FIELDS));
+      const known = knownOptions('update', options, WRITE_FIELDS);
+      return await unlessAborted(known.signal, update(at(name), codec, change, known));
     },
   };
 }
 
 /** A conflict means that another writer succeeded, so some caller always makes progress. */
 async function update<T>(
-  { client, key, encode, decode }: TypedKey<T>,
+  typed: TypedKey<T>,
+  codec: Codec<T>,
   change: (current: T | undefined) => T | Promise<T>,
   options: WriteOptions,
 ): Promise<Updated<T>> {
+  const { client, key } = typed;
   const { lease: _lease, ttlSeconds: _ttlSeconds, ...call } = options;
   for (let conflictCount = 0; ; conflictCount += 1) {
     const pair = await client.get(key, call);
-    const value = await change(pair === undefined ? undefined : await decode(pair.value));
+    const history = runtimeOf(client).history();
+    const { current, encode } = await draftOf(typed, codec, pair?.value);
+    call.signal?.throwIfAborted();
+    const value = await change(current);
     const bytes = await encode(value);
+    if (history.aborted) continue;
     if (pair?.value.equals(bytes)) return { value, revision: pair.modRevision };
     const expected = { modRevision: pair?.modRevision ?? 0 };
     const put = pair === undefined ? options : { ...call, ignoreLease: true };
     const { succeeded, revision } = await client.compareAndSwap(key, expected, bytes, put);
     if (succeeded) return { value, revision };
-    await backOff(conflictCount, call.signal);
+    await backOff(conflictCount, call.signal, client);
   }
 }
 
 async function* changeSets<T>(
   watcher: Watcher,
   changeOf: (event: WatchEvent) => Promise<Change<T>>,
+  onInvalid: ChangeOptions['onInvalid'],
+  signal: AbortSignal | undefined,
 ): AsyncGenerator<ChangeSet<T>> {
-  for await (const batch of watcher) {
-    for (const { revision, events } of byRevision(batch.events)) {
-      yield { revision, changes: await Promise.all(events.map(changeOf)) };
+  const skip = (error: unknown): [] => {
+    if (onInvalid === undefined || !(error instanceof InvalidValueError)) throw error;
+    void notify('onInvalid', () => onInvalid(error));
+    return [];
+  };
+  try {
+    for await (const batch of watcher) {
+      for (const { revision, events } of byRevision(batch.events)) {
+        const decoding = Promise.all(events.map((event) => changeOf(event).catch(skip)));
+        const changes = (await unlessAborted(signal, decoding)).flat();
+        if (changes.length > 0) yield { revision, changes };
+      }
     }
+  } catch (error) {
+    if (signal?.aborted !== true) throw error;
   }
 }

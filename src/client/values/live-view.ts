@@ -6,6 +6,7 @@
  * applied in one synchronous step. A reader therefore never sees part of a revision or of a reload.
  */
 
+import { createHash } from 'node:crypto';
 import type { CallOptions, Client, Watcher } from '../../../include/client.ts';
 import {
   type Change,
@@ -17,7 +18,10 @@ import {
 import { EventKind, FROM_KEY, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
 import type { WaitOptions } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { backOff, isTransient } from '../operations/retry.ts';
+import { unlessAborted, withAnySignal } from '../../base/abort.ts';
+import { notify } from '../operations/callbacks.ts';
+import { backOff, hasCode, isTransient } from '../operations/retry.ts';
+import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions, checkType, TYPES, warn } from '../requests/argument-checks.ts';
 import { WAIT_FIELDS } from '../requests/option-fields.ts';
 import { byRevision } from './revisions.ts';
@@ -51,6 +55,10 @@ class View<T> extends Map<string, T> implements LiveView<T> {
   /** Aborted once the view is closed or lost. */
   readonly #ended = new AbortController();
   #revision = 0;
+  /** The history to which the revision belongs. */
+  #history: AbortSignal | undefined = undefined;
+  /** The fingerprint of each stored pair, including the invalid ones. */
+  #fingerprints: Map<string, string> = new Map();
   #watcher: Watcher | undefined = undefined;
   /** The progress request in flight, which all callers of `sync` share. */
   #progress: Promise<unknown> | undefined = undefined;
@@ -72,10 +80,11 @@ class View<T> extends Map<string, T> implements LiveView<T> {
   async start(call: CallOptions): Promise<void> {
     for (;;) {
       try {
-        await this.#load(call);
+        await unlessAborted(call.signal, this.#load(call));
         break;
       } catch (error) {
-        if (!hasCode(error, ErrorCode.Compacted)) throw error;
+        if (!hasCode(error, ErrorCode.Compacted) && !hasCode(error, ErrorCode.ClusterRestored))
+          throw error;
       }
     }
     this.#follow().catch((error: unknown) => this.#lose(error));
@@ -89,16 +98,7 @@ class View<T> extends Map<string, T> implements LiveView<T> {
 
   async sync(options: WaitOptions = {}): Promise<void> {
     checkOptions('sync', options, WAIT_FIELDS);
-    const { client, prefix } = this.#source;
-    const { signal } = options;
-    this.#ended.signal.throwIfAborted();
-    const { revision } = await client.range(prefix || FROM_KEY, { countOnly: true, signal });
-    // The revision may belong to a write elsewhere, which only a progress notification reports.
-    for (let waitCount = 0; this.#revision < revision; waitCount += 1) {
-      this.#ended.signal.throwIfAborted();
-      this.#progress ??= this.#watcher?.progress().then(this.#endProgress, this.#endProgress);
-      await backOff(waitCount, signal);
-    }
+    await withAnySignal([options.signal, this.#ended.signal], (signal) => this.#catchUp(signal));
   }
 
   async close(): Promise<void> {
@@ -130,6 +130,22 @@ class View<T> extends Map<string, T> implements LiveView<T> {
     this.#progress = undefined;
   };
 
+  async #catchUp(signal: AbortSignal): Promise<void> {
+    const { client, prefix } = this.#source;
+    const { revision } = await client.range(prefix || FROM_KEY, { countOnly: true, signal });
+    const history = runtimeOf(client).history();
+    // The revision may belong to a write elsewhere, which only a progress notification reports.
+    for (
+      let waitCount = 0;
+      this.#history !== history || this.#revision < revision;
+      waitCount += 1
+    ) {
+      history.throwIfAborted();
+      this.#progress ??= this.#watcher?.progress().then(this.#endProgress, this.#endProgress);
+      await backOff(waitCount, signal, client);
+    }
+  }
+
   /** Follows changes until the view ends. Reloads whenever the watch cannot continue. */
   async #follow(): Promise<void> {
     const { signal } = this.#ended;
@@ -142,12 +158,13 @@ class View<T> extends Map<string, T> implements LiveView<T> {
         if (!isTransient(error)) throw error;
       }
       isLoaded = false;
-      await backOff(failedCount, signal);
+      await backOff(failedCount, signal, this.#source.client);
     }
   }
 
   async #watch(): Promise<void> {
     const { client, prefix } = this.#source;
+    this.#history?.throwIfAborted();
     this.#watcher = client.watch(prefix, {
       prefix: true,
       startRevision: this.#revision + 1,
@@ -166,24 +183,41 @@ class View<T> extends Map<string, T> implements LiveView<T> {
   async #load(call: CallOptions): Promise<void> {
     const { client, prefix, keyOf } = this.#source;
     const changes: Change<T>[] = [];
-    const missing = new Set(this.keys());
+    const fingerprints = new Map<string, string>();
+    let history: AbortSignal | undefined;
     let revision = 0;
     for await (const page of client.pages(prefix, { ...call, prefix: true })) {
+      history ??= runtimeOf(client).history();
       revision = page.revision;
       for (const pair of page.kvs) {
-        missing.delete(keyOf(pair));
-        if (pair.modRevision > this.#revision) changes.push(...(await this.#decode(pair)));
+        const key = keyOf(pair);
+        const fingerprint = fingerprintOf(pair);
+        fingerprints.set(key, fingerprint);
+        if (fingerprint !== this.#fingerprints.get(key))
+          changes.push(...(await this.#decode(pair)));
       }
     }
-    for (const key of missing) changes.push({ kind: 'delete', key, value: undefined });
+    for (const key of this.keys()) {
+      if (!fingerprints.has(key)) changes.push({ kind: 'delete', key, value: undefined });
+    }
+    this.#ended.signal.throwIfAborted();
+    this.#fingerprints = fingerprints;
+    this.#history = history;
+    this.#revision = revision;
     this.#apply(changes, revision);
   }
 
   async #changesOf(events: readonly WatchEvent[]): Promise<Change<T>[]> {
     const changes: Change<T>[] = [];
     for (const { kind, kv } of events) {
-      if (kind === EventKind.Put) changes.push(...(await this.#decode(kv)));
-      else changes.push({ kind: 'delete', key: this.#source.keyOf(kv), value: undefined });
+      const key = this.#source.keyOf(kv);
+      if (kind === EventKind.Put) {
+        this.#fingerprints.set(key, fingerprintOf(kv));
+        changes.push(...(await this.#decode(kv)));
+      } else {
+        this.#fingerprints.delete(key);
+        changes.push({ kind: 'delete', key, value: undefined });
+      }
     }
     return changes;
   }
@@ -195,7 +229,7 @@ class View<T> extends Map<string, T> implements LiveView<T> {
       return [{ kind: 'put', key, value: await this.#source.decode(key, pair.value) }];
     } catch (error) {
       if (!(error instanceof InvalidValueError)) throw error;
-      callSafely(() => this.#onInvalid(error));
+      void notify('onInvalid', () => this.#onInvalid(error));
       return [];
     }
   }
@@ -235,8 +269,9 @@ function callSafely(callback: () => void): void {
   }
 }
 
-function hasCode(error: unknown, code: ErrorCode): boolean {
-  return error instanceof KvorumError && error.code === code;
+/** Identifies a stored pair. After a restore, one revision can stand for another value. */
+function fingerprintOf({ modRevision, value }: KeyValue): string {
+  return createHash('sha256').update(`${modRevision} `).update(value).digest('base64');
 }
 
 function warnOfInvalid(error: InvalidValueError): void {

@@ -6,7 +6,7 @@ import {
   createDoubleBarrier,
   ErrorCode,
 } from '../../../src/kvorum.ts';
-import { aborted, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts';
+import { aborted, cleanedUp, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts';
 
 const makeClient = await startNode(t);
 
@@ -148,6 +148,7 @@ t.test('a party that aborts entering leaves no waiter key', async (t) => {
   await keysBelow(client, 'given-up/waiters', 1);
   giver.abort();
   await t.rejects(entered, { name: 'AbortError' });
+  await cleanedUp(client);
   t.equal((await client.range('given-up/', { prefix: true })).count, 0);
 });
 

@@ -4,6 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import { runtimeOf } from '../../../src/client/operations/runtime.ts';
 import { type Client, createNode } from '../../../src/kvorum.ts';
 
 /** Seconds of the shortest lease that the node grants: 1.5 elections, rounded up. */
@@ -49,4 +50,9 @@ export async function keysBelow(client: Client, name: string, count: number): Pr
     if (found >= count) break;
   }
   await watcher.close();
+}
+
+/** Resolves once the background clean-ups that a client has started are finished. */
+export async function cleanedUp(client: Client): Promise<void> {
+  await Promise.all(runtimeOf(client).cleanUps);
 }

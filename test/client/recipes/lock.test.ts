@@ -6,7 +6,7 @@ import {
   type HeldLock,
   KvorumError,
 } from '../../../src/kvorum.ts';
-import { aborted, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts';
+import { aborted, cleanedUp, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts';
 
 const makeClient = await startNode(t);
 
@@ -101,6 +101,7 @@ t.test('a waiter that aborts leaves the queue, and the next one moves up', async
 
   giver.abort(new Error('enough'));
   await t.rejects(given, { message: 'enough' });
+  await cleanedUp(client);
   t.equal((await client.range('giving-up/', { prefix: true })).kvs.length, 2);
   await held.release();
   await (await patient).release();

@@ -1,0 +1,45 @@
+/**
+ * What long-lived operations need from a client besides its requests: its clock, its history and
+ * its background clean-ups. It is a symbol-keyed property, so it survives `{ ...client }`. A client
+ * without one, such as a mock, gets the system clock and never sees a restore.
+ */
+
+import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { createRandom, generateSeed, type Random } from '../../base/random.ts';
+
+/** The property of a client that holds its Runtime. */
+export const RUNTIME: unique symbol = Symbol.for('kvorum.clientRuntime');
+
+/** The shared state of a client and its namespaces. */
+export type Runtime = {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Returns a signal that aborts with ClusterRestored when the current history ends. */
+  readonly history: () => AbortSignal;
+  /** Aborts when `close` is called. No clean-up starts after that. */
+  readonly closing: AbortSignal;
+  /** Aborts when the connections are closed. */
+  readonly closed: AbortSignal;
+  /** The clean-ups in progress. They never reject. */
+  readonly cleanUps: Set<Promise<void>>;
+  /** The namespace's prefix, as Latin-1. */
+  readonly prefix: string;
+};
+
+let fallback: Runtime | undefined;
+
+/** Returns the runtime of a client. */
+export function runtimeOf(client: object): Runtime {
+  if (RUNTIME in client) return client[RUNTIME] as Runtime;
+  const never = new AbortController().signal;
+  fallback ??= {
+    clock: createSystemClock(),
+    random: createRandom(generateSeed()),
+    history: () => never,
+    closing: never,
+    closed: never,
+    cleanUps: new Set(),
+    prefix: '',
+  };
+  return fallback;
+}
