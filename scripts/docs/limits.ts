@@ -9,7 +9,7 @@ import { code, docstringText, page, prose, table } from './markdown.ts';
 const ROOT = resolve(import.meta.dirname, '../..');
 
 /** The files that define limits. */
-const SOURCES = ['include/*.ts', 'src/gateway/{http,http2,v2}/*.ts', 'src/node/identity/*.ts'];
+const SOURCES = ['include/*.ts', 'src/gateway/{http,http2,json,v2}/*.ts', 'src/node/identity/*.ts'];
 
 /** Captures the docstring and the name of an exported constant. */
 const CONSTANT = /^(\/\*\*(?:(?!\*\/)[\s\S])*\*\/)\nexport const ([A-Z0-9_]+)\b/gm;
