@@ -150,15 +150,15 @@ export class SimCluster {
     const { roster, learners, outgoing } = this.safety.configuration;
     const members = roster?.members ?? [];
     this.startAddedMembers(members);
-    if (outgoing.length > 0) return 'a change of the members is under way';
+    if (outgoing.length > 0) return 'a membership change is in progress';
     const applied = new Set<number>();
     for (const { id, goal } of members) {
       const member = this.#all.get(id);
       const isCatchingUp = goal === MemberGoal.Voter && learners.includes(id);
       if (isCatchingUp || goal === MemberGoal.Removed)
-        return `member ${id} is not yet what it is to be`;
+        return `member ${id} is still waiting for its promotion or removal`;
       if (member?.isGone) continue; // Permanently lost and will not be replaced.
-      if (member?.node === undefined) return `member ${id} does not run`;
+      if (member?.node === undefined) return `member ${id} is not running`;
       if (!this.isAdmitted(member)) return `member ${id} is not admitted`;
       if (member.isDiverged) return `member ${id} is odd`;
       const { store } = member.node.member;
@@ -170,7 +170,7 @@ export class SimCluster {
             this.#all.get(nodeId)?.isGone !== true ||
             !members.some((record) => record.id === nodeId),
         );
-      if (hasAlarm) return `member ${id} knows of an alarm`;
+      if (hasAlarm) return `member ${id} has an active alarm`;
       applied.add(store.applied().index);
     }
     if (applied.size > 1) return `members have applied up to ${[...applied].join(', ')}`;
@@ -208,7 +208,7 @@ export class SimCluster {
     const { world, network, diskMs, mutationHooks = {}, fork } = this.#options;
     const place = this.#slots.find((one) => one.port === port);
     if (place === undefined || this.#memberOptions === undefined) {
-      throw new Error(`no place for member ${id} at port ${port}`);
+      throw new Error(`no slot for member ${id} at port ${port}`);
     }
     const node = new SimNode({
       ...this.#memberOptions,

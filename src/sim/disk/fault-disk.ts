@@ -283,7 +283,7 @@ function writeFile(
       file.unsynced.push(write);
     },
     persist: () => {
-      if (!isUnchanged(chunks, write.bytes)) throw new Error('a buffer changed under way');
+      if (!isUnchanged(chunks, write.bytes)) throw new Error('a buffer changed during its write');
       put(file.stable, write.offset, write.bytes);
       file.unsynced = file.unsynced.filter((other) => other !== write);
       for (const failed of file.unsynced) overwrite(failed, write);

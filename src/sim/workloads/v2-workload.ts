@@ -90,12 +90,12 @@ export class V2Workload {
   /** Returns why the workload has not converged after the faults ended, or undefined if it has. */
   findUnconverged(): string | undefined {
     const { truth } = this.#options;
-    if (this.#inFlightCount > 0) return 'users of v2 wait for answers';
+    if (this.#inFlightCount > 0) return 'v2 requests are still in flight';
     const timed = truth.findNodeWithTtl();
-    if (timed !== undefined) return `${timed} does not run out`;
+    if (timed !== undefined) return `${timed} has not expired`;
     for (const [path, next] of this.#watched) {
       const missed = this.#nextFor(path, next);
-      if (missed !== undefined) return `the watch of ${path} was not told of ${missed}`;
+      if (missed !== undefined) return `the watch of ${path} has not received ${missed}`;
     }
     return undefined;
   }

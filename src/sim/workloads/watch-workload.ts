@@ -93,7 +93,7 @@ export class WatchWorkload {
     for (const [active, owner] of this.#active) {
       if (isDead(owner)) continue;
       const missed = this.#expected(active, this.#truth.last);
-      if (missed.length > 0) return `${show(active)} was not told of ${active.next} on`;
+      if (missed.length > 0) return `${show(active)} lacks events from ${active.next} on`;
     }
     return undefined;
   }
