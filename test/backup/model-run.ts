@@ -108,8 +108,8 @@ async function writeSome({ site, random }: Run): Promise<void> {
 }
 
 /**
- * Copies cannot be told apart while all that one has uploaded is also in the other's log. The
- * timeline may then have the times of either.
+ * Two copies are indistinguishable while everything that one has uploaded is also in the other's
+ * log. The timeline may then have the timestamps of either.
  */
 function statesOfTwins(site: ModelSite, own: ModelCluster, goal: RestoreGoal): Moment[] {
   const copies = site.clusters.filter(({ incarnation }) => incarnation === own.incarnation);
