@@ -20,16 +20,16 @@ t.test('a NumberTable behaves like a Map, with short- and long-lived keys', asyn
         map.set(next, `${step}`);
       }
       const numbers = [...map.keys()];
-      // Mostly one of the newest goes: some stay for long.
+      // Delete one of the newest keys, so that some old keys live long.
       const number = numbers.at(-1 - random.below(Math.min(numbers.length, 50)))!;
       if (map.size === most || random.below(3) === 0) {
         map.delete(number);
-        if (!table.delete(number) || table.delete(number)) t.fail(`${number} was there once`);
+        if (!table.delete(number) || table.delete(number)) t.fail(`${number} is not deleted once`);
       }
       if (table.size !== map.size) t.fail(`${table.size} elements, not ${map.size}`);
       const probe = Math.max(0, next - random.below(1_000));
-      if (table.get(probe) !== map.get(probe)) t.fail(`${probe} is another`);
-      if (table.has(probe) !== map.has(probe)) t.fail(`${probe} is there or not`);
+      if (table.get(probe) !== map.get(probe)) t.fail(`get(${probe}) differs`);
+      if (table.has(probe) !== map.has(probe)) t.fail(`has(${probe}) differs`);
     }
     t.same(new Set(table.keys()), new Set(map.keys()));
     t.same(new Set(table.values()), new Set(map.values()));
@@ -48,7 +48,7 @@ t.test('a NumberTable is usable after all its keys are deleted', async (t) => {
   t.equal(table.has(7), false);
 });
 
-// Were all behind the oldest looked at when it goes, this would take hours.
+// This would take hours if deleting the oldest key scanned all later keys.
 t.test('deleting millions of keys in insertion order is not quadratic', async (t) => {
   const table = new NumberTable<number>();
   const count = 2_000_000;
