@@ -176,7 +176,7 @@ class FanOut {
   };
 
   #onTold = (): void => {
-    if (this.#toldCount === this.#watcherCount) throw new Error('a watcher was told twice');
+    if (this.#toldCount === this.#watcherCount) throw new Error('a watcher got an event twice');
     this.#toldCount += 1;
     this.#silentTicks = 0;
     if (this.#toldCount === this.#watcherCount >> 1) this.#halfMs = performance.now();
@@ -229,7 +229,7 @@ class FanOut {
 
   #stuckText(): string {
     const watches = `${this.#createdCount} watches, ${this.#toldCount} of them told`;
-    return `nothing for ${(SILENT_TICKS_MAX * TICK_MS) / 1_000} s: ${watches}`;
+    return `no response for ${(SILENT_TICKS_MAX * TICK_MS) / 1_000} s: ${watches}`;
   }
 }
 

@@ -35,7 +35,7 @@ const RATES: Rates = {
 export type NodesJob = {
   /** `host:port` of each member. */
   readonly endpoints: readonly string[];
-  /** All that so many nodes do, or only the renewals of Lease objects at a fixed rate. */
+  /** The full load of this many nodes, or only the renewals of Lease objects at a fixed rate. */
   readonly load:
     | { readonly nodeCount: number }
     | { readonly leaseCount: number; readonly perSecond: number };
@@ -163,7 +163,7 @@ async function untilTold(site: Site, revision: number): Promise<number> {
     if (site.failure !== undefined) throw site.failure;
     const waitedMs = performance.now() - startedMs;
     if (site.watchers.every((watcher) => watcher.revision >= revision)) return waitedMs;
-    if (waitedMs > TOLD_MS_MAX) throw new Error(`a watcher was not told of revision ${revision}`);
+    if (waitedMs > TOLD_MS_MAX) throw new Error(`a watcher did not receive revision ${revision}`);
     await sleep(LOOK_MS);
   }
 }
