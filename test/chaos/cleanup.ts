@@ -4,20 +4,20 @@
  * ID in their names, and the next run removes them.
  */
 
-/** Puts one thing away. Runs while the process ends: synchronous, and must not throw. */
+/** Releases one resource. It may run on process exit, so it must be synchronous and not throw. */
 export type PutAway = () => void;
 
-/** How the process is told to end by somebody at a terminal, or by a machine. */
+/** The signals that ask the process to terminate. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Exit code of a process that a signal ended, as shells count it. */
+/** The exit code after a signal, following the shell convention. */
 const SIGNAL_CODE = 130;
 
-/** The things to be put away. */
+/** The resources to release. */
 export class Cleanup {
   readonly #things: Set<PutAway> = new Set();
 
-  /** Puts everything away when the process ends, by itself, by a signal or by a fault. */
+  /** Releases all resources when the process exits: normally, on a signal or on an error. */
   guard(): void {
     process.on('exit', () => this.putAway());
     for (const signal of SIGNALS) {
@@ -29,9 +29,8 @@ export class Cleanup {
   }
 
   /**
-   * Adds a thing.
-   *
-   * @returns puts it away now, rather than at the end
+   * Registers a resource.
+   * @returns a function that releases it early
    */
   add(putAway: PutAway): PutAway {
     const once = (): void => {
@@ -41,7 +40,7 @@ export class Cleanup {
     return once;
   }
 
-  /** Puts everything away, the newest first. */
+  /** Releases all resources, newest first. */
   putAway(): void {
     for (const once of [...this.#things].reverse()) once();
   }

@@ -16,7 +16,7 @@ import { createLoopback, type Network } from './network.ts';
 import { NodeProcess } from './node-process.ts';
 import { SmallDisk } from './small-disk.ts';
 
-/** What a cluster is made from. */
+/** Options of a cluster. */
 export type ClusterOptions = {
   readonly nodeCount: number;
   readonly binary: string;
@@ -29,7 +29,7 @@ export type ClusterOptions = {
   readonly onUnasked: (node: NodeProcess, how: string) => void;
 };
 
-/** Room for a node's log and store, so that it fills by what is put there, not by itself. */
+/** Large enough for a node's log and store, so that only an injected fault fills the disk. */
 const SMALL_DISK_MIB = 384;
 
 /** The image is sparse, so only what the node writes takes space. */
@@ -38,7 +38,7 @@ const FREEZABLE_DISK_MIB = 2_048;
 /** Milliseconds that a transfer of leadership may take. */
 const TRANSFER_MS = 1_500;
 
-/** Milliseconds that a node has to say how it is. */
+/** Timeout of a status request. */
 const STATUS_MS = 500;
 
 /** The port of every node, where each has an address of its own. */
@@ -48,7 +48,7 @@ const PORT = 7001;
 export class Cluster {
   readonly network: Network;
   readonly nodes: readonly NodeProcess[];
-  /** A client of each node that asks nobody else. */
+  /** One client per node, which connects to that node only. */
   readonly observers: readonly Client[];
   /** The node that lives on a small disk, if that is possible. */
   readonly smallDisk: { readonly node: number; readonly disk: SmallDisk } | undefined;
@@ -90,7 +90,7 @@ export class Cluster {
     this.observers = endpoints.map((endpoint) => connect({ endpoints: [endpoint] }));
   }
 
-  /** Makes a cluster; nothing runs yet. */
+  /** Creates a cluster without starting its nodes. */
   static async create(options: ClusterOptions): Promise<Cluster> {
     const { nodeCount, machine, cleanup } = options;
     if (machine.hasNamespaces) {
@@ -141,7 +141,7 @@ export class Cluster {
     );
   }
 
-  /** Who says that it leads; of several the one of the newest term. */
+  /** Returns the node that claims leadership in the highest term. */
   async findLeader(): Promise<NodeProcess | undefined> {
     const asked = this.nodes.map(({ id }) => this.statusOf(id));
     const leaders = (await Promise.all(asked)).filter((status) => status?.role === Role.Leader);
@@ -162,7 +162,7 @@ export class Cluster {
     }
   }
 
-  /** Puts all right: every node runs and reaches every other, and has room. */
+  /** Clears all faults, so that every node is running, connected and has free disk space. */
   mend(): void {
     this.network.heal();
     this.smallDisk?.disk.clear();
@@ -173,7 +173,7 @@ export class Cluster {
     }
   }
 
-  /** Ends the clients that are used here. */
+  /** Closes the observer clients. */
   async close(): Promise<void> {
     for (const observer of this.observers) await observer.close();
   }

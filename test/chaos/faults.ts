@@ -10,32 +10,32 @@ import { SEVERITIES } from './namespaces.ts';
 import type { Path } from './network.ts';
 import type { NodeProcess } from './node-process.ts';
 
-/** Does something later, unless misfortune is over by then. */
+/** Schedules an action, which is dropped if the fault phase has ended by then. */
 export type Later = (delayMs: number, what: string, act: () => void) => void;
 
-/** What a fault strikes with. */
+/** The context in which a fault is injected. */
 type Strike = {
   readonly cluster: Cluster;
   readonly random: Random;
   readonly later: Later;
-  /** A node: often the leader. */
+  /** The target node, which is often the leader. */
   readonly victim: NodeProcess;
 };
 
 /** A kind of fault. */
 export type Fault = {
   readonly name: string;
-  /** How often, in comparison with the others. */
+  /** The relative frequency of this kind. */
   readonly weight: number;
   readonly isPossible: (cluster: Cluster) => boolean;
-  /** Strikes; says whom. */
+  /** Injects the fault and returns a description of its target. */
   readonly strike: (strike: Strike) => string;
 };
 
-/** Longest that a fault lasts, in milliseconds; most are much shorter. */
+/** The longest duration of a fault. Most faults are much shorter. */
 const LONGEST_MS = 8_000;
 
-/** Between two turns of a path that flaps, in milliseconds. */
+/** Interval between state changes of a flapping link. */
 const FLAP_MS = 300;
 
 const always = (): boolean => true;
@@ -89,7 +89,7 @@ export const FAULTS: readonly Fault[] = [
       const { cluster, random, victim } = strike;
       const way = random.below(3);
       const paths: Path[] = [];
-      // Clients may reach it on: they must not be told anything that is not so.
+      // Clients may still reach the isolated node, and must not get incorrect responses.
       const isFromClients = random.below(2) === 0;
       for (let host = 0; host < cluster.nodes.length + (isFromClients ? 1 : 0); host += 1) {
         if (way !== 1) paths.push({ from: victim.id, to: host });
@@ -108,7 +108,7 @@ export const FAULTS: readonly Fault[] = [
       const { cluster, random } = strike;
       const hosts = [...cluster.nodes.map(({ id }) => id), cluster.network.clients];
       const side = new Set(hosts.filter(() => random.below(2) === 0));
-      // Or nothing would be split.
+      // Make sure that neither side is empty.
       const turned = random.below(hosts.length);
       if (side.size === 0) side.add(turned);
       if (side.size === hosts.length) side.delete(turned);
@@ -229,7 +229,7 @@ function strikeAsLeader(
   return `node ${node} for ${lastsMs} ms`;
 }
 
-/** Draws one of the kinds that are possible. */
+/** Picks a random fault among those that the cluster supports. */
 export function drawFault(cluster: Cluster, random: Random): Fault {
   const possible = FAULTS.filter(({ isPossible }) => isPossible(cluster));
   let place = random.below(possible.reduce((sum, { weight }) => sum + weight, 0));
@@ -258,7 +258,7 @@ function cutFor({ cluster, later, random }: Strike, paths: readonly Path[]): str
   return `for ${lastsMs} ms`;
 }
 
-/** Mostly short, seldom long. */
+/** Returns a random fault duration: usually short, occasionally long. */
 function drawDuration(random: Random): number {
   return random.below(random.below(3) === 0 ? LONGEST_MS : LONGEST_MS / 4);
 }

@@ -16,7 +16,7 @@ import { bytesOf } from '../../src/sim/faults/frames.ts';
 import { mutate } from '../fuzz/mutate.ts';
 import { SAMPLES } from '../rpc/samples.ts';
 
-/** Longest that one holds its connection, in milliseconds. */
+/** The longest time that a hostile connection stays open. */
 const HOLD_MS = 50;
 
 const GREETING = bytesOf((writer) =>
@@ -29,44 +29,44 @@ const GREETING = bytesOf((writer) =>
   }),
 );
 
-/** The head of a handshake's first record, and nothing of the 512 bytes that it promises. */
+/** The header of a TLS handshake record, without the 512 bytes that it announces. */
 const HANDSHAKE_BEGUN = Buffer.from('1603010200', 'hex');
 
 /** Wrong passwords that a connection tries. */
 const GUESSES = 10;
 
-/** What changes nothing: reads, and what nobody takes from a client. */
+/** Frames that change no state: reads, and types that a server does not accept from clients. */
 const HARMLESS = SAMPLES.filter(({ name }) =>
   /^(RANGE|STATUS|LEASE_LIST|MEMBER_LIST|WATCH_|REPLY|PING|PONG|ERROR|SNAPSHOT_|[A-Z][a-z])/.test(
     name,
   ),
 );
 
-/** A stream under way. */
+/** A running stream of hostile connections. */
 export type HostileStream = {
-  /** Connections that were made. */
+  /** Returns the number of connections made. */
   readonly count: () => number;
   /** Ends it; resolves when the last connection is closed. */
   readonly stop: () => Promise<void>;
 };
 
-/** Where the port is that is attacked. */
+/** The address of the port under test. */
 type Target = { readonly host: string; readonly port: number };
 
-/** Starts so many at once; each is followed by another. */
+/** Keeps `atOnce` hostile connections open, replacing each one when it closes. */
 export function startHostileStream(endpoint: Target, seed: number, atOnce: number): HostileStream {
   const once = (random: Random) => attack(connect(endpoint), drawAttack(random));
   return startStream(once, seed, atOnce);
 }
 
-/** The same with handshakes of TLS: every other one ends well, and the connection with it. */
+/** Floods a port with TLS handshakes. Half of them complete and disconnect; the rest stall. */
 export function startHandshakeFlood(endpoint: Target, seed: number, atOnce: number): HostileStream {
   const once = (random: Random): Promise<void> =>
     random.below(2) === 0 ? shakeHands(endpoint) : attack(connect(endpoint), HANDSHAKE_BEGUN);
   return startStream(once, seed, atOnce);
 }
 
-/** The same with wrong passwords, some a connection, for root and for users that there are not. */
+/** Floods a port with wrong passwords, several per connection, for root and for unknown users. */
 export function startLoginFlood(endpoint: Target, seed: number, atOnce: number): HostileStream {
   return startStream((random) => attack(connect(endpoint), drawGuesses(random)), seed, atOnce);
 }
@@ -131,7 +131,7 @@ function shakeHands(endpoint: Target): Promise<void> {
   });
 }
 
-/** Says it, and waits until the node hangs up, or not for long. */
+/** Sends bytes and waits until the node disconnects, for at most HOLD_MS. */
 function attack(socket: Socket, bytes: Buffer): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => socket.destroy(), HOLD_MS);

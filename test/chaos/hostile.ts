@@ -29,7 +29,7 @@ const WINDOWS = 7;
 const WORKERS = 8;
 const AT_ONCE = 8;
 
-/** The least part of its speed that a client may keep. */
+/** The minimum fraction of its throughput that the client must keep. */
 const PART_MIN = 0.5;
 
 const FLOODS = {
@@ -58,7 +58,7 @@ function isFlood(name = ''): name is Flood {
   return name in FLOODS;
 }
 
-/** The process of the hostile: ends when its input does; says that it begins, then its count. */
+/** The flooding process. It prints a line when it starts, and its count when stdin closes. */
 function serveAttack(port: number, flood: Flood): void {
   const stream = FLOODS[flood]({ host: '127.0.0.1', port }, process.pid, AT_ONCE);
   console.log('0');
@@ -124,7 +124,7 @@ function makeCertificates(binary: string, cwd: string): Secured {
   return { flags: [...own, '--trusted-ca-file', trustedCaFile], tls: { trustedCaFile } };
 }
 
-/** Lets users count; returns what root logs in with. */
+/** Enables authentication and returns root's credentials. */
 async function guard(anybody: Client): Promise<{ user: string; password: string }> {
   const [user, password] = [ROOT, 'right'];
   await anybody.addUser(user, { password });
@@ -135,7 +135,7 @@ async function guard(anybody: Client): Promise<{ user: string; password: string 
   return { user, password };
 }
 
-/** Starts the hostile ones; the function returned ends them and says how many there were. */
+/** Starts the flood. The returned function stops it and returns the number of connections. */
 async function startAttack(
   port: number,
   flood: Flood,

@@ -20,19 +20,19 @@ const WORKERS_PER_CLIENT = 4;
 const WATCHERS_PER_CLIENT = 2;
 const LEASE_HOLDERS_PER_CLIENT = 1;
 const KEY_COUNT = 24;
-/** Of every other key: too many for a page of the store. */
+/** Padding of every second key, which makes it too long for a store page. */
 const KEY_PADDING_BYTES = 3_000;
 
-/** Longest pause of a worker between an answer and its next request, in milliseconds. */
+/** A worker's longest pause between a response and its next request. */
 const PAUSE_MS = 20;
 
-/** One request in so many is followed by one that concerns the cluster as a whole. */
+/** One in this many requests is followed by a leadership transfer or a compaction. */
 const MEDDLING = 400;
 
-/** Revisions of the past that a compaction leaves, at most. */
+/** The maximum number of old revisions that a compaction keeps. */
 const REVISIONS_LEFT = 500;
 
-/** A time without answers that is worth a line, in milliseconds. */
+/** A period of this length without any response is reported. */
 const SILENCE_TOLD_MS = 2_000;
 
 /** What the clients of a run share. */
@@ -45,7 +45,7 @@ export type LoadOptions = {
   readonly watches: WatchWorkload;
   readonly leases: LeaseWorkload;
   readonly onFailed: (cause: unknown) => void;
-  /** Told when somebody is answered after a long time in which nobody was. */
+  /** Called on the first response after a long period without any. */
   readonly onSilence: (lastedMs: number) => void;
 };
 
@@ -57,14 +57,14 @@ export class Load {
   #isStopping = false;
   #valueCount = 0;
   #answeredMs = 0;
-  /** Longest time in which nobody was answered, in milliseconds. */
+  /** The longest period in which no client got a response. */
   longestSilenceMs = 0;
 
   constructor(options: LoadOptions) {
     this.#options = options;
   }
 
-  /** Begins all work. */
+  /** Starts all workloads. */
   start(): void {
     const { endpoints, random, watches, leases, onFailed } = this.#options;
     this.#answeredMs = performance.now();
@@ -85,19 +85,19 @@ export class Load {
     }
   }
 
-  /** Begins nothing new; resolves when all is answered or given up. */
+  /** Stops sending requests, and resolves when all pending ones have completed or failed. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     await Promise.all(this.#working);
   }
 
-  /** Ends everything. */
+  /** Closes all clients. */
   async close(): Promise<void> {
     this.#isStopping = true;
     for (const client of this.#clients) await client.close();
   }
 
-  /** Counts the time in which nobody was answered up to now. */
+  /** Records the time since the last response. */
   noteSilence(): void {
     const nowMs = performance.now();
     const silenceMs = nowMs - this.#answeredMs;
@@ -133,7 +133,7 @@ export class Load {
     }
   }
 
-  /** Moves the leader, or compacts what all of this process know already. */
+  /** Transfers leadership, or compacts revisions that this process has already recorded. */
   async #meddle(client: Client, random: Random): Promise<void> {
     const { history, truth, endpoints } = this.#options;
     try {
@@ -161,7 +161,7 @@ export class Load {
   }
 }
 
-/** Holds back what a watch is told until the truth of it is known, to hold it against that. */
+/** Delays a watch's events until the ground truth covers them, so that they can be checked. */
 function patient(watcher: Watcher, recorder: Recorder): Watcher {
   return {
     created: watcher.created,

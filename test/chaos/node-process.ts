@@ -4,18 +4,18 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import type { Cleanup } from './cleanup.ts';
 
-/** What a node is made from. */
+/** Options of a node process. */
 export type NodeOptions = {
   readonly id: number;
   readonly endpoint: string;
-  /** What is run to serve; its first word is the program. */
+  /** The program to run, followed by its arguments. */
   readonly command: readonly string[];
   /** The directory it runs in. */
   readonly directory: string;
   /** Where its output goes. */
   readonly logPath: string;
   readonly cleanup: Cleanup;
-  /** Told when it ends and nobody asked it to. */
+  /** Called when the process exits unexpectedly. */
   readonly onUnasked: (node: NodeProcess, how: string) => void;
 };
 
@@ -44,7 +44,7 @@ export class NodeProcess {
     return this.#child !== undefined;
   }
 
-  /** Whether it runs and has not been told to end. */
+  /** Whether the process is running and has not been asked to exit. */
   get isStaying(): boolean {
     return this.isRunning && !this.#isAsked;
   }
@@ -54,7 +54,7 @@ export class NodeProcess {
     return readFileSync(this.#options.logPath).subarray(this.#logOffset).toString();
   }
 
-  /** Whether it is staying, and has opened its directory. */
+  /** Whether `isStaying` is true and the node has opened its data directory. */
   get hasStarted(): boolean {
     return this.isStaying && this.output.includes('"event":"node started"');
   }
@@ -63,7 +63,7 @@ export class NodeProcess {
     return this.#isFrozen;
   }
 
-  /** Starts it, unless it runs; one that is about to end is started behind that. */
+  /** Starts the process unless it is running. If it is exiting, restarts it afterwards. */
   start(): void {
     if (this.isHeld) return;
     if (this.#child !== undefined) {
@@ -98,14 +98,14 @@ export class NodeProcess {
     this.#isExitExpected = true;
   }
 
-  /** Ends it as `kill -9` does. */
+  /** Kills the process with SIGKILL. */
   async kill(): Promise<void> {
     this.#isAsked = true;
     this.#child?.kill('SIGKILL');
     await this.#ended;
   }
 
-  /** Asks it to stop. @returns its exit code */
+  /** Stops the process gracefully. @returns its exit code */
   async stop(): Promise<number | null> {
     this.thaw();
     this.#isAsked = true;
@@ -113,19 +113,19 @@ export class NodeProcess {
     return await this.#ended;
   }
 
-  /** It stands still. */
+  /** Pauses the process with SIGSTOP. */
   freeze(): void {
     this.#child?.kill('SIGSTOP');
     this.#isFrozen = this.#child !== undefined;
   }
 
-  /** It goes on. */
+  /** Resumes a paused process. */
   thaw(): void {
     if (this.#isFrozen) this.#child?.kill('SIGCONT');
     this.#isFrozen = false;
   }
 
-  /** How often its log tells of an event. */
+  /** Counts the occurrences of an event in the node's log. */
   count(event: string): number {
     return readFileSync(this.#options.logPath, 'utf8').split(`"event":"${event}"`).length - 1;
   }

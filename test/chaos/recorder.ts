@@ -14,7 +14,7 @@ const RETRY_MS = 200;
 /** The recorder of a cluster. */
 export class Recorder {
   readonly #truth: GroundTruth;
-  /** By node: all revisions below were told. */
+  /** The next revision expected from each node. */
   readonly #next: number[] = [];
   #waiting: { readonly revision: number; readonly resolve: () => void }[] = [];
   #isStopping = false;
@@ -29,7 +29,7 @@ export class Recorder {
     while (!this.#isStopping) {
       const startRevision = this.#next[node] ?? 1;
       const watcher = client.watch('', { prefix: true, startRevision, endpoint });
-      // Of a watch that ends, the iteration tells why.
+      // The iteration below throws the same error.
       watcher.created.catch(() => {});
       try {
         for await (const { revision, events } of watcher) {
@@ -38,7 +38,7 @@ export class Recorder {
         }
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        // What it missed is compacted: others have told of it, or it would not be.
+        // The missed revisions are compacted, which happens only after they have been recorded.
         if (error instanceof WatchError) {
           this.#next[node] = Math.max(startRevision, error.compactRevision);
         }
@@ -47,25 +47,25 @@ export class Recorder {
     }
   }
 
-  /** Resolves once the truth is known up to a revision. */
+  /** Resolves once the ground truth includes a revision. */
   until(revision: number): Promise<void> {
     if (revision <= this.#truth.last) return Promise.resolve();
     return new Promise((resolve) => this.#waiting.push({ revision, resolve }));
   }
 
-  /** A revision that somebody was told of and no node tells; undefined when there is none. */
+  /** Returns a revision that a watcher received but that no node has reported, if any. */
   findUntold(): number | undefined {
     return this.#waiting[0]?.revision;
   }
 
-  /** A node that has not told everything yet; undefined when all have. */
+  /** Describes a node that has not yet reported every revision, if any. */
   findBehind(): string | undefined {
     const node = this.#next.findIndex((next) => next <= this.#truth.last);
     if (node < 0) return undefined;
-    return `node ${node} has told up to ${this.#next[node]} of ${this.#truth.last}`;
+    return `node ${node} has reported up to ${this.#next[node]} of ${this.#truth.last}`;
   }
 
-  /** Ends when the clients are closed. */
+  /** Stops reopening watches. The current ones end when their clients are closed. */
   stop(): void {
     this.#isStopping = true;
   }

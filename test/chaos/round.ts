@@ -21,30 +21,30 @@ import type { Machine } from './machine.ts';
 import type { NodeProcess } from './node-process.ts';
 import { Recorder } from './recorder.ts';
 
-/** What a round is made from. */
+/** Options of a round. */
 export type RoundOptions = {
   readonly seed: number;
   readonly nodeCount: number;
   /** Whether directory faults overlap with each other and with all other faults. */
   readonly isCombined: boolean;
-  /** Milliseconds of misfortune. */
+  /** Duration of the fault phase. */
   readonly hardMs: number;
   readonly binary: string;
-  /** Made for the round. */
+  /** The round's own directory. */
   readonly directory: string;
   readonly machine: Machine;
   /** Whether a file system can be frozen. */
   readonly hasFreezing: boolean;
   readonly cleanup: Cleanup;
-  /** Told what is done, when it is done. */
+  /** Logs each action as it happens. */
   readonly say: (line: string) => void;
 };
 
-/** What a round came to. */
+/** The statistics of a round. */
 export type Figures = {
   readonly operations: number;
   readonly answered: number;
-  /** Writes of which nobody told the client whether they took effect. */
+  /** Writes whose outcome the client never learned. */
   readonly unknown: number;
   readonly revisions: number;
   readonly watched: number;
@@ -52,7 +52,7 @@ export type Figures = {
   readonly leaders: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly longestSilenceMs: number;
-  /** Keys whose history took too long to judge. */
+  /** Keys whose history took too long to check. */
   readonly undecided: number;
 };
 
@@ -68,19 +68,19 @@ const EPISODE_FAULTS_MS = 20_000;
 /** Milliseconds after which a member that has exited for a full disk is started again. */
 const RESTART_MS = 500;
 
-/** Within so many, after misfortune, everything must be as it should. */
+/** The cluster must converge within this time after the faults end. */
 const CALM_MS_MAX = 60_000;
 
-/** Peace in which clients go on. */
+/** How long clients keep running after the faults end. */
 const CALM_MS = 3_000;
 
-/** Between two looks at whether all is well. */
+/** Polling interval of the convergence checks. */
 const LOOK_MS = 100;
 
-/** How late a lease may end, in peace: a leader that is new gives all of them their time again. */
+/** How late a lease may expire without faults, since a new leader restarts every TTL. */
 const LEASE_LATE_MS = 10_000;
 
-/** Longest that a node may take to stop in order. */
+/** Timeout of a graceful shutdown. */
 const STOP_MS_MAX = 10_000;
 
 /** A round. */
@@ -110,7 +110,7 @@ export class Round {
     this.#leases = new LeaseWorkload(this.truth, this.#fork(), clocksMs, () => performance.now());
   }
 
-  /** Runs it. @throws Violation, or whatever else went wrong */
+  /** Runs the round. @throws Violation, or any other error that occurred */
   async run(): Promise<Figures> {
     const { nodeCount, binary, directory, machine, hasFreezing, cleanup } = this.#options;
     const failed = new Promise<never>((_, reject) => {
@@ -183,7 +183,7 @@ export class Round {
     return this.#figures(cluster, load, undecided);
   }
 
-  /** Faults, one after the other, until the time is over. */
+  /** Injects faults one after another until the fault phase ends. */
   async #break(cluster: Cluster): Promise<void> {
     const { hardMs, isCombined } = this.#options;
     const random = this.#fork();
@@ -212,7 +212,7 @@ export class Round {
     const later = (delayMs: number, what: string, act: () => void): void => {
       if (healCount === this.#healCount) this.#later(delayMs, what, act);
     };
-    // The round may have failed meanwhile: then nothing is left to be broken.
+    // The round may have failed meanwhile, in which case its cluster is gone.
     if (!this.#isHard) return;
     const told = fault.strike({
       cluster,
@@ -295,7 +295,7 @@ export class Round {
     await this.#until(CALM_MS_MAX, async () => {
       leader = await cluster.findLeader();
       index ??= leader && (await cluster.statusOf(leader.id))?.lastIndex;
-      if (leader === undefined || index === undefined) return 'no node leads';
+      if (leader === undefined || index === undefined) return 'there is no leader';
       return findNotVoting(cluster, index + 1);
     });
     return leader!;
@@ -324,18 +324,18 @@ export class Round {
       return;
     }
     try {
-      must(false, 'a node ends only when it is told to', () => `node ${id}: ${how}`);
+      must(false, 'no node exits unexpectedly', () => `node ${id}: ${how}`);
     } catch (cause) {
       this.#fail(cause);
     }
   }
 
-  /** What is not as it should be in the end; undefined when all is. */
+  /** Returns why the cluster has not converged, or undefined if it has. */
   #findLacking(cluster: Cluster): string | undefined {
     const down = cluster.nodes.find(({ isRunning }) => !isRunning);
-    if (down !== undefined) return `node ${down.id} does not run`;
+    if (down !== undefined) return `node ${down.id} is not running`;
     const untold = this.#recorder.findUntold();
-    if (untold !== undefined) return `a watch was told of ${untold}, which no node tells of`;
+    if (untold !== undefined) return `a watch received revision ${untold}, which no node reports`;
     return (
       this.#recorder.findBehind() ??
       this.#watches.findLagging() ??
@@ -343,7 +343,7 @@ export class Round {
     );
   }
 
-  /** Every member's own copy of the data is what the history says. */
+  /** Checks that every member's local data matches the history. */
   async #checkMembers(cluster: Cluster): Promise<void> {
     const keys = new Set(
       this.truth.revisions.flatMap(({ changes }) => changes.map(({ key }) => key)),
@@ -365,7 +365,7 @@ export class Round {
       const hammer = setTimeout(() => void node.kill(), STOP_MS_MAX);
       const code = await node.stop();
       clearTimeout(hammer);
-      must(code === 0, 'a node stops in order', () => `node ${node.id}: exit code ${code}`);
+      must(code === 0, 'a node stops gracefully', () => `node ${node.id}: exit code ${code}`);
     }
   }
 
