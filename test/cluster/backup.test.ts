@@ -8,7 +8,7 @@ import { createCluster, type ProcessCluster, runCommand, startCluster } from './
 
 t.setTimeout(300_000);
 
-/** What a cluster's key space holds, as text. */
+/** Returns all key-value pairs of a cluster as text. */
 async function pairsOf(cluster: ProcessCluster): Promise<Map<string, string>> {
   const pairs = new Map<string, string>();
   for await (const { kvs } of cluster.client().pages('', { prefix: true })) {
@@ -17,7 +17,7 @@ async function pairsOf(cluster: ProcessCluster): Promise<Map<string, string>> {
   return pairs;
 }
 
-/** Makes the data directories of all nodes anew. */
+/** Recreates the data directories of all nodes from a backup. */
 async function restoreAll(cluster: ProcessCluster, file: string, ...flags: readonly string[]) {
   for (const id of cluster.endpoints.keys()) {
     await rename(join(cluster.directory, `node-${id}`), join(cluster.directory, `old-${id}`));
@@ -42,7 +42,7 @@ t.test('a backup taken under load restores the state of a single revision', asyn
   t.equal(saved.code, 0, saved.errorOutput);
   const revision = Number(/revision (\d+) of/.exec(saved.errorOutput)?.[1]);
   await load.stop();
-  t.ok(load.failures.length === 0, 'the cluster served on');
+  t.ok(load.failures.length === 0, 'the cluster kept serving');
   const { kvs } = await cluster.client().range('', { prefix: true, revision });
   const asOfThen = new Map(kvs.map(({ key, value }) => [String(key), String(value)]));
   for (const [key, value] of before) t.equal(asOfThen.get(key), value);
@@ -56,7 +56,7 @@ t.test('a backup taken under load restores the state of a single revision', asyn
   const { revision: next } = await cluster.client().put('after', '1');
   t.equal(next, revision + 1_000_000 + 1);
 
-  // A member of the old cluster is none of the new one.
+  // A member of the old cluster does not belong to the restored one.
   await cluster.kill(2);
   await rename(join(cluster.directory, 'node-2'), join(cluster.directory, 'new-2'));
   await rename(join(cluster.directory, 'old-2'), join(cluster.directory, 'node-2'));

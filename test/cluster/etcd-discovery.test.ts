@@ -36,7 +36,7 @@ async function startMember(t: Test, name: string, flags: readonly string[]) {
   return { peer, client, node: open(flags), again: open };
 }
 
-/** Asks the JSON gateway. */
+/** Sends a request to the JSON gateway. */
 async function ask(port: number, path: string, body: object): Promise<unknown> {
   const response = await fetch(`${urlOf(port)}/v3/${path}`, {
     method: 'POST',
@@ -69,7 +69,7 @@ t.test(
     t.match(await fourth.node.ended, { code: 1 });
     t.match(fourth.node.errorOutput, /^Error: discovery: cluster is full: it has m\d=http/);
 
-    // Who has run asks nobody.
+    // A restarted member does not contact the discovery service.
     node.kill('SIGKILL');
     await node.ended;
     await again(['--discovery=http://127.0.0.1:1/gone']).waitFor(isServing);

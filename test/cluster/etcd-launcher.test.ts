@@ -10,7 +10,7 @@ import { type LogLine, NodeProcess, runCommand } from './processes.ts';
 
 t.setTimeout(240_000);
 
-/** A member's places. */
+/** A member's name and ports. */
 type Places = { readonly name: string; readonly peer: number; readonly client: number };
 
 async function choosePlaces(names: readonly string[]): Promise<Places[]> {
@@ -56,7 +56,7 @@ async function start(
   return node;
 }
 
-/** Asks the JSON gateway. */
+/** Sends a request to the JSON gateway. */
 async function ask(port: number, path: string, body: object): Promise<Record<string, unknown>> {
   const response = await fetch(`${urlOf(port)}/v3/${path}`, {
     method: 'POST',
@@ -67,7 +67,7 @@ async function ask(port: number, path: string, body: object): Promise<Record<str
   return answer as Record<string, unknown>;
 }
 
-/** The members as the list says them, once all are named. */
+/** Polls the member list until `isDone` accepts it, and returns it. */
 async function members(port: number, isDone: (names: string) => boolean): Promise<string[]> {
   for (;;) {
     const { members } = await ask(port, 'cluster/member/list', {});
@@ -89,7 +89,7 @@ t.test('a single node needs no --initial-cluster, and ignores it on restart', as
   node.kill('SIGTERM');
   t.match(await node.ended, { code: 0 });
 
-  // Who has run does not ask who the initial cluster was.
+  // A restarted member ignores --initial-cluster.
   await start(t, directory, place!, ['--initial-cluster=odd=http://127.0.0.1:1']);
   t.match(await ask(place!.client, 'kv/range', { key: 'YQ==' }), { kvs: [{ value: 'MQ==' }] });
 });
@@ -147,7 +147,7 @@ t.test('three members bootstrap, and a fourth joins only after member add', asyn
   await members(joiner.client, (names) => names.includes(`d ${urlOf(joiner.client)}`));
   t.match(await ask(joiner.client, 'kv/range', { key: 'YQ==' }), { count: '1' });
 
-  // It votes: two of four would not be enough.
+  // The new member must vote, because two of four are not a quorum.
   await fourth.waitFor((line) => String(line.voters) === '0,1,2,3');
   nodes[0]!.kill('SIGKILL');
   await nodes[0]!.ended;
@@ -187,7 +187,7 @@ t.test('snapshot restore accepts the cluster flags of etcd', async (t) => {
   t.match(await ask(places[1]!.client, 'kv/range', { key: 'YQ==' }), { kvs: [{ value: 'Mg==' }] });
 });
 
-/** `GET /health` over a socket in the file system. */
+/** Sends `GET /health` over a Unix socket. */
 async function healthAt(socketPath: string): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const call = request({ socketPath, path: '/health' }, async (reply) => {
@@ -223,7 +223,7 @@ t.test('a node listens on Unix sockets and on ephemeral ports', async (t) => {
   const told = await runCommand(['--endpoints', `unix://${peers}`, 'get', 'a']);
   t.equal(told.output, 'a\n1\n');
 
-  // Killed, it leaves its sockets behind: they are in nobody's way.
+  // A killed node leaves its socket files behind. They must not prevent a restart.
   first.kill('SIGKILL');
   await first.ended;
   const second = await open('http://127.0.0.1:0');

@@ -66,7 +66,7 @@ const before = await Promise.all(endpoints.map((endpoint) => root.status({ endpo
 const { clusterId } = before[0]!;
 const nativePorts = endpoints.map((endpoint) => Number(endpoint.split(':')[1]));
 
-/** What nobody may hear who has not logged in. */
+/** Data that must never reach an unauthenticated client. */
 const clusterIdBytes = Buffer.alloc(8);
 clusterIdBytes.writeBigUInt64BE(clusterId);
 const SECRETS: readonly (readonly [name: string, bytes: Buffer])[] = [
@@ -81,7 +81,7 @@ const SECRETS: readonly (readonly [name: string, bytes: Buffer])[] = [
 const heardIn = (heard: Buffer): string[] =>
   SECRETS.filter(([, secret]) => heard.includes(secret)).map(([name]) => name);
 
-/** Who knocks. */
+/** How an unauthenticated client connects. */
 type Stranger = { readonly own?: Issued; readonly isPlain?: true; readonly serverName?: string };
 
 const STRANGERS: Readonly<Record<string, Stranger>> = {
@@ -98,7 +98,7 @@ function knock(port: number, { own, isPlain, serverName = '' }: Stranger): Socke
   return connectTls({ ...place, ...files, servername: serverName, rejectUnauthorized: false });
 }
 
-/** Says something; resolves with all that is heard until the other side closes. */
+/** Sends data, and resolves with everything received until the other side closes. */
 function listenTo(socket: Socket, said: Buffer | string): Promise<Buffer> {
   const chunks: Buffer[] = [];
   socket.on('data', (chunk) => chunks.push(chunk)).on('error', () => undefined);
@@ -106,12 +106,12 @@ function listenTo(socket: Socket, said: Buffer | string): Promise<Buffer> {
   return new Promise((resolve) => socket.once('close', () => resolve(Buffer.concat(chunks))));
 }
 
-/** HELLO of somebody who knows all that there is to know. */
+/** A HELLO with the correct protocol version and cluster ID. */
 const helloOf = (role: ConnectionRole, nodeId: number, targetId = 0): Hello => ({
   ...{ version: PROTOCOL_VERSION, role, clusterId, nodeId, targetId },
 });
 
-/** An entry as a leader of a later term sends it. */
+/** Forges an Append from a leader of a later term. */
 function forgedAppend(from: number): CoreMessage {
   const { term, lastIndex: index } = before[0]!;
   const data = Buffer.from([FrameType.Compact, 0, 0, 0, 0, 0, 0, 0, 1]);
@@ -170,7 +170,7 @@ t.test('no frame type succeeds or leaks data without a login', async (t) => {
     client.write((writer) => writePing(writer, 1));
     const isOver = unanswered.includes(type)
       ? client.heard(2)
-      : client.heard(3).catch(() => undefined); // closed, for what no client may say
+      : client.heard(3).catch(() => undefined); // closed for a frame that clients may not send
     await isOver;
     const [hello, ...answers] = client.frames;
     t.equal(hello?.type, FrameType.Hello);
@@ -214,7 +214,7 @@ t.test('a certificate identifies a user on client connections only', async (t) =
   }
 });
 
-/** Asks the client port over HTTP; resolves with the status and all that was said. */
+/** Sends an HTTP request, and resolves with the status and the response. */
 function ask(
   port: number,
   path: string,

@@ -5,10 +5,10 @@ import { etcdctl, type Running, startEtcdctl } from '../conformance/etcdctl.ts';
 import { startGateways } from '../conformance/servers.ts';
 import { needs } from '../requirements.ts';
 
-/** Leaders that are killed. */
+/** The number of leaders to kill. */
 const ROUNDS = Number(process.env.ROUNDS ?? 2);
 
-/** Watches that are there when a leader dies, and those that are asked for meanwhile. */
+/** The number of watches created before a leader dies, and during the failover. */
 const WATCHERS = 6;
 const LATE_WATCHERS = 3;
 
@@ -27,7 +27,7 @@ t.test('watches and puts survive kill -9 of the leader', needs('etcdctl'), async
     for (let count = 0; count < LATE_WATCHERS; count += 1) clients.watch();
     await Promise.all(underWay);
     await clients.tellAll('after');
-    t.strictSame(await clients.end(), [], `none ended in round ${round}`);
+    t.strictSame(await clients.end(), [], `no watch ended in round ${round}`);
     await cluster.start(nodeId);
   }
 });
@@ -54,7 +54,9 @@ class Clients {
     await etcdctl(this.#endpoints.join(), ['put', `${this.#prefix}${key}`, 'value']);
   }
 
-  /** Puts a key, until all watches that are left were told: one is there when it says so. */
+  /**
+   * Puts a key repeatedly until every live watch prints it, which proves that it is established.
+   */
   async tellAll(key: string): Promise<void> {
     const isTold = (output: string): boolean => output.includes(`${this.#prefix}${key}\n`);
     let areTold = false;
@@ -65,7 +67,7 @@ class Clients {
     while (!areTold) await this.put(key);
   }
 
-  /** Ends the watches; returns what those said that had ended by themselves. */
+  /** Stops the watches, and returns the output of those that had already exited. */
   async end(): Promise<string[]> {
     const lost = this.#watchers.filter(({ child }) => child.exitCode !== null);
     for (const { child } of this.#watchers) child.kill('SIGKILL');

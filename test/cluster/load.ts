@@ -3,11 +3,11 @@
 import type { Client } from '../../include/client.ts';
 import { KvorumError, Retry } from '../../include/rpc.ts';
 
-/** A load under way. */
+/** A running write load. */
 export type Load = {
   /** Keys whose put was acknowledged, with the value. */
   readonly acknowledged: ReadonlyMap<string, string>;
-  /** Puts that failed, for weather. */
+  /** Puts that failed with a transient error. */
   readonly failures: readonly unknown[];
   /** Resolves at the next acknowledgement. */
   readonly nextAcknowledgement: () => Promise<void>;
@@ -16,8 +16,8 @@ export type Load = {
 };
 
 /**
- * Starts writers that each put keys of their own, one after the other. A put whose outcome is
- * unknown is not counted; anything but weather is thrown by `stop`.
+ * Starts writers that each put their own keys sequentially. A put whose outcome is unknown is not
+ * counted. `stop` throws any error that is not transient.
  */
 export function startLoad(clients: readonly Client[], writersPerClient: number): Load {
   const acknowledged = new Map<string, string>();
@@ -58,10 +58,7 @@ export function startLoad(clients: readonly Client[], writersPerClient: number):
   };
 }
 
-/**
- * Names the acknowledged keys that a client does not find with their value; empty when none is
- * lost.
- */
+/** Returns the acknowledged keys that are missing or have the wrong value. */
 export async function findLost(client: Client, load: Load): Promise<string[]> {
   const { kvs } = await client.range('load/', { prefix: true });
   const found = new Map(kvs.map((kv) => [kv.key.toString(), kv.value.toString()]));

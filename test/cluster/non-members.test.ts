@@ -33,7 +33,7 @@ import { nextTick, type ProcessCluster, startCluster } from './processes.ts';
 const STRANGER = 100;
 const ABSURD_TERM = 2 ** 48 - 2;
 
-/** The newest values of a follower's log: what a forged Append would follow on. */
+/** Returns a node's status, including the log position that a forged Append must follow. */
 async function statusOf(cluster: ProcessCluster, id: number): Promise<StatusReply> {
   return cluster.client([id]).status({ endpoint: cluster.endpoints[id] ?? '' });
 }
@@ -42,7 +42,7 @@ function portOf(cluster: ProcessCluster, id: number): number {
   return Number(cluster.endpoints[id]?.split(':')[1]);
 }
 
-/** Connects to node `to` as `from`, and waits for the answer to HELLO, or to be refused. */
+/** Connects to node `to` as `from`, and waits until the HELLO is accepted or rejected. */
 async function claim(cluster: ProcessCluster, from: number, to: number): Promise<RawClient> {
   const { clusterId } = await statusOf(cluster, to);
   return RawClient.greet(portOf(cluster, to), {
@@ -76,7 +76,7 @@ function message(
   return unpackMessage({ type, from, to, ...empty, entries: NO_ENTRIES, ...fields });
 }
 
-/** The body of a put of the log. */
+/** Encodes a put as the data of a log entry. */
 function putData(key: string, value: string): Buffer {
   const head = Buffer.alloc(14);
   head.writeUInt8(FrameType.Put, 0);
@@ -101,8 +101,8 @@ async function isUnmoved(t: Test, cluster: ProcessCluster, before: StatusReply):
   await cluster.client().put('after', 'x');
   for (const id of [0, 1, 2]) {
     const { term, leader } = await statusOf(cluster, id);
-    t.equal(term, before.term, `node ${id} is in the term it was in`);
-    t.equal(leader, before.leader, `node ${id} follows whom it followed`);
+    t.equal(term, before.term, `node ${id} has the same term`);
+    t.equal(leader, before.leader, `node ${id} has the same leader`);
   }
 }
 
@@ -158,7 +158,7 @@ t.test('a connection that claims a member ID does not displace the member', asyn
     const said = cluster.node(id).lines.slice(lines[id]);
     t.notOk(
       said.some(({ event }) => event === 'peer offline' || event === 'leader lost'),
-      `node ${id} lost nobody`,
+      `node ${id} lost no peer`,
     );
   }
 });
@@ -166,7 +166,7 @@ t.test('a connection that claims a member ID does not displace the member', asyn
 t.test('a non-member cannot raise an alarm', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
-  // Before, no alarm can be in the log.
+  // Alarms need cluster version 2.
   while ((await statusOf(cluster, leader)).clusterVersion < 2) await nextTick();
   const stranger = await claim(cluster, STRANGER, leader);
   const alarm = { nodeId: STRANGER, kind: 1, action: 1 } as const;
@@ -194,7 +194,7 @@ t.test('HELLO reveals neither the cluster ID nor the node ID to non-members', as
   const port = portOf(cluster, 0);
   const client = await RawClient.greet(port, CLIENT_HELLO);
   const { body } = client.frames[0]!;
-  t.equal(decodeHello(body, 0, body.length).clusterId, 0n, 'who names no cluster is told none');
+  t.equal(decodeHello(body, 0, body.length).clusterId, 0n, 'the cluster ID is not revealed');
   client.socket.destroy();
 
   const peer = { version: PROTOCOL_VERSION, role: ConnectionRole.Peer, nodeId: 7 };

@@ -67,7 +67,7 @@ export class NodeProcess {
     });
   }
 
-  /** Whether it has not ended. */
+  /** Whether the process is still running. */
   get isRunning(): boolean {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
@@ -82,7 +82,7 @@ export class NodeProcess {
     return this.#child.pid ?? 0;
   }
 
-  /** Whether it has ended, by itself or killed. */
+  /** Whether the process has exited or was killed. */
   get hasEnded(): boolean {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
@@ -94,12 +94,12 @@ export class NodeProcess {
     return this.#until(() => this.lines.slice(from).find(isMeant));
   }
 
-  /** Waits until its error output matches. Rejects when the process ends. */
+  /** Waits until stderr matches a pattern. Rejects if the process exits. */
   async untilTold(pattern: RegExp): Promise<void> {
     await this.#until(() => pattern.exec(this.errorOutput) ?? undefined);
   }
 
-  /** Looks whenever it has written something. */
+  /** Calls `find` after each output of the process, until it returns a value. */
   async #until<T>(find: () => T | undefined): Promise<T> {
     for (;;) {
       const found = find();
@@ -120,13 +120,13 @@ export class NodeProcess {
   }
 }
 
-/** What a cluster of processes is started with. */
+/** Options of a cluster of processes. */
 export type ClusterOptions = {
-  /** How many nodes; 3 when left out. */
+  /** The number of nodes. Defaults to 3. */
   readonly size?: number;
   /** Further flags of `kvorum serve`. */
   readonly flags?: readonly string[];
-  /** Attributes behind a node's line of nodes.conf. */
+  /** Attributes to append to a node's line in nodes.conf. */
   readonly attributes?: Readonly<Record<number, string>>;
 };
 
@@ -137,7 +137,7 @@ export class ProcessCluster {
   readonly nodes: (NodeProcess | undefined)[] = [];
   /** TLS settings and a login for its clients. */
   clientOptions: Partial<ClientOptions> = {};
-  /** How many nodes nodes.conf names; those after them joined. */
+  /** The number of nodes in nodes.conf. Nodes with higher IDs joined later. */
   readonly #bornCount: number;
   readonly #flags: readonly string[];
   readonly #started: NodeProcess[] = [];
@@ -151,10 +151,10 @@ export class ProcessCluster {
   }
 
   /**
-   * Starts a node, again or for the first time, maybe with more flags and in another environment;
-   * resolves when it serves.
+   * Starts or restarts a node, optionally with extra flags and environment variables. Resolves when
+   * it is serving.
    *
-   * @param program that of another release
+   * @param program set this to run another release
    */
   async start(
     id: number,
@@ -199,7 +199,7 @@ export class ProcessCluster {
     return node;
   }
 
-  /** A place for the next node to join, whose id will be the number of nodes so far. */
+  /** Allocates the ID and port of the next node to join. */
   async choosePlace(): Promise<{ readonly id: number; readonly port: number }> {
     const [port = 0] = await freePorts(1);
     this.endpoints.push(`127.0.0.1:${port}`);
@@ -212,14 +212,14 @@ export class ProcessCluster {
     return this.start(id, [], {}, program);
   }
 
-  /** Kills a node as a power cut would end its process, and waits until it is gone. */
+  /** Kills a node with SIGKILL and waits for it to exit. */
   async kill(id: number): Promise<void> {
     const node = this.node(id);
     node.kill('SIGKILL');
     await node.ended;
   }
 
-  /** Stops a node in order, and waits until it is gone. */
+  /** Stops a node gracefully and waits for it to exit. */
   stop(id: number): Promise<Ending> {
     this.node(id).kill('SIGTERM');
     return this.node(id).ended;
@@ -250,7 +250,7 @@ export class ProcessCluster {
     return client;
   }
 
-  /** Asks nodes for their status until one says it leads, and the asked ones agree. */
+  /** Polls the given nodes until they agree on a leader, and returns its status. */
   async leader(ids?: readonly number[]): Promise<StatusReply> {
     const asked = ids ?? [...this.endpoints.keys()];
     const client = this.client(asked);
@@ -298,7 +298,7 @@ export async function startCluster(t: Test, options: ClusterOptions = {}): Promi
   return cluster;
 }
 
-/** Runs a command of the terminal client to its end. */
+/** Runs a CLI command to completion. */
 export async function runCommand(
   args: readonly string[],
   options: { readonly cwd?: string; readonly input?: string; readonly program?: string } = {},
@@ -325,7 +325,7 @@ export async function runCommand(
   return { code, output, errorOutput };
 }
 
-/** Lets other events happen between two questions. */
+/** Yields briefly between two polls. */
 export function nextTick(): Promise<void> {
   return new Promise((done) => setTimeout(done, 5));
 }

@@ -11,7 +11,7 @@ import { skipFileWithout } from '../requirements.ts';
 
 skipFileWithout('script');
 
-/** A command line for `sh` that runs the program in its place. */
+/** Returns a command line that replaces the shell with kvorum. */
 export function kvorum(args: string): string {
   return `exec ${SHELL_COMMAND} ${args}`;
 }
@@ -23,16 +23,16 @@ export type TerminalOptions = {
   readonly environment?: Readonly<Record<string, string | undefined>>;
 };
 
-/** A terminal with one command line in it. */
+/** A terminal that runs one command line. */
 export class PseudoTerminal {
-  /** All that it has shown, as it came: lines end with CR and LF. */
+  /** The raw output so far. Lines end with CRLF. */
   output = '';
   readonly #script: ChildProcess;
   readonly #ended: Promise<unknown>;
   #seen = 0;
   #look = (): void => {};
 
-  /** @param command for `sh`: what it redirects is not on the terminal */
+  /** @param command run by `sh`; redirected output does not reach the terminal */
   constructor(t: Test, command: string, options: TerminalOptions) {
     const { cwd, columns = 80, environment = {} } = options;
     const sized = `stty cols ${columns} rows 40; ${command}`;
@@ -63,12 +63,12 @@ export class PseudoTerminal {
     return this.#ended;
   }
 
-  /** The window is closed: what runs in it is told by SIGHUP. */
+  /** Closes the terminal, which sends SIGHUP to its processes. */
   close(): void {
     this.#script.kill('SIGTERM');
   }
 
-  /** Waits until a text is shown behind what was waited for before. */
+  /** Waits until `text` appears after the previous match. */
   async shown(text: string): Promise<void> {
     const found = new Promise<true>((resolve) => {
       this.#look = () => {
@@ -85,7 +85,7 @@ export class PseudoTerminal {
   }
 }
 
-/** Lines as they are read: without colours and what moves the cursor. */
+/** Splits output into lines, without colour and cursor escape sequences. */
 export function plainLines(output: string): string[] {
   return output
     .replaceAll('\x1b', '\u{f000}')

@@ -6,7 +6,7 @@ import { createCluster, type ProcessCluster, runCommand } from './processes.ts';
 
 t.setTimeout(120_000);
 
-/** Rounds of reads that a node has granted by its lease. */
+/** Returns the number of read rounds that a node has served from its lease. */
 async function leasedRounds(cluster: ProcessCluster, id: number): Promise<number> {
   const { families } = await cluster.client([id]).metrics({ endpoint: cluster.endpoints[id]! });
   const family = families.find(({ name }) => name === 'kvorum_leased_read_rounds_total');
@@ -23,8 +23,8 @@ t.test('a leader has a read lease only if a majority enables lease reads', async
   const atLeader = cluster.client([leader]);
   while ((await leasedRounds(cluster, leader)) === 0) await atLeader.get('a');
 
-  // Of three, two are started anew, one of them without the option. The one that has it leads then,
-  // but nobody promises it anything.
+  // Restart both followers, one of them without the option. The other one then becomes the leader,
+  // but gets no lease promises.
   const [plain = 0, leased = 0] = ids.filter((id) => id !== leader);
   await cluster.kill(plain);
   await cluster.start(plain);

@@ -12,7 +12,7 @@ import { kvorum, PseudoTerminal, plainLines } from './pseudo-terminal.ts';
 
 const COLUMNS = 80;
 const ROOT = resolve(import.meta.dirname, '../..');
-/** What is installed is not looked at: a test installs nothing. */
+/** `-o` skips the install and build steps, because a test must not install anything. */
 const MAKE = `make -s -C '${ROOT}' -o node_modules/.kvorum-installed -o target/kvorum`;
 
 /** A directory with a nodes.conf. */
@@ -26,7 +26,7 @@ async function prepare(t: Test, count: number): Promise<{ directory: string; por
   return { directory, ports };
 }
 
-/** The lines of nodes that have a colour each: those of a node begin alike, those of two do not. */
+/** Returns the colours that each node's log lines begin with. */
 function coloursByNode(output: string): Map<string, Set<string>> {
   const colours = new Map<string, Set<string>>();
   for (const [, colour = '', node = ''] of output
@@ -40,7 +40,7 @@ function coloursByNode(output: string): Map<string, Set<string>> {
 t.test('make run logs an election in short lines, with a colour per node', async (t) => {
   const { directory, ports } = await prepare(t, 3);
   const run = `${MAKE} run CONF='${directory}/nodes.conf' DATA='${directory}/data'`;
-  // No part of the story: how slow the machine is, and who else on it has the usual port for DNS.
+  // Avoid unrelated warnings about a slow machine or a default DNS port that is in use.
   const environment = {
     KVORUM_WARNING_UNARY_REQUEST_DURATION: '1h',
     KVORUM_LISTEN_DNS: `127.0.0.1:${(await freePorts(1))[0]}`,
@@ -54,10 +54,10 @@ t.test('make run logs an election in short lines, with a colour per node', async
   t.strictSame(
     wide,
     [lines.at(-1)],
-    'but for the last, which names a port that is not the default',
+    'only the last line, which names a non-default port, is too wide',
   );
   t.notMatch(output, '{', 'no JSON');
-  t.notMatch(output, 'WARN', 'who starts last is not warned of');
+  t.notMatch(output, 'WARN', 'no warning about the node that starts last');
   const colours = [...coloursByNode(output)].map(([, own]) => [...own]);
   t.equal(colours.length, 3);
   t.strictSame(
@@ -77,20 +77,20 @@ t.test('make run logs an election in short lines, with a colour per node', async
     /^leader elected: node \d in term \d+$/,
   ];
   const places = story.map((words) => events.findIndex((event) => words.test(event)));
-  t.notOk(places.includes(-1), 'every part is told');
+  t.notOk(places.includes(-1), 'every step is logged');
   t.strictSame(
     places,
     places.toSorted((one, other) => one - other),
-    'in the order in which it came',
+    'the steps are logged in order',
   );
-  // A node that starts long before the others asks before any of them is online, but in vain.
+  // A node that starts long before the others requests pre-votes before any peer is online.
   const online = events.findIndex((event) =>
     /^peer online: node \d at 127\.0\.0\.1:\d+$/.test(event),
   );
   t.ok(online >= 0 && online < places[1]!, 'a peer is online before a pre-vote is given');
   t.equal(lines.at(-2), `Live Raft view: http://127.0.0.1:${ports[3]}/ui/raft`);
   const next = `target/kvorum --endpoints 127.0.0.1:${ports[0]} put a 10`;
-  t.match(lines.at(-1), next, 'what to try next is the last line');
+  t.match(lines.at(-1), next, 'the last line suggests a command to try');
   terminal.type('\x03');
   await terminal.shown('node stopped');
   t.notMatch(terminal.output, '{');
@@ -110,7 +110,7 @@ t.test('make run TLS=1 creates certificates and prints working client flags', as
   const [ca, cert, key] = await Promise.all(['ca.crt', 'client.crt', 'client.key'].map(read));
   const health = `https://127.0.0.1:${ports[2]}/health`;
   const [answer] = await once(get(health, { ca, cert, key, agent: false }), 'response');
-  t.equal(answer.resume().statusCode, 200, 'the port of etcd has them too');
+  t.equal(answer.resume().statusCode, 200, 'the etcd client port uses the certificates too');
   terminal.type('\x03');
   await terminal.shown('node stopped');
 });
@@ -214,7 +214,7 @@ t.test('client commands work on a terminal against a single node', async (t) => 
     t.notMatch(await look(kvorum('import pairs 2> log')), '%');
     const keys = /\[#{20}\] 100 % of 300 keys, \d+ keys\/s, 0 s left/;
     t.match(await look(kvorum('export --prefix bar/ > exported')), keys);
-    t.match(await look(kvorum('export --prefix bar/')), keys, 'among the lines, too');
+    t.match(await look(kvorum('export --prefix bar/')), keys, 'also when stdout is the terminal');
     t.notMatch(await look(kvorum('export --prefix bar/ 2> log')), '%');
     t.equal((await readFile(join(directory, 'exported'), 'utf8')).split('\n').length, 301);
   });

@@ -31,7 +31,7 @@ async function run(...args: readonly string[]): Promise<string> {
   throw new Error(`kvorum ${args.join(' ')}: ${errorOutput}`);
 }
 
-/** Files of `kvorum cert`, as flags of etcdctl and kvorum. */
+/** Returns the TLS flags of etcdctl and kvorum for a certificate from `kvorum cert`. */
 const proofOf = (name: string, directory = 'certs'): string[] => [
   ...['--cacert', join(cwd, 'certs/ca.crt')],
   ...['--cert', join(cwd, directory, `${name}.crt`), '--key', join(cwd, directory, `${name}.key`)],
@@ -75,9 +75,9 @@ t.test('etcdctl works only with a trusted certificate', needs('etcdctl'), async 
   const nobody = await etcdctl(secure, [...alice.slice(0, 2), 'put', 'evil', '1']);
   t.equal(nobody.code, 1, 'without a certificate');
   const other = await etcdctl(secure, [...proofOf('alice', 'other'), 'put', 'evil', '1']);
-  t.equal(other.code, 1, 'with one that another authority signed');
+  t.equal(other.code, 1, 'with a certificate from another CA');
   const plain = await etcdctl(clientEndpoints.join(), ['put', 'evil', '1']);
-  t.equal(plain.code, 1, 'in clear');
+  t.equal(plain.code, 1, 'over plaintext');
 });
 
 const read = (path: string): Buffer => readFileSync(join(cwd, path));
@@ -88,7 +88,7 @@ const guests = [
   ['another alice', { ...trust, cert: read('other/alice.crt'), key: read('other/alice.key') }],
 ] as const;
 
-/** Asks by HTTPS. */
+/** Sends an HTTPS request. */
 async function ask(port: number, path: string, proof: object, body = '') {
   const method = body === '' ? 'GET' : 'POST';
   const sent = request({ host: '127.0.0.1', port, path, method, agent: false, ...proof });

@@ -21,7 +21,7 @@ const serverFlags = ({ certFile, keyFile }: typeof server): string[] => [
   ...['--cert-file', certFile, '--key-file', keyFile, '--trusted-ca-file', authority.caFile],
 ];
 
-/** Writes all the time. */
+/** A client that writes continuously. */
 class Writer {
   readonly failures: string[] = [];
   count = 0;
@@ -53,7 +53,7 @@ class Writer {
   }
 }
 
-/** Restarts every node in turn with other flags; all members are there again after each. */
+/** Does a rolling restart with new flags, waiting for all members after each node. */
 async function restartAll(
   cluster: ProcessCluster,
   flags: readonly string[],
