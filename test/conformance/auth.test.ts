@@ -6,7 +6,7 @@ import { needs } from '../requirements.ts';
 import { etcdctl, type Outcome, PATIENT } from './etcdctl.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
-/** Commands in order, with what goes into their standard input. */
+/** The commands to run in order, each with its stdin. */
 const SESSION: readonly (readonly [args: string, input?: string])[] = [
   ['auth enable'],
   ['user add root:secret'],
@@ -88,7 +88,7 @@ const SESSION: readonly (readonly [args: string, input?: string])[] = [
 
 t.setTimeout(240_000);
 
-/** Without where the server is, how long it took, and what differs from lease to lease. */
+/** Strips the server address, durations and lease-specific values from an outcome. */
 function comparable({ code, output, errorOutput }: Outcome): object {
   const alike = (text: string): string =>
     text
@@ -151,7 +151,7 @@ t.test('npm etcd3 logs in, and logs in again when its token is invalidated', asy
   await t.rejects(ann.put('b').value('1').exec(), /permission denied/);
   await t.rejects(open('ann', 'wrong').get('a').string(), /authentication failed/);
 
-  // Disabling ends all tokens, those of clients that have one too.
+  // Disabling authentication invalidates all tokens, including those in use.
   const root = open('root', 'secret');
   await root.auth.authDisable();
   await anybody.auth.authEnable();

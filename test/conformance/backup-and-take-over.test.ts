@@ -15,7 +15,7 @@ import { startEtcd, startEtcdProcess } from './servers.ts';
 
 t.setTimeout(240_000);
 
-/** Words of etcdctl, one command a line; a lease is named by its id. */
+/** etcdctl arguments, one command per line. Leases are referred to by ID. */
 const HISTORY = `
   put a 1
   put a 2
@@ -40,7 +40,7 @@ const HISTORY = `
   user grant-role root root
 `;
 
-/** What whoever asks is told, of this history and of users. */
+/** Queries about the history and the users, whose output is compared. */
 const QUESTIONS = `
   get --prefix "" -w fields
   get --prefix "" -w fields --rev=5
@@ -73,7 +73,7 @@ async function must(args: readonly string[], cwd: string): Promise<string> {
   return output;
 }
 
-/** The checksum of the history up to a revision, as etcd makes it. */
+/** Returns etcd's hash of the history up to a revision. */
 async function hashOf(endpoint: string, flags: readonly string[]): Promise<string | undefined> {
   const { output } = await etcdctl(endpoint, [
     ...PATIENT,
@@ -85,7 +85,9 @@ async function hashOf(endpoint: string, flags: readonly string[]): Promise<strin
   return /, (\d+)/.exec(output)?.[1];
 }
 
-/** An etcd with that history, most of it in its log alone, and what whoever asks is told. */
+/**
+ * Starts an etcd with HISTORY, most of it only in its WAL, and records its output for QUESTIONS.
+ */
 async function startWithHistory(t: Test) {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
   t.teardown(() => rm(directory, { recursive: true, force: true }));
@@ -106,7 +108,7 @@ async function moveInAndOut(t: Test, { etcd, answers, hash, backup: old }: Histo
   const [own = '', ours = ''] = ['own', 'ours'].map((name) => join(directory, name));
   await etcdctl(etcd.endpoint, ['snapshot', 'save', old]);
 
-  // In: the same to the hash that etcdctl prints.
+  // Import: the snapshot status matches that of etcdctl, including the hash.
   const { output: status } = await etcdctl('', ['snapshot', 'status', old]);
   const said = await must(['snapshot', 'status', old], directory);
   t.strictSame(said.split(', ').slice(0, 3), status.split(', ').slice(0, 3));
@@ -118,11 +120,11 @@ async function moveInAndOut(t: Test, { etcd, answers, hash, backup: old }: Histo
   t.strictSame(await run(kvorum, QUESTIONS), answers);
   const watch = startEtcdctl(kvorum, ['watch', '--rev=8', '--prefix', '']);
   const past = 'DELETE\nb\n\nPUT\nb\n2\nPUT\nc\n1\nDELETE\nc\n\nPUT\nc\n2\nDELETE\nb\n\n';
-  t.equal(await watch.until(({ length }) => length >= past.length), past, 'a watch goes on');
+  t.equal(await watch.until(({ length }) => length >= past.length), past, 'a watch resumes');
   watch.child.kill();
   t.match(await logIn(kvorum), ['get a\na\n4\n']);
 
-  // Out again, by etcd's own tool and by ours.
+  // Export, with etcdctl and with kvorum.
   const root = ['--user=root:secret'];
   const saved = await etcdctl(kvorum, [...PATIENT, ...root, 'snapshot', 'save', own]);
   t.match(saved, { code: 0, output: `Snapshot saved at ${own}\n` });
@@ -133,16 +135,16 @@ async function moveInAndOut(t: Test, { etcd, answers, hash, backup: old }: Histo
     const { output } = await etcdctl('', ['snapshot', 'status', file]);
     return output.slice(0, output.lastIndexOf(','));
   });
-  t.equal(await hashes[0], await hashes[1], 'but for pages that are free');
+  t.equal(await hashes[0], await hashes[1], 'equal except for free pages');
   const data = `--data-dir=${own}.data`;
   const restored = await etcdctl('', ['snapshot', 'restore', own, data]);
   t.equal(restored.code, 0, restored.errorOutput);
   const again = await startEtcd(t, [data]);
-  t.equal(await hashOf(again, root), hash, 'the same history to the byte');
+  t.equal(await hashOf(again, root), hash, 'the history is byte-identical');
   t.strictSame(await run(again, QUESTIONS, root), answers);
 }
 
-/** Users have the passwords that they had. */
+/** Logs in, to check that users have kept their passwords. */
 async function logIn(endpoint: string): Promise<string[]> {
   await run(endpoint, 'auth enable');
   return run(endpoint, 'get a', ['--user=ann:word']);
@@ -169,19 +171,19 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
   const copy = `${data}.copy`;
   await cp(data, copy, { recursive: true });
 
-  // Of what its log has, which is nearly all.
+  // After a kill, nearly all of the data is in etcd's WAL.
   const first = await start(data);
   t.strictSame(await run(kvorum, QUESTIONS), answers);
-  t.match(await logIn(kvorum), ['get a\na\n4\n'], 'passwords stood there as they were typed');
+  t.match(await logIn(kvorum), ['get a\na\n4\n'], 'plaintext passwords in the WAL work');
   await stop(first);
 
-  // Of what its database has, after a stop in order.
+  // After a graceful stop, the data is in etcd's database.
   await (await startEtcdProcess(t, ['--data-dir', copy])).kill('SIGTERM');
   const second = await start(copy);
   t.strictSame(await run(kvorum, QUESTIONS), answers);
   await stop(second);
 
-  // etcd goes on from there, and then kvorum does not as if nothing had been.
+  // If etcd writes to the directory again, kvorum must not ignore that.
   const back = await startEtcdProcess(t, ['--data-dir', copy]);
   await run(back.endpoint, 'put a 5');
   await back.kill('SIGTERM');

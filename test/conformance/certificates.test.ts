@@ -13,7 +13,7 @@ import { needs } from '../requirements.ts';
 
 const MEMBERS = ['m1', 'm2'];
 
-/** What a member wants of whoever comes, clients and members. */
+/** Returns the flags with which a member requires certificates from clients or from peers. */
 function tlsFlags(certs: string, name: string, prefix: '' | 'peer-'): string[] {
   return [
     `--${prefix}cert-file=${join(certs, `${name}.crt`)}`,
@@ -23,7 +23,7 @@ function tlsFlags(certs: string, name: string, prefix: '' | 'peer-'): string[] {
   ];
 }
 
-/** Starts a cluster that speaks TLS alone; returns its endpoints once both members serve. */
+/** Starts a TLS-only cluster, and returns its endpoints once both members are serving. */
 async function startSecured(t: Test, directory: string, certs: string): Promise<string[]> {
   const ports = await freePorts(2 * MEMBERS.length);
   const url = (slot: number): string => `https://127.0.0.1:${ports[slot]}`;

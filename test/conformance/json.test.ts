@@ -5,16 +5,16 @@ import t, { type Test } from 'tap';
 import { needs } from '../requirements.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
-/** The shapes of the release that it is held to. */
+/** Selects the response format of the etcd release under comparison. */
 const AS_ETCD = ['--report-version', '3.4.23'];
 
 type Asked = {
   readonly path: string;
-  /** Sent as it is; an object as JSON. */
+  /** A string is sent unchanged, and an object as JSON. */
   readonly body?: string | object;
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** What is not the same, since kvorum follows later releases of etcd: not compared. */
+  /** Excluded from the comparison, because kvorum follows later etcd releases here. */
   readonly ignores?: readonly string[];
 };
 
@@ -157,7 +157,7 @@ function ask(endpoint: string, { path, body, method = 'POST', headers }: Asked):
   });
 }
 
-/** What both answers must have in common. */
+/** Returns the parts of a response that are compared. */
 function comparable(told: Told, ignores: readonly string[]): object {
   const names = [
     ...['content-type', 'grpc-metadata-content-type', 'allow', 'access-control-allow-origin'],
@@ -214,7 +214,7 @@ async function compareWatches(t: Test): Promise<void> {
         { cancel_request: { watch_id: '55' } },
         {},
       ]);
-      // Headers carry the store's revision: what is written before the last answer shows in it.
+      // Headers carry the store revision, so wait for all responses before writing again.
       await watch.until((each) => each.length === 9);
       await put(x);
       await ask(endpoint, { path: '/v3/kv/deleterange', body: { key: w } });
@@ -224,16 +224,16 @@ async function compareWatches(t: Test): Promise<void> {
     }),
   );
   const [ours = [], theirs = []] = lines;
-  t.strictSame(answersIn(ours), answersIn(theirs), 'requests are answered in their order');
-  t.strictSame(byWatch(ours), byWatch(theirs), 'each watch tells its own in order');
+  t.strictSame(answersIn(ours), answersIn(theirs), 'responses are in request order');
+  t.strictSame(byWatch(ours), byWatch(theirs), 'each watch delivers its events in order');
 }
 
-/** The answers to creations and cancellations. */
+/** Returns the responses to create and cancel requests. */
 function answersIn(lines: readonly string[]): string[] {
   return lines.filter((line) => /"created":true|"canceled":true}/.test(line));
 }
 
-/** Of several watches no order is promised: each is told its past when its turn comes. */
+/** Groups lines by watch, because the order between watches that catch up is unspecified. */
 function byWatch(lines: readonly string[]): string[] {
   const idOf = (line: string): number => Number(/"watch_id":"(-?\d+)"/.exec(line)?.[1] ?? 0);
   return lines.toSorted((one, other) => idOf(one) - idOf(other));

@@ -16,10 +16,10 @@ import { startEtcd } from './servers.ts';
 
 t.setTimeout(240_000);
 
-/** Transactions while the source is followed. */
+/** The number of transactions written while the migration follows the source. */
 const TRANSACTIONS = 120;
 
-/** Keys of one lease, with others between them: more than a transaction has operations. */
+/** Non-adjacent keys of one lease. There are more than a transaction may have operations. */
 const LEASED = 150;
 
 function put(key: string, value: string, lease = 0n): Write {
@@ -33,7 +33,7 @@ function remove(key: string, rangeEnd = ''): Write {
 
 const name = (slot: number): string => `many/${String(slot).padStart(4, '0')}`;
 
-/** What clients do: single keys and several, new and old, and some that go. */
+/** Writes a mix of single-key and multi-key creations, updates and deletions. */
 async function write(side: Side, from: number, to: number): Promise<void> {
   for (let i = from; i < to; i += 1) {
     const gone = i % 7 === 3 ? [remove(`key/${(i + 11) % 40}`)] : [];
@@ -41,7 +41,7 @@ async function write(side: Side, from: number, to: number): Promise<void> {
   }
 }
 
-/** Revisions that have more changes than a transaction has operations. */
+/** Writes revisions with more changes than a transaction may have operations. */
 async function writeMany(side: Side): Promise<void> {
   const lease = 0x1234n;
   await side.grantLease(lease, 600);
@@ -71,7 +71,7 @@ async function restoreTwice(t: Test, endpoint: string) {
   return { cluster, back: await startEtcd(t, [`--data-dir=${data}`]) };
 }
 
-/** Starts the command; given up with the test, if it has not ended by then. */
+/** Starts `kvorum migrate`, and stops it when the test ends if it is still running. */
 function migrate(t: Test, cluster: ProcessCluster, ...flags: readonly string[]) {
   const environment = { KVORUM_ENDPOINTS: cluster.endpoints.join() };
   const command = startCommand(['migrate', ...flags], environment);
@@ -110,14 +110,14 @@ async function moveTwice(t: Test): Promise<void> {
     const outcome = await command.ended;
     t.match(outcome, said, outcome.err);
   }
-  t.equal(await hashOf(back), await hashOf(endpoint), 'the same history to the byte');
+  t.equal(await hashOf(back), await hashOf(endpoint), 'the history is byte-identical');
   t.match(await client.leaseTimeToLive(77n, { keys: true }), { grantedTtlSeconds: 600 });
-  t.strictSame((await client.leases()).ids, [77n], 'those that have ended are gone');
+  t.strictSame((await client.leases()).ids, [77n], 'ended leases are gone');
 
   await beFoundOut(t, { cluster, client, endpoint, revision });
 }
 
-/** What keeps two clusters from being equal; users count at the source by now. */
+/** Checks that differences between the clusters are detected, with auth enabled at the source. */
 async function beFoundOut(t: Test, { cluster, client, endpoint, revision }: Moved): Promise<void> {
   for (const words of ['user add root:secret', 'user grant-role root root', 'auth enable']) {
     await etcdctl(endpoint, [...PATIENT, ...words.split(' ')]);
@@ -151,7 +151,7 @@ async function beFoundOut(t: Test, { cluster, client, endpoint, revision }: Move
   });
 }
 
-/** A migration that is done. */
+/** A completed migration. */
 type Moved = {
   readonly cluster: ProcessCluster;
   readonly client: Client;

@@ -1,16 +1,15 @@
 /**
- * What the control plane of a cluster of Kubernetes writes and reads while nothing special
- * happens, by the calls of storage.ts, as many a second as its nodes cause, whether they are
- * answered or not.
+ * The steady-state load of a Kubernetes control plane, made of the calls in storage.ts. The load is
+ * open-loop: its rate depends on the number of nodes, not on the responses.
  *
- *   node     renews its Lease object, and says now and then how it is
- *   pod      created -> bound to a node -> read and running -> leaving -> deleted
- *            with an event at three of them, whose keys hang on a lease that many share
- *   lists    of all pods, in pages of one revision
- *   history  forgotten up to where it was one interval before
+ * - A node renews its Lease object and periodically reports its status.
+ * - A pod is created, bound to a node, read and run, terminated, and deleted.
+ * - Three of the pod's stages write an event, whose key is attached to a shared lease.
+ * - All pods are listed periodically, in pages at one revision.
+ * - The history is compacted to the revision of one interval earlier.
  *
- * Each object is written by one call at a time, which names the revision that the one before left.
- * Where a write was not answered, the next one may find that it took effect.
+ * Each object has at most one write in flight, conditional on the revision of the previous write.
+ * If a write gets no response, the next one may find that it took effect.
  */
 
 import { Ring } from '../../../src/base/ring.ts';
@@ -19,51 +18,51 @@ import { compact, get, grantLease, list, type Written, write } from './storage.t
 
 const PODS = Buffer.from('/registry/pods/');
 
-/** Milliseconds between two looks at what is due. */
+/** Interval at which due work is started. */
 const TICK_MS = 5;
 
-/** Bytes of objects. */
+/** Object sizes. */
 const LEASE_BYTES = 500;
 const NODE_BYTES = 6_000;
 const POD_BYTES = 4_000;
 const EVENT_BYTES = 800;
 
-/** What each of them is the start of. */
+/** Every object's value is a prefix of this buffer. */
 const CONTENT = Buffer.alloc(NODE_BYTES, 'kvorum');
 
-/** Events that hang on one lease, and the seconds of their life. */
+/** The number of events that share a lease, and its TTL. */
 const EVENTS_PER_LEASE = 1_000;
 const EVENT_SECONDS = 3_600;
 
-/** Pods of a page. */
+/** Pods per page of a list. */
 const PAGE_PODS = 500;
 
-/** Objects that are created at once before the load begins. */
+/** The number of concurrent creations during set-up. */
 const CREATED_AT_ONCE = 500;
 
 /** A prime step that visits all Lease objects in scattered order, as nodes renew at any phase. */
 const LEASE_STRIDE = 611_953;
 
-/** How much of what happens. Times are in milliseconds. */
+/** The rates of the load. Times are in milliseconds. */
 export type Rates = {
-  /** Between two renewals of a node's lease, and between two reports of how it is. */
+  /** Intervals between a node's lease renewals, and between its status reports. */
   readonly renewMs: number;
   readonly reportMs: number;
-  /** Between two new pods of a node. */
+  /** Interval between new pods on a node. */
   readonly podMs: number;
-  /** A pod runs for so long, and takes a tenth of it to start and to leave. */
+  /** How long a pod runs. Starting and terminating take a tenth of this. */
   readonly podLifeMs: number;
   readonly listMs: number;
   readonly compactMs: number;
 };
 
-/** Told of each write: how long it took. */
+/** Called with the latency of each write. */
 export type OnWritten = (micros: number) => void;
 
-/** An object that is kept. */
+/** A stored object. */
 type Stored = { readonly key: Buffer; seen: number; isBusy: boolean };
 
-/** Something that happens again and again, evenly. */
+/** A periodic schedule. */
 class Every {
   readonly periodMs: number;
   #dueMs: number;
@@ -73,7 +72,7 @@ class Every {
     this.#dueMs = nowMs + periodMs;
   }
 
-  /** How often it was due since it was asked last. */
+  /** Returns the number of periods that became due since the last call. */
   count(nowMs: number): number {
     const count = Math.max(0, Math.ceil((nowMs - this.#dueMs) / this.periodMs));
     this.#dueMs += count * this.periodMs;
@@ -81,22 +80,22 @@ class Every {
   }
 }
 
-/** Stages of a pod behind its creation. */
+/** The stages of a pod after its creation. */
 const STAGES = ['bound', 'running', 'leaving', 'deleted'] as const;
 
-/** The load of so many nodes. */
+/** Generates the load for a given number of nodes. */
 export class ControlPlane {
   writeCount = 0;
   /** Writes that found their object changed. */
   conflictCount = 0;
-  /** Calls without an answer, and why the last of them has none. */
+  /** The number of failed calls, and the reason for the last failure. */
   failedCount = 0;
   lastFailure = 'none';
-  /** Answers that cannot be right. */
+  /** Descriptions of incorrect responses. */
   readonly faults: string[] = [];
   listCount = 0;
   compactCount = 0;
-  /** The newest revision that an answer told. */
+  /** The highest revision in any response. */
   revision = 0;
 
   readonly #connections: readonly GrpcConnection[];
@@ -104,7 +103,7 @@ export class ControlPlane {
   readonly #onWritten: OnWritten;
   readonly #leases: Stored[] = [];
   readonly #nodes: Stored[] = [];
-  /** Pods that wait for each of STAGES, in the order of their time. */
+  /** The pods waiting for each of STAGES, ordered by due time. */
   readonly #pods: readonly Ring<{ readonly pod: Stored; readonly dueMs: number }>[];
   #connectionTurn = 0;
   #leaseTurn = 0;
@@ -116,7 +115,7 @@ export class ControlPlane {
   #onIdle: () => void = () => undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param connections asked in turn, as a client with many endpoints does */
+  /** @param connections used round-robin, as by a client with several endpoints */
   constructor(connections: readonly GrpcConnection[], rates: Rates, onWritten: OnWritten) {
     this.#connections = connections;
     this.#rates = rates;
@@ -124,7 +123,7 @@ export class ControlPlane {
     this.#pods = STAGES.map(() => new Ring());
   }
 
-  /** Adds nodes, until there are so many. */
+  /** Adds nodes until there are `nodeCount`. */
   async grow(nodeCount: number): Promise<void> {
     await this.growLeases(nodeCount);
     await this.#create(this.#nodes, nodeCount, '/registry/minions/', NODE_BYTES);
@@ -147,7 +146,7 @@ export class ControlPlane {
     });
   }
 
-  /** Begins the load of the first so many nodes. Pods of a load before stay as they are. */
+  /** Starts the load of the first `nodeCount` nodes. Pods of an earlier load are left unchanged. */
   start(nodeCount: number): void {
     const { renewMs, reportMs, podMs, listMs } = this.#rates;
     const nowMs = performance.now();
@@ -173,7 +172,7 @@ export class ControlPlane {
     });
   }
 
-  /** Ends the load; resolves when all that was asked is answered. */
+  /** Stops the load, and resolves when no call is in flight. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     while (this.#underWayCount > 0) {
@@ -219,7 +218,7 @@ export class ControlPlane {
     this.#write(pod, POD_BYTES, () => this.#wait(pod, 0));
   }
 
-  /** A pod comes to its next stage some time from now. */
+  /** Schedules a pod's next stage. */
   #wait(pod: Stored, stage: number): void {
     if (stage === STAGES.length) return;
     const { podLifeMs } = this.#rates;
@@ -245,7 +244,7 @@ export class ControlPlane {
     }
   }
 
-  /** An event, on the lease that many have. */
+  /** Writes an event that is attached to the shared lease. */
   #writeEvent(): void {
     if (this.#eventsLeft === 0) this.#grantLease();
     this.#eventsLeft -= 1;
@@ -265,7 +264,7 @@ export class ControlPlane {
     );
   }
 
-  /** Writes an object's next state; nothing while it is being written. */
+  /** Writes an object's next state, unless a write to it is in flight. */
   #write(
     object: Stored,
     sizeBytes: number | undefined,
@@ -294,7 +293,7 @@ export class ControlPlane {
     });
   }
 
-  /** Reads an object, which is as it was written last. */
+  /** Reads an object and checks it against its last write. */
   #read(object: Stored, done: () => void): void {
     this.#call((connection, told) =>
       get(connection, object.key, (found, failure) => {
@@ -323,7 +322,7 @@ export class ControlPlane {
     );
   }
 
-  /** Asks the next member. @param run told why the call failed; an empty text if it did not */
+  /** Calls the next member. @param run reports the reason for a failure, or '' on success */
   #call(run: (connection: GrpcConnection, told: (failure: string) => void) => void): void {
     this.#connectionTurn = (this.#connectionTurn + 1) % this.#connections.length;
     this.#underWayCount += 1;

@@ -1,9 +1,9 @@
 /**
- * Calls of gRPC, many at a time, over one plain socket: as little work as a load generator can do
- * for them, so that what is measured is the server. What one turn asks leaves in one write.
+ * A minimal client for concurrent gRPC calls over one plaintext socket. It does as little work as
+ * possible, so that benchmarks measure the server. Writes are batched per event-loop iteration.
  *
- * A call waits while the server's window has no room for it. What a call asks is less than 16 KiB,
- * so that it fits a frame, and the window of its stream, which is not counted.
+ * A call waits while the connection's flow-control window is full. A request must be under 16 KiB,
+ * so that it fits in one frame and in its stream's window, which is not tracked.
  */
 
 import type { Socket } from 'node:net';
@@ -22,17 +22,17 @@ import {
 } from '../../bench/http2-frames.ts';
 import { connectRejoining } from '../../bench/rejoiner.ts';
 
-/** Bytes before a message: whether it is compressed, and its length. */
+/** Size of the gRPC message prefix: a compression flag and the length. */
 const ENVELOPE_BYTES = 5;
 
-/** Of a block of headers: where those begin that are in the server's table, and how many. */
+/** The offset and number of a header block's fields that refer to the HPACK dynamic table. */
 const FIELDS_OFFSET = 2;
 const FIELDS_PER_PATH = 4;
 
-/** Told of the answer, or of why there is none. */
+/** Called with the response, or with the reason for the failure. */
 export type Answered<T> = (answer: T | undefined, failure: string) => void;
 
-/** A call under way. */
+/** A call in flight. */
 type Waiting = {
   readonly parts: Buffer[];
   readonly end: (message: Buffer | undefined, failure: string) => void;
@@ -44,16 +44,16 @@ export class GrpcConnection {
   readonly #authority: string;
   readonly #h2: H2Connection;
   readonly #calls: Map<number, Waiting> = new Map();
-  /** Frames of this turn. */
+  /** Frames queued in this event-loop iteration. */
   #out: Buffer[] = [];
-  /** Calls for which the server has no room yet. */
+  /** Calls that wait for the flow-control window. */
   readonly #held: Ring<Buffer> = new Ring();
-  /** Of the next call. */
+  /** The stream ID of the next call. */
   #stream = 1;
-  /** Headers of the methods that were called, as places in the server's table. */
+  /** The header block of each method called so far, as HPACK table indexes. */
   readonly #paths: Map<string, Buffer> = new Map();
 
-  /** @param endpoint `host:port` @param failed told when the connection ends by itself */
+  /** @param endpoint `host:port` @param failed called if the connection ends unexpectedly */
   constructor(endpoint: string, failed: (error: Error) => void) {
     this.#authority = endpoint;
     this.#h2 = new H2Connection({
@@ -94,12 +94,12 @@ export class GrpcConnection {
     this.#socket.destroy();
   }
 
-  /** Names a method as HPACK does: spelt out once, then by places in the server's table. */
+  /** Encodes a method's headers with HPACK: as literals the first time, then as indexes. */
   #headersOf(path: string): Buffer {
     const known = this.#paths.get(path);
     if (known === undefined) {
       const { first, next } = grpcHeaderBlocks(path, this.#authority);
-      // What is new in the table moves the fields of the others further.
+      // New table entries shift the indexes of the existing ones.
       for (const block of this.#paths.values()) {
         for (let at = FIELDS_OFFSET; at < block.length; at += 1) block[at]! += FIELDS_PER_PATH;
       }
@@ -109,7 +109,7 @@ export class GrpcConnection {
     return known;
   }
 
-  /** Writes what this turn has to say, as far as there is room. */
+  /** Writes the queued frames, as far as flow control allows. */
   readonly #flush = (): void => {
     for (let data = this.#held.peek(); data !== undefined; data = this.#held.peek()) {
       const sizeBytes = data.length - H2_HEADER_BYTES;
@@ -132,7 +132,7 @@ export class GrpcConnection {
 
   #end(stream: number, told: string): void {
     const call = this.#calls.get(stream);
-    if (call === undefined) return; // it has ended, and is reset behind that
+    if (call === undefined) return; // a reset of a stream that has already ended
     this.#calls.delete(stream);
     const message = call.parts.length === 1 ? call.parts[0] : Buffer.concat(call.parts);
     if (message === undefined || message.length === 0) call.end(undefined, told);

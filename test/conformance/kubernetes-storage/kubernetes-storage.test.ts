@@ -13,18 +13,18 @@ import { GrpcConnection } from './grpc-connection.ts';
 import { Watcher } from './watcher.ts';
 
 const NODE_COUNT = 20;
-/** Three at each member: what they see alike is written once for them. */
+/** Three per member, so that watchers share encoded events. */
 const WATCHER_COUNT = 9;
 
-/** How much happens before it ends. */
+/** The minimum amount of work before the test ends. */
 const WRITES_MIN = 400;
 const LISTS_MIN = 3;
 const COMPACTIONS_MIN = 3;
 
-/** Milliseconds between two looks. */
+/** Polling interval. */
 const LOOK_MS = 20;
 
-/** Some hours of a cluster in seconds. */
+/** Compresses hours of cluster activity into seconds. */
 const RATES = {
   ...{ renewMs: 500, reportMs: 2_000, podMs: 4_000, podLifeMs: 500 },
   ...{ listMs: 200, compactMs: 500 },
@@ -63,7 +63,7 @@ t.test('every watcher sees each change exactly once and in order', async (t) => 
       plane.compactCount >= COMPACTIONS_MIN;
     while (!isEnough()) await sleep(LOOK_MS);
     await plane.stop();
-    // A bookmark comes behind all that it stands for: then all have seen the same.
+    // A bookmark follows all events that it covers, so equal revisions imply equal events.
     while (watchers.some(({ revision }) => revision !== watchers[0]!.revision) || isBehind()) {
       for (const watcher of watchers) watcher.askProgress();
       await sleep(LOOK_MS);
@@ -77,10 +77,10 @@ t.test('every watcher sees each change exactly once and in order', async (t) => 
 
   t.strictSame(plane.faults, []);
   const why = `${plane.failedCount} calls were not answered: ${plane.lastFailure}`;
-  t.ok(plane.conflictCount <= plane.failedCount, `who is answered knows what he wrote; ${why}`);
+  t.ok(plane.conflictCount <= plane.failedCount, `only a failed call leads to a conflict; ${why}`);
   t.equal(seen[0]!.length, watchers[0]!.revision - 1, 'each revision is one change');
   for (const events of seen) {
-    if (!t.ok(events.join('\n') === seen[0]!.join('\n'), 'all see the same')) break;
+    if (!t.ok(events.join('\n') === seen[0]!.join('\n'), 'all watchers see the same events')) break;
   }
 });
 

@@ -1,7 +1,7 @@
 /**
- * What the storage layer of a kube-apiserver asks of etcd, in the very shapes: every write is a
- * transaction that holds only if its key is still at the revision that was seen, and reads the key
- * otherwise; lists go page by page at the revision of the first page.
+ * The etcd requests of kube-apiserver's storage layer, in their exact shapes. Every write is a
+ * transaction that compares the key's mod revision and reads the key on failure. Lists are
+ * paginated at the revision of their first page.
  */
 
 import {
@@ -23,36 +23,37 @@ const MOD = 2;
 const ZERO_BYTE = Buffer.alloc(1);
 const NO_BYTES = Buffer.alloc(0);
 
-/** Where the control plane keeps what it compacted to. */
+/** The key in which the control plane stores its compact revision. */
 export const COMPACT_KEY: Buffer = Buffer.from('compact_rev_key');
 
-/** What a guarded write came to. */
+/** The result of a conditional write. */
 export type Written = {
-  /** Of the store; of the key too if it was written. */
+  /** The store revision, which is also the key's if the write succeeded. */
   readonly revision: number;
   /** Whether the key was as expected. */
   readonly isDone: boolean;
-  /** The key as it is, where it was not; undefined too where it is not there. */
+  /** The current pair if the comparison failed and the key exists. */
   readonly found: KeyValue | undefined;
 };
 
-/** Told what a call came to: undefined, and why, when it failed. */
+/** Called with the result of a call, or with undefined and the reason for the failure. */
 export type Told<T> = (result: T | undefined, failure: string) => void;
 
 /** A page of a list. */
 export type Page = {
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
-  /** Where the next page begins; undefined behind the last. */
+  /** The start of the next page, or undefined on the last page. */
   readonly next: Buffer | undefined;
-  /** Keys from this page on. */
+  /** The number of keys in this and all later pages. */
   readonly count: number;
 };
 
 /**
- * Writes a key if it is as it was seen.
- * @param seen its mod revision, 0 where it is not there
- * @param value undefined to delete it
+ * Writes a key if it has not changed since it was last seen.
+ *
+ * @param seen its expected mod revision, or 0 if it must not exist
+ * @param value undefined to delete the key
  */
 export function write(
   connection: GrpcConnection,
@@ -73,7 +74,7 @@ export function write(
   guarded(connection, asSeen, change, told);
 }
 
-/** Does a change if a comparison holds, and reads its key otherwise. */
+/** Applies a change if a comparison holds, and otherwise reads the key. */
 function guarded(
   connection: GrpcConnection,
   compare: Compare,
@@ -104,8 +105,9 @@ export function get(
 
 /**
  * Reads a page of a list.
- * @param from the prefix, or where the page before said
- * @param revision that of the first page; 0 for that itself
+ *
+ * @param from the prefix, or the previous page's `next`
+ * @param revision the revision of the first page, or 0 to read the first page
  */
 export function list(
   connection: GrpcConnection,
@@ -131,7 +133,7 @@ export function list(
   });
 }
 
-/** Where the keys with a prefix end. */
+/** Returns the range end for a prefix. */
 export function endOf(prefix: Buffer): Buffer {
   const end = Buffer.from(prefix);
   end[end.length - 1]! += 1;
@@ -150,11 +152,12 @@ export function grantLease(
 }
 
 /**
- * Compacts as the control plane does, whose API servers all try: who writes the key wins, and
- * forgets what was the newest revision one interval before.
- * @param seen version of the key when it was looked at last
- * @param before the newest revision at that time; 0 if none is known
- * @returns by `told` the key's version, and the newest revision now
+ * Compacts as the control plane does. All API servers race to write COMPACT_KEY, and the winner
+ * compacts to the revision of one interval earlier.
+ *
+ * @param seen the key's version at the previous attempt
+ * @param before the store revision at that time, or 0 if unknown
+ * @returns through `told`, the key's version and the current revision
  */
 export function compact(
   connection: GrpcConnection,

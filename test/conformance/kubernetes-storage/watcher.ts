@@ -1,9 +1,9 @@
 /**
- * A watch as the cache of a kube-apiserver opens it, but of all there is: with the pairs before
- * each change, on a connection of its own. It asks how far it is, and is told by a bookmark.
+ * A watch like that of kube-apiserver's cache, but of all keys. It uses `prev_kv`, has its own
+ * connection, and requests progress notifications (bookmarks).
  *
- * Where each write changes one key, each revision is one event. So it is an error, told at once, if
- * one is missing, comes twice, or comes behind a bookmark of its revision.
+ * If each write changes one key, each revision has one event. The watcher therefore fails at once
+ * if an event is missing, is duplicated, or arrives after the bookmark of its revision.
  */
 
 import type { Socket } from 'node:net';
@@ -20,18 +20,18 @@ const CANCELED = 4;
 const EVENTS = 11;
 const EVENT_KV = 2;
 const KV_MOD_REVISION = 3;
-/** Of the header. */
+/** Field of ResponseHeader. */
 const REVISION = 3;
 
-/** As a first key and as an end: all keys. */
+/** Selects all keys when used as both key and range end. */
 const EVERYTHING = Buffer.alloc(1);
 
-/** Takes an event: an Event of protobuf, borrowed. */
+/** Receives a protobuf-encoded Event. The buffer is valid only during the call. */
 export type OnEvent = (bytes: Buffer, start: number, end: number) => void;
 
 /** A watch of everything. */
 export class Watcher {
-  /** The newest revision that it was told of. */
+  /** The highest revision received. */
   revision: number;
   bookmarkCount = 0;
   readonly #socket: Socket;
@@ -41,8 +41,8 @@ export class Watcher {
 
   /**
    * @param endpoint `host:port` of a member
-   * @param from the revision that it knows: it is told what comes behind that
-   * @param failed told when it ends, or what it is told is wrong
+   * @param from the watch starts after this revision
+   * @param failed called if the watch ends or receives an incorrect response
    */
   constructor(endpoint: string, from: number, failed: (error: Error) => void, onEvent?: OnEvent) {
     this.revision = from;
@@ -94,7 +94,7 @@ export class Watcher {
     eachField(bytes, start, end, EVENTS, this.#onOne);
     if (this.revision !== before) return;
     const told = revisionAt(bytes, findField(bytes, start, end, HEADER), end, REVISION);
-    if (told !== before) throw new Error(`a bookmark of ${told} comes behind ${before}`);
+    if (told !== before) throw new Error(`a bookmark of ${told} follows revision ${before}`);
     this.bookmarkCount += 1;
   };
 
@@ -102,14 +102,14 @@ export class Watcher {
     const kv = findField(bytes, start, end, EVENT_KV);
     const revision = revisionAt(bytes, kv, end, KV_MOD_REVISION);
     if (revision !== this.revision + 1) {
-      throw new Error(`the event of revision ${revision} comes behind that of ${this.revision}`);
+      throw new Error(`the event of revision ${revision} follows that of ${this.revision}`);
     }
     this.revision = revision;
     this.#onEvent?.(bytes, start, end);
   };
 }
 
-/** A revision in a message within another, which has it for certain. */
+/** Reads a revision from a nested message. The field must be present. */
 function revisionAt(bytes: Buffer, start: number, end: number, field: number): number {
   return readVarint(bytes, findField(bytes, start, end, field));
 }
