@@ -1,8 +1,8 @@
-/** What a watch was told, until what was waited for has come. */
+/** Collects the events of a watch, and waits for a given revision. */
 
 import type { Answer } from './steps.ts';
 
-/** Milliseconds without an event that is waited for after which it counts as lost. */
+/** An expected event counts as lost after this time. */
 const LOST_MS = 60_000;
 
 /** An event as plain data. */
@@ -15,11 +15,11 @@ export type Event = {
 export class EventLog {
   readonly #events: Event[] = [];
   #end: Answer | undefined = undefined;
-  /** A revision whose events did not all come together. */
+  /** A revision whose events were split across batches. */
   #tornRevision = 0;
   #wake: () => void = () => undefined;
 
-  /** Takes what came together. */
+  /** Adds one batch of events. */
   add(events: readonly Event[]): void {
     const last = this.#events.at(-1)?.kv.modRevision ?? 0;
     if (events[0]?.kv.modRevision === last) this.#tornRevision = last;
@@ -27,7 +27,7 @@ export class EventLog {
     this.#wake();
   }
 
-  /** The watch ended by itself. */
+  /** Records that the server ended the watch. */
   end(why: Answer): void {
     this.#end = why;
     this.#wake();

@@ -1,19 +1,25 @@
 /**
- * Random sequences: every request with every option, right ones and wrong ones, on few keys and
- * leases, so that they meet.
+ * Generates random sequences of valid and invalid requests with all their options. They use few
+ * keys and leases, so that requests interact.
  *
- * What is left out, and why:
- * - more than 12 keys: sorting by anything but the key leaves ties in no promised order; etcd's
- *   sort keeps the order of keys among up to 12, so that even ties can be compared.
- * - a watch from exactly a compacted revision: etcd may have removed a deletion at it, or not yet.
- * - leases that run out: time is not the same on both sides (a short one is revoked at once).
- * - unknown sort targets end etcd 3.4.23, unknown compare targets and results hold there;
- *   transactions within each other deeper than 16 are refused by kvorum alone.
- * - in one transaction, a deletion whose end is not behind its start (all keys from one on, too)
- *   and a put that keeps its value or lease, or a second deletion: etcd's check for keys written
- *   twice does not see where such a range ends. It may run into a key that is gone, and end, or
- *   find or miss another range by the shape of its tree.
- * - an operation without content: the library has no words for it.
+ * These cases are excluded:
+ *
+ * More than 12 keys. The order of ties is unspecified when sorting by anything but the key, but
+ * etcd's sort is stable for up to 12 elements, so ties can be compared too.
+ *
+ * A watch from exactly the compact revision. etcd may or may not have removed a deletion there.
+ *
+ * Lease expiry, because timing differs between the sides. A short lease is revoked at once.
+ *
+ * Unknown sort targets, which crash etcd 3.4.23, and unknown compare targets and results, which it
+ * treats as true. Transactions nested deeper than 16, which only kvorum rejects.
+ *
+ * A transaction that combines a deletion whose end is not after its start (including an open-ended
+ * one) with a second deletion, or with a put that keeps its value or lease. etcd's duplicate-key
+ * check misreads the end of such a range. etcd may crash on a deleted key, or find or miss an
+ * overlap depending on the shape of its tree.
+ *
+ * An empty operation, which the client library cannot express.
  */
 
 import type { CompareOperator, Condition, Operation, Transaction } from '../../include/client.ts';
@@ -21,7 +27,7 @@ import { SortOrder, SortTarget } from '../../include/kvstore.ts';
 import type { Random } from '../../src/base/random.ts';
 import type { Sequence, Step, WatchStep } from './steps.ts';
 
-/** Longer than a page of the store takes. */
+/** Too long for a store page. */
 const LONG = 'b'.padEnd(2_000, '\xff');
 
 /** Prefixes of each other, and bytes at both ends of their range. At most 12. */
@@ -30,31 +36,31 @@ const KEYS = [
   ...['c', 'c\0', '\xff', '\0', '\0\0'],
 ];
 const VALUES = ['', 'v0', 'v1', 'v2', 'v\0', '\xff\xff'];
-/** Etcd takes negative ids too. */
+/** etcd accepts negative IDs too. */
 const LEASES = [1n, 2n, 3n, -7n, 9_223_372_036_854_775_807n];
 const OPERATORS: readonly CompareOperator[] = ['=', '!=', '<', '>'];
 const ORDERS = Object.values(SortOrder);
 const TARGETS = Object.values(SortTarget);
 
-/** Seconds, more than any test takes. */
+/** TTLs in seconds, longer than any test runs. */
 const TTLS = [1_000, 100_000, 9_000_000_000];
 const TTLS_STRANGE = [0, -5, 1, 9_000_000_001, Number.MAX_SAFE_INTEGER];
 
 /** Operations of one transaction, at most (TXN_OPS_MAX). */
 const OPS_MAX = 128;
 
-/** What the generator believes of the state; what it believes wrongly makes other requests. */
+/** The generator's estimate of the state. A wrong estimate only yields different requests. */
 type Belief = {
   readonly random: Random;
   revision: number;
   compactRevision: number;
-  /** No compaction goes to where a watch starts, no watch starts where a compaction goes. */
+  /** Kept disjoint, so that no watch starts at a compact revision. */
   readonly compactions: Set<number>;
   readonly watchStarts: Set<number>;
   readonly leases: Set<bigint>;
 };
 
-/** The sequence of a seed. */
+/** Generates a random sequence. */
 export function generate(random: Random): Sequence {
   const belief: Belief = {
     random,
@@ -93,12 +99,12 @@ function pick<T>(random: Random, list: readonly T[]): T {
   return list[random.below(list.length)]!;
 }
 
-/** Whether something happens that does so once in `count` times. */
+/** Returns true with a probability of 1 in `count`. */
 function isOnce(random: Random, count: number): boolean {
   return random.below(count) === 0;
 }
 
-/** The fields, or none of them, `count` - 1 of `count` times. */
+/** Returns the fields with a probability of 1 in `count`, and otherwise none. */
 function sometimes<T extends object>(random: Random, count: number, fields: () => T): Partial<T> {
   return isOnce(random, count) ? fields() : {};
 }
@@ -169,7 +175,7 @@ function remove({ random }: Belief): Operation {
   };
 }
 
-/** One that etcd survives, and judges by what it says. */
+/** Generates a transaction that etcd neither crashes on nor validates incorrectly. */
 function harmlessTransaction(belief: Belief): Transaction {
   for (;;) {
     const candidate = transaction(belief, 3);
@@ -183,7 +189,7 @@ function harmlessTransaction(belief: Belief): Transaction {
   }
 }
 
-/** Of a range of keys, whether its end is not behind its start: all keys from one on, too. */
+/** Whether this deletes a range whose end is not after its start, including an open-ended one. */
 function isBackwards(operation: Operation): boolean {
   if (!('delete' in operation)) return false;
   const { delete: start, rangeEnd = '' } = operation;
@@ -208,7 +214,7 @@ function transaction(belief: Belief, depth: number): Transaction {
   };
 }
 
-/** An operation; most write to keys of their own, or nearly all would be refused as duplicates. */
+/** Generates an operation. Most write distinct keys, to avoid duplicate-key errors. */
 function operation(belief: Belief, depth: number): Operation {
   const choice = belief.random.below(10);
   if (choice < 4) return put(belief);

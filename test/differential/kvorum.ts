@@ -19,7 +19,7 @@ import { type Event, EventLog } from './event-log.ts';
 import type { Refusal, Subject, Watching } from './side.ts';
 import { type Answer, mapFields, type Step, type WatchStep } from './steps.ts';
 
-/** The class that etcd gives to an error: a gRPC code. */
+/** The gRPC status code that etcd uses for each error. */
 const CLASSES: ReadonlyMap<ErrorCode, number> = new Map<ErrorCode, number>([
   [ErrorCode.KeyEmpty, 3],
   [ErrorCode.KeyTooLong, 3],
@@ -47,7 +47,7 @@ export class KvorumNode implements Subject {
   readonly #client: Client;
   readonly #restart: () => Promise<void>;
 
-  /** @param restart ends the node as a power cut would, and starts it again */
+  /** @param restart kills the node and starts it again */
   constructor(client: Client, restart: () => Promise<void>) {
     this.#client = client;
     this.#restart = restart;
@@ -57,7 +57,7 @@ export class KvorumNode implements Subject {
     try {
       if (!('restart' in step)) return await ask(this.#client, withBytes(step));
       await this.#restart();
-      // Reads of the local state are older until the log is known to be committed.
+      // Serializable reads are stale until the node knows that its log is committed.
       await this.#client.get('\0');
       return {};
     } catch (error) {
@@ -139,7 +139,7 @@ function withBytes<T>(step: T): T {
 
 function refusalOf(error: unknown): Refusal {
   if (!(error instanceof KvorumError)) throw error;
-  // In the words that etcd's clients are told.
+  // Use the error text that etcd clients receive.
   const { message } = statusOf(error.code, error.message);
   return { error: message, code: CLASSES.get(error.code) ?? -1 };
 }
@@ -169,7 +169,7 @@ function showResult(of: TxnOpResult): Answer {
     case OpKind.DeleteRange:
       return showDeletion(of.result);
     case OpKind.Txn:
-      // etcd tells no revision with a transaction within another.
+      // etcd returns no revision for a nested transaction.
       return { ...showTxn(of.result), revision: 0 };
   }
 }

@@ -7,18 +7,18 @@ import { type Answer, type Sequence, type Step, show, type WatchStep } from './s
 /** Leases shorter than this are revoked at once, so that time plays no role. */
 const TTL_SECONDS_MIN = 60;
 
-/** The sides differ. */
+/** A difference between the sides. */
 export type Difference = {
-  /** Which step, from 0; the sequence's length for what comes after the last one. */
+  /** The index of the step, or the sequence's length for the final checks. */
   readonly slot: number;
-  /** What was asked. */
+  /** A description of the request. */
   readonly what: string;
   readonly answers: readonly Answer[];
 };
 
 type Watch = { readonly step: WatchStep; readonly watchings: readonly Watching[] };
 
-/** Two sides in the course of a sequence. */
+/** The state of both sides during a sequence. */
 class Run {
   readonly #sides: readonly Side[];
   readonly #watches: Watch[] = [];
@@ -41,10 +41,10 @@ class Run {
   }
 
   /**
-   * Compares what all watches were told. A last write that each must tell of shows that it is in
-   * sync. Before a compaction too: an event that still waits may lose its previous pair by it. And
-   * before a restart: the watch goes on behind the last event it was told of, which may be long
-   * ago, and compacted (etcd's clients do the same).
+   * Compares the events of all watches, after a marker write shows that each is in sync. This also
+   * runs before a compaction, which may remove the previous pair of an undelivered event. And it
+   * runs before a restart, because a watch resumes after its last event (as in etcd's clients),
+   * which may be compacted by then.
    */
   async sync(): Promise<Omit<Difference, 'slot'> | undefined> {
     const ends: [Watch, number][] = [];
@@ -62,7 +62,7 @@ class Run {
     return told.find(({ answers }) => areDifferent(answers));
   }
 
-  /** Makes an event for a watch, at or behind the revision it starts from. */
+  /** Writes a marker event for a watch, at or after its start revision. */
   async #mark(step: WatchStep): Promise<Omit<Difference, 'slot'> | undefined> {
     const key = step.watch === '' ? '\0' : step.watch;
     do {
@@ -95,7 +95,7 @@ class Run {
     const answers = opened.map((each) => ('until' in each ? { from: each.from } : each));
     if (areDifferent(answers)) return { what: show(step), answers };
     const watchings = opened.filter((each) => 'until' in each);
-    // One that tells of nothing could not be told from one that has stopped.
+    // A watch that filters out all events is indistinguishable from a stalled one.
     const isMute = step.noPut === true && step.noDelete === true;
     if (watchings.length > 0 && !isMute) this.#watches.push({ step, watchings });
     return undefined;
@@ -135,7 +135,7 @@ export async function findDifference(
   return runSequence(sides, sequence);
 }
 
-/** Runs a sequence on both sides as they are. */
+/** Runs a sequence on both sides without resetting them. */
 export async function runSequence(
   sides: readonly Side[],
   sequence: Sequence,

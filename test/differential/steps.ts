@@ -1,15 +1,15 @@
 /**
- * What a sequence is made of: requests in the words of the client library, as plain data that can
- * be printed, pasted and run again.
+ * The steps of a sequence: client library requests as plain data that can be printed, pasted and
+ * run again.
  *
- * Keys and values are text, one character a byte. Revisions are those of a store that was empty
- * when the sequence began: the first write makes revision 2 (see side.ts).
+ * Keys and values are text with one character per byte. Revisions are relative to the start of the
+ * sequence, so the first write creates revision 2 (see side.ts).
  */
 
 import { inspect } from 'node:util';
 import type { Operation, WatchOptions } from '../../include/client.ts';
 
-/** Starts a watch; what it is told is compared before a compaction and at the end. */
+/** Starts a watch. Its events are compared before a compaction and at the end. */
 export type WatchStep = { readonly watch: string } & WatchOptions;
 
 /** One request. */
@@ -22,13 +22,13 @@ export type Step =
   | { readonly timeToLive: bigint; readonly keys?: boolean }
   | { readonly keepAlive: bigint }
   | { readonly leases: true }
-  /** kvorum is killed and started again; its etcd is not. */
+  /** Kills and restarts kvorum, but not etcd. */
   | { readonly restart: true };
 
 /** Requests in order. */
 export type Sequence = readonly (Step | WatchStep)[];
 
-/** An answer as plain data: a field is left out where there is nothing. */
+/** A response as plain data, without its empty fields. */
 export type Answer = { readonly [field: string]: unknown };
 
 /** A sequence as source text. */
@@ -44,8 +44,9 @@ export function show(data: Step | WatchStep | Answer): string {
 }
 
 /**
- * The same data, its leaves mapped.
- * @param map gets each leaf, and the name of the nearest field it stands in
+ * Returns a copy of the data with its leaves mapped.
+ *
+ * @param map receives each leaf and the name of the nearest enclosing field
  */
 export function mapFields<T>(data: T, map: (leaf: unknown, field: string) => unknown): T {
   const visit = (value: unknown, field: string): unknown => {

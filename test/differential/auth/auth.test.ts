@@ -18,15 +18,15 @@ import { FIXED } from './fixed.ts';
 import { generateAuth } from './generate.ts';
 import { AuthSide, type AuthStep } from './side.ts';
 
-/** Random sequences, half of them each way. */
+/** The number of random sequences, half over JSON and half over gRPC. */
 const SEQUENCES = Number(process.env.SEQUENCES ?? 40);
 
-/** Hashes that cost next to nothing. */
+/** The cheapest password hashes. */
 const FLAGS = ['--bcrypt-cost', '4'];
 
 type Difference = { readonly step: AuthStep; readonly answers: readonly Json[] };
 
-/** The first difference in a sequence, on servers that look empty. */
+/** Resets the servers, runs a sequence and returns the first difference. */
 async function findDifference(
   sides: readonly AuthSide[],
   sequence: readonly AuthStep[],
@@ -39,14 +39,14 @@ async function findDifference(
   return undefined;
 }
 
-/** What was refused, and how. */
+/** Returns the error that each side responded with. */
 function errorsOf(difference: Difference | undefined): readonly unknown[] | undefined {
   return difference?.answers.map(({ error }) => error);
 }
 
 /**
- * Leaves out steps, as long as there is a difference of the same kind: without those that have
- * users count, others show.
+ * Removes steps as long as the same errors result. Removing the steps that enable authentication
+ * would otherwise expose unrelated differences.
  */
 async function shrink(sides: readonly AuthSide[], whole: readonly AuthStep[]) {
   const errors = errorsOf(await findDifference(sides, whole));
@@ -59,7 +59,7 @@ async function shrink(sides: readonly AuthSide[], whole: readonly AuthStep[]) {
   return smallest;
 }
 
-/** @param name the sequence's, or the seed that makes it */
+/** @param name the name of the sequence, or the seed that generates it */
 async function report(
   t: Test,
   sides: readonly AuthSide[],

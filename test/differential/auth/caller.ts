@@ -1,4 +1,4 @@
-/** Any method of a server, by JSON or by gRPC, with or without a token. */
+/** Calls any method of a server over JSON or gRPC, with or without a token. */
 
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { type ClientHttp2Session, connect, type SecureClientSessionOptions } from 'node:http2';
@@ -31,9 +31,7 @@ export const METHODS: ReadonlyMap<string, Method> = new Map(
   ),
 );
 
-/**
- * Asks a server; of a stream it is told the first answer. What went wrong is `error` and `code`.
- */
+/** Calls a server. A stream yields its first response, and a failure `error` and `code`. */
 export type Caller = {
   readonly ask: (path: string, body: Json, token: string | undefined) => Promise<Json>;
   readonly close: () => void;
@@ -57,14 +55,14 @@ export function jsonCaller(port: number): Caller {
     const parsed = jsonIn(text.split('\n')[0] ?? '');
     const { result, error } = parsed;
     if (isJson(result)) return result;
-    // An error in a stream is told in other fields, which 3.5 has renamed.
+    // A stream reports an error in different fields, which etcd 3.5 renamed.
     if (isJson(error)) return { error: error.message, code: error.grpc_code ?? error.code };
     return 'code' in parsed ? { error: parsed.message, code: parsed.code } : parsed;
   };
   return { ask, close: () => agent.destroy() };
 }
 
-/** A server's gRPC. @param tls in clear when left out */
+/** Calls a server over gRPC. @param tls omit for plaintext */
 export function grpcCaller(port: number, tls?: SecureClientSessionOptions): Caller {
   let session: ClientHttp2Session | undefined;
   const ask: Caller['ask'] = (path, body, token) => {
@@ -106,7 +104,7 @@ export function grpcCaller(port: number, tls?: SecureClientSessionOptions): Call
   return { ask, close: () => session?.destroy() };
 }
 
-/** The first message; undefined while it is not whole. */
+/** Returns the first message, or undefined while it is incomplete. */
 function messageIn(method: Method, bytes: Buffer): Json | undefined {
   if (bytes.length < PREFIX_BYTES) return undefined;
   const end = PREFIX_BYTES + bytes.readUInt32BE(1);

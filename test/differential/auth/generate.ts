@@ -1,4 +1,4 @@
-/** Random sequences of requests to a server with users: who may do what, and what they try. */
+/** Generates random sequences of RBAC changes and of requests by the affected users. */
 
 import type { Random } from '../../../src/base/random.ts';
 import type { Json } from '../etcd-json.ts';
@@ -9,7 +9,7 @@ const STEPS_MAX = 40;
 const USERS = ['ann', 'bob'];
 const ROLES = ['one', 'two'];
 const KEYS = ['a', 'b', 'c', 'd'];
-/** One key, some, all from one on. */
+/** Range ends for a single key, a bounded range and an open-ended range. */
 const ENDS = ['', '', 'b', 'c', 'e', '\0'];
 const LEASES = ['7', '8'];
 /**
@@ -21,11 +21,11 @@ const HOLES = /^.v3.(?:lease|cluster|maintenance)|request_txn|request_put":\{[^}
 const PERMISSIONS = ['READ', 'WRITE', 'READWRITE'];
 
 /**
- * Draws a sequence. It begins with users that count, as a rule.
+ * Generates a sequence, which usually begins by enabling authentication.
  *
- * @param hasHoles for a server of etcd 3.4, which does without a login or a right much that later
- * ones do not: all that is root's there. It ends of a permission that is none, and minds tokens
- * while users do not count.
+ * @param hasHoles true for etcd 3.4, which omits many login and permission checks of later
+ * releases, so root sends those requests. It also crashes on an invalid permission, and validates
+ * tokens while authentication is disabled.
  */
 export function generateAuth(random: Random, hasHoles: boolean): AuthStep[] {
   const draw = new Draw(random, hasHoles);
@@ -41,9 +41,9 @@ class Draw {
   readonly #random: Random;
   readonly #hasHoles: boolean;
   #nameCount = 0;
-  /** Keys that the transaction being drawn does not write yet. */
+  /** Keys that the transaction being generated does not write yet. */
   #unwritten: string[] = [];
-  /** Where what is permitted from a key on ends. */
+  /** The range end of the permissions that start at each key. */
   readonly #ends: Map<string, string> = new Map();
 
   constructor(random: Random, hasHoles: boolean) {
@@ -61,7 +61,7 @@ class Draw {
       ...ROLES.map((name) => root('role/grant', { name, perm: this.#permission() })),
       ...USERS.map((user) => root('user/grant', { user, role: this.#of(ROLES) })),
     ];
-    // Now and then something is missing.
+    // Occasionally omit a set-up step.
     if (!this.#hasHoles && this.#chance(0.1)) steps.splice(this.#random.below(steps.length), 1);
     steps.push(
       ...KEYS.slice(1).map((key) => this.#ask('kv/put', { key: base64(key), value: 'MQ==' })),
@@ -81,14 +81,14 @@ class Draw {
   }
 
   #login(): AuthStep {
-    // Whoever is often wrong is slowed down, which a name that is new each time is not.
+    // Repeated login failures are throttled, so use a new unknown name each time.
     const stranger = `stranger ${this.#random.below(1_000_000_000)}`;
     const login = this.#of([...USERS, 'root', stranger]);
     const password = login === 'root' ? ROOT_PASSWORD : login;
     return { login, password: this.#chance(0.8) ? password : 'wrong' };
   }
 
-  /** Changes of users are mostly root's. */
+  /** Picks the user who sends a request. Root sends most auth changes. */
   #asker(isRoots: boolean): Pick<Asked, 'as'> {
     if (isRoots && this.#chance(0.8)) return { as: 'root' };
     const as = this.#of([...USERS, ...USERS, ...USERS, ...USERS, 'root', FORGER, undefined]);
@@ -116,7 +116,7 @@ class Draw {
   #put(name = this.#of(KEYS)): Json {
     const lease = this.#chance(0.3) ? { lease: this.#of(LEASES) } : {};
     const key = base64(name);
-    // etcd 3.4 says of a transaction that its lease is not there before it looks who may read.
+    // In a transaction, etcd 3.4 reports a missing lease before it checks read permission.
     const more = this.#hasHoles && 'lease' in lease ? {} : this.#flag('prev_kv');
     return { key, value: base64(this.#of(KEYS)), ...lease, ...more };
   }
@@ -126,8 +126,8 @@ class Draw {
   }
 
   /**
-   * No key is written twice: etcd refuses that before it looks who asks, kvorum behind, which shows
-   * with a token that has ended.
+   * Writes no key twice. etcd rejects duplicate keys before authentication and kvorum after it, so
+   * the errors would differ for an invalidated token.
    */
   #txn(depth: number): Json {
     if (depth === 0) this.#unwritten = [...KEYS];
@@ -135,7 +135,7 @@ class Draw {
     const compare = this.#chance(0.5)
       ? [{ ...this.#span(), target: 'VERSION', result: 'GREATER', version: '0' }]
       : [];
-    // One without anything is served to strangers by etcd.
+    // etcd serves an empty transaction to unauthenticated clients, so never generate one.
     return { compare, success: [this.#op(depth), ...ops()], failure: ops() };
   }
 
@@ -146,12 +146,12 @@ class Draw {
     const key = this.#unwritten.pop();
     if (key === undefined) return { request_range: this.#range() };
     if (kind === 2) return { request_put: this.#put(key) };
-    // It is the last of the keys that a range may begin with.
+    // Only the last key may start a range.
     const range_end = key === KEYS.at(-1) ? base64(this.#of(['', 'e', '\0'])) : '';
     return { request_delete_range: { key: base64(key), range_end, ...this.#flag('prev_kv') } };
   }
 
-  /** A lock or an election: each has a name of its own, so that nobody waits. */
+  /** Generates a lock or election request. Each has a unique name, so that none blocks. */
   #contest(): Asked {
     const lease = this.#of(LEASES);
     this.#nameCount += 1;
@@ -190,7 +190,7 @@ class Draw {
   }
 
   #watch(): Asked {
-    // Who may read one key is let watch all from there on by etcd.
+    // etcd allows an open-ended watch to a user who may read only its first key.
     const { key, range_end: end } = this.#span();
     const range_end = end === base64('\0') ? '' : end;
     return this.#ask('watch', { create_request: { key, range_end } });
@@ -235,8 +235,8 @@ class Draw {
   }
 
   /**
-   * From each key on always the same: of two that a role has from there on, etcd may keep the old
-   * type of one that is granted anew.
+   * Always uses the same range end for a given key. If a role has two permissions with the same
+   * start, etcd may keep the old type of one that is granted again.
    */
   #permitted(): { key: string; range_end: string } {
     const { key, range_end: drawn } = this.#span();
@@ -245,7 +245,7 @@ class Draw {
     return { key, range_end };
   }
 
-  /** A key, or keys in order. */
+  /** Returns a single key, or a range whose end is after its start. */
   #span(): { key: string; range_end: string } {
     const key = this.#of(KEYS);
     const end = this.#of(ENDS.filter((each) => each === '' || each === '\0' || each > key));

@@ -1,29 +1,29 @@
 /**
- * One of the servers that are compared, with users: asked as one of them, by the token that he got
- * there, and made to look empty before each sequence.
+ * One of the servers under comparison. It sends each request with the token that this server issued
+ * to the user, and is reset before each sequence.
  */
 
 import { isJson, type Json } from '../etcd-json.ts';
 import type { Caller } from './caller.ts';
 
-/** Who has logged in, or tried to, with a password. */
+/** A login attempt with a password. */
 export type Login = { readonly login: string; readonly password: string };
 
-/** A request of a user who has logged in, of nobody, or with a token that is none. */
+/** A request with a user's token, without a token, or with an invalid one. */
 export type Asked = {
-  /** A user, or FORGER; nobody when left out. */
+  /** A user or FORGER. Omit for an anonymous request. */
   readonly as?: string;
-  /** Of the JSON gateway. */
+  /** The method's path in the JSON gateway. */
   readonly path: string;
   readonly body: Json;
-  /** What is answered differs from server to server: compared is only whether, and why not. */
+  /** The response is server-specific, so only success or the error is compared. */
   readonly isOutcomeOnly?: boolean;
 };
 
 /** One request. */
 export type AuthStep = Login | Asked;
 
-/** Has a token that is none. */
+/** A pseudo-user with an invalid token. */
 export const FORGER = '!';
 
 /** The password of root, who cleans up. */
@@ -35,14 +35,14 @@ const REVISIONS = ['revision', 'create_revision', 'mod_revision', 'rev'];
 /** Lists whose order etcd does not promise: leases, and the keys of one. */
 const UNORDERED = ['leases', 'keys'];
 
-/** The codes that go with refusals. */
+/** The gRPC code of each auth error. */
 const REFUSALS: ReadonlyMap<string, number> = new Map([
   ['user name is empty', 3],
   ['permission denied', 7],
   ['invalid auth token', 16],
 ]);
 
-/** A server in the course of a sequence. */
+/** A server's state during a sequence. */
 export class AuthSide {
   readonly #caller: Caller;
   readonly #tokens: Map<string, string> = new Map();
@@ -52,7 +52,7 @@ export class AuthSide {
     this.#caller = caller;
   }
 
-  /** Makes it look empty, with auth off. */
+  /** Makes the server appear empty, with authentication disabled. */
   async reset(): Promise<void> {
     await this.ask({ login: 'root', password: ROOT_PASSWORD });
     await this.#do('/v3/auth/disable', {});
@@ -68,7 +68,7 @@ export class AuthSide {
     this.#first = Number(isJson(header) ? header.revision : 0) - 1;
   }
 
-  /** Asks; the answer is in the revisions of a store that was empty. */
+  /** Sends a request. Revisions in the response are relative to the last reset. */
   async ask(step: AuthStep): Promise<Json> {
     if ('login' in step) {
       const { login: name, password } = step;
@@ -93,7 +93,7 @@ export class AuthSide {
     return answer;
   }
 
-  /** Without what names a server, and its revisions as of the sequence's beginning. */
+  /** Removes server-specific fields, and makes revisions relative to the start of the sequence. */
   #relative(answer: Json): Json {
     const fields = Object.entries(answer).map(([name, value]): [string, unknown] => {
       if (name === 'header' && isJson(value))
@@ -110,7 +110,7 @@ export class AuthSide {
   }
 }
 
-/** Maintenance tells refusals of etcd's 3.4 and 3.5 in words and with a code of their own. */
+/** Normalises auth errors, whose text and code differ in Maintenance of etcd 3.4 and 3.5. */
 function alike(answer: Json): Json {
   const [, refusal] = /^auth: (.*)$/.exec(String(answer.error)) ?? [];
   const code = REFUSALS.get(refusal ?? '');

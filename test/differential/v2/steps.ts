@@ -1,9 +1,9 @@
 /**
- * What a sequence of etcd's v2 API is made of: requests on `/v2/keys`, as plain text that can be
- * printed, pasted and run again.
+ * The steps of a v2 sequence: requests to `/v2/keys` as plain text that can be printed, pasted and
+ * run again.
  *
- * Indexes are those of a tree that was empty when the sequence began: `$5` in a path or a parameter
- * stands for the index that its fifth change made, `#5` for the name that a POST got by it.
+ * Indexes are relative to the start of the sequence. In a path or parameter, `$5` stands for the
+ * index of the fifth change, and `#5` for the key name that a POST got from that index.
  */
 
 /** A request that is answered at once. */
@@ -15,12 +15,12 @@ export type AskStep = {
   readonly form?: string;
 };
 
-/** A request that waits; what it is told is compared at the end. */
+/** A long-poll request, whose response is compared at the end. */
 export type WatchStep = {
   readonly watch: string;
   readonly isRecursive: boolean;
   readonly isStream: boolean;
-  /** As of a change of the sequence; the next one when left out. */
+  /** A relative index. Defaults to the next change. */
   readonly waitIndex?: number;
 };
 
