@@ -17,7 +17,7 @@ async function ask(
   return { status: response.status, answer: (await response.json()) as Record<string, never> };
 }
 
-/** Follows results, and asks again where it was as soon as it has heard `eachCount` events. */
+/** Follows the results, and reconnects at its last position after every `eachCount` events. */
 class Follower {
   readonly changes: Record<string, number>[] = [];
   readonly #place: string;
@@ -31,7 +31,7 @@ class Follower {
     this.#listen();
   }
 
-  /** Waits until the last number told for each option is that. */
+  /** Waits until the latest count of each option is as expected. */
   async until(expected: Readonly<Record<string, number>>): Promise<void> {
     for (;;) {
       const latest = Object.assign({}, ...this.changes);
@@ -132,7 +132,7 @@ t.test('a hundred voters are counted exactly while the leader is killed', async 
     countedCount += 1;
     if (countedCount === 20) killed = cluster.kill(leader);
   };
-  // Ten at a time, so that some are under way whenever the leader dies.
+  // Ten at a time, so that some votes are in flight when the leader dies.
   const voters = [...Array(100).keys()];
   const lanes = Array.from({ length: 10 }, async () => {
     for (let voter = voters.pop(); voter !== undefined; voter = voters.pop()) await vote(voter);
@@ -148,7 +148,7 @@ t.test('a hundred voters are counted exactly while the leader is killed', async 
     const numbers: number[] = [];
     for await (const { kv } of history) numbers.push(Number(kv?.value));
     const told = follower.changes.flatMap((change) => change[option] ?? []);
-    t.strictSame(told, numbers, 'each number was told once, across all reconnects');
+    t.strictSame(told, numbers, 'each count was delivered once, across all reconnects');
   }
 });
 
@@ -160,7 +160,7 @@ t.test('the page creates a poll and shows the votes of other users', needsBrowse
   const errors: string[] = [];
   maker.on('pageerror', ({ message }) => errors.push(message));
   await maker.goto(url);
-  // By the keyboard alone.
+  // Use only the keyboard.
   await maker.getByLabel('Question').focus();
   await maker.keyboard.type('<img src=x onerror=alert(1)>');
   for (const answer of ['Tea', 'Coffee']) {
@@ -181,7 +181,7 @@ t.test('the page creates a poll and shows the votes of other users', needsBrowse
   await voter.getByRole('button', { name: 'Tea' }).click();
   await voter.getByText('has already voted for option 2').waitFor();
   const width = await voter.evaluate('document.documentElement.scrollWidth');
-  t.equal(width, 390, 'nothing sticks out on a phone');
+  t.equal(width, 390, 'no horizontal overflow on a phone');
 
   await maker.getByRole('button', { name: 'Close the vote' }).click();
   await voter.getByText('This vote is closed.').waitFor();
