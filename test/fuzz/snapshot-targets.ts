@@ -59,8 +59,8 @@ async function read(bytes: Buffer): Promise<boolean> {
 }
 
 /**
- * What records say of each other is their sender's affair: no look at one of them tells. A node
- * that comes upon it ends by one of these.
+ * Validating single records cannot detect broken references between them, so the sender is trusted
+ * for those. A node that follows a broken reference fails one of these assertions.
  */
 const CROSS_REFERENCES = [
   'the newest revision of a key is there',
@@ -69,7 +69,7 @@ const CROSS_REFERENCES = [
   'a key that hangs on a lease is there',
 ];
 
-/** A member that takes it, and all that is asked of it from then on. */
+/** Installs a snapshot in a store, and then uses the store. */
 async function live(bytes: Buffer): Promise<boolean> {
   const store = await openStore(createMemoryLocation());
   try {
@@ -96,7 +96,7 @@ function drawFile(random: Random): Buffer {
   return Buffer.concat([...head, ...writer.chunk(draw(random)), ...writer.end()]);
 }
 
-/** What `snapshot restore` and `snapshot status` do with a file before anything else. */
+/** Validates a file as `snapshot restore` and `snapshot status` do first. */
 async function readFile(bytes: Buffer): Promise<boolean> {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-fuzz-'));
   const path = join(directory, 'backup');
@@ -112,7 +112,7 @@ async function readFile(bytes: Buffer): Promise<boolean> {
   }
 }
 
-/** Makes the checksums of a file's end and of the stream in it say what stands before them. */
+/** Recomputes the checksums of a backup file and of the stream in it. */
 function mendFile(bytes: Buffer): Buffer {
   const writer = new SnapshotFileWriter();
   writer.begin(0n);
@@ -124,7 +124,7 @@ function mendFile(bytes: Buffer): Buffer {
   return Buffer.concat([before, createHash('sha256').update(before).digest()]);
 }
 
-/** Makes the end say what stands before it, as far as that can be taken for pairs. */
+/** Recomputes a stream's trailer from as much of its content as parses as pairs. */
 function mend(bytes: Buffer): Buffer {
   let pairCount = 0;
   let offset = 0;
@@ -144,7 +144,7 @@ function mend(bytes: Buffer): Buffer {
   return Buffer.concat([pairs, end]);
 }
 
-/** All of them. */
+/** All snapshot fuzz targets. */
 export const SNAPSHOT_TARGETS: readonly Target[] = [
   { name: 'snapshot', draw, read },
   { name: 'snapshot of right checksum', draw, read: (bytes) => read(mend(bytes)) },
