@@ -14,10 +14,10 @@ import { type InProcess, startInProcess } from './in-process.ts';
 const KEYS = 3_000;
 const VALUE_BYTES = 1_000;
 
-/** Bytes of an answer, about. */
+/** The approximate size of a response. */
 const ANSWER_BYTES = KEYS * (VALUE_BYTES + 50);
 
-/** Requests of one who leaves, and of one who does not read but will. */
+/** The number of requests from a client that disconnects, and from one that reads late. */
 const RANGES = 60;
 const WAITING = 12;
 
@@ -33,10 +33,10 @@ const HEADERS: readonly Header[] = [
 const keys = { key: Buffer.from('k/'), range_end: Buffer.from('k0') };
 const BODY = envelope(encode(RangeRequest, { ...RangeRequest.create(), ...keys }));
 
-/** The largest windows there are. */
+/** The maximum flow-control window. */
 const WIDE = 0x7fff_ffff;
 
-/** A client with windows of that size. */
+/** Opens a client with the given window size. */
 function open(port: number, windowBytes: number): RawClient {
   const setting = Buffer.concat([Buffer.from([0, 4]), u32(windowBytes)]);
   const client = new RawClient(port);
@@ -54,7 +54,7 @@ function ask(client: RawClient, count: number, headers = HEADERS): number[] {
   return streams;
 }
 
-/** A gateway whose node has some megabytes. */
+/** Starts a gateway whose node stores a few megabytes. */
 async function start(t: Test): Promise<InProcess> {
   const started = await startInProcess(t);
   const value = 'v'.repeat(VALUE_BYTES);
@@ -63,7 +63,7 @@ async function start(t: Test): Promise<InProcess> {
   return started;
 }
 
-/** Reads under way at the node. */
+/** Returns the number of reads in progress on the node. */
 async function underWay({ client }: InProcess): Promise<number> {
   const { families } = await client.metrics();
   const family = families.find(({ name }) => name === 'kvorum_reads_under_way');
@@ -71,7 +71,7 @@ async function underWay({ client }: InProcess): Promise<number> {
   return sample !== undefined && 'value' in sample ? sample.value : 0;
 }
 
-/** Asks, leaves when the node is at it, and says how much the node told all the same. */
+/** Starts reads, abandons them in progress, and returns how much the node still sent. */
 async function leave(
   started: InProcess,
   begin: () => { readonly leave: () => void; readonly hasLeft?: () => boolean },
@@ -156,9 +156,9 @@ t.test('ranges pause for a client with a zero window, and others are served', as
   const { kvs } = await other.call(KVService.Range, keys);
   t.equal(kvs.length, KEYS);
   const told = toldBytes() - before;
-  t.ok(told < (WAITING * ANSWER_BYTES) / 2, `${told} bytes were told`);
+  t.ok(told < (WAITING * ANSWER_BYTES) / 2, `${told} bytes were sent`);
 
-  // It reads after all: every answer comes.
+  // Once the client opens its windows, every response arrives.
   client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - 65_535)));
   client.send(...streams.map((stream) => frame(H2Frame.WindowUpdate, 0, stream, u32(WIDE))));
   for (const stream of streams) {
@@ -168,5 +168,5 @@ t.test('ranges pause for a client with a zero window, and others are served', as
   }
   const ofBodies = client.frames.filter(({ type }) => type === H2Frame.Data);
   const bytes = ofBodies.reduce((sum, { payload }) => sum + payload.length, 0);
-  t.ok(bytes > WAITING * KEYS * VALUE_BYTES, `${bytes} bytes were answered`);
+  t.ok(bytes > WAITING * KEYS * VALUE_BYTES, `${bytes} bytes were received`);
 });

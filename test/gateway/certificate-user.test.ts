@@ -76,5 +76,5 @@ t.test('a client certificate identifies a gRPC user, and a token takes precedenc
       .on('error', reject)
       .end(JSON.stringify(KEY));
   });
-  t.equal(status, 400, 'a page elsewhere could make a browser show one: JSON wants a token');
+  t.equal(status, 400, 'JSON needs a token, since browsers send certificates cross-site');
 });

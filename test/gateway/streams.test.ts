@@ -20,10 +20,10 @@ const CLIENTS = 20;
 /** Watches of one stream. */
 const WATCHES = 20;
 
-/** Waves before the memory is looked at, and after that. */
+/** The number of waves before the baseline memory measurement, and again after it. */
 const WAVES = 10;
 
-/** A client in the midst of all that holds ten times as much. */
+/** Heap growth allowed per disconnected client. A connected client uses ten times as much. */
 const LEFT_BYTES_MAX = 8 * 1024;
 
 t.setTimeout(240_000);
@@ -38,7 +38,7 @@ function callOf(session: ClientHttp2Session, path: string): ClientHttp2Stream {
   return stream;
 }
 
-/** Sockets that this process has open, of either side. */
+/** Counts the open client and server sockets of this process. */
 function socketCount(): number {
   return process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length;
 }
@@ -48,9 +48,9 @@ async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
 }
 
 /**
- * A client that asks for much, hears that it was asked, and is gone.
+ * Runs a client that opens many calls, waits until they are accepted, and disconnects.
  *
- * @param locks whether it waits for a lock too: that costs the node a lease and entries of its log
+ * @param locks whether it also waits for a lock, which costs a lease and log entries
  */
 async function vanish(port: number, locks: boolean): Promise<void> {
   const session = connect(`http://127.0.0.1:${port}`);
@@ -88,7 +88,7 @@ async function vanish(port: number, locks: boolean): Promise<void> {
 async function wave({ port, client }: InProcess, restingSockets: number): Promise<void> {
   await Promise.all(Array.from({ length: CLIENTS }, (_, slot) => vanish(port, slot < 2)));
   await until(() => socketCount() <= restingSockets);
-  // Each that waited for the lock has taken its key away.
+  // Wait until the key of every lock waiter has been deleted.
   await until(async () => (await client.range('lock/', { prefix: true })).count <= 1);
 }
 
@@ -104,9 +104,9 @@ t.test('clients that disconnect mid-call leak no memory or watches', async (t) =
   collectGarbage();
   const grownBytes = process.memoryUsage().heapUsed - before;
   const eachBytes = Math.round(grownBytes / (WAVES * CLIENTS));
-  t.ok(eachBytes < LEFT_BYTES_MAX, `${eachBytes} bytes of heap for each client that is gone`);
+  t.ok(eachBytes < LEFT_BYTES_MAX, `${eachBytes} bytes of heap per disconnected client`);
 
-  // Nobody watches any more: the node has nothing to tell.
+  // All watches are gone, so the node sends no events for them.
   const session = connect(`http://127.0.0.1:${port}`);
   const witness = callOf(session, '/etcdserverpb.Watch/Watch');
   witness.write(create({ key: Buffer.from('witness') }));
@@ -117,11 +117,11 @@ t.test('clients that disconnect mid-call leak no memory or watches', async (t) =
   for (let count = 0; count < 10; count += 1) await client.put('w/a', value);
   await client.put('witness', '');
   await seen.next();
-  t.ok(toldBytes() - told < value.length, `${toldBytes() - told} bytes were told`);
+  t.ok(toldBytes() - told < value.length, `${toldBytes() - told} bytes were sent`);
   session.destroy();
 });
 
-/** Asks for a page on a socket of its own, which stays open. */
+/** Sends a GET request on a socket, and leaves the socket open. */
 async function getPage(socket: Socket, path: string): Promise<string> {
   let text = '';
   socket.write(`GET ${path} HTTP/1.1\r\nHost: a\r\n\r\n`);
@@ -134,7 +134,7 @@ async function getPage(socket: Socket, path: string): Promise<string> {
   }
 }
 
-/** Resolves when a socket has closed, however. */
+/** Resolves when a socket closes, with or without an error. */
 function closeOf(socket: Socket): Promise<void> {
   socket.on('error', () => undefined);
   return new Promise((resolve) => socket.once('close', () => resolve()));
@@ -194,9 +194,9 @@ t.test('new watches on an unread stream are paused too and lose no events', asyn
   const watch = callOf(session, '/etcdserverpb.Watch/Watch');
   const range = { key: Buffer.from('k/'), range_end: Buffer.from('k0'), start_revision: 2 };
 
-  /** Resolves when the node has taken the watches, and tells none of them any more. */
+  /** Resolves when the node has created the watches and paused all of them. */
   const held = async (count: number): Promise<void> => {
-    // Answered behind what was asked before it; the metrics are asked of the node behind that.
+    // The ping is acknowledged after the earlier frames, so the metrics request follows them.
     await new Promise((resolve) => session.ping(resolve));
     await until(async () => {
       const page = await getPage(metrics, '/metrics');

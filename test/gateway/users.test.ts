@@ -22,14 +22,14 @@ const DENIED = { error: 'etcdserver: permission denied', code: 7 };
 const NOBODY = { error: 'etcdserver: user name is empty', code: 3 };
 const FORGED = { error: 'etcdserver: invalid auth token', code: 16 };
 
-/** What anybody is told: that he has to log in, and a login. */
+/** The methods that need no login. */
 const OPEN = ['/v3/auth/status', '/v3/auth/authenticate'];
 
-/** A gateway whose users count: root, and ann, who may read and write `a`, and read `b`. */
+/** A gateway with authentication enabled. Besides root, ann may read and write `a` and read `b`. */
 type Guarded = {
   readonly cluster: ProcessCluster;
   readonly leader: NodeId;
-  /** Of all its nodes. */
+  /** The endpoints of all nodes. */
   readonly endpoints: readonly string[];
   readonly endpoint: string;
   readonly callers: readonly Caller[];
@@ -65,7 +65,7 @@ async function startGuarded(t: Test, more: readonly Permission[] = [], size = 1)
   const action = AuthAction.RoleGrantPermission;
   for (const permission of more) await client.changeAuth({ action, role: 'app', permission });
   for (const key of ['a', 'b', 'c']) await ask('kv/put', { key: base64(key), value: base64('1') });
-  // Who is nobody is not told any more when users count.
+  // Find the leader first, while an anonymous client can still get the full status.
   const { nodeId: leader } = await cluster.leader();
   await ask('auth/enable', {});
   const logIn = async (name: string, password: string): Promise<string> =>
@@ -146,7 +146,7 @@ t.test('operations nested in a transaction need permissions too (CVE-2026-33343)
   }
   const compared = { compare: [{ ...c, target: 'VERSION', version: '1' }], success: [] };
   const inner = { success: [{ request_txn: compared }] };
-  t.strictSame(await ask('kv/txn', inner, ann), DENIED, 'a nested comparison tells of a key');
+  t.strictSame(await ask('kv/txn', inner, ann), DENIED, 'a nested comparison reveals a key');
 
   await ask('lease/grant', { ID: '7', TTL: '60' }, root);
   await ask('kv/put', { ...c, lease: '7' }, root);
@@ -193,7 +193,7 @@ t.test('a watch is cancelled when its user loses read permission', async (t) => 
   await ask('kv/put', { key: base64('b') }, root);
   await ask('kv/put', { key: base64('a') }, root);
   const { watch_id, events } = await client.next();
-  t.equal(watch_id, 0n, 'the other one goes on');
+  t.equal(watch_id, 0n, 'the other watch continues');
   t.equal(events.length, 1);
 });
 
@@ -232,9 +232,9 @@ t.test('a token is accepted in every header that recent etcd releases accept', a
   t.equal(await get({ authorization: `Bearer ${ann}` }), 200);
   t.equal(await get({ 'grpc-metadata-token': ann }), 200);
   t.equal(await get({ token: ann }), 400, 'no metadata');
-  t.equal(await get({ authorization: 'x'.repeat(5_000) }), 401, 'longer than any');
+  t.equal(await get({ authorization: 'x'.repeat(5_000) }), 401, 'an oversized token');
 
-  // A browser has no other place for it in a WebSocket.
+  // A browser cannot set headers on a WebSocket, so it sends the token as the subprotocol.
   const call = httpRequest(`http://${endpoint}/v3/watch`, {
     headers: {
       ...{ connection: 'Upgrade', upgrade: 'websocket', 'sec-websocket-version': '13' },

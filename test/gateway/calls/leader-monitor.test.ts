@@ -10,7 +10,7 @@ import { PendingRequests } from '../../../src/gateway/calls/pending-requests.ts'
 
 const ELECTION_MS = 1_000;
 
-/** A node that is asked for its leader, and time that passes when it is told to. */
+/** A fake node that reports its leader, with a manual clock. */
 class FakeNode {
   nowMs = 0;
   leader = 1;
@@ -42,7 +42,7 @@ class FakeNode {
     return this.#timers.length > 0;
   }
 
-  /** Lets time pass, and the looks of that time. */
+  /** Advances the clock and runs the polls that become due. */
   async pass(ms: number): Promise<void> {
     const endMs = this.nowMs + ms;
     await settled();
@@ -57,7 +57,7 @@ class FakeNode {
     this.nowMs = endMs;
   }
 
-  /** A call of one request; says what became of it. */
+  /** Starts a unary call, which records its outcome. */
   ask(hasLeader = 'true'): FakeCall {
     const call = new FakeCall(hasLeader);
     this.sight.admit(call, () => {

@@ -12,7 +12,7 @@ import { RequestTimeouts } from '../../../src/gateway/http/request-timeouts.ts';
 import { ResponseCache } from '../../../src/gateway/http/response-cache.ts';
 import { StateVersion } from '../../../src/rpc/connections/state-version.ts';
 
-/** A server that tells what it was asked, and what it gave away. */
+/** Starts a server that echoes requests and records the sockets that it hands over. */
 async function open(
   t: Test,
   onExchange: (exchange: Exchange) => void = tell,
@@ -43,7 +43,7 @@ async function open(
   return { given, plain, socket, until: reader(socket) };
 }
 
-/** Collects what comes, and waits for a part of it. */
+/** Collects a socket's data, and returns a function that waits for a substring. */
 function reader(socket: Socket): (part: string) => Promise<string> {
   let text = '';
   socket.setEncoding('utf8');
@@ -56,7 +56,7 @@ function reader(socket: Socket): (part: string) => Promise<string> {
   };
 }
 
-/** Answers with method, path, query and body. */
+/** Responds with the method, path, query and body. */
 function tell(exchange: Exchange): void {
   let body = '';
   exchange.listener = {
@@ -81,7 +81,7 @@ t.test('pipelined and fragmented requests get their responses in order', async (
   const text = await until('<GET');
   t.match(text, /^HTTP\/1\.1 200 OK\r\n/);
   t.match(text, /content-length: 21\r\n.*<PUT \/mine q body é>HTTP/s);
-  // A head comes whole or not at all, a body byte by byte.
+  // Send the head in one piece and the body byte by byte.
   socket.write('PUT /mine/3 HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\n');
   for (const byte of 'slow') {
     await new Promise((resolve) => socket.write(byte, resolve));
@@ -130,7 +130,7 @@ t.test('an identical request gets the cached response until the state changes', 
   const { socket, until } = await open(t, answerAndKeep, new ResponseCache(mark));
   const get = 'GET /mine HTTP/1.1\r\nHost: a\r\n\r\n';
   socket.write(get.repeat(3));
-  // Another word, a body, or another state: it is asked anew.
+  // A different header, a body or a state change bypasses the cached response.
   socket.write('GET /mine HTTP/1.1\r\nHost: b\r\n\r\n');
   const text = await until('<2 é>');
   t.match(text, /^(HTTP\/1\.1 200 OK\r\n[^<]*\r\ndate: [^<]*\r\n\r\n<1 é>){3}HTTP/);

@@ -92,7 +92,7 @@ t.test('response data waits until the flow-control window grows', async (t) => {
   client.send(frame(H2Frame.WindowUpdate, 0, 3, u32(3)));
   await client.until(() => received(3) === '0123456');
   t.equal(received(1), '0123');
-  // A smaller initial window takes back what was given; a larger one gives it again.
+  // Lowering the initial window size shrinks the stream's window, and raising it grows it again.
   const resize = (bytes: number): Buffer =>
     frame(H2Frame.Settings, 0, 0, Buffer.from([0, H2Setting.InitialWindowSize, 0, 0, 0, bytes]));
   client.send(resize(0), resize(100));
@@ -106,7 +106,7 @@ t.test('response data waits until the flow-control window grows', async (t) => {
   t.equal(received(3), '0123456789');
 });
 
-/** What ends a connection, and the code it is told. */
+/** Connection errors, with the GOAWAY code of each. */
 const FATAL: readonly (readonly [name: string, code: number, bytes: Buffer])[] = [
   [
     'an oversized frame',
@@ -196,7 +196,7 @@ t.test('a wrong preface closes the connection', async (t) => {
   await client.closed();
 });
 
-/** What ends a stream only. */
+/** Invalid headers that reset only their stream. */
 const HEADERS_REFUSED: readonly (readonly [name: string, headers: readonly Header[]])[] = [
   ['no path', REQUEST.filter(([name]) => name !== ':path')],
   ['two paths', [...REQUEST, [':path', '/']]],
@@ -268,7 +268,7 @@ t.test('a flood of resets or control frames closes the connection', async (t) =>
     ],
   ];
   for (const [name, parts] of floods) {
-    // The clock stands still, so the flood is as fast on a slow machine.
+    // The clock is stopped, so the flood has the same rate on a slow machine.
     const client = new RawClient((await serve(t, echo, {}, new ManualClock())).port);
     t.teardown(() => client.socket.destroy());
     client.send(OPENING, ...parts);

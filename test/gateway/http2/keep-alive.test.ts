@@ -30,7 +30,7 @@ t.test('an idle client is pinged once and disconnected if it does not respond', 
   t.strictSame(waking.events, ['ping']);
   keepAlive.delete(silent.connection);
   pass(5_000);
-  t.strictSame(waking.events, ['ping', 'ping'], 'silence begins anew');
+  t.strictSame(waking.events, ['ping', 'ping'], 'the idle time restarts');
   t.strictSame(silent.events, ['ping', 'cut']);
   t.strictSame(talking.events, []);
   keepAlive.close();

@@ -10,13 +10,13 @@ import { createThreadSlots } from '../../../src/gateway/threads/shared-counters.
 import { startOneNode } from '../../commands/one-node.ts';
 import { create, WatchClient } from '../watch-client.ts';
 
-/** Starts gateways as two threads have them, each at a port of its own: a test can choose. */
+/** Starts the gateways of two threads on separate ports, so that a test can pick either. */
 async function startTwo(
   t: Test,
   limits: Pick<GatewayOptions, 'connectionsMax' | 'hasUi' | 'hasV2'> = {},
 ): Promise<readonly [string, string]> {
   const { endpoint, client } = await startOneNode(t);
-  await client.get('any'); // it leads
+  await client.get('any'); // waits for leadership
   const { clusterId } = await client.status();
   const [one, other] = await Promise.all(
     createThreadSlots(2, `test ${endpoint}`).map(async (place) => {
@@ -38,7 +38,7 @@ async function put(endpoint: string, key: string): Promise<void> {
   if (response.status !== 200) throw new Error(await response.text());
 }
 
-/** Opens a connection; resolves with it when it has been answered, with undefined when closed. */
+/** Opens a connection. Resolves with it after a response, or with undefined if it is closed. */
 async function hold(t: Test, endpoint: string): Promise<Socket | undefined> {
   const [host, port] = endpoint.split(':');
   const socket = connect(Number(port), host);
@@ -83,7 +83,7 @@ t.test('metrics and statistics from either thread cover both', async (t) => {
     const text = await (await fetch(`http://${endpoint}/metrics`)).text();
     t.match(text, /\ngrpc_server_started_total{grpc_method="Put",[^}]*} 3\n/);
     t.match(text, /\ngrpc_server_handling_seconds_count{grpc_method="Put",[^}]*} 3\n/);
-    t.match(text, /\netcd_server_healthcheck{type="livez",[^}]*} 1\n/, 'it is told, not counted');
+    t.match(text, /\netcd_server_healthcheck{type="livez",[^}]*} 1\n/, 'a gauge is not summed');
     t.equal(text.match(/^etcd_server_version{/gm)?.length, 1);
     t.match(await (await fetch(`http://${endpoint}/v2/stats/store`)).json(), { setsSuccess: 2 });
     const load = await (await fetch(`http://${endpoint}/ui/load`)).json();
@@ -96,10 +96,10 @@ t.test('the connection limit applies to all threads together', async (t) => {
   const first = await hold(t, one);
   t.ok(await hold(t, other));
   t.ok(await hold(t, other));
-  t.notOk(await hold(t, one), 'one too many, though this one has a single connection');
+  t.notOk(await hold(t, one), 'over the limit, although this thread has only one connection');
   t.notOk(await hold(t, other));
   first?.destroy();
-  // Its place is free again as soon as it was seen to go.
+  // The slot is released once the server notices the disconnect.
   let next = await hold(t, other);
   while (next === undefined) next = await hold(t, other);
   t.ok(next);

@@ -1,4 +1,4 @@
-/** For tests: a collector of spans, OTLP by gRPC, and what it was told. */
+/** An OTLP/gRPC collector that records the spans that it receives. */
 
 import { once } from 'node:events';
 import { createServer } from 'node:http2';
@@ -20,7 +20,7 @@ export type ToldSpan = {
   readonly id: string;
   readonly parentId: string;
   readonly attributes: Readonly<Record<string, string>>;
-  /** Of the process that told it. */
+  /** The attributes of the process that exported the span. */
   readonly resource: Readonly<Record<string, string>>;
   readonly isError: boolean;
 };
@@ -32,7 +32,7 @@ const list = (number: number, name: string, message: MessageType): Field =>
 const one = (number: number, name: string, message: MessageType): Field =>
   field(number, name, Kind.Message, { message });
 
-/** The messages of OTLP, with the fields that are looked at. */
+/** Declares an OTLP message with only the fields that the tests check. */
 function type(name: string, fields: readonly Field[]): MessageType<Message> {
   const zeros = (): Message =>
     Object.fromEntries(fields.map((each) => [each.name, each.isRepeated ? [] : undefined]));
@@ -56,7 +56,7 @@ const Request = type('ExportTraceServiceRequest', [list(1, 'resources', Resource
 
 const PREFIX_BYTES = 5;
 
-/** Starts one. @returns its port, and how to wait for so many spans */
+/** Starts a collector. @returns its port, and a function that waits for a number of spans */
 export async function startCollector(t: Test, listenPort = 0) {
   const spans: ToldSpan[] = [];
   let wake = (): void => {};

@@ -27,18 +27,18 @@ t.test('a view counts the messages sent since the previous view', async (t) => {
       return `${count} ${kind}${isReply ? ' answered' : ''}${isRefusal ? ' no' : ''}`;
     });
   };
-  t.strictSame(counts(traffic(1_000)), [], 'there is nothing to compare the first with');
+  t.strictSame(counts(traffic(1_000)), [], 'the first view has no baseline');
   const vote = { type: MessageType.VoteReply, isRefusal: true };
   t.strictSame(counts(traffic(1_002), traffic(1, vote)), ['2 entries', '1 vote answered no']);
   t.strictSame(counts(traffic(1_002), traffic(1, vote)), []);
-  t.strictSame(counts(traffic(3)), ['3 entries'], 'it counts anew');
+  t.strictSame(counts(traffic(3)), ['3 entries'], 'the counter was reset');
   const preVote = traffic(1, { type: MessageType.PreVote });
   const both = counts(traffic(3), preVote, traffic(1, { type: MessageType.Vote }));
-  t.strictSame(both, ['2 vote'], 'both are about votes');
+  t.strictSame(both, ['2 vote'], 'pre-votes count as votes');
   const heartbeats = [false, true].map((isRefusal) =>
     traffic(1, { type: MessageType.Heartbeat, isRefusal }),
   );
-  t.strictSame(counts(traffic(3), ...heartbeats), ['2 heartbeat'], 'one that wants no answer');
+  t.strictSame(counts(traffic(3), ...heartbeats), ['2 heartbeat'], 'with or without a response');
 });
 
 t.test('a view shows the current role, timer and counts of each member', async (t) => {
@@ -54,6 +54,6 @@ t.test('a view shows the current role, timer and counts of each member', async (
   );
   t.match(members[0], { vote: 0, electionLeftMs: undefined });
   const joining = views.next(400, [leader, seen(2, { learners: [] })]).members[1];
-  t.equal(joining?.role, 'learner', 'who joins does not know it yet');
+  t.equal(joining?.role, 'learner', 'a joining member is shown as a learner');
   t.match(members[1], { vote: undefined, electionLeftMs: 700, readRounds: 3, receivedCount: 5 });
 });

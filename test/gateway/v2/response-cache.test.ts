@@ -28,7 +28,7 @@ const CHANGES: readonly (readonly [method: string, target: string, form?: string
   ['DELETE', '/v2/keys/PATH?recursive=true'],
 ];
 
-/** An answer but for when it was given. */
+/** Returns a response without its Date header. */
 function timeless({ status, headers, text }: V2Answer): V2Answer {
   const { date: _, ...rest } = headers;
   return { status, headers: rest, text };
@@ -59,13 +59,13 @@ t.test('cached responses equal uncached ones after any change', async (t) => {
     const before = timeless(await asking.ask('GET', target));
     const answers = [await keeping.ask('GET', target), await keeping.ask('GET', target)];
     const after = timeless(await asking.ask('GET', target));
-    // What changes by itself, as a time to live, is not compared where it just did.
+    // Skip the comparison if a time-dependent value, such as a TTL, has just changed.
     if (JSON.stringify(before) !== JSON.stringify(after)) return;
     sameCount += 1;
     for (const answer of answers) t.strictSame(timeless(answer), after, target);
   };
   for (let step = 0; step < STEPS; step += 1) {
-    // Any entry of the log is told in the headers.
+    // Every log entry changes the response headers.
     if (random.below(20) === 0) await native.put('a', String(step));
     else if (random.below(3) === 0) {
       const [method, target, form] = one(CHANGES);

@@ -17,7 +17,7 @@ async function start(t: Test): Promise<{ watches: WatchClient; client: Client }>
   return { watches, client };
 }
 
-/** What is said until a watch is created that was asked for behind everything. */
+/** Creates a marker watch, and returns the responses up to its creation. */
 async function allSaid(watches: WatchClient): Promise<string[]> {
   watches.send(create({ ...QUIET, watch_id: 99n }));
   const seen = await watches.until(({ watch_id }) => watch_id === 99n);
@@ -85,7 +85,7 @@ t.test('an idle watch survives a compaction while another watch stalls its strea
   await client.compact((await client.put('other', 'y')).revision);
   watches.send(create(ALL));
   t.equal((await watches.next()).created, true);
-  // More than anybody holds for a client that does not read.
+  // More than all buffers hold for a client that does not read.
   const large = 'x'.repeat(1_000_000);
   const writes = 30;
   for (let count = 0; count < writes; count += 1) await client.put('k', large);
@@ -99,8 +99,8 @@ t.test('an idle watch survives a compaction while another watch stalls its strea
     if (response.watch_id === 0n) quietCount += response.events.length;
     if (response.watch_id === 1n) eventCount += response.events.length;
     if (response.watch_id !== -1n) continue;
-    t.notOk(wasAnswered, 'one request has one answer');
+    t.notOk(wasAnswered, 'one request gets one response');
     wasAnswered = true;
-    t.equal(eventCount, writes, 'it comes behind what was not read');
+    t.equal(eventCount, writes, 'the progress response follows the buffered events');
   }
 });
