@@ -23,7 +23,7 @@ const KEYS = Number(process.argv[2] ?? 100_000);
 const ROUND = 5_000;
 const HOT_KEYS = 1_000;
 const SESSIONS = 20_000;
-/** Entries that a node applies between two looks at whether a flush is due. */
+/** The number of entries that a node applies between two flush checks. */
 const APPLIED_AT_ONCE = 1_000;
 const VALUE = 'v'.repeat(256);
 const configuration = { voters: [0, 1, 2], outgoing: [], learners: [] };
@@ -53,7 +53,7 @@ async function flushIfLarge(): Promise<void> {
   if (store.unflushedBytes() >= FLUSH_BYTES) await store.flush();
 }
 
-/** The least time an operation took in rounds of ROUND, each prepared by a call of `prepare`. */
+/** Reports an operation's best time over rounds of ROUND calls, each set up by `prepare`. */
 async function measure(what: string, prepare: (slot: number) => () => unknown): Promise<void> {
   let least = Number.POSITIVE_INFINITY;
   for (let round = 0; round < 20; round += 1) {
@@ -166,7 +166,7 @@ async function measureLease(): Promise<void> {
   show('expiry of 200 leases with a key each, longest', longest, 'ms');
 }
 
-/** Carries out what is under way. */
+/** Runs the deletions in progress to completion, and measures their steps. */
 async function measureDeletion(title: string): Promise<void> {
   let total = 0;
   const steps: number[] = [];

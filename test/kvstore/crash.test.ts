@@ -16,7 +16,7 @@ import { putOf, rangeOf } from './store-requests.ts';
 
 const KILLS = 12;
 
-/** Runs the child until it was killed; returns the last applied index it called durable. */
+/** Runs and kills the child. Returns the last applied index that it reported as durable. */
 async function runAndKill(directory: string, seed: number, afterLines: number): Promise<number> {
   const child = spawn(
     process.execPath,
@@ -49,7 +49,7 @@ t.test('after kill -9 the store is in the state of its applied index', async (t)
     const store = await openStore(createLmdbLocation(directory), CRASH_LIMITS);
     const applied = store.applied();
     underWay += store.deletions.count();
-    t.ok(applied.index >= said, `what was called durable is there: ${applied.index} of ${said}`);
+    t.ok(applied.index >= said, `durable entries survive: ${applied.index} of ${said}`);
     t.ok(applied.index >= durableBefore);
     durableBefore = applied.index;
     while (twin.applied().index < applied.index) applyEntry(twin, seed);
@@ -58,13 +58,13 @@ t.test('after kill -9 the store is in the state of its applied index', async (t)
     await store.close();
   }
   t.ok(durableBefore > 500, `${durableBefore} entries were applied`);
-  t.ok(underWay > 0, 'deletions were found under way');
+  t.ok(underWay > 0, 'some crashes interrupted a deletion');
 });
 
 t.test('a flush fails with the path and a remedy if the file cannot grow', async (t) => {
   const directory = await temporaryDirectory(t);
   const script = join(import.meta.dirname, 'full-disk-child.ts');
-  // Without what the test runner would add, which ends a process at the signal of the limit.
+  // Drop the test runner's NODE_OPTIONS, which would make the process exit on SIGXFSZ.
   const shell = `unset NODE_OPTIONS; trap '' XFSZ; ulimit -f 4000; exec "$0" "$@"`;
   const limited = spawn('/bin/sh', ['-c', shell, process.execPath, script, directory], {
     stdio: ['ignore', 'pipe', 'ignore'],
@@ -78,7 +78,7 @@ t.test('a flush fails with the path and a remedy if the file cannot grow', async
   const path = join(directory, 'store', 'store.lmdb');
   t.match(seen, { path, message: /cannot write the store .*free some space/, isFinal: true });
   const store = await openStore(createLmdbLocation(directory));
-  t.match(seen, { durableApplied: store.applied().index }, 'the last good flush is what is there');
+  t.match(seen, { durableApplied: store.applied().index }, 'the last successful flush survives');
   t.match(store.range(rangeOf('large-', 'large.')), { count: store.applied().index });
   await store.close();
 });
@@ -123,7 +123,7 @@ t.test('a store that cannot be opened reports its path and the cause', async (t)
   const map = await newer.open();
   for (const version of [2, 99]) {
     map.put(Table.Meta, Buffer.from('state'), Buffer.from([0, 0, 0, version]));
-    // Whatever lies in the other tables, the version is looked at first.
+    // The format version is checked before the content of any other table.
     map.put(Table.Sessions, Buffer.from('?'), Buffer.from('?'));
     await map.flush();
     const message = new RegExp(
@@ -135,7 +135,7 @@ t.test('a store that cannot be opened reports its path and the cause', async (t)
 
 t.test('a crash while a snapshot is installed leaves the old state or the new one', async (t) => {
   const position = { term: 1, configuration: { voters: [], outgoing: [], learners: [] } };
-  /** Fills an incoming map, stops at a point as a crash would, and looks which state is there. */
+  /** Fills an incoming map, simulates a crash at a point, and returns which state survives. */
   const crashAt = async (point: 'written' | 'closed' | 'renamed'): Promise<number> => {
     const directory = await temporaryDirectory(t);
     const home = createLmdbLocation(directory);

@@ -18,10 +18,10 @@ import { deleteOf, putOf, rangeOf } from './store-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
-/** Few keys make large deletions. */
+/** Low limits, so that deleting a few keys takes several steps. */
 const LIMITS = { ...STORE_LIMITS, deleteAtOnceKeysMax: 2, deleteStepKeysMax: 1 };
 
-/** Lengths around what the records of a store say in fewer bytes, and the longest. */
+/** Key lengths at the boundaries of the record encoding, and a very long one. */
 const LENGTHS = [1_900, 1_901, 1_978, 1_979, 65_535, 65_536, 131_072, 1_500_000];
 
 const keyOf = (length: number): string => 'k'.repeat(length);
@@ -35,7 +35,7 @@ function apply(store: Store, ...writes: (() => unknown)[]): void {
   }
 }
 
-/** Lengths of the keys there are. */
+/** Returns the lengths of the stored keys. */
 function lengthsIn(store: Store, more: object = {}): number[] {
   const result = store.range(rangeOf('k', 'l', more));
   return typeof result === 'number' ? [] : result.kvs.map(({ key }) => key.length);
@@ -81,8 +81,8 @@ for (const { name, create } of HOMES) {
     store = await open(home);
     for (const each of [store, half]) {
       while (each.deletions.step());
-      t.strictSame(lengthsIn(each), [1_900, 1_901], 'what was begun is ended');
-      t.strictSame(lengthsIn(each, { revision: 9 }), LENGTHS, 'the past is told');
+      t.strictSame(lengthsIn(each), [1_900, 1_901], 'the deletion completes');
+      t.strictSame(lengthsIn(each, { revision: 9 }), LENGTHS, 'the history is readable');
     }
     t.equal(half.hash(), store.hash());
     apply(store, () => store.compact({ revision: store.revision(), physical: false }));

@@ -18,7 +18,7 @@ import { type Command, type ErrorCode, FrameType, type LoggedCommand } from '../
 import { isBlockedByDeletion } from '../../src/node/state-machine/blocked-by-deletion.ts';
 import type { Machine } from './store-model.ts';
 
-/** Thrown instead of applying a write, to see what it is. */
+/** Thrown instead of applying a write, to capture its command. */
 class Probe extends Error {
   readonly command: Command;
 
@@ -28,13 +28,13 @@ class Probe extends Error {
   }
 }
 
-/** Applies entries to a store, each as soon as it may be. */
+/** Applies each entry to a store as soon as no deletion blocks it. */
 export class PatientMachine implements Machine {
   readonly #store: Store;
   readonly #step: () => void;
   #isProbing = false;
 
-  /** @param step goes on with the deletions under way */
+  /** @param step advances the deletions in progress */
   constructor(store: Store, step: () => void) {
     this.#store = store;
     this.#step = step;
@@ -103,6 +103,6 @@ export class PatientMachine implements Machine {
     } finally {
       this.#isProbing = false;
     }
-    throw new Error('a write of a session is a write');
+    throw new Error("the session's command did not write");
   }
 }

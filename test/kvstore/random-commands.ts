@@ -24,7 +24,7 @@ import {
   randomRange,
 } from './store-requests.ts';
 
-/** An entry of the log: what it does to a store, or to a model of one. */
+/** A log entry, as a function that applies it to a store or a model. */
 export type Command = (machine: Machine) => unknown;
 type Write = (machine: Machine) => WriteResult | ErrorCode;
 
@@ -65,7 +65,7 @@ export function randomDeletion(random: Random, model: StoreModel): Command {
   return randomOnceOf(random, model, (machine) => machine.deleteRange(request));
 }
 
-/** Some leases and sessions, some of which were granted or used anew meanwhile. */
+/** Expires random leases and sessions, some of which were regranted or used meanwhile. */
 function randomExpiry(random: Random, model: StoreModel): Command {
   const isDue = () => random.below(3) === 0;
   const late = () => (random.below(4) === 0 ? 1 : 0);
@@ -100,7 +100,7 @@ function randomWrite(random: Random, model: StoreModel): Write {
   return (machine) => machine.txn(request);
 }
 
-/** A write of a session: often the next one, at times an earlier one again. */
+/** A write in a session: usually the next one, sometimes a retry of an earlier one. */
 function randomOnce(random: Random, model: StoreModel): Write {
   return randomOnceOf(random, model, randomWrite(random, model));
 }
@@ -140,7 +140,7 @@ function randomOp(random: Random, revision: number, depth: number): TxnOp {
   if (choice < 3) return { kind: OpKind.Put, request: randomPut(random) };
   if (choice < 5) return { kind: OpKind.DeleteRange, request: randomDelete(random) };
   if (choice < 8) {
-    // Most fail a transaction that are of a revision of their own.
+    // Use an explicit revision rarely, because it usually fails the transaction.
     const at = random.below(8) === 0 ? random.below(revision + 3) - 1 : 0;
     return { kind: OpKind.Range, request: { ...randomRange(random, revision), revision: at } };
   }

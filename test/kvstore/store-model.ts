@@ -33,7 +33,7 @@ import type {
 import { FROM_KEY, OpKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 
-/** What a store and its model have in common: whatever an entry of the log may ask. */
+/** The operations of log entries, which both the store and its model implement. */
 export type Machine = Pick<
   Store,
   | 'put'
@@ -66,7 +66,7 @@ export class StoreModel implements Machine {
   readonly leases = new Map<bigint, ModelLease>();
   readonly sessions = new Map<number, ModelSession>();
   readonly #versions = new Map<string, Version[]>();
-  /** The revision that the writes under way make. */
+  /** The revision that the writes in progress create. */
   #main = 2;
 
   put(request: PutRequest): PutResult | ErrorCode {
@@ -96,7 +96,7 @@ export class StoreModel implements Machine {
     for (const [slot, op] of ops.entries()) {
       if (op.kind !== OpKind.Put) continue;
       const { key, ignoreValue, ignoreLease, lease } = op.request;
-      // Of all deletions only those from a key on may come before a put of the key.
+      // Only an open-ended deletion may precede a put of the same key.
       const isDeleted = ops
         .slice(0, slot)
         .some(
@@ -166,7 +166,7 @@ export class StoreModel implements Machine {
     return answer;
   }
 
-  /** Of a deletion that was carried out in steps, sessions remember no pairs, but the fact. */
+  /** A session records that a stepwise deletion happened, but not its previous pairs. */
   forgetPairs(answer: object): void {
     if (!('prevKvs' in answer) || !Array.isArray(answer.prevKvs) || answer.prevKvs.length === 0) {
       return;
@@ -225,7 +225,7 @@ export class StoreModel implements Machine {
     return { revision, kvs: page, more: page.length < kvs.length, count };
   }
 
-  /** Runs writes that share a revision, and tells it. */
+  /** Runs writes that share a revision, and returns that revision. */
   #transact<T extends object>(run: () => T): T & { revision: number } {
     this.#main = this.revision + 1;
     const result = run();
@@ -327,7 +327,7 @@ export class StoreModel implements Machine {
   }
 }
 
-/** How many pairs fit into a page: one always. */
+/** Returns how many pairs fit in a page. The first one always does. */
 function pageLength(kvs: readonly KeyValue[], pageBytes: number): number {
   if (pageBytes <= 0) return kvs.length;
   let sum = 0;

@@ -32,17 +32,17 @@ import { replace } from './watch/watched-store.ts';
 
 const CONFIGURATION = { voters: [0, 1, 2], outgoing: [], learners: [] };
 
-/** A home that may be able to crash. */
+/** A store location that may support simulated crashes. */
 type Place = Parameters<typeof openStore>[0] & { readonly crash?: () => void };
 
-/** A read under way, what it must come to, and the revision that it reads. */
+/** A read in progress, with its expected result and its revision. */
 type Underway = {
   readonly reading: LongRead<RangeResult>;
   readonly expected: string;
   readonly revision: number;
 };
 
-/** What the store says and what the model says. */
+/** The results of the store and of the model. */
 type Outcome = [string, string];
 
 const NOTHING: Outcome = ['', ''];
@@ -54,9 +54,9 @@ class Twin {
   #place: Place;
   readonly #random: Random;
   readonly #limits: StoreLimits;
-  /** The entries so far, and what each was answered. */
+  /** The entries so far, with their responses. */
   readonly #log: { readonly command: Command; readonly answer: string }[] = [];
-  /** What the deletions that were carried out in steps must come to, by revision. */
+  /** The expected results of stepwise deletions, by revision. */
   readonly #deletions = new Map<number, { readonly answer: object; hasRestarted: boolean }>();
   #readings: Underway[] = [];
   #differences = '';
@@ -91,7 +91,7 @@ class Twin {
     return [showRange(this.store.range(page)), showRange(this.model.range(page))];
   }
 
-  /** Begins a read that may take several turns. */
+  /** Begins a read that may take several steps. */
   beginRead(): Outcome {
     const page = this.#randomPage();
     const expected = showRange(this.model.range(page));
@@ -102,7 +102,7 @@ class Twin {
     return NOTHING;
   }
 
-  /** Goes on with one of the reads under way. */
+  /** Advances one of the reads in progress. */
   goOnReading(): Outcome {
     const slot = this.#random.below(this.#readings.length + 1);
     const underway = this.#readings[slot];
@@ -114,7 +114,7 @@ class Twin {
     return [showRange(result), underway.expected];
   }
 
-  /** Goes on with the deletions under way. */
+  /** Advances the deletions in progress. */
   step(): void {
     this.store.deletions.step();
     for (const { revision, answer } of this.store.deletions.takeFinished()) {
@@ -125,7 +125,7 @@ class Twin {
     }
   }
 
-  /** What the store says of leases and sessions, and what the model does. */
+  /** Returns the leases and sessions of the store and of the model. */
   lookAround(): Outcome {
     const { store, model } = this;
     const leases = LEASES.map((id) => {
@@ -143,7 +143,7 @@ class Twin {
     return [`${showAnswer([leases, sessions])}${differences}`, showAnswer([expected, open])];
   }
 
-  /** A step of a compaction changes nothing that can be seen. */
+  /** Runs a compaction step, which must have no visible effect. */
   compactStep(): Outcome {
     const isHashed = this.#random.below(2) === 0;
     const hash = isHashed ? this.store.hash() : 0;
@@ -153,7 +153,7 @@ class Twin {
 
   /** Closes and opens the store, or crashes and replays the log: nothing may have changed. */
   async restart(): Promise<Outcome> {
-    // A hash ends the deletions under way: at times they are to be found after the restart.
+    // Hashing completes all deletions, so sometimes skip it to restart with some in progress.
     const isHashed = this.#random.below(2) === 0;
     const hash = isHashed ? this.store.hash() : 0;
     const applied = this.store.applied().index;
@@ -168,7 +168,7 @@ class Twin {
     return [`hash ${isHashed ? this.store.hash() : 0} ${differences}`, `hash ${hash} `];
   }
 
-  /** Goes on with a store that a snapshot of this one made. */
+  /** Replaces the store with one restored from its snapshot. */
   async move(): Promise<void> {
     const applied = this.store.applied().index;
     const place = createMemoryLocation();
@@ -180,7 +180,7 @@ class Twin {
     this.#differences += this.#catchUp(applied);
   }
 
-  /** Replays what a store that was opened anew lacks. */
+  /** Replays the entries that a reopened store lacks. */
   #catchUp(applied: number): string {
     this.#readings = [];
     for (const deletion of this.#deletions.values()) deletion.hasRestarted = true;
@@ -204,10 +204,10 @@ class Twin {
     return randomPage(this.#random, randomRange(this.#random, this.model.revision));
   }
 
-  /** An answer as text: of a deletion carried out in steps only its revision. */
+  /** Formats a response. For a stepwise deletion, only the revision is shown. */
   #show(result: unknown): string {
     const underWay = revisionUnderWay(result);
-    if (underWay !== undefined && !this.store.deletions.has(underWay)) return 'is not under way';
+    if (underWay !== undefined && !this.store.deletions.has(underWay)) return 'is not in progress';
     const revision = underWay ?? revisionOfDeletion(result);
     const isInSteps = revision !== undefined && this.#deletions.has(revision);
     return isInSteps ? `deletes @${revision}` : showAnswer(result);
@@ -224,7 +224,7 @@ function revisionOfDeletion(result: unknown): number | undefined {
   return Number(result.deleted) > 0 && 'revision' in result ? Number(result.revision) : undefined;
 }
 
-/** So small that few keys make large deletions, and long reads. */
+/** Returns limits so low that deleting or reading a few keys takes several steps. */
 function smallLimits(random: Random): StoreLimits {
   return {
     ...STORE_LIMITS,
@@ -262,7 +262,7 @@ t.test(
         if (random.below(8) === 0) lazy.deletions.step();
         if (random.below(20) === 0) lazy.compactStep();
         if (random.below(5) === 0) await eager.flush();
-        // A hash ends the deletions under way.
+        // Hash rarely, because hashing completes the deletions in progress.
         if (random.below(20) > 0 || eager.hash() === lazy.hash()) continue;
         t.fail(`the hashes differ at seed ${seed} step ${step}`);
         return;
@@ -293,7 +293,7 @@ for (const home of HOMES) {
         const request = rangeOf('\0', '\0', { revision });
         const [got, expected] = [showRange(store.range(request)), showRange(model.range(request))];
         if (got === expected) continue;
-        t.equal(got, expected, `seed ${seed} at revision ${revision} after all`);
+        t.equal(got, expected, `seed ${seed}, final check of revision ${revision}`);
         return;
       }
       await store.close();
@@ -302,7 +302,7 @@ for (const home of HOMES) {
   });
 }
 
-/** One step of a history, as chance has it. */
+/** Runs one randomly chosen step of a history. */
 async function goOn(twin: Twin, choice: number, home: string): Promise<Outcome> {
   if (choice < 450) return twin.apply();
   if (choice < 530) {

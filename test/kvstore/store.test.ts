@@ -25,7 +25,7 @@ function account(store: Store): void {
   store.setApplied({ index: store.applied().index + 1, term: 3, configuration: CONFIGURATION });
 }
 
-/** Applies requests written as text: `put a 1`, `del a b`, `compact 5`; returns the answers. */
+/** Applies requests such as `put a 1`, `del a b` or `compact 5`, and returns the responses. */
 function apply(store: Store, ...lines: readonly string[]): string[] {
   return lines.map((line) => {
     const [word, first = '', second = ''] = line.split(' ');
@@ -41,7 +41,7 @@ function apply(store: Store, ...lines: readonly string[]): string[] {
   });
 }
 
-/** The answer to a read as text. */
+/** Returns the response to a read as text. */
 function read(store: Store, key: string, end = '', more: Partial<RangeRequest> = {}): string {
   return showRange(store.range(rangeOf(key, end, more)));
 }
@@ -56,7 +56,7 @@ for (const home of HOMES) {
     t.equal(read(store, 'a', 'c'), '@4 count=2 [a=1 2/3/2, b=2 4/4/1]');
     t.strictSame(apply(store, 'del x y', 'del a', 'del a'), ['@4 -0', '@5 -1', '@5 -0']);
     t.strictSame(apply(store, 'put a 3'), ['@6']);
-    t.equal(read(store, 'a'), '@6 count=1 [a=3 6/6/1]', 'a key created anew starts at version 1');
+    t.equal(read(store, 'a'), '@6 count=1 [a=3 6/6/1]', 'a recreated key starts at version 1');
     await store.close();
   });
 
@@ -88,7 +88,7 @@ for (const home of HOMES) {
     t.equal(put('', { ignoreValue: true }), 'KeyNotFound');
     t.equal(put('1', { ignoreLease: true }), 'KeyNotFound');
     t.equal(put('1', { lease: 5n }), 'LeaseNotFound');
-    t.equal(store.revision(), 1, 'a refused put makes no revision');
+    t.equal(store.revision(), 1, 'a rejected put creates no revision');
     t.equal(put('1', { prevKv: true }), 'none');
     t.equal(put('2', { prevKv: true }), 'a=1 2/2/1');
     t.equal(put('', { prevKv: true, ignoreValue: true, ignoreLease: true }), 'a=2 2/3/2');
@@ -272,7 +272,7 @@ for (const home of HOMES) {
 
   t.test(`${home.name}: a sort by value counts whole records against the limit`, async (t) => {
     const store = await openStore(await home.create(t));
-    // A record has its key again: 20 of them and their keys are 40 kB, keys and values 20.
+    // Each record repeats its key, so 20 records and their keys take 40 kB instead of 20 kB.
     for (let count = 0; count < 20; count += 1) apply(store, `put ${'k'.repeat(1000)}${count} v`);
     const first = rangeOf('k', 'l', {
       sortTarget: SortTarget.Value,
@@ -319,7 +319,7 @@ t.test('a flush is triggered by size or by time, and only one runs at a time', a
   const store = await openStore(createMemoryLocation());
   t.equal(store.flushIfDue(0), undefined, 'nothing to flush');
   apply(store, 'put a 1');
-  t.equal(store.flushIfDue(1000), undefined, 'too young');
+  t.equal(store.flushIfDue(1000), undefined, 'not due yet');
   t.equal(store.flushIfDue(1000 + FLUSH_MS - 1), undefined);
   t.equal(store.flushIfDue(1000 + FLUSH_MS, undefined, FLUSH_MS + 1), undefined);
   const flush = store.flushIfDue(1000 + FLUSH_MS);
@@ -329,7 +329,7 @@ t.test('a flush is triggered by size or by time, and only one runs at a time', a
   await flush;
   t.equal(store.durableApplied(), 1);
   await store.flushIfDue(9000);
-  t.equal(store.durableApplied(), 2, 'enough bytes are due at once');
+  t.equal(store.durableApplied(), 2, 'the size threshold triggers a flush at once');
   account(store);
   t.equal(store.flushIfDue(9000), undefined);
   await store.flushIfDue(9000 + FLUSH_MS);

@@ -17,10 +17,10 @@ import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
-/** What a cluster proves itself with in tests. */
+/** The cluster secret in tests. */
 export const SECRET: Buffer = Buffer.alloc(32, 7);
 
-/** A rule as text names it: `read a`, `write a b`, `readwrite a *` for all from a on, `deny …`. */
+/** Parses a rule: `read a`, `write a b`, `readwrite a *` (all keys from a on) or `deny …`. */
 export function permissionOf(text: string): Permission {
   const words = text.split(' ');
   const isDenial = words[0] === 'deny';
@@ -45,7 +45,7 @@ export function change(store: Store, request: AuthRequest): AuthResult | ErrorCo
   return entry(store, () => store.auth.apply(request));
 }
 
-/** Applies anything as an entry of its own. */
+/** Runs a function as one log entry. */
 export function entry<T>(store: Store, apply: () => T): T {
   const result = apply();
   const { index } = store.applied();
@@ -53,7 +53,7 @@ export function entry<T>(store: Store, apply: () => T): T {
   return result;
 }
 
-/** Somebody as he is known now. */
+/** Returns a user's identity at the current auth revision. */
 export function userNow(store: Store, user: string): Identity {
   return { user, authRevision: store.auth.status().revision, isVouchedFor: false };
 }

@@ -13,7 +13,7 @@ import { authorize, checkAuthRequest } from '../../../src/kvstore/auth/check-acc
 import { deleteOf, delOp, putOf, putOp, rangeOf, rangeOp } from '../store-requests.ts';
 import { addUser, change, entry, guardedStore, nameOf, userNow } from './auth-requests.ts';
 
-/** Ann reads [a, c), writes [b, d); lease 1 has a key of hers to write, lease 2 one that is not. */
+/** Ann may read [a, c) and write [b, d). She may write the key of lease 1, but not of lease 2. */
 const store = await guardedStore();
 addUser(store, 'ann', 'read a c', 'write b d');
 for (const id of [1n, 2n]) entry(store, () => store.leaseGrant({ id, ttlSeconds: 60 }));
@@ -123,7 +123,7 @@ t.test('root and the cluster may make every request, and anonymous clients none'
   for (const [name, request] of [...PERMITTED, ...REFUSED]) {
     t.equal(answerTo(request, userNow(store, 'root')), 'ok', `root: ${name}`);
     t.equal(answerTo(request, CLUSTER), 'ok', `the cluster: ${name}`);
-    t.equal(authorize(store.auth, undefined, request), 116, `nobody: ${name}`);
+    t.equal(authorize(store.auth, undefined, request), 116, `anonymous: ${name}`);
   }
 });
 
@@ -143,7 +143,7 @@ t.test('a role that filters ranges allows partly readable ranges, and nothing el
   t.equal(answerTo(range('a', 'd')), 'PermissionDenied');
 });
 
-/** CVE-2026-33343: of a transaction within another nothing was looked at. */
+/** CVE-2026-33343: etcd did not authorize nested transactions. */
 t.test('a nested transaction is authorized like a top-level one', async (t) => {
   const hidden: readonly Partial<TxnRequest>[] = [
     { success: [putOp('a')] },
@@ -165,7 +165,7 @@ t.test('a nested put needs permission for its prevKv and for the keys of its lea
   t.equal(answerTo(lease), 'PermissionDenied');
 });
 
-/** GHSA-xg4h-6gfc-h4m8: such a watch was judged as one of its first key, and showed all behind. */
+/** GHSA-xg4h-6gfc-h4m8: etcd authorized only the first key of such a watch. */
 t.test('an open-ended watch needs read permission for all keys from its start on', async (t) => {
   t.equal(answerTo(watch('b')), 'ok');
   t.equal(answerTo(watch('b', '\0')), 'PermissionDenied');

@@ -41,7 +41,7 @@ function login(store: Store, user: string, digest = DIGEST, authRevision?: numbe
   return nameOf(change(store, request));
 }
 
-/** A store with something of everything. */
+/** Creates a store with every kind of auth record. */
 async function fullStore(home = createMemoryLocation()): Promise<Store> {
   const store = await guardedStore(home);
   addUser(store, 'ann', 'read a c', 'readwrite b *', 'deny write x');
@@ -54,7 +54,7 @@ async function fullStore(home = createMemoryLocation()): Promise<Store> {
   return store;
 }
 
-/** All that can be asked. */
+/** Returns all observable auth state. */
 function describe({ auth }: Store): unknown {
   return {
     status: auth.status(),
@@ -106,14 +106,14 @@ t.test('a cluster restored from a backup has neither tokens nor the old secret',
   const summary = new SnapshotSummary();
   summary.write(stream);
   const chunks = [stream] as unknown as AsyncIterable<Buffer>;
-  // Users and roles are held to the snapshot's hash.
+  // Users and roles are verified against the snapshot's hash.
   await restoreStore(home, fillFromSnapshot(chunks, summary.finish().hash), changes);
 
   const store = await openStore(home);
   t.match(describe(store), { secret: undefined, token: undefined, hash: 'hash of ann' });
   t.equal(store.auth.status().isEnabled, true);
   change(store, { action: AuthAction.Enable, secret: Buffer.alloc(32, 9) });
-  t.strictSame(store.auth.secret(), Buffer.alloc(32, 9), 'enabling again brings another');
+  t.strictSame(store.auth.secret(), Buffer.alloc(32, 9), 'enabling again sets a new secret');
 });
 
 t.test('a change to a role, token or password changes the hash', async (t) => {
@@ -160,10 +160,10 @@ t.test('a user must log in again after a password change', async (t) => {
   const check = (principal: Identity): string =>
     nameOf(store.auth.checkKeys(principal, Read, span('a')));
   change(store, { action: AuthAction.RoleAdd, role: 'other' });
-  t.equal(check(before), 'ok', 'another change is none to him');
+  t.equal(check(before), 'ok', 'an unrelated change does not affect the user');
   change(store, { action: AuthAction.UserPassword, user: 'ann', passwordHash: 'new' });
   t.equal(check(before), 'AuthOldRevision');
-  t.equal(store.auth.tokenUser(DIGEST), undefined, 'his token ended');
+  t.equal(store.auth.tokenUser(DIGEST), undefined, 'the token is revoked');
   t.equal(login(store, 'ann', DIGEST, before.authRevision), 'AuthOldRevision');
   t.equal(check(userNow(store, 'ann')), 'ok');
 });
@@ -177,7 +177,7 @@ t.test('a recreated user does not inherit the logins or tokens of the old one', 
   change(store, { action: AuthAction.UserGrantRole, user: 'ann', role: 'ann' });
   t.equal(nameOf(store.auth.checkUser(before)), 'AuthOldRevision');
   t.equal(store.auth.tokenUser(DIGEST), undefined);
-  t.equal(store.session(store.applied().index), undefined, 'the sessions of the old one ended');
+  t.equal(store.session(store.applied().index), undefined, "the old user's sessions ended");
 });
 
 t.test('revoking a permission takes effect immediately', async (t) => {
@@ -233,10 +233,10 @@ t.test('only the owner of a session may write in it', async (t) => {
   );
   const gateways = open();
   t.equal(claim(CLUSTER, gateways), 'ok');
-  t.equal(claim({ ...bob, isVouchedFor: true }, gateways), 'ok', 'a gateway writes for many');
-  t.equal(claim(bob, gateways), 'PermissionDenied', 'none of them may without it');
+  t.equal(claim({ ...bob, isVouchedFor: true }, gateways), 'ok', 'a gateway writes for any user');
+  t.equal(claim(bob, gateways), 'PermissionDenied', 'but a user cannot use its session');
   t.equal(claim(undefined, gateways), 'UserEmpty');
-  t.equal(claim(bob, 1_000_000), 'ok', 'of one that is gone the write says so');
+  t.equal(claim(bob, 1_000_000), 'ok', 'the write itself reports a missing session');
 });
 
 t.test('users may query their own record and roles, and root may query all', async (t) => {

@@ -30,7 +30,7 @@ function apply(store: Store, ...writes: (() => unknown)[]): void {
   }
 }
 
-/** A store on disk with three keys, one of which was changed, closed. */
+/** Writes a store with three keys, updates one of them, and closes it. */
 async function fill(home: StoreLocation): Promise<void> {
   const store = await openStore(home);
   for (const key of ['a', 'precious', 'z']) apply(store, () => store.put(putOf(key, 'first')));
@@ -38,7 +38,7 @@ async function fill(home: StoreLocation): Promise<void> {
   await store.close();
 }
 
-/** Opens a store in whose file a bit of some bytes has flipped. */
+/** Opens a store after flipping a bit in each occurrence of `bytes` in its file. */
 async function openRotten(test: Test, bytes: Buffer, at = 0): Promise<Store> {
   const directory = await temporaryDirectory(test);
   await fill(createLmdbLocation(directory));
@@ -58,11 +58,11 @@ t.test('every kind of read fails with DataLoss on a corrupt value', async (t) =>
   ];
   for (const [name, read] of reads) {
     const store = await openRotten(t, Buffer.from(PRECIOUS));
-    t.equal(store.corruption(), undefined, `${name}: nobody has looked yet`);
+    t.equal(store.corruption(), undefined, `${name}: not detected before the read`);
     t.equal(read(store), ErrorCode.DataLoss, name);
-    t.ok(store.corruption() instanceof StoreCorruption, `${name}: it is remembered`);
-    t.equal(store.isHalted(), false, `${name}: nothing was half done`);
-    t.match(store.range(rangeOf('z')), { count: 1 }, `${name}: what is sound is told`);
+    t.ok(store.corruption() instanceof StoreCorruption, `${name}: the corruption is recorded`);
+    t.equal(store.isHalted(), false, `${name}: a read does not halt the store`);
+    t.match(store.range(rangeOf('z')), { count: 1 }, `${name}: intact keys are readable`);
   }
 });
 
@@ -112,7 +112,7 @@ t.test('a write that encounters corruption halts the store', async (t) => {
     t.equal(store.compactStep(), false, `${name}: no compaction`);
     t.equal(store.deletions.step(), false, `${name}: no deletion`);
     await store.close();
-    t.equal(store.durableApplied(), durable, `${name}: nothing became durable, nor at the end`);
+    t.equal(store.durableApplied(), durable, `${name}: nothing is flushed, even on close`);
   }
 });
 

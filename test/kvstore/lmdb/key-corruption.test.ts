@@ -22,21 +22,21 @@ import { flipAll } from './bit-rot.ts';
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const KEY_COUNT = 400;
 
-/** As lmdb/pages.ts describes them. */
+/** The page layout, as described in lmdb/pages.ts. */
 const PAGE_BYTES = 4_096;
 const HEAD_BYTES = 24;
 const NODE_HEAD_BYTES = 8;
 const BRANCH = 1;
 const LEAF = 2;
 
-/** Of a leaf's records, each so manieth is tried. */
+/** One in this many records of a leaf is tested. */
 const LEAF_STEP = 9;
 
 type Test = Parameters<typeof temporaryDirectory>[0];
 
 const keyOf = (count: number): string => `key-${String(count).padStart(4, '0')}`;
 
-/** A directory whose store has some leaves of keys, closed, and its file. */
+/** Writes and closes a store with several leaf pages. Returns its directory and file. */
 async function fill(test: Test): Promise<{ directory: string; path: string }> {
   const directory = await temporaryDirectory(test);
   const store = await openStore(createLmdbLocation(directory));
@@ -46,7 +46,7 @@ async function fill(test: Test): Promise<{ directory: string; path: string }> {
   return { directory, path: join(directory, 'store', 'store.lmdb') };
 }
 
-/** Where the keys in a file's pages lie: all of those that lead to others, some of the leaves'. */
+/** Returns the file positions of all branch keys and of a sample of leaf keys. */
 function keysIn(file: Buffer): { at: number; sizeBytes: number }[] {
   const keys: { at: number; sizeBytes: number }[] = [];
   for (let page = 2 * PAGE_BYTES; page < file.length; page += PAGE_BYTES) {
@@ -67,7 +67,7 @@ function isMissing(store: Store, key: string): boolean {
   return typeof found !== 'number' && found.count === 0;
 }
 
-/** Whether a look at everything finds damage. */
+/** Returns whether a full scrub finds corruption. */
 function isDamaged(store: Store): boolean {
   try {
     let place: ScrubPosition | undefined = SCRUB_BEGIN;
@@ -96,10 +96,11 @@ t.test('a scrub detects every bit flip in a key that makes a read miss', async (
     );
     if (missing.length > 0) missedCount += 1;
     if (missing.length > 0 && !isDamaged(store)) t.fail(`${missing} for the byte at ${offset}`);
-    if (missing.length === KEY_COUNT) t.fail(`taken for an empty store, for the byte at ${offset}`);
+    if (missing.length === KEY_COUNT)
+      t.fail(`mistaken for an empty store after flipping the byte at ${offset}`);
     await store.close();
   }
-  t.ok(missedCount > 0, 'some are not found');
+  t.ok(missedCount > 0, 'some flips make a read miss');
 });
 
 t.test('a bit flip in a tree name or a Meta key fails the open', async (t) => {

@@ -15,7 +15,7 @@ function keyOf(number: number): Buffer {
   return Buffer.from(`key/${String(number).padStart(8, '0')}`);
 }
 
-/** A table, and how often keys in it were looked at since it was asked last. */
+/** Creates a table that counts key accesses. `takeLooks` returns and resets the count. */
 function createTable(table: Table = Table.Keys): {
   readonly table: OverlayTable;
   readonly takeLooks: () => number;
@@ -128,10 +128,10 @@ t.test('the first scan after many writes sorts only the part that it visits', as
     const bounds = { from: keyOf(30_000_000), to: keyOf(90_000_000), reverse };
     t.equal(walk(table, bounds, page).length, page);
     const looks = takeLooks();
-    t.ok(looks < 4 * writes + 20 * (page + SORTED_AT_ONCE_MAX), `${looks} looks`);
+    t.ok(looks < 4 * writes + 20 * (page + SORTED_AT_ONCE_MAX), `${looks} key accesses`);
     walk(table, bounds, page);
     const again = takeLooks();
-    t.ok(again < 3 * page, `${again} looks at what is sorted`);
+    t.ok(again < 3 * page, `${again} key accesses once sorted`);
   }
 });
 
@@ -146,7 +146,7 @@ t.test('a stepwise deletion from the front never sorts its own writes', async (t
       for (let key = 0; key < step; key += 1) table.write(keyOf(slot * step + key), undefined);
       looksMax = Math.max(looksMax, takeLooks());
     }
-    t.ok(looksMax <= 3 * step, `${looksMax} looks in one of ${steps} steps`);
+    t.ok(looksMax <= 3 * step, `${looksMax} key accesses in one of ${steps} steps`);
   }
 });
 
@@ -163,5 +163,5 @@ t.test('the cost per compaction step does not grow with earlier deletions', asyn
     }
     looksMax = Math.max(looksMax, takeLooks());
   }
-  t.ok(looksMax <= 3 * step, `${looksMax} looks in a step`);
+  t.ok(looksMax <= 3 * step, `${looksMax} key accesses in a step`);
 });

@@ -20,7 +20,7 @@ import { account } from '../watch/watched-store.ts';
 
 const KEYS = 600;
 
-/** Small, so that a few hundred keys take many turns. */
+/** Low limits, so that a few hundred keys take many steps. */
 const LIMITS = {
   ...STORE_LIMITS,
   ...{ deleteAtOnceKeysMax: 20, deleteStepKeysMax: 7, readVisitsMax: 9 },
@@ -30,7 +30,7 @@ function keyOf(number: number): string {
   return `k${String(number).padStart(4, '0')}`;
 }
 
-/** Changes something, as one entry. */
+/** Applies a random change as one entry. */
 function change(store: Store, random: Random): void {
   const key = keyOf(random.below(KEYS));
   const choice = random.below(10);
@@ -68,7 +68,7 @@ type UnderWay = {
   readonly revision: number;
 };
 
-/** A history with reads under way; returns what is wrong, and counts what ended. */
+/** Interleaves writes and stepwise reads. Counts their outcomes, and returns any mismatch. */
 async function run(store: Store, random: Random, ended: Map<string, number>): Promise<string> {
   for (let count = 0; count < KEYS; count += 1) change(store, random);
   const underWay: UnderWay[] = [];
@@ -125,9 +125,9 @@ t.test('a read-only transaction sees one revision in all its ranges', async (t) 
   }
   const request = txnOf([], [rangeOp('k', 'l', { limit: 20 }), rangeOp('k', 'l')]);
   const expected = store.readTxn(request);
-  if (typeof expected === 'number') throw new Error('the transaction was refused');
+  if (typeof expected === 'number') throw new Error('the transaction was rejected');
   const begun = store.beginReadTxn(request);
-  if (!isLongRead(begun)) throw new Error('the transaction was read in one turn');
+  if (!isLongRead(begun)) throw new Error('the transaction was read in one step');
   for (let count = 0; ; count += 1) {
     store.put(putOf(keyOf(count), 'new'));
     account(store);

@@ -24,7 +24,7 @@ import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 const KEYS = 200;
 
-/** Small, so that reads take many turns. */
+/** Low limits, so that reads take many steps. */
 const LIMITS = {
   ...STORE_LIMITS,
   ...{ deleteAtOnceKeysMax: 20, deleteStepKeysMax: 7, readVisitsMax: 9 },
@@ -33,7 +33,7 @@ const LIMITS = {
 const keyOf = (number: number): string => `k${String(number).padStart(3, '0')}`;
 const drawKey = (random: Random): string => keyOf(random.below(KEYS));
 
-/** A store with a past, and somebody who may read some of its keys. */
+/** Creates a store with a random history, and a user who may read some of its keys. */
 async function drawStore(random: Random): Promise<{ store: Store; ann: Identity }> {
   const store = await openStore(createMemoryLocation(), LIMITS);
   for (let count = 0; count < 2 * KEYS; count += 1) {
@@ -43,7 +43,7 @@ async function drawStore(random: Random): Promise<{ store: Store; ann: Identity 
     entry(store, () => store.put(putOf(key, value)));
     if (random.below(8) === 0) entry(store, () => store.deleteRange(deleteOf(drawKey(random))));
   }
-  // It stays under way.
+  // This deletion stays in progress.
   const number = random.below(KEYS);
   entry(store, () => store.deleteRange(deleteOf(keyOf(number), keyOf(number + 60))));
   const rules = Array.from({ length: random.below(12) }, () => {
@@ -73,7 +73,7 @@ function drawRead(store: Store, random: Random): RangeRequest {
   });
 }
 
-/** The dumb twin: reads all there is, and takes away key by key what may not be read. */
+/** The reference implementation: reads everything, then drops each unreadable key. */
 function readAndFilter(store: Store, ann: Identity, request: RangeRequest): RangeResult {
   const readable = (more: Partial<RangeRequest>): KeyValue[] => {
     const all = { limit: 0, pageBytes: 0, countOnly: false, uncounted: false };
@@ -102,7 +102,7 @@ function readAndFilter(store: Store, ann: Identity, request: RangeRequest): Rang
   return { revision: store.revision(), kvs, more: kvs.length < sorted.length, count };
 }
 
-/** Reads to the end; in between, others write. */
+/** Runs a filtered read to completion, with writes between its steps. */
 function readParts(
   store: Store,
   ann: Identity,
@@ -147,5 +147,5 @@ t.test('a filtered range read behaves as if the unreadable keys did not exist', 
     await store.close();
   }
   t.ok(pairs > 1_000, `${pairs} pairs`);
-  t.ok(cut > 50, `${cut} answers with more behind them`);
+  t.ok(cut > 50, `${cut} truncated responses`);
 });

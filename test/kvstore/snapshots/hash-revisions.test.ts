@@ -13,7 +13,7 @@ import { account } from '../watch/watched-store.ts';
 
 t.setTimeout(240_000);
 
-/** Small, so that a few hundred revisions take many turns. */
+/** Low limits, so that a few hundred revisions take many steps. */
 const LIMITS = {
   ...STORE_LIMITS,
   ...{ deleteAtOnceKeysMax: 20, deleteStepKeysMax: 7, readVisitsMax: 9 },
@@ -23,7 +23,7 @@ function isLongRead<T>(begun: object | number | LongRead<T>): begun is LongRead<
   return typeof begun === 'object' && 'step' in begun;
 }
 
-/** Hashes; between two steps the store goes on with what it has under way. */
+/** Computes a hash, and advances the store's background work between steps. */
 function hash(store: Store, revision = 0, meanwhile = (): void => {}): HashResult | ErrorCode {
   const begun = store.beginHash(revision);
   if (!isLongRead(begun)) return begun;
@@ -91,7 +91,7 @@ t.test('concurrent writes do not change the hash at a revision', async (t) => {
     put(store, `k${number % 60}`, 'later');
   });
   t.strictSame(after, before);
-  t.ok(number > 10, 'it took many turns');
+  t.ok(number > 10, 'it took many steps');
   t.notSame((hash(store) as HashResult).hash, before.hash);
 });
 
@@ -143,7 +143,7 @@ t.test('a hash waits for the sweep, as a physical compaction does', async (t) =>
   t.ok(store.isCompactionAwaited());
   while (store.compactStep());
   compact(store, 20);
-  t.notOk(store.isCompactionAwaited(), 'not for the next one');
+  t.notOk(store.isCompactionAwaited(), 'the next compaction is not awaited');
   store.compact({ revision: 25, physical: true });
   t.ok(store.isCompactionAwaited());
   while (store.compactStep());

@@ -14,7 +14,7 @@ import { timeAt, treeDelete, treeGet, treePut } from './tree-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
-/** Applies something as an entry of its own. */
+/** Runs a function as one log entry. */
 function entry<T>(store: Store, apply: () => T): T {
   const result = apply();
   store.setApplied({
@@ -44,7 +44,7 @@ async function streamOf(store: Store): Promise<Buffer[]> {
   return chunks;
 }
 
-/** All that there is, as text. */
+/** Returns the whole tree as text. */
 function show({ v2 }: Store): string[] {
   const answer = v2.read(treeGet(), 0);
   if (typeof answer === 'number') throw new Error(`error ${answer}`);
@@ -69,8 +69,8 @@ t.test('a snapshot carries the v2 tree, its events and its time', async (t) => {
   t.equal(store.v2.index(), 4);
   t.strictSame(store.v2.time(), timeAt(300));
   t.equal(store.v2.nextExpirationMs(), timeAt(5_100).clockMs);
-  t.match(told, [{ index: 4, events: [{ node: { key: '/app/b' } }] }], 'who waited is told');
-  t.equal(store.v2.waitsCount(), 1, 'who waits for what is to come waits on');
+  t.match(told, [{ index: 4, events: [{ node: { key: '/app/b' } }] }], 'the wait gets its event');
+  t.equal(store.v2.waitsCount(), 1, 'a wait for a future event remains');
 });
 
 t.test('a wait for an event that a snapshot lacks ends with WatcherCleared', async (t) => {
@@ -159,5 +159,5 @@ t.test('members have the same events, whenever they flush and restart', async (t
   }
   const stream = Buffer.concat(await streamOf(restless));
   t.ok(stream.equals(Buffer.concat(await streamOf(calm))), 'their snapshots are the same');
-  t.ok(stream.length < 2 * limits.v2HistoryBytesMax, 'blocks go with their events');
+  t.ok(stream.length < 2 * limits.v2HistoryBytesMax, 'blocks are dropped with their events');
 });

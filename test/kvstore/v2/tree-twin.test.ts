@@ -68,7 +68,7 @@ t.test('the v2 tree matches a model of etcd after random writes', async (t) => {
     await state.map.close();
   }
 
-  /** All that lies in the table, hidden names too, and what says when it runs out. */
+  /** Checks all nodes in the table, including hidden ones, and the expiry index. */
   function checkTree(seed: number, state: StoreState, model: TreeModel): void {
     const found: string[] = [];
     let timed = 0;
@@ -81,6 +81,6 @@ t.test('the v2 tree matches a model of etcd after random writes', async (t) => {
     }
     t.strictSame(found.sort(), model.show().sort(), `seed ${seed}: tree`);
     const bounds = { from: Buffer.from('e'), to: Buffer.from('f'), reverse: false };
-    t.equal(state.map.count(Table.V2, bounds), timed, `seed ${seed}: what runs out`);
+    t.equal(state.map.count(Table.V2, bounds), timed, `seed ${seed}: expiry index`);
   }
 });

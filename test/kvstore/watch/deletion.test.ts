@@ -9,19 +9,19 @@ import { deleteOf, delOp, putOf, putOp, txnOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
 import { account, catchUp } from './watched-store.ts';
 
-/** So small that four keys make a large deletion of four steps. */
+/** Limits so low that deleting four keys takes four steps. */
 const LIMITS = { ...STORE_LIMITS, deleteAtOnceKeysMax: 2, deleteStepKeysMax: 1 };
 
 type Stage = {
   readonly store: Store;
   readonly listener: Listener;
   readonly stream: WatchStream;
-  /** Applies an entry and lets the watches hear of it. */
+  /** Applies entries and notifies the watches. */
   readonly apply: (...entries: readonly (() => unknown)[]) => void;
   readonly put: (key: string, lease?: bigint) => () => unknown;
 };
 
-/** A store with a1, b1 to b4 and c1 at revisions 2 to 7; b1, b2 and b4 hang on a lease. */
+/** A store with a1, b1 to b4 and c1 at revisions 2 to 7. b1, b2 and b4 are attached to a lease. */
 async function createStage(t: Test): Promise<Stage> {
   const store = await openStore(createMemoryLocation(), LIMITS);
   t.teardown(() => store.close());
@@ -48,7 +48,7 @@ async function createStage(t: Test): Promise<Stage> {
   return { store, listener, stream, apply, put };
 }
 
-/** Carries out what is under way. */
+/** Completes the deletions in progress. */
 function finish({ store }: Stage): void {
   while (store.deletions.step());
   store.watches.notify();
@@ -208,7 +208,7 @@ t.test('thousands of watches are held back in steps, and all get their events', 
   t.ok(steps > 3, `in ${steps} steps`);
   t.strictSame(listener.take(), [`${watchers + 1}: put a1=v 2/9/2`]);
   finish(stage);
-  t.equal(new Set(listener.take()).size, watchers + watchers / 2, 'ranges are told of b3 too');
+  t.equal(new Set(listener.take()).size, watchers + watchers / 2, 'range watches also get b3');
   apply(put('b2'));
   t.equal(listener.take().length, watchers);
 });

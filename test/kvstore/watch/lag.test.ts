@@ -59,21 +59,21 @@ t.test('endAll cancels synced, lagging and blocked watches, in steps', async (t)
   full.whenInSync(() => {
     synced += 1;
   });
-  t.equal(synced, 0, 'it is told nothing while it is full');
+  t.equal(synced, 0, 'not notified while the stream is full');
 
   let steps = 1;
   while (store.watches.endAll(ErrorCode.CorruptCluster)) steps += 1;
   t.equal(steps, 3);
   t.strictSame(store.watches.counts(), { streams: 2, watches: 0, lagging: 0 });
   t.strictSame(other.take(), ['7: CorruptCluster 0']);
-  t.equal(synced, 1, 'nobody waits for it for ever');
+  t.equal(synced, 1, 'the sync callback still fires');
   const lines = listener.take();
   t.equal(lines.length, count + 2);
   t.equal(lines.at(-1), `${count + 1}: CorruptCluster 0`);
   write(store, 'put a 3');
   catchUp(store);
   t.strictSame(listener.take(), []);
-  t.equal(stream.create(1, watchOf('a')), 0, 'a new one is as good as any');
+  t.equal(stream.create(1, watchOf('a')), 0, 'a new watch is accepted');
   write(store, 'put a 4');
   t.strictSame(listener.take(), ['1: put a=4 2/6/3']);
   await store.close();
@@ -114,7 +114,7 @@ t.test('a client that does not read is skipped, and catches up later', async (t)
     write(store, 'put a 1');
     write(store, 'put a 2');
     write(store, 'put a 3');
-    t.notOk(store.watches.catchUp(), 'there is nothing to do for it');
+    t.notOk(store.watches.catchUp(), 'a full stream has no catch-up work');
     t.strictSame(listener.take(), ['1: put a=1 2/2/1']);
     t.strictSame(other.take().length, 3);
     stream.drained();
@@ -172,7 +172,7 @@ t.test('a watch from the compact revision gets the deletions of that revision', 
     sweep(store);
     t.equal(store.compactedPhysically(), 4);
     t.strictSame(told(4), ['1: delete a 4']);
-    // Created anew, its chain still leads to the deletion.
+    // After the key is recreated, its revision chain still leads to the deletion.
     apply(store, 'put a 2', 'del a');
     t.strictSame(told(4).slice(0, 1), ['1: delete a 4']);
     t.strictSame(told(4).at(-1), '1: delete a 7');
@@ -247,14 +247,14 @@ t.test('whenInSync fires at once if synced, and otherwise after catching up', as
   t.strictSame(said, []);
   catchUp(store);
   t.strictSame(said.splice(0), ['lagging 3']);
-  t.equal(listener.take().length, 4, 'events come before');
+  t.equal(listener.take().length, 4, 'the events are delivered first');
   listener.isFull = true;
   write(store, 'put a 3');
   ask('full');
   catchUp(store);
   t.strictSame(said, []);
   for (const id of [1, 3, 4]) stream.cancel(id);
-  t.strictSame(said.splice(0), ['full 4'], 'none that lags is left');
+  t.strictSame(said.splice(0), ['full 4'], 'no lagging watch remains');
   stream.create(5, watchOf('a', 'b', { startRevision: 1 }));
   ask('closed');
   stream.close();

@@ -23,12 +23,12 @@ type Happening = {
 
 const NOTHING = Buffer.alloc(0);
 
-/** The keys as they are, and all that happened to them. */
+/** The current keys and their full history. */
 export class HistoryModel {
   revision = 1;
   readonly history: Happening[] = [];
   readonly #keys = new Map<string, KeyValue>();
-  /** What the revision being made has changed, as it was before. */
+  /** The previous pairs of the keys that the current revision has changed. */
   readonly #old = new Map<string, KeyValue | undefined>();
 
   /** Applies the operations of one revision. */
@@ -72,7 +72,7 @@ export class HistoryModel {
   }
 }
 
-/** A watch, and how much of the history it has been told. */
+/** A watch and its position in the history. */
 export class WatchModel {
   readonly request: WatchRequest;
   readonly #model: HistoryModel;
@@ -87,38 +87,38 @@ export class WatchModel {
     this.#start = request.startRevision === 0 ? revision + 1 : request.startRevision;
   }
 
-  /** What is wrong with a batch; undefined if nothing is. */
+  /** Returns the error in a batch, or undefined if it is correct. */
   check(batch: WatchBatch, compactRevision: number): string | undefined {
-    if (this.isCancelled) return 'told after it was cancelled';
-    if (batch.events.length === 0 && !this.#isTorn) return 'told of nothing';
+    if (this.isCancelled) return 'a batch after cancellation';
+    if (batch.events.length === 0 && !this.#isTorn) return 'an empty batch';
     if (batch.events.length === 0 && batch.isFragment) return 'an empty fragment';
     for (const event of batch.events) {
       const next = this.#next();
-      if (next === undefined) return `told too much: ${showEvent(event)}`;
+      if (next === undefined) return `unexpected event: ${showEvent(event)}`;
       const { kind, kv, before } = next;
       const hasPrev = this.request.prevKv && kv.modRevision - 1 >= compactRevision;
       const expected = showEvent({ kind, kv, prevKv: hasPrev ? before : undefined });
       const told = showEvent(event);
-      if (told !== expected) return `told ${told.slice(0, 99)} instead of ${expected.slice(0, 99)}`;
+      if (told !== expected) return `got ${told.slice(0, 99)} instead of ${expected.slice(0, 99)}`;
       this.#place += 1;
     }
     const last = batch.events.at(-1)?.kv.modRevision;
     this.#isTorn = batch.isFragment;
     const owed = this.#next()?.kv.modRevision;
-    if (!batch.isFragment && last !== undefined && owed === last) return 'a revision is not whole';
+    if (!batch.isFragment && last !== undefined && owed === last) return 'an incomplete revision';
     return undefined;
   }
 
-  /** What is wrong when it is said to be in sync up to a revision; undefined if nothing is. */
+  /** Returns why the watch is not in sync up to a revision, or undefined if it is. */
   checkInSync(revision: number): string | undefined {
     if (this.isCancelled) return undefined;
-    if (this.#isTorn) return 'a fragment has no end';
+    if (this.#isTorn) return 'the last fragment is missing';
     const next = this.#next();
     if (next === undefined || next.kv.modRevision > revision) return undefined;
-    return `not told of revision ${next.kv.modRevision}`;
+    return `did not receive revision ${next.kv.modRevision}`;
   }
 
-  /** The next thing it is to be told. */
+  /** Returns the next expected event. */
   #next(): Happening | undefined {
     const { history } = this.#model;
     for (; this.#place < history.length; this.#place += 1) {

@@ -24,7 +24,7 @@ export function watchOf(key: string, end = '', more: Partial<WatchRequest> = {})
   };
 }
 
-/** An event as text: what happened, and what was there before. */
+/** Formats an event and its previous pair. */
 export function showEvent({ kind, kv, prevKv }: WatchEvent): string {
   const prev = prevKv === undefined ? '' : ` was ${showPair(prevKv)}`;
   if (kind === EventKind.Put) return `put ${showPair(kv)}${prev}`;
@@ -33,12 +33,12 @@ export function showEvent({ kind, kv, prevKv }: WatchEvent): string {
 
 /** A client as the hub sees it. */
 export class Listener {
-  /** What it was told, a line a word: `1: put a=1 2/2/1`. */
+  /** Everything received, as lines such as `1: put a=1 2/2/1`. */
   lines: string[] = [];
   batches: WatchBatch[] = [];
   readonly #batchesOf = new Map<number, WatchBatch[]>();
   isFull = false;
-  /** Fills up with the next batch. */
+  /** Whether the sink becomes full after the next batch. */
   isFullAfterNext = false;
 
   readonly sink: WatchSink = {
@@ -61,7 +61,7 @@ export class Listener {
     return this.#batchesOf.get(watchId) ?? [];
   }
 
-  /** What it was told since the last time. */
+  /** Returns the lines received since the last call. */
   take(): string[] {
     const { lines } = this;
     this.lines = [];

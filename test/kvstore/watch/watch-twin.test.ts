@@ -25,7 +25,7 @@ import { account, replace } from './watched-store.ts';
 
 const LETTERS = ['a', 'b', 'c', '\0', '\xff', 'ab', 'abc', 'b\0', 'c\xff'];
 
-/** What a run is made of, drawn from its seed. */
+/** The parameters of a run, generated from its seed. */
 type Shape = {
   readonly keyCount: number;
   readonly valueBytes: number;
@@ -46,13 +46,13 @@ class Run {
   readonly #random: Random;
   readonly #shape: Shape;
   readonly #store: Store;
-  /** Another member, which is never cut off: its snapshots bring the store up to date. */
+  /** Another member, which is never partitioned. Its snapshots bring the store up to date. */
   readonly #ahead: Store;
   readonly #model = new HistoryModel();
   readonly #clients: Client[] = [];
   #isCutOff = false;
   #watchCount = 0;
-  /** What went wrong first. */
+  /** The first failure. */
   fault: string | undefined;
 
   constructor(random: Random, shape: Shape, store: Store, ahead: Store) {
@@ -80,7 +80,7 @@ class Run {
     else if (choice < 980) await this.#store.flush();
   }
 
-  /** Reads all there is, on all sides. */
+  /** Completes all pending work and drains all clients. */
   async finish(): Promise<void> {
     if (this.#isCutOff) await this.#cutOff();
     while (this.#store.deletions.step());
@@ -167,14 +167,14 @@ class Run {
       const [op] = ops;
       const body = { compares: [], success: ops, failure: [] };
       while (isBlockedByDeletion(store, { type: FrameType.Txn, body })) this.#step(store);
-      // By itself a deletion may be carried out in steps.
+      // A deletion outside a transaction may run in steps.
       if (op?.kind === OpKind.DeleteRange && ops.length === 1) store.deleteRange(op.request);
       else store.txn(body);
     });
     this.#model.apply(ops);
   }
 
-  /** Goes on with the deletions under way; the other member is never as far. */
+  /** Advances the deletions in progress, more slowly on the other member. */
   #step(store: Store): void {
     store.deletions.step();
     if (this.#random.below(2) === 0) this.#ahead.deletions.step();
@@ -241,7 +241,7 @@ class Run {
     for (const { model } of client.watches.values()) this.fault ??= model.checkInSync(revision);
   }
 
-  /** Loses touch with the log, or is brought up to date by a snapshot. */
+  /** Partitions the store from the log, or ends the partition with a snapshot. */
   async #cutOff(): Promise<void> {
     this.#isCutOff = !this.#isCutOff;
     if (this.#isCutOff) return;

@@ -8,14 +8,14 @@ import { Listener } from './watch-requests.ts';
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
-/** Ends the effects of an entry. */
+/** Marks the current entry as applied. */
 export function account(store: Store): void {
   store.setApplied({ index: store.applied().index + 1, term: 1, configuration: CONFIGURATION });
 }
 
 /**
- * Applies entries written as text: `put a 1`, `del a b`, `compact 5`; deletions to their end.
- * Watches are not told yet.
+ * Applies entries such as `put a 1`, `del a b` or `compact 5`, and completes their deletions. Does
+ * not notify watches.
  */
 export function apply(store: Store, ...lines: readonly string[]): void {
   for (const line of lines) {
@@ -28,13 +28,13 @@ export function apply(store: Store, ...lines: readonly string[]): void {
   }
 }
 
-/** Applies one transaction. Watches are not told yet. */
+/** Applies one transaction without notifying watches. */
 export function applyTogether(store: Store, ops: readonly TxnOp[]): void {
   store.txn({ compares: [], success: ops, failure: [] });
   account(store);
 }
 
-/** Applies entries as one batch, of which watches are told. */
+/** Applies entries as one batch and notifies watches. */
 export function write(store: Store, ...lines: readonly string[]): void {
   apply(store, ...lines);
   store.watches.notify();
@@ -47,7 +47,7 @@ export function catchUp(store: Store): number {
   return steps;
 }
 
-/** Removes all that is compacted. */
+/** Removes all compacted revisions. */
 export function sweep(store: Store): void {
   while (store.compactStep());
 }

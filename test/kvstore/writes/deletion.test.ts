@@ -26,13 +26,13 @@ import {
 } from '../store-requests.ts';
 import { account } from '../watch/watched-store.ts';
 
-/** So small that few keys make large deletions. */
+/** Limits so low that deleting a few keys takes several steps. */
 const SMALL = {
   ...STORE_LIMITS,
   ...{ deleteAtOnceKeysMax: 2, deleteStepKeysMax: 1, readVisitsMax: 1_000 },
 };
 
-/** Two stores on which the same is applied: one deletes in steps, one at once. */
+/** Two stores that apply the same entries. One deletes in steps, and the other at once. */
 class Pair {
   readonly steps: Store;
   readonly atOnce: Store;
@@ -75,7 +75,7 @@ const revoke = (id: bigint) => (store: Store) => store.leaseRevoke({ id });
 
 const LATEST_FIRST = { sortTarget: SortTarget.Mod, sortOrder: SortOrder.Descend };
 
-/** All that can be asked of a store that bears on its keys, as text. */
+/** Returns all observable key state of a store as text. */
 function look(store: Store): string {
   const lines: string[] = [];
   for (const revision of [0, store.revision() - 1, store.revision()]) {
@@ -121,7 +121,7 @@ for (const [name, deletion] of deletions) {
     let steps = 0;
     for (let hasMore = true; hasMore; steps += 1) {
       t.equal(look(pair.steps), look(pair.atOnce), `after ${steps} steps`);
-      // What is written elsewhere meanwhile is seen too.
+      // Concurrent writes to other keys are visible too.
       if (name !== 'everything') pair.apply(put('c2'), put('d1'));
       hasMore = pair.steps.deletions.step();
     }
@@ -137,7 +137,7 @@ t.test('a compaction sweep waits for a deletion in progress', async (t) => {
   pair.steps.deletions.step();
   const revision = pair.steps.revision();
   pair.apply((store) => store.compact({ revision, physical: false }));
-  t.equal(pair.steps.compactStep(), false, 'not before');
+  t.equal(pair.steps.compactStep(), false, 'no sweep during the deletion');
   t.not(pair.steps.compactedPhysically(), revision);
   while (pair.steps.deletions.step());
   for (const store of [pair.steps, pair.atOnce]) while (store.compactStep());
@@ -172,7 +172,7 @@ t.test('a write to the keys of a deletion in progress must wait for it', async (
     ['a', '\0', true],
   ] as const;
   for (const [from, to, expected] of writes) t.equal(touches(from, to), expected, `${from} ${to}`);
-  t.ok(store.deletions.touchesLease(1n), 'keys of the range hang on it');
+  t.ok(store.deletions.touchesLease(1n), 'keys of the range are attached to the lease');
   t.ok(store.deletions.touchesLease(2n));
   t.notOk(store.deletions.touchesLease(3n));
   while (store.deletions.step());
@@ -183,14 +183,14 @@ t.test('a write to the keys of a deletion in progress must wait for it', async (
     account(store);
   }
   t.ok(touches('b1'));
-  t.notOk(touches('b6'), 'it hangs on no lease');
-  t.notOk(touches('b8'), 'nothing is there');
+  t.notOk(touches('b6'), 'the key has no lease');
+  t.notOk(touches('b8'), 'the key does not exist');
   t.ok(touches('a', 'c'));
   t.notOk(touches('b6', 'b7'));
-  t.ok(store.deletions.touchesLease(1n), 'it would be granted anew');
+  t.ok(store.deletions.touchesLease(1n), 'a new grant of the lease must wait');
   t.notOk(store.deletions.touchesLease(2n));
   store.deletions.step();
-  t.notOk(touches('b1'), 'it is removed');
+  t.notOk(touches('b1'), 'the key is already removed');
   t.ok(touches('b7'));
 });
 
@@ -210,7 +210,7 @@ t.test('the response is available once the deletion has ended', async (t) => {
   const [ended] = store.deletions.takeFinished();
   t.match(ended, { revision, answer: { revision, deleted: 3 } });
   t.match(ended?.answer, { prevKvs: ['a', 'b', 'c'].map((key) => ({ key: Buffer.from(key) })) });
-  t.strictSame(store.deletions.takeFinished(), [], 'it is taken once');
+  t.strictSame(store.deletions.takeFinished(), [], 'the result is returned once');
 });
 
 t.test('previous pairs that exceed the response limit are dropped', async (t) => {
@@ -263,13 +263,13 @@ t.test('a session caches a deletion as in progress, and then caches its result',
 
   fill();
   t.match(send(2, 0, true), { isInProgress: true });
-  t.equal(send(2, 0, true), ErrorCode.AnswerForgotten, 'of pairs only the fact is remembered');
+  t.equal(send(2, 0, true), ErrorCode.AnswerForgotten, 'previous pairs are not cached');
   while (store.deletions.step());
   t.equal(send(2, 0, true), ErrorCode.AnswerForgotten);
 
   fill();
   send(3, 0, false);
-  t.equal(send(3, 3, false), ErrorCode.AnswerGiven, 'given up while it is under way');
+  t.equal(send(3, 3, false), ErrorCode.AnswerGiven, 'acknowledged while in progress');
   while (store.deletions.step());
   t.equal(send(3, 3, false), ErrorCode.AnswerGiven);
   fill();

@@ -62,7 +62,7 @@ t.test('a downgrade to 0.1 rejects roles and v2 keys, and clears their tables', 
   apply(store, () => store.v2.write(treeDelete('/a')));
   t.equal(ask(store, DowngradeAction.Enable, BEFORE + 1), ErrorCode.DowngradeTargetInvalid);
   t.match(ask(store, DowngradeAction.Validate), { clusterVersion: PROTOCOL_VERSION });
-  t.equal(store.clusterVersion(), PROTOCOL_VERSION, 'asking changes nothing');
+  t.equal(store.clusterVersion(), PROTOCOL_VERSION, 'validation changes nothing');
 
   t.match(ask(store, DowngradeAction.Enable), { clusterVersion: PROTOCOL_VERSION });
   t.equal(store.clusterVersion(), BEFORE);
@@ -152,7 +152,7 @@ t.test('oversized keys and pairs block a downgrade until they are compacted away
   };
 
   put('k'.repeat(OLD_KEY_BYTES_MAX), 'v'.repeat(REQUEST_BYTES_MAX - OLD_KEY_BYTES_MAX));
-  t.notOk(isRefused(), 'the largest that the release before takes');
+  t.notOk(isRefused(), 'the largest pair that the older release accepts');
 
   const long = [OLD_KEY_BYTES_MAX + 1, 1_978, 1_979, 100_000].map((length) => 'k'.repeat(length));
   const large = 'v'.repeat(REQUEST_BYTES_MAX);
@@ -169,7 +169,7 @@ t.test('oversized keys and pairs block a downgrade until they are compacted away
     make();
     put('other');
     compactNewest();
-    t.ok(isRefused(), `${name} is there`);
+    t.ok(isRefused(), `${name} exists`);
     await store.flush();
     await store.close();
     store = await openStore(home);
@@ -203,7 +203,7 @@ t.test('a write that is retried after a downgrade gets its original response', a
   ask(store, DowngradeAction.Enable);
   t.equal(write(store, 1), first);
   const second = write(store, 2);
-  // In the form of that release: the answers have no place in the log.
+  // The older release's format stores no log index with a response.
   const sizes = (await pairsOf(store)).filter(([table]) => table === Table.Sessions);
   t.strictSame(
     sizes.map(([, , valueBytes]) => valueBytes),
@@ -212,7 +212,7 @@ t.test('a write that is retried after a downgrade gets its original response', a
   await store.flush();
   await store.close();
   const again = await openStore(home);
-  t.ok(again.isDowngrading(), 'it is remembered');
+  t.ok(again.isDowngrading(), 'the downgrade survives a restart');
   t.equal(write(again, 2), second);
   apply(again, () => again.raiseClusterVersion(PROTOCOL_VERSION));
   t.notOk(again.isDowngrading());

@@ -14,7 +14,7 @@ function account(store: Store): void {
   store.setApplied({ index: store.applied().index + 1, term: 1, configuration: CONFIGURATION });
 }
 
-/** Writes and compacts the same to all stores. */
+/** Applies the same writes and compactions to all stores. */
 function writeSome(stores: readonly Store[], seed: number, count: number): void {
   const random = createRandom(seed);
   for (let i = 0; i < count; i += 1) {
@@ -43,7 +43,7 @@ for (const home of HOMES) {
         store.compact({ revision, physical: false });
         account(store);
       }
-      // The next one begins while this one is under way, or after it.
+      // The next compaction begins either during or after this one.
       for (let step = 0; step < 8; step += 1) {
         if (random.below(3) > 0) await ahead.readAhead();
         ahead.compactStep();
@@ -72,7 +72,7 @@ for (const home of HOMES) {
     const places = [0];
     for (let step = 0; step < 3; step += 1) {
       const reading = store.readAhead();
-      t.ok(reading !== undefined, 'the step before ended where what was read did');
+      t.ok(reading !== undefined, 'the previous step used up the prefetched range');
       await reading;
       store.compactStep();
       places.push(store.compactedPhysically());
@@ -80,7 +80,7 @@ for (const home of HOMES) {
     const [, first = 0, second = 0, third = 0] = places;
     t.ok(0 < first && first < second - first && second - first < third - second, String(places));
 
-    // They are small: more are read by now than a step looks at.
+    // The records are small, so more are prefetched by now than one step visits.
     t.ok(third - second <= COMPACT_STEP_REVISIONS_MAX);
     t.equal(store.readAhead(), undefined);
     await store.close();

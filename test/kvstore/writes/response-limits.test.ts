@@ -14,12 +14,12 @@ import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { putOf, showAnswer } from '../store-requests.ts';
 
-/** An answer to a put with a value of so many bytes before it takes 51 more, the key is one. */
+/** The response to a put of a one-byte key is 51 bytes larger than the previous value. */
 const VALUE_BYTES = 49;
 const ANSWER_BYTES = 100;
 const FACT_BYTES = 5;
 
-/** Room for three answers. */
+/** Space for three responses. */
 const LIMITS: StoreLimits = {
   ...STORE_LIMITS,
   responsesBytesMax: 3 * ANSWER_BYTES,
@@ -28,7 +28,7 @@ const LIMITS: StoreLimits = {
 
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
-/** Applies an entry; its answer as text. */
+/** Applies an entry and returns its response as text. */
 function apply(store: Store, run: () => unknown): string {
   const answer = showAnswer(run());
   const index = store.applied().index + 1;
@@ -42,7 +42,7 @@ function open(store: Store): number {
   return store.applied().index;
 }
 
-/** A write of a session, whose answer takes ANSWER_BYTES. */
+/** Applies a write in a session. Its response takes ANSWER_BYTES. */
 function write(store: Store, session: number, sequence: number, acknowledged = 0): string {
   const mark = { session, sequence, acknowledged };
   const put = () => store.put(putOf('a', 'v'.repeat(VALUE_BYTES), { prevKv: true }));
@@ -53,14 +53,14 @@ function raise(store: Store): void {
   apply(store, () => store.raiseClusterVersion(RESPONSE_LIMITS_VERSION));
 }
 
-/** A store with a value to be answered, and sessions. */
+/** Creates a store with sessions, and a previous value for puts to return. */
 async function begin(home: StoreLocation, count: number, limits = LIMITS) {
   const store = await openStore(home, limits);
   apply(store, () => store.put(putOf('a', 'v'.repeat(VALUE_BYTES))));
   return { store, sessions: Array.from({ length: count }, () => open(store)) };
 }
 
-/** The state of a store, in another one. */
+/** Copies a store through a snapshot. */
 async function copy(store: Store): Promise<Store> {
   const other = await openStore(createMemoryLocation(), LIMITS);
   const reader = await store.exportSnapshot();
@@ -92,10 +92,10 @@ for (const home of HOMES) {
     const store = await openStore(place, LIMITS);
     const other = await copy(store);
     for (const each of [store, other]) {
-      t.equal(write(each, a, 2), newest, 'a restart and a snapshot know the order');
+      t.equal(write(each, a, 2), newest, 'the order survives a restart and a snapshot');
       write(each, b, 3);
       t.equal(write(each, a, 1), 'AnswerForgotten');
-      t.equal(write(each, b, 2), 'AnswerForgotten', 'facts take room as well');
+      t.equal(write(each, b, 2), 'AnswerForgotten', 'eviction markers take space too');
       t.equal(write(each, a, 2), newest);
       const bytes = 2 * ANSWER_BYTES + 3 * FACT_BYTES;
       t.match(each.listSessions(0), { count: 2, answers: 5, answerBytes: bytes });
@@ -126,7 +126,7 @@ t.test('no response is evicted until the cluster version supports the limit', as
   t.equal(write(first, b, 1), answers[0]);
   await first.close();
 
-  // As a release before this one wrote it: number, length, answer.
+  // The format of an earlier release: sequence number, length, response.
   const map = await home.open();
   const block = Buffer.from(`000000000000000${a}0000000000000000`, 'hex');
   const bytes = map.get(Table.Sessions, block);
@@ -134,7 +134,7 @@ t.test('no response is evicted until the cluster version supports the limit', as
   t.equal(bytes?.subarray(0, 12).toString('hex'), '000000000000000200000064');
   await map.close();
 
-  // Of these nobody knows the order in the log: by session, then by number.
+  // Their log order is unknown, so they are evicted by session and then by sequence number.
   const store = await openStore(home, LIMITS);
   const other = await copy(store);
   for (const each of [store, other]) {
@@ -144,7 +144,7 @@ t.test('no response is evicted until the cluster version supports the limit', as
     t.equal(write(each, b, 1), 'AnswerForgotten');
     t.equal(write(each, b, 3), answers[2]);
     write(each, a, 6);
-    t.equal(write(each, b, 5), answers[4], 'what came behind is younger');
+    t.equal(write(each, b, 5), answers[4], 'a later response is evicted later');
   }
   t.equal(store.hash(), other.hash());
   await store.close();

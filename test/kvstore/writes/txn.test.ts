@@ -33,7 +33,7 @@ function account(store: Store): void {
   store.setApplied({ index: store.applied().index + 1, term: 1, configuration });
 }
 
-/** Applies a transaction; its answer as text. */
+/** Applies a transaction and returns its response as text. */
 function apply(store: Store, request: TxnRequest): string {
   const result = store.txn(request);
   account(store);
@@ -208,7 +208,7 @@ t.test('a key that one transaction deletes and then puts is recreated', async (t
   account(store);
   while (store.compactStep());
   t.match(store.range(rangeOf('a', 'c', { revision: 5 })), { count: 1, kvs: [{ version: 1 }] });
-  t.strictSame(store.leaseKeys(7n), [], 'deleted keys hang on nothing');
+  t.strictSame(store.leaseKeys(7n), [], 'deleted keys are detached from the lease');
   await store.close();
 });
 
@@ -223,7 +223,7 @@ t.test('a read-only transaction is subject to the response size limit', async (t
   t.equal(ask(2000), 'ReplyTooLarge');
   t.equal(ask(3000), 2);
   t.match(store.readTxn(txnOf([], [rangeOp('a', '', { revision: 99 })])), 36);
-  t.equal(store.applied().index, 5, 'a read is no entry');
+  t.equal(store.applied().index, 5, 'a read adds no log entry');
   await store.close();
 });
 
