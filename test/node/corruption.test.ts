@@ -13,10 +13,10 @@ import { alarmsOf, GrowingCluster } from './growing-cluster.ts';
 
 t.setTimeout(280_000);
 
-/** Nobody compares: what is found, the member itself has found. */
+/** Disables hash comparison, so that a member must detect corruption by itself. */
 const ALONE = { maintenance: { corruptCheckMs: 0 }, heartbeatMs: 100, electionMs: 1_000 };
 
-/** Three members, the one of which that does not lead has a damaged value. */
+/** Starts three members, with a corrupt value on one follower. */
 async function startThree(t: Test): Promise<readonly [GrowingCluster, odd: number]> {
   const cluster = await GrowingCluster.start(t, ALONE);
   const client = cluster.client();
@@ -35,7 +35,7 @@ async function startThree(t: Test): Promise<readonly [GrowingCluster, odd: numbe
   return [cluster, odd];
 }
 
-/** Stops a node, flips a bit of what its disk holds, and starts it again. */
+/** Stops a node, flips a bit in its store file, and restarts it. */
 async function rot(cluster: GrowingCluster, id: number): Promise<void> {
   await cluster.stopNode(id);
   flipAll(join(cluster.directoryOf(id), 'store', 'store.lmdb'), Buffer.from(PRECIOUS));
@@ -49,8 +49,8 @@ t.test('a read that hits corruption fails and raises a CORRUPT alarm', async (t)
   t.equal((await own.get('other', { serializable: true }))?.value.toString(), 'sound');
   await t.rejects(own.get('precious', { serializable: true }), { code: ErrorCode.DataLoss });
   const corrupt = [{ nodeId: odd, kind: AlarmKind.Corrupt }];
-  t.strictSame((await own.status()).alarms, corrupt, 'it knows at once');
-  t.strictSame(await alarmsOf(cluster, others), corrupt, 'the others are told');
+  t.strictSame((await own.status()).alarms, corrupt, 'it reports the alarm at once');
+  t.strictSame(await alarmsOf(cluster, others), corrupt, 'the other members list the alarm');
   await t.rejects(own.get('other'), { code: ErrorCode.CorruptCluster });
 
   await t.test('the alarm is raised again if it is disarmed before a repair', async (t) => {

@@ -6,7 +6,7 @@ import { waitForTransfer } from '../../src/node/handover.ts';
 import type { Responder } from '../../src/node/respond/responder.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
-/** A transfer under way, and whether a stop still waits for it. */
+/** Starts a transfer, and tracks whether the shutdown is still waiting for it. */
 function beginTransfer() {
   const clock = new ManualClock();
   const state = { isThere: true, isWaiting: true, responder: undefined as Responder | undefined };
@@ -26,7 +26,7 @@ t.test('the wait ends when another member is the leader', async (t) => {
   const { clock, state, over } = beginTransfer();
   state.responder!.redirect(0, undefined as never);
   await over;
-  t.equal(clock.alarmCount, 0, 'nothing is left to wait for');
+  t.equal(clock.alarmCount, 0, 'no timer is left');
 });
 
 t.test('the wait ends when the successor goes offline during its election', async (t) => {

@@ -33,7 +33,7 @@ import { freePorts } from '../free-ports.ts';
 /** The body of a reply to a request of a type. */
 export type BodyOf<T extends Reply['type']> = Extract<Reply, { readonly type: T }>['body'];
 
-/** One member alone, in a directory of its own. */
+/** A single member in its own directory. */
 export class LoneMember {
   readonly #options: NodeOptions;
   #node: Node;
@@ -53,7 +53,7 @@ export class LoneMember {
     return this.#node.member;
   }
 
-  /** Stops the member and starts it on what its disk holds; resolves when it leads. */
+  /** Restarts the member on its data directory, and resolves when it is the leader. */
   async restart(): Promise<void> {
     await this.#node.stop();
     this.#node = await startNode(this.#options);
@@ -64,14 +64,14 @@ export class LoneMember {
     await this.#node.stop();
   }
 
-  /** Asks for a write. Rejects with what it is refused with. */
+  /** Sends a write. Rejects with the member's error. */
   write<C extends Command>(command: C): Promise<BodyOf<C['type']>> {
     return this.#ask<C['type']>(command.type, (responder) =>
       handleWrite(this.member, responder, 1, encodeCommand(command), command),
     );
   }
 
-  /** The same, as write `sequence` of a session. */
+  /** Sends a write with the given session and sequence number. */
   once<C extends Command>(
     session: number,
     sequence: number,
@@ -101,7 +101,7 @@ export class LoneMember {
     return new LoneWatcher(this.member);
   }
 
-  /** Waits until it leads and has put the version of its cluster into the log. */
+  /** Waits until the member is the leader and has committed the cluster version. */
   async #lead(): Promise<void> {
     while (this.member.raft.role !== Role.Leader) await nextTick();
     while (this.member.store.clusterVersion() < PROTOCOL_VERSION) await nextTick();
@@ -113,7 +113,7 @@ export class LoneMember {
     return promise;
   }
 
-  /** Starts one; removed with the test. */
+  /** Starts a member, which is removed when the test ends. */
   static async start(
     t: Test,
     more: Partial<NodeOptions> = {},
@@ -142,7 +142,7 @@ export class LoneMember {
   }
 }
 
-/** A client that watches, and remembers all it is told, in order. */
+/** A watch client that records everything it receives, in order. */
 export class LoneWatcher {
   /** `answered 1`, `refused 52`, `put a=1 @2`, `delete a @3`, `progress @3`, `cancelled 35 @5`. */
   readonly told: string[] = [];
@@ -170,7 +170,7 @@ export class LoneWatcher {
     this.watches.request(responder, id, operation);
   }
 
-  /** Settles when so much was told. */
+  /** Resolves once `count` messages have been received. */
   async heard(count: number): Promise<readonly string[]> {
     while (this.told.length < count) {
       await new Promise<void>((resolve) => {
@@ -202,7 +202,7 @@ function responderOf<B extends Reply['body']>(
     ...NO_FLOW_CONTROL,
     respond: (_id, reply) => {
       if (reply.type === type) resolve(reply.body as B);
-      else throw new Error(`a reply of type ${reply.type}, asked was ${type}`);
+      else throw new Error(`a reply of type ${reply.type}, expected ${type}`);
     },
     reject: (_id: number, code: ErrorCode) => reject(new KvorumError(code)),
     redirect: (_id: number, to: Redirect) => {

@@ -10,16 +10,16 @@ import {
 } from '../../../include/kvstore.ts';
 import { type Client, type ClientOptions, connect } from '../../../src/client/connect.ts';
 
-/** The cheapest hashes there are. */
+/** The lowest bcrypt cost. */
 const COST = 4;
 
-/** Everybody's password in tests. */
+/** The password of all test users. */
 export const PASSWORD = 'geheim';
 
 /** The secret with which gateways log in after `enableAuth`. */
 export const GATEWAY_SECRET = '\x07'.repeat(32);
 
-/** Adds a user with a role of his name, which may read and write keys from `key` on to `end`. */
+/** Adds a user, and a role of the same name that may read and write from `key` to `end`. */
 export async function addUser(root: Client, user: string, key = '', end = ''): Promise<void> {
   const passwordHash = await root.hashPassword(PASSWORD, COST);
   await root.changeAuth({ action: AuthAction.UserAdd, user, passwordHash });
@@ -36,13 +36,13 @@ export function grant(role: string, key: string, end = ''): AuthRequest {
   return { action: AuthAction.RoleGrantPermission, role, permission };
 }
 
-/** Takes that back. */
+/** Revokes a permission that `grant` gave. */
 export function revoke(role: string, key: string, end = ''): AuthRequest {
   const rangeEnd = end === '' ? NO_RANGE_END : Buffer.from(end);
   return { action: AuthAction.RoleRevokePermission, role, key: Buffer.from(key), rangeEnd };
 }
 
-/** Makes users count; returns root's client. */
+/** Enables authentication and returns root's client. */
 export async function enableAuth(
   t: Test,
   endpoints: readonly string[],

@@ -108,7 +108,7 @@ t.test('a briefly stalled watcher stays connected and misses no event', async (t
   client.socket.pause();
   for (let i = 0; i < 24; i += 1) await lone.write(put('a', Buffer.alloc(MIB, i)));
   const [connection] = clients;
-  t.ok((connection?.queuedBytes ?? 0) > 0, 'it has more to read than fits');
+  t.ok((connection?.queuedBytes ?? 0) > 0, 'output is queued');
   t.ok((connection?.queuedBytes ?? 0) < 6 * MIB, 'the rest waits on disk');
   clock.advance(2 * CLIENT_STALL_MAX_MS);
   t.equal(connection?.isClosed, false);
@@ -153,8 +153,8 @@ t.test('watches on a connection share one event frame and end when it closes', a
   await client.heard(2_001);
   const count = (wanted: number): number =>
     client.frames.filter(({ type }) => type === wanted).length;
-  t.equal(count(FrameType.WatchEvents), 1, 'the connection is told of it once');
-  t.equal(count(FrameType.WatchAgain), 999, 'and in a few bytes who else sees it');
+  t.equal(count(FrameType.WatchEvents), 1, 'the event is sent once');
+  t.equal(count(FrameType.WatchAgain), 999, 'the other watches get a short reference to it');
   await client.close();
   await lone.write(put('a', Buffer.from('2')));
   t.equal(client.frames.length, 2_001);

@@ -23,7 +23,7 @@ import { LoneMember } from '../lone-member.ts';
 const put = { type: FrameType.Put, body: putOf('key', 'v') } as const;
 const range = { type: FrameType.Range, body: rangeOf('key', '') } as const;
 
-/** Counts what it is told. */
+/** Creates a responder that counts responses and records errors. */
 function createCounter() {
   const told = { answered: 0, refused: [] as ErrorCode[] };
   const responder: Responder = {
@@ -48,7 +48,7 @@ t.test('a write above the limit is rejected at once, and the others are not', as
   handleWrite(lone.member, responder, WRITES_WAITING_MAX, data, put);
   t.strictSame(told.refused, [ErrorCode.TooManyRequests]);
   while (told.answered + told.refused.length <= WRITES_WAITING_MAX) await nextTick();
-  // What a slow machine does not apply in time is given up, and says so.
+  // On a slow machine, writes that are not applied in time fail with TimedOut.
   t.ok(told.refused.slice(1).every((code) => code === ErrorCode.TimedOut));
 });
 
@@ -64,7 +64,7 @@ t.test('writes are rejected while the apply backlog is too long', async (t) => {
   // On a slow machine, the age of the oldest write is a second reason to reject.
   while (lone.member.isWriteOverdue) await nextTick();
   t.strictSame(told.refused, []);
-  t.match(await lone.write(put), { nodeId: 0 }, 'and taken again behind that');
+  t.match(await lone.write(put), { nodeId: 0 }, 'writes are accepted again afterwards');
 });
 
 t.test('a read above the limit is rejected at once', async (t) => {
@@ -121,7 +121,7 @@ t.test('a long read above the limit is rejected at once', async (t) => {
     () => ({ answer: 1 }),
     (result) => ends.push(result),
   );
-  t.strictSame(ends.at(-1), { answer: 1 }, 'what is answered at once is');
+  t.strictSame(ends.at(-1), { answer: 1 }, 'a short read is still served');
 });
 
 t.test('a read of a huge range does not starve puts', async (t) => {
@@ -142,5 +142,5 @@ t.test('a read of a huge range does not starve puts', async (t) => {
     putsMeanwhile += 1;
   }
   t.match(await read, { count: 20_000 });
-  t.ok(putsMeanwhile >= 3, `${putsMeanwhile} puts were answered before it`);
+  t.ok(putsMeanwhile >= 3, `${putsMeanwhile} puts completed during the read`);
 });

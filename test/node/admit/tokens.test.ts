@@ -19,7 +19,7 @@ t.test('a token is accepted by every member and survives a leader change', async
   const root = await enableAuth(t, endpoints);
   await addUser(root, 'ann', 'a');
   const leader = await cluster.leader();
-  // Asked for at a follower, which sends on only who has proved himself.
+  // Log in at a follower, which redirects only authenticated clients.
   const follower = endpoints[ids.findIndex((id) => id !== leader)]!;
   const stranger = clientOf(t, [follower]);
   await t.rejects(stranger.logIn('ann', 'wrong'), { code: ErrorCode.AuthFailed });
@@ -60,7 +60,11 @@ t.test('an unused token expires', async (t) => {
   const idle = clientOf(t, [lone.endpoint], { token });
   await idle.get('a');
   while (countTokens() > 0) await nextTick();
-  await t.rejects(idle.get('a'), { code: ErrorCode.InvalidAuthToken }, 'a connection ends with it');
+  await t.rejects(
+    idle.get('a'),
+    { code: ErrorCode.InvalidAuthToken },
+    'its connection is logged out',
+  );
   const late = clientOf(t, [lone.endpoint], { token });
   await t.rejects(late.put('a', '2'), { code: ErrorCode.InvalidAuthToken });
 });

@@ -9,7 +9,7 @@ import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
 import { treePut } from '../../kvstore/v2/tree-requests.ts';
 import { LoneMember } from '../lone-member.ts';
 
-/** A client that remembers what it is told. */
+/** A client that records what it receives. */
 class Waiter {
   readonly told: string[] = [];
   isFull = false;
@@ -64,7 +64,7 @@ t.test('a wait delivers one event and ends', async (t) => {
   t.strictSame(waiter.told, ['1 answer', '1 refused WatchExists', '1 told /a/b@1']);
   t.equal(lone.member.store.v2.waitsCount(), 0);
   waiter.wait(1, '/a', { fromIndex: 1, eventsMax: 9 });
-  t.equal(waiter.told.at(-1), '1 answer /a/b@1 /a/b@2', 'what is there already is the answer');
+  t.equal(waiter.told.at(-1), '1 answer /a/b@1 /a/b@2', 'past events are in the response');
 });
 
 t.test('a backpressured client receives missed events after it drains', async (t) => {
@@ -75,7 +75,7 @@ t.test('a backpressured client receives missed events after it drains', async (t
   for (let count = 0; count < 3; count += 1) await set('/a');
   waiter.waits.drained();
   t.strictSame(waiter.told, ['1 answer', '2 answer'], 'it has not read yet');
-  t.equal(lone.member.store.v2.waitsCount(), 0, 'nothing is kept for it meanwhile');
+  t.equal(lone.member.store.v2.waitsCount(), 0, 'no wait is registered meanwhile');
   waiter.isFull = false;
   waiter.waits.drained();
   t.strictSame(waiter.told.slice(2), ['1 told /a@1', '2 told /a@1']);

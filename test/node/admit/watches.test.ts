@@ -27,7 +27,7 @@ t.test('watches are reauthorized in batches and deliver no denied event', async 
   const put = { type: FrameType.Put, body: putRequest('a', '1', {}) } as const;
   proposer.propose({ type: FrameType.As, principal: CLUSTER, command: put });
   await watcher.heard(WATCHES + 1);
-  t.ok(watcher.told.length < 2 * WATCHES, 'others have their turn before the last is looked at');
+  t.ok(watcher.told.length < 2 * WATCHES, 'reauthorization yields before the last watch');
   const ended = (await watcher.heard(2 * WATCHES)).slice(WATCHES);
   const expected = ended.map((_, slot) => `${slot + 1} ended ${ErrorCode.UserEmpty} @0`);
   t.strictSame(ended, expected);

@@ -36,7 +36,7 @@ import { account, replace } from '../../kvstore/watch/watched-store.ts';
 const TERM = 3;
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
-/** An applier on a store in memory, where looking at the clock takes `lookMs`. */
+/** Creates an applier on an in-memory store. Each clock read takes `lookMs`. */
 async function createStage(t: Test, lookMs = 0, location = createMemoryLocation()) {
   const store = await openStore(location);
   t.teardown(() => store.close());
@@ -84,14 +84,14 @@ async function createStage(t: Test, lookMs = 0, location = createMemoryLocation(
     redirect: (id) => told.push(`${id} redirected`),
   };
   let index = 0;
-  /** Commits a command; asked for by a client when `id` is given. */
+  /** Commits a command, as a client's request if `id` is given. */
   const commit = (command: LoggedCommand, id?: number): void => {
     index += 1;
     const data = encodeCommand(command);
     const entry: Entry = { index, term: TERM, type: EntryType.Command, data };
     if (id !== undefined) {
       const proposal = { index, term: TERM, responder, id, command, receivedMs: 0 };
-      proposals.add(proposal, () => t.fail('nothing is lost here'));
+      proposals.add(proposal, () => t.fail('the proposal was lost'));
     }
     applier.add([entry]);
   };
@@ -156,7 +156,7 @@ t.test('the lessor is notified of applied grants, revocations and expiries', asy
   const sessions = [{ session: 4, lastIndex: 4 }];
   commit({ type: FrameType.Expire, body: { leases, sessions } });
   applier.run();
-  t.equal(lessor.count, 1, 'the lease of another grant stays');
+  t.equal(lessor.count, 1, 'a regranted lease survives');
   t.equal(store.lease(3n)?.id, 3n);
 });
 
@@ -179,7 +179,7 @@ t.test('a member that lost leadership does not complete a keep-alive', async (t)
   commit({ type: FrameType.LeaseCheckpoint, body: { checkpoints } }, 5);
   lessor.setTerm(NO_TERM);
   applier.run();
-  t.strictSame(told, ['5 lost'], 'a time of 0 would say that the lease is gone');
+  t.strictSame(told, ['5 lost'], 'a TTL of 0 would mean that the lease is gone');
 });
 
 /** A stage with `count` keys under big/, more than are deleted at once. */
@@ -216,7 +216,7 @@ t.test('a write to keys being deleted waits, and so do all later entries', async
   applier.run();
   t.strictSame(told, []);
   t.equal(applier.backlog, 2);
-  t.notOk(applier.canRun, 'nobody asks in vain');
+  t.notOk(applier.canRun, 'a blocked applier is not polled');
   while (writeReplies.deleteStep());
   applier.run();
   t.strictSame(told, ['1 answered', '2 answered', '3 answered']);
@@ -234,7 +234,7 @@ t.test('a deletion retried while in progress gets the result of the first', asyn
   commit({ type: FrameType.Once, ...once }, 2);
   commit(put('other'), 3);
   applier.run();
-  t.strictSame(told, ['3 answered'], 'nobody waits behind what writes nothing');
+  t.strictSame(told, ['3 answered'], 'the retry does not block later entries');
   const { revision } = replies[0]!.body;
   while (writeReplies.deleteStep());
   t.strictSame(told, ['3 answered', '1 answered', '2 answered']);
@@ -255,7 +255,7 @@ t.test('a write that a snapshot covers fails with LeaderChanged', async (t) => {
   applier.clear();
   writeReplies.snapshotInstalled();
   const unknown = `refused ${ErrorCode.LeaderChanged}`;
-  t.strictSame(told, [`1 ${unknown}`, `2 ${unknown}`], 'the third is behind it');
+  t.strictSame(told, [`1 ${unknown}`, `2 ${unknown}`], 'the third is after the snapshot');
 });
 
 t.test('a deletion that a snapshot completes fails with LeaderChanged', async (t) => {

@@ -8,7 +8,7 @@ import { createSystemDisk, type Disk } from '../../../src/node/disk/disk.ts';
 import { openWal } from '../../../src/node/wal/wal.ts';
 import { createDisk, entries, hardState, INITIAL, show } from '../wal/log-fixture.ts';
 
-/** A disk, a directory on it, and how to let what is under way end. */
+/** A disk, a directory on it, and a function that completes pending operations. */
 type Subject = { readonly disk: Disk; readonly directory: string; readonly settle: () => void };
 
 function system(t: Test): Subject {
@@ -58,7 +58,7 @@ for (const [name, make] of [
     t.strictSame(disk.listNow(directory), ['two']);
     t.equal(contentOf(subject, two), '\0\0abcde');
     disk.closeNow(disk.createNow(two));
-    t.equal(contentOf(subject, two), '', 'making a file again empties it');
+    t.equal(contentOf(subject, two), '', 'recreating a file truncates it');
     disk.removeNow(two);
     t.throws(() => disk.openNow(two), { code: 'ENOENT' });
   });
@@ -176,7 +176,7 @@ t.test('a full disk is fatal to a bare WAL, which recovers once there is space',
     ...system,
     write: (file, pieces, offset, done) => {
       if (!isFull) return system.write(file, pieces, offset, done);
-      // Some blocks are written before there is no more room.
+      // Some blocks are written before the disk is full.
       const part = [pieces[0]!.subarray(0, WAL_BLOCK_BYTES)];
       system.write(file, part, offset, () => {
         done(Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' }));

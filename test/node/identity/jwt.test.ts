@@ -22,7 +22,7 @@ function file(content: string | Buffer): KeyFile {
   return { path: 'some.pem', content: Buffer.from(content) };
 }
 
-/** Keys for a method, as files hold them. */
+/** Generates the key files for a signing method. */
 function keysFor(method: string): { readonly privateKey: KeyFile; readonly publicKey?: KeyFile } {
   if (method.startsWith('HS')) return { privateKey: file(randomBytes(64)) };
   const curves: Record<string, string> = { ES256: 'P-256', ES384: 'P-384', ES512: 'P-521' };
@@ -45,13 +45,13 @@ for (const signMethod of JWT_METHODS) {
     const token = (await jwt.sign(ANN, NOW)) ?? '';
     const claims = JSON.parse(String(Buffer.from(token.split('.')[1]!, 'base64url')));
     t.strictSame(claims, { username: 'ann', revision: 7, exp: NOW / 1_000 + 60 });
-    t.equal(jwt.cached(token, NOW), undefined, 'it was not looked at yet');
+    t.equal(jwt.cached(token, NOW), undefined, 'not cached before it is verified');
     t.strictSame((await jwt.read(token, NOW))?.identity, ANN);
     t.strictSame(jwt.cached(token, NOW + 59_000)?.identity, ANN);
     t.equal(jwt.cached(token, NOW + 60_000), undefined);
     t.equal(await jwt.read(token, NOW + 61_000), undefined);
     const other = new Jwt({ signMethod, ttlMs: 60_000, ...keysFor(signMethod) });
-    t.equal(await other.read(token, NOW), undefined, 'nor does another key take it');
+    t.equal(await other.read(token, NOW), undefined, 'another key rejects the token');
   });
 }
 
@@ -111,14 +111,14 @@ t.test('keys are reloaded from their file, and a new key invalidates tokens', as
   };
   const token = (await jwt.sign(ANN, NOW)) ?? '';
   const proof = await jwt.read(token, NOW);
-  if (proof === undefined) throw new Error('it is no token');
+  if (proof === undefined) throw new Error('the token is invalid');
   change('broken');
   t.match(log.lines.at(-1), {
     event: 'new keys of tokens refused, the old ones go on',
     fields: { reason: /key\.pem does not contain a valid key/ },
   });
   change(`${first.privateKey.content}\n`);
-  t.ok(jwt.isValid(proof, NOW), 'the same key, written anew');
+  t.ok(jwt.isValid(proof, NOW), 'rewriting the same key keeps tokens valid');
   change(second.privateKey.content);
   t.notOk(jwt.isValid(proof, NOW));
   t.equal(jwt.cached(token, NOW), undefined);
@@ -142,7 +142,7 @@ t.test('a connection loses its login when its token expires', async (t) => {
   await client.put('a', '1');
   aheadMs = 60_000;
   await t.rejects(client.put('a', '2'), { code: ErrorCode.InvalidAuthToken });
-  t.equal(String((await root.get('a'))?.value), '1', 'who has a password is served');
+  t.equal(String((await root.get('a'))?.value), '1', 'a password login still works');
   await root.changeAuth({ action: AuthAction.Disable });
   await client.put('a', '3');
 });

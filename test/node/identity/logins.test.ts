@@ -12,7 +12,7 @@ import { ManualClock } from '../../rpc/manual-clock.ts';
 
 const HOME = '10.0.0.1';
 
-/** Logins where a password is its own hash; `checks` counts how often that was looked at. */
+/** Creates logins in which a password is its own hash. `checks` counts the hash checks. */
 function create(users: Record<string, string>) {
   const clock = new ManualClock();
   const seen = { checks: 0, hash: '' };
@@ -44,11 +44,11 @@ t.test('a successful login is cached until the password changes', async (t) => {
   };
   t.strictSame(await checksOf('geheim'), [0, 1]);
   t.strictSame(await checksOf('geheim'), [0, 0]);
-  t.strictSame(await checksOf('Geheim'), [ErrorCode.AuthFailed, 1], 'and no other one of his');
+  t.strictSame(await checksOf('Geheim'), [ErrorCode.AuthFailed, 1], 'a wrong one is checked');
   users.ann = 'other';
   t.strictSame(await checksOf('geheim'), [ErrorCode.AuthFailed, 1]);
   users.ann = 'geheim';
-  t.strictSame(await checksOf('geheim'), [0, 1], 'it was forgotten');
+  t.strictSame(await checksOf('geheim'), [0, 1], 'the cache entry was dropped');
 });
 
 t.test('a cached login takes at most 0.1 ms of CPU time', async (t) => {
@@ -77,13 +77,13 @@ t.test('the login cache does not speed up password guessing', async (t) => {
       (refusal) => told.push(`${password} ${refusal}`),
     );
   for (const password of ['a', 'b', 'geheim']) guess(password);
-  t.strictSame(told, [], 'the right one is not told from those before it');
+  t.strictSame(told, [], 'the correct password waits for the earlier guesses');
   guess('geheim', '10.0.0.2');
-  t.strictSame(told, ['geheim 0'], 'who is elsewhere is not held up');
+  t.strictSame(told, ['geheim 0'], 'another origin is not delayed');
 
   for (let count = 0; count < 4; count += 1) await check('ann', `${count}`, '10.0.0.3');
   guess('geheim', '10.0.0.3');
-  t.equal(told.length, 1, 'nor while wrong ones rest');
+  t.equal(told.length, 1, 'the cache does not bypass the backoff');
 });
 
 t.test('an unknown user costs the same hash check as a known one', async (t) => {
@@ -91,7 +91,7 @@ t.test('an unknown user costs the same hash check as a known one', async (t) => 
   t.equal(await check('ann', 'wrong'), ErrorCode.AuthFailed);
   t.equal(await check('nobody', 'wrong'), ErrorCode.AuthFailed);
   t.equal(seen.checks, 2);
-  t.match(seen.hash, /^\$2a\$08\$.{53}$/, 'of as much work as new hashes are');
+  t.match(seen.hash, /^\$2a\$08\$.{53}$/, 'with the cost of new hashes');
   t.equal(await check('bob', 'x'), ErrorCode.NoPasswordUser);
   t.equal(await check('ann', 'x'.repeat(73)), ErrorCode.PasswordTooLong);
 });
@@ -120,7 +120,7 @@ t.test('origins are served round-robin, each with a limited share of the queue',
       ends.push(() => done(true));
     });
   for (let count = 0; count <= LOGINS_PER_ORIGIN_MAX; count += 1) add(`guess${count}`, 'bad');
-  t.notOk(add('guess', 'bad'), 'one is under way, the others fill its share');
+  t.notOk(add('guess', 'bad'), "one is in progress, and the others fill the origin's share");
   t.ok(add('ann', HOME));
   for (let count = 0; count < 3; count += 1) ends[count]!();
   t.strictSame(begun.slice(0, 4), ['guess0', 'guess1', 'ann', 'guess2']);
@@ -135,5 +135,5 @@ t.test('the number of tracked login failures is bounded', async (t) => {
   lanes.add('first', HOME, () => {
     isBegun = true;
   });
-  t.ok(isBegun, 'the one longest ago is forgotten');
+  t.ok(isBegun, 'the oldest failure is evicted');
 });

@@ -30,7 +30,7 @@ function slotOf(ordered: readonly bigint[], from: bigint): number {
   return low;
 }
 
-/** A lessor on a store of two maps, with what it proposed and a time that stands still. */
+/** A lessor with a fake store and a manual clock. Its proposals are recorded. */
 class Stage {
   nowMs = 5_000;
   index = 0;
@@ -38,7 +38,7 @@ class Stage {
   batchCount = EXPIRE_BATCH_MAX;
   readonly leases: Map<bigint, Lease> = new Map();
   readonly sessions: Map<number, Session> = new Map();
-  /** How many keys hang on a lease, if any do. */
+  /** The number of keys attached to each lease that has any. */
   readonly keyCounts: Map<bigint, number> = new Map();
   proposed: InternalCommand[] = [];
   readonly lessor: Lessor;
@@ -101,7 +101,7 @@ class Stage {
     if (session !== undefined) this.sessions.set(id, { ...session, lastIndex: this.index });
   }
 
-  /** Lets time pass, tick by tick. */
+  /** Advances the clock tick by tick. */
   pass(seconds: number): void {
     const untilMs = this.nowMs + seconds * 1_000;
     while (this.nowMs < untilMs) {
@@ -110,7 +110,7 @@ class Stage {
     }
   }
 
-  /** Lets time pass at once, as if the process had stood still. */
+  /** Advances the clock in one jump, as if the process had been paused. */
   jump(seconds: number): void {
     this.nowMs += seconds * 1_000;
     this.lessor.tick();
@@ -130,7 +130,7 @@ class Stage {
     return taken;
   }
 
-  /** The ids in what was proposed to expire. */
+  /** Returns the IDs in the proposed expiries. */
   expiring(): (bigint | number)[] {
     return this.proposed.flatMap((command) => {
       if (command.type !== FrameType.Expire) return [];
@@ -198,7 +198,7 @@ t.test('renewing a missing or expiring lease returns a TTL of 0', async (t) => {
   stage.grant(7n, 10);
   stage.pass(10);
   t.equal(stage.lessor.renew(7n), 0);
-  t.equal(stage.lessor.secondsLeft(7n), 0, 'it is still there until its end is applied');
+  t.equal(stage.lessor.secondsLeft(7n), 0, 'the lease exists until its expiry is applied');
   stage.apply();
   t.equal(stage.lessor.secondsLeft(7n), -1);
 });
@@ -252,7 +252,7 @@ t.test('a new leader gives every lease and session its full TTL again', async (t
   stage.open(8, 10);
   stage.pass(9);
   stage.lessor.setTerm(NO_TERM);
-  t.equal(stage.lessor.count, 0, 'who does not lead does not count');
+  t.equal(stage.lessor.count, 0, 'only the leader tracks deadlines');
   stage.grant(9n, 10);
   stage.pass(60);
   t.strictSame(stage.proposed, []);
@@ -326,7 +326,7 @@ t.test('100,000 leases that are due at once expire in bounded batches', async (t
   const stage = leading();
   for (let id = 1n; id <= 100_000n; id += 1n) stage.grant(id, 10);
   stage.jump(10);
-  t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'one batch a tick');
+  t.equal(stage.expiring().length, EXPIRE_BATCH_MAX, 'one batch per tick');
   stage.pass(1);
   t.equal(
     stage.expiring().length,
@@ -447,7 +447,7 @@ t.test('a long lease is checkpointed periodically until little time remains', as
   t.strictSame(
     stage.take().filter(({ type }) => type === FrameType.LeaseCheckpoint),
     [checkpoint(ttlSeconds - LEASE_CHECKPOINT_SECONDS)],
-    'of the short one nothing is told',
+    'the short lease is not checkpointed',
   );
   stage.pass(LEASE_CHECKPOINT_SECONDS);
   t.strictSame(stage.take(), [checkpoint(100)]);
@@ -462,7 +462,7 @@ t.test('a new leader starts a checkpointed lease with its remaining TTL', async 
   t.equal(stage.lessor.secondsLeft(7n), 400);
   t.ok(stage.lessor.isCheckpointed(7n));
   stage.pass(LEASE_CHECKPOINT_SECONDS);
-  t.equal(stage.take().length, 1, 'and tells on');
+  t.equal(stage.take().length, 1, 'and continues to checkpoint it');
   stage.pass(100);
   t.strictSame(stage.expiring(), [7n]);
 });
@@ -472,7 +472,7 @@ t.test('a renewal of a checkpointed lease waits until the checkpoint is cleared'
   stage.grant(7n, 1_000);
   t.notOk(stage.lessor.isCheckpointed(7n));
   stage.pass(LEASE_CHECKPOINT_SECONDS);
-  t.ok(stage.lessor.isCheckpointed(7n), 'from its proposal on, applied or not');
+  t.ok(stage.lessor.isCheckpointed(7n), 'as soon as the checkpoint is proposed');
   stage.apply();
   stage.pass(LEASE_CHECKPOINT_SECONDS - 1);
   stage.lessor.clearing(7n);

@@ -8,7 +8,7 @@ import { Alarms } from '../../../src/node/maintenance/alarms.ts';
 
 const QUOTA_BYTES = 100;
 
-/** The alarms of a leader whose store is what `state` says. */
+/** Creates the alarms of a leader whose store is described by `state`. */
 function start() {
   const raised = [{ nodeId: 0, kind: AlarmKind.NoSpace }];
   const state = { applied: 7, durable: 7, inUseBytes: 200, alarms: raised, proposals: 0 };
@@ -66,5 +66,5 @@ t.test('a store above its quota raises the alarm once it has flushed', async (t)
   look();
   Object.assign(state, { applied: 12, durable: 9 });
   look();
-  t.equal(state.proposals, 1, 'further writes under way delay it no longer');
+  t.equal(state.proposals, 1, 'later unflushed writes do not delay the alarm');
 });

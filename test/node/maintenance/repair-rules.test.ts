@@ -20,7 +20,7 @@ import { createProgress } from '../../../src/node/raft/progress.ts';
 const SOUND: HashResult = { revision: 9, compactRevision: 1, hash: 7 };
 const ODD: HashResult = { ...SOUND, hash: 8 };
 
-/** Member 0 leads; the others are online, unless told. */
+/** Member 0 is the leader. The others are online by default. */
 function ward(voters: readonly NodeId[], more: Partial<Configuration> = {}) {
   const configuration: Configuration = { voters, outgoing: [], learners: [], ...more };
   const ids = [...voters, ...configuration.learners];
@@ -75,7 +75,7 @@ function ward(voters: readonly NodeId[], more: Partial<Configuration> = {}) {
     const odd = [...heard].filter(([, { hash }]) => hash === ODD.hash).map(([id]) => id);
     healing.evaluateHashes(index, heard, odd);
   };
-  /** A check in which all agree that are not corrupt. */
+  /** Simulates a hash check in which all healthy members agree. */
   const agree = (): void => {
     const sound = voters.filter((id) => !state.corrupt.has(id));
     hear(10, Object.fromEntries(sound.map((id) => [id, SOUND])));
@@ -88,28 +88,28 @@ t.test(
   async (t) => {
     const { state, metrics, pass, hear } = ward([0, 1, 2]);
     pass(1_000);
-    t.equal(state.sent.length, 0, 'nobody is corrupt');
+    t.equal(state.sent.length, 0, 'no member is corrupt');
     state.corrupt.add(2);
     pass(1_000);
     t.equal(state.asked, 1);
     hear(10, { 0: ODD, 1: SOUND });
     hear(10, { 0: SOUND, 2: SOUND });
     pass(1_000);
-    t.equal(state.sent.length, 0, 'what the leader has may be wrong too');
+    t.equal(state.sent.length, 0, "the leader's data may be corrupt too");
     hear(11, { 0: SOUND, 1: SOUND });
     pass(1_000);
     t.equal(state.sent.at(-1)?.to, 2);
     hear(20, { 0: SOUND, 1: SOUND, 2: SOUND });
-    t.equal(state.proposed.length, 0, 'what it was given is not there yet');
+    t.equal(state.proposed.length, 0, 'the snapshot is not installed yet');
     pass(10 * REPAIR_RETRY_MS);
-    t.equal(state.sent.length, 1, 'a large snapshot takes its time');
+    t.equal(state.sent.length, 1, 'a slow snapshot is not resent');
     state.sent[0]?.done(true, 30);
     pass(1_000);
     t.equal(state.asked, 3);
     hear(30, { 0: SOUND, 1: SOUND, 2: SOUND });
     hear(31, { 0: SOUND, 2: SOUND });
     hear(31, { 0: SOUND, 1: ODD, 2: SOUND });
-    t.equal(state.proposed.length, 0, 'its own hash is no vote for it, nor is an older check');
+    t.equal(state.proposed.length, 0, 'neither its own hash nor an older check counts');
     hear(32, { 0: SOUND, 1: SOUND, 2: SOUND });
     const body = { nodeId: 2, kind: AlarmKind.Corrupt, action: AlarmAction.Disarm };
     t.strictSame(state.proposed, [{ type: FrameType.AlarmSet, body }]);
@@ -130,7 +130,7 @@ t.test('two corrupt members are repaired one after the other', async (t) => {
   );
   state.sent[0]?.done(true, 30);
   pass(REPAIR_RETRY_MS);
-  t.equal(state.sent.length, 1, 'it is not yet known to be sound');
+  t.equal(state.sent.length, 1, 'the first repair is not yet verified');
   hear(31, { 0: SOUND, 1: SOUND, 2: SOUND, 3: SOUND, 4: ODD });
   state.corrupt.delete(3);
   pass(1_000);
@@ -213,11 +213,11 @@ t.test(
     t.equal(state.sent.length, 3, 'did not help');
     state.sent[2]?.done(true, 40);
     pass(10 * REPAIR_RETRY_MS);
-    t.equal(state.sent.length, 3, 'nobody has looked yet');
+    t.equal(state.sent.length, 3, 'no hash check has run yet');
     healing.peerReconnected();
     pass(1_000);
     agree();
     pass(1_000);
-    t.equal(state.sent.length, 4, 'it may have died before it took it');
+    t.equal(state.sent.length, 4, 'it may have crashed before installing the snapshot');
   },
 );

@@ -8,7 +8,7 @@ import { GrowingCluster } from '../growing-cluster.ts';
 
 t.setTimeout(280_000);
 
-/** Three members, and what they told of healing, in order. */
+/** Three members and their repair log events, in order. */
 type Watched = { readonly cluster: GrowingCluster; readonly told: readonly string[] };
 
 async function startThree(t: Test): Promise<Watched> {
@@ -90,7 +90,7 @@ for (const who of ['follower', 'leader'] as const) {
       ],
     );
 
-    // What it was given is on its disk, and its log goes on from there.
+    // The snapshot is durable, and the member's log continues from it.
     await cluster.stopNode(odd);
     await cluster.startNode(odd);
     t.equal((await cluster.client([odd]).get('precious'))?.value.toString(), PRECIOUS);

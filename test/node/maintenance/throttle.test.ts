@@ -37,7 +37,7 @@ t.test('on an idle member the next step runs in the next event-loop iteration', 
   clock.advance(6);
   after(1);
   await nextTurn();
-  t.equal(state.stepCount, 1, 'that somebody was served is not long ago');
+  t.equal(state.stepCount, 1, 'a request was served recently');
   clock.advance(3);
   t.equal(state.stepCount, 2);
   after(1);
@@ -46,5 +46,5 @@ t.test('on an idle member the next step runs in the next event-loop iteration', 
   state.servedCount += 1;
   after(1);
   await nextTurn();
-  t.equal(state.stepCount, 3, 'somebody came back');
+  t.equal(state.stepCount, 3, 'the member is busy again');
 });

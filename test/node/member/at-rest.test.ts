@@ -21,7 +21,7 @@ t.test('ticks of an idle member schedule no work', async (t) => {
       },
     },
   });
-  // What is due by its time is not, while none goes by.
+  // Stop the clock, so that no timed work becomes due.
   stoppedMs = clock.nowMs();
   lone.member.tick();
   await setImmediate();
@@ -30,8 +30,8 @@ t.test('ticks of an idle member schedule no work', async (t) => {
     lone.member.tick();
     await setImmediate();
   }
-  // A flush that was under way may end meanwhile.
-  t.ok(turns < 5, `${turns} turns asked for`);
+  // A flush that was in progress may complete meanwhile.
+  t.ok(turns < 5, `${turns} iterations were scheduled`);
   stoppedMs = undefined;
 });
 
@@ -46,7 +46,7 @@ t.test('an idle member sleeps through ticks at which nothing is due', async (t) 
       ...clock,
       nowMs: () => stoppedMs ?? clock.nowMs(),
       every: (periodMs, run) => {
-        if (periodMs <= TICK_MS) t.fail(`something turns every ${periodMs} ms`);
+        if (periodMs <= TICK_MS) t.fail(`a timer fires every ${periodMs} ms`);
         return clock.every(periodMs, run);
       },
       after: (delayMs, run) => {
@@ -56,7 +56,7 @@ t.test('an idle member sleeps through ticks at which nothing is due', async (t) 
       },
     },
   });
-  // However late its timers ring: how long it means to sleep is a matter of ticks alone.
+  // With the clock stopped, the sleep time depends only on ticks, however late timers fire.
   stoppedMs = clock.nowMs();
   await new Promise<void>((resolve) => {
     tell = resolve;

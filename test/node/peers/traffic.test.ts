@@ -39,7 +39,7 @@ t.test('messages are counted by peer and type, and only while observed', async (
 
   ring();
   traffic.sent(message({}));
-  t.equal(traffic.observe()[0]?.sentCount, 3, 'somebody has looked meanwhile');
+  t.equal(traffic.observe()[0]?.sentCount, 3, 'a recent observation keeps the count');
   ring();
   ring();
   t.notOk(isRunning);

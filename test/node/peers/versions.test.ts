@@ -41,7 +41,7 @@ const OLDER = sinceVersion(FrameType.V2Write) - 1;
 
 t.setTimeout(240_000);
 
-/** Waits until every node that runs is told that the cluster has a version. */
+/** Waits until every running node has applied a cluster version. */
 async function untilVersion(cluster: GrowingCluster, version: number): Promise<void> {
   for (const { member } of cluster.nodes.values()) {
     while (member.store.clusterVersion() !== version) await nextTick();
@@ -100,10 +100,10 @@ t.test('a member older than its cluster is refused, and does not start', async (
   const [id = -1] = added;
   cluster.ports.set(id, port);
   const older = await cluster.startNode(id, { protocolVersion: OLDER });
-  // The leader dials it, and says why it stays away.
+  // The leader dials the older member, and logs why it does not connect.
   await atLeader.until(() => leaderLines.some(({ fields }) => isTooOld(fields)));
   await client.put('a', '1');
-  t.equal(older.member.raft.log.entries.length, 0, 'it is told nothing');
+  t.equal(older.member.raft.log.entries.length, 0, 'it receives no entries');
   t.equal(older.member.store.applied().index, 0);
   await cluster.stopNode(id);
   const upgraded = await cluster.startNode(id);
@@ -123,7 +123,7 @@ t.test('a newer command is rejected after a downgrade entry, applied or not', as
   const cluster = await GrowingCluster.start(t);
   const client = cluster.client();
   await untilVersion(cluster, PROTOCOL_VERSION);
-  // From here on writes have a session, and leave at once.
+  // After this, the client has a session and sends its writes immediately.
   await client.v2.put('/a', '1');
   await client.v2.delete('/a');
   const version = protocolVersionOf('0.1');
@@ -134,12 +134,12 @@ t.test('a newer command is rejected after a downgrade entry, applied or not', as
   t.match(back, { status: 'fulfilled', value: { clusterVersion: PROTOCOL_VERSION } });
   t.match(late, { status: 'rejected', reason: { code: ErrorCode.ClusterTooOld } });
 
-  // All that stood in the log before leaves it, so that older members may come.
+  // All earlier entries are trimmed from the log, so that older members can join.
   const { member } = cluster.nodes.get(0)!;
   t.equal(member.background.logTrim.versionMin, PROTOCOL_VERSION);
   while (member.background.logTrim.versionMin !== version) await nextTick();
   t.ok(member.raft.log.startIndex > 0);
-  t.equal(member.store.clusterVersion(), version, 'it is not raised by itself');
+  t.equal(member.store.clusterVersion(), version, 'the version is not raised automatically');
 
   await client.downgrade({ action: DowngradeAction.Cancel, version: 0 });
   t.match(await client.v2.put('/a', '1'), { index: 1 });

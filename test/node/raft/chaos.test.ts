@@ -37,7 +37,7 @@ t.test('no seed violates safety, and every cluster converges once the faults sto
   t.ok(total('committed') > 20 * length, 'entries are committed');
   t.ok(total('terms') > 2 * length, 'leaders change');
   t.ok(total('snapshots') > length / 4, 'snapshots are restored');
-  t.ok(total('changes') > length, 'members come and go');
+  t.ok(total('changes') > length, 'membership changes');
   t.ok(total('grants') > 5 * length, 'reads are granted');
 });
 
@@ -107,7 +107,7 @@ for (const [name, canary] of canaries) {
       try {
         runChaos(seed, canary);
       } catch (error) {
-        // A cluster that was broken so may stand still before anybody sees why.
+        // A sabotaged cluster may stall before it violates a safety property.
         if (error instanceof NoAgreement) continue;
         t.ok(error instanceof SafetyViolation, `seed ${seed}: ${error}`);
         return;

@@ -59,13 +59,13 @@ import {
   watchReadGranted,
 } from './safety.ts';
 
-/** What a run may do wrong on purpose, to see that it is noticed. */
+/** A deliberate bug that the checks must catch. */
 export type Canary = {
-  /** After a member has taken a step. */
+  /** Called after each step of a member. */
   readonly sabotage?: (member: Member, random: Random) => void;
 };
 
-/** What a run came to. */
+/** The statistics of a run. */
 export type Outcome = {
   readonly committed: number;
   readonly terms: number;
@@ -79,11 +79,11 @@ type World = {
   readonly safety: Safety;
   readonly random: Random;
   readonly canary: Canary;
-  /** How likely faults are, in percent: drawn, so that some seeds are calm and some are not. */
+  /** The probability of a fault. It is random, so that some seeds have few faults. */
   readonly faultPercent: number;
-  /** A member that nobody hears and that hears nobody, for a while. */
+  /** A member that is temporarily partitioned from all others. */
   isolated: NodeId;
-  /** Whether members come and go. */
+  /** Whether the membership changes. */
   readonly hasChanges: boolean;
   /** A member whose clock is slow. */
   readonly slow: NodeId;
@@ -93,17 +93,17 @@ type World = {
   changes: number;
 };
 
-/** The cluster stands still though nothing disturbs it. */
+/** The cluster makes no progress although the faults have stopped. */
 export class NoAgreement extends Error {}
 
 const STEPS = 8_000;
-/** Calm turns within which a cluster must have agreed; an election takes 60. */
+/** A cluster must converge within this many fault-free rounds. An election takes 60. */
 const CALM_TURNS_MAX = 2_000;
-/** Members that start with nothing, in runs in which members come and go. */
+/** Members that start empty, in runs with membership changes. */
 const JOINING: readonly NodeId[] = [5, 6];
 const ALL_TYPES = Object.values(MessageType);
 
-/** Runs one seed; throws when a rule is broken. */
+/** Runs one seed. Throws if a property is violated. */
 export function runChaos(seed: number, canary: Canary): Outcome {
   const world = createWorld(seed, canary);
   for (let i = 0; i < STEPS; i += 1) {
@@ -153,7 +153,7 @@ function createWorld(seed: number, canary: Canary): World {
   };
 }
 
-/** One thing happens to one member. */
+/** Applies one random event to a member. */
 function takeStep(world: World, member: Member): void {
   const { random } = world;
   if (!member.isUp) {
@@ -216,7 +216,7 @@ function tickOne({ random, slow }: World, member: Member): void {
   if (member.id !== slow || random.below(4) === 0) tickChecked(member.raft);
 }
 
-/** A tick that the core says has nothing to do only counts. */
+/** Ticks, and checks that a tick at which nothing is due only advances counters. */
 function tickChecked(raft: Raft): void {
   const { role, term, leader, electionTimeoutTicks } = raft;
   const ticks = ticksToDue(raft);
@@ -230,13 +230,13 @@ function tickChecked(raft: Raft): void {
   assert(ticksToDue(raft) === ticks - 1, 'the one that is due comes nearer', raft.id, ticks);
 }
 
-/** Logs are cut behind what is applied, on the disk only when nothing is on its way there. */
+/** Compacts applied entries. The log on disk is compacted only if no write is pending. */
 function shrink({ random }: World, member: Member): void {
   compact(member.raft, member.applied.length - random.below(4));
   if (member.unsynced.length === 0 && !hasReady(member.raft)) compactDisk(member);
 }
 
-/** A random message: reordered for certain, and sometimes lost or doubled. */
+/** Delivers a random message, which reorders them. Sometimes drops or duplicates it. */
 function deliverOne(world: World): void {
   const { random, cluster } = world;
   if (cluster.wire.length === 0) return;
@@ -252,8 +252,8 @@ function deliverOne(world: World): void {
 
 function handOver(world: World, parcel: Envelope): void {
   const receiver = world.cluster.members.get(parcel.message.to);
-  if (receiver === undefined) return; // An answer to a stranger.
-  // One snapshot a Ready: the loop takes the Ready before it tells of an arrival.
+  if (receiver === undefined) return; // A response to a non-member.
+  // A Ready holds one snapshot, so take the pending Ready before delivering another.
   if (parcel.snapshot !== undefined) take(world, receiver);
   deliver(world.cluster, parcel);
   watch(world, receiver);
@@ -279,7 +279,7 @@ function proposeOne(world: World, member: Member): void {
   if (result === ProposeResult.Accepted) world.nextNumber += 1;
 }
 
-/** Any members may vote, and any others learn; all that matters is that somebody votes. */
+/** Proposes random sets of voters and learners, with at least one voter. */
 function changeMembers({ cluster, random, hasChanges }: World, member: Member): void {
   if (!hasChanges) return;
   const ids = [...cluster.members.keys()].sort((a, b) => a - b);
@@ -313,7 +313,7 @@ function watch(world: World, member: Member): void {
   watchMember(world.safety, world.cluster, member);
 }
 
-/** A message that no member would send, of a term that is none: never later than what is known. */
+/** Generates an invalid message, whose term is never later than the receiver's. */
 function senseless(world: World, to: NodeId): CoreMessage {
   const { random } = world;
   const { term } = memberOf(world.cluster, to).raft;
@@ -322,7 +322,7 @@ function senseless(world: World, to: NodeId): CoreMessage {
   const entry: Entry = { index: random.below(30), term, type: EntryType.Empty, data: Buffer.of() };
   return unpackMessage({
     type,
-    // Of a stranger, so that no member's word is forged.
+    // Use a non-member's ID, so that no member's message is forged.
     from: 50 + random.below(5),
     to,
     term: isHarmful ? random.below(term + 1) : Math.max(0, term - 1),
@@ -341,18 +341,18 @@ function pickMember({ cluster, random }: World): Member {
   return members[random.below(members.length)]!;
 }
 
-/** The one of the latest term. */
+/** Returns the leader of the highest term. */
 function leaderOf({ cluster }: World): Member | undefined {
   const leaders = [...cluster.members.values()].filter(({ raft }) => raft.role === Role.Leader);
   return leaders.sort((a, b) => b.raft.term - a.raft.term)[0];
 }
 
-/** All are up, nothing is lost: within a bounded time everyone applies a new entry. */
+/** Stops all faults. Every member must then apply a new entry within a bounded time. */
 function calmDown(world: World): void {
   const { cluster } = world;
   const members = [...cluster.members.values()];
   for (const member of members) if (!member.isUp) restart(cluster, member, member.applied.length);
-  // Snapshots that were lost on the wire are told of as a loop would.
+  // Report lost snapshots as failed, as a real node would.
   for (const { raft } of members) for (const { id } of members) snapshotSent(raft, id, false, 0);
   let marker = 0;
   for (let turn = 0; turn < CALM_TURNS_MAX; turn += 1) {

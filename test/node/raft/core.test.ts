@@ -48,7 +48,7 @@ import {
 const ALONE = { voters: [1], outgoing: [], learners: [] };
 const THREE = { voters: [1, 2, 3], outgoing: [], learners: [] };
 
-/** A leader of a cluster of one, at rest. */
+/** Returns the idle leader of a single-member cluster. */
 function leaderAlone(settings: Partial<ClusterSettings>): Member {
   const cluster = createCluster(ALONE, { ...DEFAULT_SETTINGS, ...settings });
   const member = memberOf(cluster, 1);
@@ -66,7 +66,7 @@ function leaderAlone(settings: Partial<ClusterSettings>): Member {
   }
 }
 
-/** A core of three members that has heard of nobody. */
+/** Returns a member of a three-member cluster that has received no message. */
 function follower(settings: Partial<ClusterSettings>): Raft {
   const cluster = createCluster(THREE, { ...DEFAULT_SETTINGS, ...settings });
   return memberOf(cluster, 1).raft;
@@ -164,7 +164,7 @@ t.test('reads are accepted up to their limit and rejected beyond it', async (t) 
 
 t.test('a ReadIndex request from a peer is rejected at the read limit', async (t) => {
   const { raft } = leaderAlone({});
-  // A learner joins, so that somebody else may ask.
+  // Add a learner, so that a peer can send the request.
   const progress = raft.progress.get(1)!;
   raft.progress.set(2, { ...progress, id: 2, isLearner: true });
   for (let id = 1; id <= READS_WAITING_MAX; id += 1) readIndex(raft, id);

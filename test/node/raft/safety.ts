@@ -14,23 +14,23 @@ import { Role } from '../../../include/node.ts';
 import type { Cluster, Member } from '../../../src/sim/interaction/cluster.ts';
 import { effectOf } from '../../../src/sim/interaction/cluster.ts';
 
-/** What was seen so far. */
+/** The observations so far. */
 export type Safety = {
   readonly leaders: Map<Term, NodeId>;
   /** Committed entries by index - 1. */
   readonly committed: Entry[];
   /** Every entry seen, by index and term, with the term before it. */
   readonly entries: Map<string, { readonly effect: string; readonly previousTerm: Term }>;
-  /** Of each read under way: what was committed when it was asked. */
+  /** The commit index at the start of each read in progress. */
   readonly reads: Map<string, LogIndex>;
 };
 
-/** A rule was broken. */
+/** A safety property was violated. */
 export class SafetyViolation extends Error {
   override readonly name = 'SafetyViolation';
 }
 
-/** Makes a watcher that has seen nothing. */
+/** Creates the initial state of the checker. */
 export function createSafety(): Safety {
   return { leaders: new Map(), committed: [], entries: new Map(), reads: new Map() };
 }
@@ -42,7 +42,7 @@ export function watchMember(safety: Safety, cluster: Cluster, member: Member): v
   watchCommit(safety, cluster, member);
 }
 
-/** Checks what costs more: all logs and all stores. */
+/** Runs the expensive checks of all logs and stores. */
 export function watchLogs(safety: Safety, cluster: Cluster): void {
   for (const member of cluster.members.values()) {
     if (member.isUp) watchLog(safety, member);
@@ -54,12 +54,12 @@ export function watchLogs(safety: Safety, cluster: Cluster): void {
   }
 }
 
-/** A read was asked. */
+/** Records the start of a read. */
 export function watchReadAsked(safety: Safety, member: NodeId, read: number): void {
   safety.reads.set(`${member}/${read}`, safety.committed.length);
 }
 
-/** A read was granted. */
+/** Checks the index of a granted read. */
 export function watchReadGranted(
   safety: Safety,
   member: NodeId,
@@ -67,7 +67,7 @@ export function watchReadGranted(
   index: LogIndex,
 ): void {
   const least = safety.reads.get(`${member}/${read}`);
-  must(least !== undefined, `member ${member} was granted a read that it did not ask`);
+  must(least !== undefined, `member ${member} was granted a read that it did not request`);
   must(index >= least, `member ${member} may read at ${index}, though ${least} was committed`);
   safety.reads.delete(`${member}/${read}`);
 }
@@ -101,7 +101,7 @@ function watchCommit(safety: Safety, cluster: Cluster, member: Member): void {
   }
 }
 
-/** @param configuration of the member that commits, which leads or has heard from who does */
+/** @param configuration that of the member that advanced its commit index */
 function watchDurability(cluster: Cluster, configuration: Configuration, entry: Entry): void {
   const { index, term } = entry;
   for (const ids of [configuration.voters, configuration.outgoing]) {
@@ -127,8 +127,8 @@ function watchLog(safety: Safety, member: Member): void {
     const known = safety.entries.get(key);
     if (known === undefined) safety.entries.set(key, { effect: effectOf(entry), previousTerm });
     else {
-      must(known.effect === effectOf(entry), `${key} is two entries`);
-      must(known.previousTerm === previousTerm, `${key} follows two entries`);
+      must(known.effect === effectOf(entry), `${key} identifies two different entries`);
+      must(known.previousTerm === previousTerm, `${key} has two different predecessors`);
     }
     previousTerm = entry.term;
   }

@@ -21,7 +21,7 @@ import {
 } from '../../kvstore/auth/auth-requests.ts';
 import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
 
-/** A store whose reads take many turns, with keys `a00` to `c99`; ann may read all of them. */
+/** A store whose reads take many steps, with keys `a00` to `c99`. Ann may read all of them. */
 async function createStore(): Promise<Store> {
   const store = await openStore(createMemoryLocation(), { ...STORE_LIMITS, readVisitsMax: 9 });
   for (let number = 0; number < 300; number += 1) {
@@ -59,7 +59,7 @@ function memberOf(store: Store, longReads: LongReads): ReadContext {
   };
 }
 
-/** What ann is told of all keys when her rights change in the midst of the read. */
+/** Reads all keys as ann, and changes her permissions during the read. */
 async function readWhile(
   before: readonly AuthRequest[],
   meanwhile: readonly AuthRequest[],
@@ -96,9 +96,9 @@ const filter = (filtersRanges: boolean): AuthRequest => {
 
 t.test('a range in progress fails when a part that it reads is denied', async (t) => {
   const whole = await readWhile([filter(false)], [filter(true), rule('deny read c50 d')]);
-  t.equal(whole, 'denied', 'of the whole');
+  t.equal(whole, 'denied', 'an unfiltered read');
   const part = await readWhile([rule('deny read b c')], [rule('deny read c50 d')]);
-  t.equal(part, 'denied', 'of a part');
+  t.equal(part, 'denied', 'a filtered read');
 });
 
 t.test('a range in progress ignores permission changes for keys that it skips', async (t) => {

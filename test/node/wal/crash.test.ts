@@ -30,7 +30,7 @@ import {
 const SMALL = { segmentBytes: 40 * 1024 };
 const STEPS = 24;
 
-/** A log with the twin of each ticket; ticket 0 is what it started from. */
+/** A log and its model at each ticket. Ticket 0 is the initial state. */
 type Run = { readonly log: OpenLog; readonly twins: Twin[] };
 
 function start(disk: FaultDisk, twin: Twin): Run {
@@ -72,14 +72,14 @@ function step(run: Run, random: Random): void {
   run.twins[ticket] = next;
 }
 
-/** What a log may say after a crash, as text; whoever asks gets the ticket that it stands for. */
+/** Returns the ticket whose model matches the recovered log, or -1 if no permitted one does. */
 function standsFor(run: Run, recovered: Recovered): number {
   const acknowledged = run.log.synced.at(-1) ?? 0;
   const found = showTwin(recovered.snapshot, recovered.entries);
   for (let ticket = run.twins.length - 1; ticket >= acknowledged; ticket -= 1) {
     const twin = run.twins[ticket]!;
     if (showTwin(twin.base, twin.entries) !== found) continue;
-    // A group carries the newest hard state, which may be younger than its entries, never older.
+    // A group carries the newest hard state, which may be newer than its entries but never older.
     const states = run.twins.slice(ticket).map((later) => within(later.hardState, twin));
     if (states.some((state) => sameState(state, recovered.hardState))) return ticket;
   }
@@ -117,13 +117,13 @@ function runToCrash(t: Test, disk: FaultDisk, random: Random, crash: Crash, befo
   disk[crash]();
   const again = openLog(disk, SMALL);
   const ticket = standsFor(run, again.recovered);
-  if (ticket < 0) t.fail('an acknowledged entry is lost, or one came up that nobody wrote');
+  if (ticket < 0) t.fail('an acknowledged entry is lost, or an unwritten one appeared');
 
-  // What a start has reported may be relied on at once: the next power failure must not take it.
+  // The recovered state may be relied on at once, so it must survive the next power failure.
   const reported = JSON.stringify(twinOf(again.recovered));
   disk.crashPower();
   const third = openLog(disk, SMALL);
-  if (JSON.stringify(twinOf(third.recovered)) !== reported) t.fail('what was reported is lost');
+  if (JSON.stringify(twinOf(third.recovered)) !== reported) t.fail('recovered data is lost');
   return hasStopped;
 }
 
@@ -138,7 +138,7 @@ for (const crash of ['crashPower', 'crashProcess'] as const) {
         try {
           stops = runToCrash(t, disk, createRandom(seed), crash, NEW_TWIN);
         } catch (error) {
-          // The operation belongs to the start: it reports that the disk stopped.
+          // The disk stopped while the log was being opened.
           t.match(error, { kind: FaultKind.DiskFailed }, `seed ${seed} operation ${operation}`);
         }
         if (!t.passing()) throw new Error(`seed ${seed} operation ${operation}`);
@@ -165,7 +165,7 @@ t.test('recovery syncs preallocated space that was only in the page cache', asyn
   for (let seed = 1; seed <= 20; seed += 1) {
     const disk = createDisk(seed);
     const first = openLog(disk);
-    // The write that makes the file longer fails, and the process with it.
+    // The write that extends the file fails, and the process crashes.
     disk.failAfter(0);
     first.wal.append(hardState(1), entries(1, 1, 1, WAL_EXTEND_BYTES), true);
     disk.finishAll();
@@ -233,7 +233,7 @@ t.test('an error in any disk operation is fatal and reported once', async (t) =>
         t.match(run.log.faults, [{ kind: FaultKind.DiskFailed, cause: /injected/ }]);
         run.log.wal.append(undefined, [], true);
         disk.finishAll();
-        t.equal(disk.operationCount(), operations, 'nothing is tried after a fault');
+        t.equal(disk.operationCount(), operations, 'no disk operation follows a fault');
         let isClosed = false;
         run.log.wal.close(() => {
           isClosed = true;
@@ -261,5 +261,5 @@ t.test('a disk error during close is reported before the close completes', async
   disk.failAfter(0);
   disk.finishAll();
   t.equal(log.faults.length, 1);
-  t.equal(faultsBefore, 1, 'its owner hears of the fault even if the file cannot be closed');
+  t.equal(faultsBefore, 1, 'the fault is reported even if the file cannot be closed');
 });
