@@ -52,7 +52,7 @@ async function createSystem(): Promise<string> {
   return system;
 }
 
-/** Runs dpkg on a system; maintainer scripts are told where it is. */
+/** Runs dpkg on a root directory, whose path it passes to the maintainer scripts. */
 function dpkg(system: string, ...args: readonly string[]): void {
   const force = ['--force-depends', '--force-script-chrootless', '--force-unsafe-io'];
   run('dpkg', `--root=${system}`, ...force, `--log=${system}/log`, ...args);

@@ -17,7 +17,7 @@ const RECEIVER = `
   while (defined recv($socket, my $state, 4096, 0)) { $state =~ s/\\n/ /g; print "$state\\n"; }
 `;
 
-/** Starts a node alone, with an environment; its directory is removed when the test ends. */
+/** Starts a single node with an environment. Its directory is removed when the test ends. */
 async function startNode(
   t: Test,
   environment: (directory: string) => Promise<Record<string, string>>,
@@ -34,7 +34,7 @@ async function startNode(
   return { node, directory };
 }
 
-/** Puts a `systemd-notify` first in the path that says on the error output what it is told. */
+/** Prepends to PATH a fake `systemd-notify` that prints its arguments to stderr. */
 async function fakeManager(directory: string): Promise<Record<string, string>> {
   const tool = join(directory, 'systemd-notify');
   await writeFile(tool, '#!/bin/sh\necho "$NOTIFY_SOCKET: $*" >&2\n');
@@ -134,7 +134,7 @@ t.test('SIGHUP reopens the log file, and the rotated file keeps earlier lines', 
   while (!(await read(now)).includes('"log file reopened"')) await nextTick();
   node.kill('SIGTERM');
   t.strictSame(await node.ended, { code: 0, signal: null });
-  t.strictSame(node.lines, [], 'nothing on the standard output');
+  t.strictSame(node.lines, [], 'nothing on stdout');
   const events = (text: string): string[] =>
     text
       .trimEnd()
