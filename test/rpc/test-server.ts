@@ -11,7 +11,7 @@ import { ManualClock } from './manual-clock.ts';
 
 export const CLUSTER_ID = 0xc0ff_ee00_0000_0001n;
 
-/** Waits for something that happens in later turns of the event loop. */
+/** Waits for a condition that becomes true in a later event-loop iteration. */
 export class Signal {
   #waiting: (() => void)[] = [];
 
@@ -51,12 +51,12 @@ export type Loss = {
   readonly error: KvorumError | undefined;
 };
 
-/** A server and what it was told. */
+/** A server and its recorded callbacks. */
 export type TestServer = {
   readonly server: Server;
   readonly port: number;
   readonly clock: ManualClock;
-  /** Fires with everything below. */
+  /** Fires whenever one of the lists below changes. */
   readonly signal: Signal;
   readonly clients: Connection[];
   readonly peers: NodeId[];

@@ -37,12 +37,12 @@ type TestLink = {
   readonly link: PeerLink;
   readonly clock: ManualClock;
   readonly signal: Signal;
-  /** 'online', or the reason of having gone offline. */
+  /** 'online', or the reason for going offline. */
   readonly transitions: ('online' | CloseReason)[];
   readonly lines: LogLine[];
 };
 
-/** A link of node 2 to node 1. */
+/** Creates a link from node 2 to node 1. */
 function createLink(t: Test, port: number, options: Partial<PeerLinkOptions> = {}): TestLink {
   const clock = new ManualClock();
   const signal = new Signal();
@@ -74,7 +74,7 @@ function createLink(t: Test, port: number, options: Partial<PeerLinkOptions> = {
   return { link, clock, signal, transitions, lines };
 }
 
-/** The same, online, with a round trip of 3 ms. */
+/** Creates a link and brings it online, with a round trip of 3 ms. */
 async function openLink(t: Test, port: number): Promise<TestLink> {
   const made = createLink(t, port);
   const { link, clock, signal } = made;
@@ -126,7 +126,7 @@ t.test('a busy link delays its PING until the next message, one tick at most', a
   link.send(vote);
   clock.advance(7);
   while (link.roundTripMicros === 3_000) await turn();
-  t.equal(link.roundTripMicros, 7_000, 'asked with the message');
+  t.equal(link.roundTripMicros, 7_000, 'the PING is sent with the message');
 
   clock.advance(CONNECTION_TICK_MS);
   clock.advance(CONNECTION_TICK_MS - 12);
@@ -146,7 +146,7 @@ t.test(
     t.match(lines[0]?.fields?.reason, 'connection refused');
     let pauseMs = RECONNECT_MIN_MS;
     for (let attempt = 0; attempt < 9; attempt += 1) {
-      // While an attempt is under way its time limit is the only timer that falls due once.
+      // During a dial, its timeout is the only one-shot timer.
       while (clock.nextOnceMs - clock.nowMs() >= PEER_SILENCE_MAX_MS) await turn();
       const waitMs = clock.nextOnceMs - clock.nowMs();
       t.ok(waitMs >= pauseMs / 2 && waitMs <= pauseMs + 1, `${waitMs} of ${pauseMs} ms`);
@@ -188,7 +188,7 @@ t.test('a lost peer is reported once, and reconnected when it returns', async (t
   t.strictSame(
     lines.map(({ level, event }) => `${level} ${event}`),
     ['info peer online', 'warn peer offline', 'info peer online'],
-    'that it is gone is said once',
+    'the loss is logged once',
   );
   t.ok(link.send(vote));
   await again.signal.until(() => again.messages.length === 1);
@@ -229,7 +229,7 @@ t.test('wake() replaces a hanging dial, but not a fresh one', async (t) => {
   clock.advance(RECONNECT_MIN_MS);
   link.wake();
   while (accepted < 2) await turn();
-  t.equal(clock.alarmCount, 2, 'the ticker and the time limit of the new attempt');
+  t.equal(clock.alarmCount, 2, 'the ticker and the timeout of the new attempt');
 });
 
 t.test('wake() pings the peer of a link that is online', async (t) => {
@@ -267,7 +267,7 @@ t.test('a link skips its backoff when its restarted peer dials in', async (t) =>
   t.ok(there.link.isOnline);
 });
 
-/** A peer that says HELLO and then nothing. */
+/** Starts a peer that sends HELLO and then stays silent. */
 async function startMute(t: Test): Promise<{ port: number; clients: RawClient[] }> {
   const clients: RawClient[] = [];
   const server = createServer((socket) => {
@@ -291,7 +291,7 @@ t.test('a peer that ignores PINGs is disconnected at the silence limit', async (
   const { link, clock, signal, transitions } = createLink(t, port);
   link.start();
   await signal.until(() => link.isOnline);
-  // The first tick clears what the HELLO was.
+  // The first tick only clears the activity of the HELLO.
   clock.advance(PEER_SILENCE_MAX_MS);
   t.strictSame(transitions, ['online']);
   clock.advance(CONNECTION_TICK_MS);
@@ -342,7 +342,7 @@ t.test('a peer that does not read is disconnected at the queue limit', async (t)
     queuedBytes = Math.max(queuedBytes, link.queuedBytes);
     await turn();
   }
-  t.ok(sent >= 63, `${sent} MiB were taken`);
+  t.ok(sent >= 63, `${sent} MiB were accepted`);
   t.ok(queuedBytes <= PEER_QUEUED_BYTES_MAX);
   t.strictSame(transitions, ['online', CloseReason.SlowReader]);
   t.equal(link.queuedBytes, 0);

@@ -205,7 +205,7 @@ t.test('a message can be sent over the connection that the peer opened', async (
   const peer = await RawClient.greet(port, PEER_HELLO);
   const answer = { ...drawMessage(createRandom(1), MessageType.AppendReply), from: 1, to: 2 };
   server.sendOnInboundLink(answer);
-  server.sendOnInboundLink({ ...answer, to: 3 }); // To one that is not there: dropped.
+  server.sendOnInboundLink({ ...answer, to: 3 }); // Dropped: node 3 is not connected.
   await peer.heard(2);
   const { type, body } = peer.frames[1]!;
   t.strictSame(decodeMessage(type, body, 0, body.length), answer);
@@ -269,13 +269,13 @@ for (const role of [ConnectionRole.Peer, ConnectionRole.Snapshot]) {
     await claim.closed;
     t.equal(claim.lastError?.code, ErrorCode.AlreadyConnected);
     await older.heard(2);
-    t.equal(older.frames[1]?.type, FrameType.Ping, 'the older one is asked for a sign of life');
+    t.equal(older.frames[1]?.type, FrameType.Ping, 'the older connection is pinged');
     older.write((writer) => writePong(writer, 0, 0));
     t.strictSame(losses, []);
     await older.close();
     while (server.connectionCount > 0) await new Promise(setImmediate);
     const newer = await RawClient.greet(port, hello);
-    t.equal(newer.lastError, undefined, 'its place is free when it has gone');
+    t.equal(newer.lastError, undefined, 'accepted once the older connection has closed');
     if (role === ConnectionRole.Peer) {
       await signal.until(() => peers.length === 2);
       t.equal(losses.length, 1);
@@ -322,7 +322,7 @@ t.test('a silent peer is disconnected at the limit, but an active one is not', a
     await talking.heard(2 + tick);
     clock.advance(CONNECTION_TICK_MS);
   }
-  // The first tick only clears what the HELLO was.
+  // The first tick only clears the activity of the HELLO.
   clock.advance(CONNECTION_TICK_MS);
   await signal.until(() => losses.length > 0);
   t.match(losses, [{ nodeId: 2, reason: CloseReason.Silence }]);

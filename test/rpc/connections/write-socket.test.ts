@@ -19,7 +19,7 @@ t.test('this Node version supports direct writes, and their bytes are counted', 
     "Node's socket internals have changed: update src/rpc/connections/write-socket.ts";
   t.equal(writeAtOnce(far, PARTS), 6, changed);
   far.end('g');
-  t.equal(writeAtOnce(far, PARTS), 0, 'none behind the end');
+  t.equal(writeAtOnce(far, PARTS), 0, 'nothing is written after end()');
   t.equal(sentBytesOf(far), 7);
   t.equal(String(await buffer(near)), 'abcdefg');
 });
