@@ -69,7 +69,7 @@ t.test('no seed violates a guarantee, and every cluster recovers', async (t) => 
   // Guard against vacuous runs, which would pass too.
   t.ok(total(({ answered }) => answered) > 100 * length, 'requests are answered');
   t.ok(total(({ terms }) => terms) > 3 * length, 'leaders change');
-  t.ok(total(({ watched }) => watched) > 100 * length, 'watches are told');
+  t.ok(total(({ watched }) => watched) > 100 * length, 'watches receive events');
   t.ok(total(({ leases }) => leases) > length, 'leases are held');
   const counts = sumOf(outcomes.map((outcome) => outcome.counts));
   for (const name of [...ALL_FAULTS.map((fault) => fault.name), ...EXPECTED_EVENTS]) {
@@ -79,7 +79,7 @@ t.test('no seed violates a guarantee, and every cluster recovers', async (t) => 
   t.equal(
     total(({ undecided }) => undecided),
     0,
-    'every history is judged',
+    'every history is checked',
   );
 });
 
