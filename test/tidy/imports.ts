@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 import { lineAt, type Source } from './source.ts';
 
 export interface Import {
-  /** A path from the root of the repository for a file of ours, else the package as written. */
+  /** The repository-relative path of a project file, or the package name as written. */
   readonly target: string;
   readonly isOurs: boolean;
   readonly line: number;
@@ -47,13 +47,13 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   raft: ['base', 'node/raft'],
 };
 
-/** The modules that are a file in src/ itself: what starts there is said at ENTRIES. */
+/** Modules that are a single file directly in src/. See ENTRIES. */
 const ENTRY_MODULES = ['main', 'kvorum', 'raft', 'testing'];
 
 /** Modules that import nothing from outside either: no package, not even Node's own. */
 const PURE = ['include', 'node/raft'];
 
-/** Where programs start: the command line, what others import, and pages in a browser. */
+/** Entry points: the CLI, the library exports and the browser pages. */
 const ENTRIES = [
   ...['src/main.ts', 'src/kvorum.ts', 'src/raft.ts', 'src/ui/main.tsx'],
   ...['src/ui/lab/main.tsx', 'src/testing.ts'],
@@ -69,7 +69,7 @@ const PATTERNS = [
   /\bnew URL\(\s*'(\.[^']+)',\s*import\.meta\.url/g,
 ];
 
-/** Everything that a file imports: values, types, and what it loads when it runs. */
+/** Returns all imports of a file: values, types and dynamic imports. */
 export function importsOf(source: Source): Import[] {
   return PATTERNS.flatMap((pattern) =>
     [...source.uncommented.matchAll(pattern)]
@@ -83,7 +83,7 @@ export function importsOf(source: Source): Import[] {
   ).sort((a, b) => a.line - b.line);
 }
 
-/** The module that a file belongs to, or undefined when it lies where no module does. */
+/** Returns the module that a file belongs to, or undefined if there is none. */
 export function moduleOf(path: string): string | undefined {
   const [top, second, third, fourth] = path.replace(/\.tsx?$/, '').split('/');
   if (top === 'include' && third === undefined) return 'include';
@@ -115,7 +115,7 @@ export function findDirections(sources: readonly Source[]): string[] {
   return findings;
 }
 
-/** Circles of files, each named once by its first file; an import of types counts. */
+/** Finds import cycles, including type-only ones. Each is reported once, by its first file. */
 export function findCycles(sources: readonly Source[]): string[] {
   const graph = graphOf(sources);
   const done = new Set<string>();
@@ -136,7 +136,7 @@ export function findCycles(sources: readonly Source[]): string[] {
   return findings;
 }
 
-/** Files of src/ that no program reaches, and entries that are not there. */
+/** Finds files in src/ that no entry point reaches, and missing entry points. */
 export function findUnreachable(sources: readonly Source[]): string[] {
   const graph = graphOf(sources);
   const reached = new Set<string>();

@@ -3,12 +3,12 @@
 import { importsOf } from './imports.ts';
 import type { Source } from './source.ts';
 
-/** What lies in a module's folder itself. */
+/** Stands for the files directly in a module's folder. */
 const TOP = '.';
 
 /**
- * The rooms of each module, the highest first: one imports those behind it. A file may stand where
- * it has another place than the rest of its folder.
+ * The submodules of each module, highest layer first. Each may import those listed after it. A file
+ * is listed separately if its layer differs from that of its folder.
  */
 export const ROOMS: Readonly<Record<string, readonly string[]>> = {
   tls: [TOP, 'certificates', 'node-tls.ts'],
@@ -102,7 +102,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Where a file lies: its module, and its room as ROOMS names it. */
+/** Returns a file's module, and its submodule as named in ROOMS. */
 function placeOf(path: string): { readonly module: string; readonly room: string } | undefined {
   const [top, module = '', room = '', file] = path.split('/');
   const rooms = ROOMS[module];
@@ -110,7 +110,7 @@ function placeOf(path: string): { readonly module: string; readonly room: string
   return { module, room: file !== undefined || rooms.includes(room) ? room : TOP };
 }
 
-/** Imports that climb from a room to a higher one, and rooms that have no place in the order. */
+/** Finds imports from a higher layer, and submodules that are not listed. */
 export function findClimbs(sources: readonly Source[]): string[] {
   return sources.flatMap((source) => {
     const from = placeOf(source.path);
