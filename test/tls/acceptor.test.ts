@@ -33,7 +33,7 @@ t.test('a handshake succeeds only with an allowed TLS version', async (t) => {
     const { port, guests } = await openPort(t, { client: { ...server, minVersion } });
     t.equal(await ask(trust, port), 'hello');
     t.equal(guests[0]?.isSecure, true);
-    t.equal(guests[0]?.certificate, undefined, 'it was not asked for one');
+    t.equal(guests[0]?.certificate, undefined, 'no client certificate was requested');
     const answer = await ask({ ...trust, maxVersion: 'TLS1.2' }, port);
     t.equal(answer, minVersion === 'TLS1.2' ? 'hello' : 'ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION');
   }
@@ -88,7 +88,7 @@ t.test('an accepted connection has the names in its certificate', async (t) => {
   const { commonName, hostnames, addresses } = guest!.certificate!;
   t.strictSame([commonName, hostnames, addresses], ['alice', ['alice.example'], []]);
   t.equal(guest!.isValidFor('alice.example'), true);
-  t.equal(guest!.isValidFor('alice'), false, 'a common name is no host name');
+  t.equal(guest!.isValidFor('alice'), false, 'a common name is not a host name');
 });
 
 t.test('an expired certificate is rejected in both directions', async (t) => {
@@ -114,12 +114,12 @@ t.test('peers use their own certificates and CA on the shared port', async (t) =
   t.match(
     await ask(bold, port, asPeer),
     /not signed by a trusted CA/,
-    'a client is no peer by saying so',
+    'a client certificate is not valid for a peer',
   );
   t.equal(guests.at(-1)?.isPeer, false);
 });
 
-// GHSA-3wh4-j44w-pg92: one of etcd's listeners took certificates that were on the list.
+// GHSA-3wh4-j44w-pg92: one of etcd's listeners accepted revoked certificates.
 t.test('a revoked certificate is rejected in both directions', async (t) => {
   const carol = ours.issue('carol');
   ours.revoke(carol);
@@ -129,7 +129,7 @@ t.test('a revoked certificate is rejected in both directions', async (t) => {
     { client: peer },
     { peer },
     { client: peer, peer },
-    { client: peer, peer: demanding }, // on the list of one side only
+    { client: peer, peer: demanding }, // only one side has the CRL
     { client: demanding, peer },
   ]) {
     const { port } = await openPort(t, sides);

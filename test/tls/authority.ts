@@ -33,7 +33,7 @@ keyUsage = critical, keyCertSign, cRLSign
 subjectKeyIdentifier = hash
 `;
 
-/** What a certificate says. */
+/** The contents of a certificate. */
 export type Wanted = {
   readonly commonName?: string;
   /** `DNS:a.example,IP:10.0.0.1`; none when empty. */
@@ -45,7 +45,7 @@ export type Wanted = {
   readonly to?: string;
 };
 
-/** Where a certificate and its key are. */
+/** The paths of a certificate and its key. */
 export type Issued = { readonly certFile: string; readonly keyFile: string };
 
 /** A CA for tests. */
@@ -53,13 +53,13 @@ export type Authority = {
   readonly caFile: string;
   readonly crlFile: string;
   readonly issue: (name: string, wanted?: Wanted) => Issued;
-  /** Takes a certificate back and writes the list anew. */
+  /** Revokes a certificate and rewrites the CRL. */
   readonly revoke: (issued: Issued) => void;
-  /** Writes the list, of which nobody is so far. @param until `YYYYMMDDHHMMSSZ` */
+  /** Writes the CRL, which is initially empty. @param until `YYYYMMDDHHMMSSZ` */
   readonly writeList: (until?: string) => void;
 };
 
-/** Makes a CA. @param directory empty, its own */
+/** Creates a CA. @param directory an empty directory for its files */
 export function createAuthority(directory: string, name = 'test CA'): Authority {
   const at = (file: string): string => join(directory, file);
   const openssl = (...args: readonly string[]): void => {

@@ -12,7 +12,7 @@ import { tlsCode } from '../../src/tls/error-messages.ts';
 import { CLIENT_FLAGS, openServerSide, PEER_FLAGS } from '../../src/tls/server-side.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
-/** Keeps what is logged. */
+/** Records log lines. */
 export class KeptLog implements Log {
   readonly lines: { readonly event: string; readonly fields: LogFields }[] = [];
   readonly debug = (event: string, fields: LogFields = {}): void => this.#keep(event, fields);
@@ -25,14 +25,14 @@ export class KeptLog implements Log {
   }
 }
 
-/** What a port is told. */
+/** Options of an echo server. */
 export type PortOptions = {
   readonly client?: TlsServerSettings;
   readonly peer?: TlsPeerSettings;
   readonly clock?: Clock;
 };
 
-/** A port that says back what it hears, or why its guest is refused. */
+/** A server that echoes its input, or sends the reason why it rejected the connection. */
 export class EchoPort {
   readonly guests: AcceptedConnection[] = [];
   readonly failures: string[] = [];
@@ -92,12 +92,12 @@ export async function openPort(
   return port;
 }
 
-/** A connection in clear. */
+/** Opens a plaintext connection. */
 export function openPlain(host: string, port: number): Socket {
   return connect({ host, port });
 }
 
-/** Time that the test moves, on today's date or another one. */
+/** A manual clock that starts on today's date or on a given one. */
 export class Today extends ManualClock {
   override readonly wallMs: () => number;
 
@@ -107,7 +107,7 @@ export class Today extends ManualClock {
   }
 }
 
-/** A way out whose files are looked at as long as the test's clock goes. */
+/** Creates a dialer that polls its files as the test's clock advances. */
 export function openWay(
   settings: TlsClientSettings,
   options: TlsDialerOptions,
@@ -122,7 +122,7 @@ export function openWay(
   );
 }
 
-/** Says `hello` at a place, and resolves with what comes back, or why nothing did. */
+/** Connects and sends `hello`. Resolves with the response or the error. */
 export async function ask(
   settings: TlsClientSettings,
   port: number,
@@ -136,7 +136,7 @@ export async function ask(
   return answer;
 }
 
-/** Says `hello`, and resolves with what comes back, or why nothing did. */
+/** Sends `hello` on a stream. Resolves with the response or the error. */
 export function answerOf(stream: Duplex, said = 'hello'): Promise<string> {
   return new Promise((resolve) => {
     stream.on('error', (cause) => resolve(tlsCode(cause) || cause.message));

@@ -31,7 +31,7 @@ const ALICE: CertificateRequest = { commonName: 'alice', hosts: [], usages: ['cl
 
 const authority = await createAuthority('some CA', { nowMs, days: 3_650 });
 
-/** What a server sees of a client, each with its certificate, when both believe one authority. */
+/** Runs an mTLS handshake with one trusted CA, and returns the client name that the server sees. */
 async function shakeHands(
   t: Test,
   server: CertificatePair,
@@ -66,7 +66,7 @@ t.test('a certificate has the requested names, usages and validity', async (t) =
   const { certificate } = await issueCertificate(NODE, year, authority);
   const { startsAtMs, endsAtMs, serialNumber, ...facts } = describeCertificate(certificate);
   t.strictSame(facts, { ...NODE, issuer: 'some CA' });
-  t.ok(startsAtMs < nowMs, 'clocks differ');
+  t.ok(startsAtMs < nowMs, 'backdated for clock skew');
   t.equal(endsAtMs, Math.floor((nowMs + 365 * DAY_MS) / 1_000) * 1_000);
   t.match(serialNumber, /^[0-9A-F]{16,40}$/);
   t.strictSame(describeCertificate(authority.certificate).usages, ['authority']);
@@ -78,7 +78,7 @@ t.test('mTLS succeeds only with the issuing CA and the right key usage', async (
   t.equal(await shakeHands(t, node, alice, authority.certificate), 'alice');
   t.equal(await shakeHands(t, node, node, authority.certificate), 'node-0');
   const asServer = shakeHands(t, alice, node, authority.certificate);
-  await t.rejects(asServer, { code: 'INVALID_PURPOSE' }, 'a client passes for no node');
+  await t.rejects(asServer, { code: 'INVALID_PURPOSE' }, 'a client certificate cannot serve');
   const other = await createAuthority('some CA', year);
   await t.rejects(shakeHands(t, node, alice, other.certificate), /signature|certificate/);
 });
