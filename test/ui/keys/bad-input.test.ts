@@ -28,7 +28,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     const value = page.getByLabel('Value');
     await button('large').click();
     await page.getByText('1.5 MiB').waitFor();
-    t.equal((await page.locator('pre').innerText()).length, 65_536, 'a browser takes long for all');
+    t.equal((await page.locator('pre').innerText()).length, 65_536, 'the value is truncated');
     await button('Edit full value').click();
     t.equal((await value.inputValue()).length, large.length);
     await value.fill(`${large}y`);
@@ -83,7 +83,7 @@ t.test('the key browser handles unusual input and failures', needsBrowser(), asy
     await page.getByLabel('User').fill('ann');
     await page.getByLabel('Password').fill(PASSWORD);
     await page.keyboard.press('Enter');
-    // Of all keys he may see some, and is told which.
+    // The user may read only some keys, and the page lists their ranges.
     await page.getByText('permission denied').first().waitFor();
     await page.getByText('a to c').waitFor();
     await page.getByLabel('Key prefix').fill('b');
