@@ -9,20 +9,20 @@ import { createCluster, nextTick } from '../cluster/processes.ts';
 import { RELEASES } from '../released/releases.ts';
 import { needsHistory, unpackRelease } from './releases.ts';
 
-/** What members of 0.1 speak. */
+/** The protocol version of release 0.1. */
 const OLDER = 2;
 
-/** One that lies in its table whole, and one in pieces. */
+/** One key that is stored whole, and one that is stored in pieces. */
 const LONG_KEYS = [1_901, 2_000].map((length) => 'k'.repeat(length));
 
-/** More than 0.1 takes, and the flags that let it in. */
+/** Requests above the limits of 0.1, and the flags that allow them. */
 const LARGE = Buffer.alloc(REQUEST_BYTES_MAX);
 const MANY = { then: Array.from({ length: 200 }, (_, n) => ({ put: `many/${n}`, value: '1' })) };
 const FLAGS = ['--max-request-bytes=2000000', '--max-txn-ops=200'];
 
 const enable = { action: DowngradeAction.Enable, version: OLDER };
 
-/** Milliseconds a request may take: not a limit on speed, but an end of waiting. */
+/** The request timeout. It only bounds a hang and is not a speed target. */
 const REQUEST_MS = 120_000;
 
 t.setTimeout(900_000);
@@ -36,7 +36,7 @@ async function untilVoters(client: Client, wanted: readonly number[]): Promise<v
   }
 }
 
-/** What 0.1 does not know is in the log, and in the store for a while. */
+/** Writes data that 0.1 does not support and removes it again, so that it stays in the log. */
 async function makeWay(t: Test, client: Client): Promise<void> {
   const refusedFor = (code: ErrorCode) => t.rejects(client.downgrade(enable), { code });
   await client.v2.put('/a', '1');
@@ -98,7 +98,7 @@ async function goBack(t: Test, program: string): Promise<void> {
   }
   await cluster.untilVersion(members, PROTOCOL_VERSION);
   await load.stop();
-  t.strictSame(load.failures, [], 'the client has tried again by itself');
+  t.strictSame(load.failures, [], 'the client retried automatically');
   for (const id of members) t.strictSame(await findLost(cluster.client([id]), load), []);
 }
 
