@@ -4,7 +4,7 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 import type { Test } from 'tap';
 import { findProgram, needsAll, type SkipOptions } from './requirements.ts';
 
-/** Milliseconds that a page may take for a step: a machine that is busy is no fault of it. */
+/** Timeout of one page action. It is long so that a busy machine does not fail a test. */
 const PATIENCE_MS = 150_000;
 
 /** The headless shell comes first: a full browser also renders its toolbar for every page. */
@@ -24,8 +24,8 @@ export async function openBrowser(t: Test): Promise<Browser> {
 }
 
 /**
- * Opens a page as somebody who was never here; whatever it complains of fails the test, as does a
- * script that a value brings, and a request to elsewhere. The page is closed with the test.
+ * Opens a page in a fresh browser context, and closes it when the test ends. A page error, an
+ * injected script or a cross-origin request fails the test.
  */
 export async function openPage(t: Test, browser: Browser, address: string): Promise<Page> {
   const context = await browser.newContext();
@@ -36,7 +36,7 @@ export async function openPage(t: Test, browser: Browser, address: string): Prom
   page.on('dialog', (dialog) => t.fail(`a script ran: ${dialog.message()}`));
   page.on('request', (request) => {
     const { protocol, origin } = new URL(request.url());
-    if (protocol !== 'data:' && origin !== new URL(address).origin) t.fail(`${origin} was asked`);
+    if (protocol !== 'data:' && origin !== new URL(address).origin) t.fail(`request to ${origin}`);
   });
   await page.goto(address);
   return page;
