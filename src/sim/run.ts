@@ -314,7 +314,7 @@ export class Run {
         world.end();
         return;
       }
-      must(world.nowMs < untilMs, 'a cluster in peace makes progress', () => unconverged);
+      must(world.nowMs < untilMs, 'a fault-free cluster makes progress', () => unconverged);
       world.after(undefined, RECOVERY_POLL_MS, EventKind.Fault, poll);
     };
     world.after(undefined, 3_000, EventKind.Fault, poll);

@@ -64,7 +64,7 @@ function checkEffects(operation: Operation, effects: ReadonlyMap<string, readonl
   const revisions = effects.get(action.value) ?? [];
   const describe = (): string => `${formatAction(action)}: revisions ${revisions.join(', ')}`;
   must(revisions.length < 2, 'a write takes effect once', describe);
-  must(!isVoid || revisions.length === 0, 'what failed has no effect', describe);
+  must(!isVoid || revisions.length === 0, 'a failed write has no effect', describe);
 }
 
 function checkWrite({ action }: Operation, { revision }: ActionResponse, truth: GroundTruth): void {
@@ -75,7 +75,7 @@ function checkWrite({ action }: Operation, { revision }: ActionResponse, truth: 
     changes.some((change) => change.key === key && change.pair?.value === value),
   );
   const isAll = isThere && changes.length === keys.length;
-  must(isAll, 'what is acknowledged is there', () => `${formatAction(action)} @${revision}`);
+  must(isAll, 'no acknowledged write is lost', () => `${formatAction(action)} @${revision}`);
 }
 
 function checkObserved({ action }: Operation, answer: ActionResponse, truth: GroundTruth): void {

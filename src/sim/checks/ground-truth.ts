@@ -71,7 +71,7 @@ export class GroundTruth {
     const known = this.at(revision);
     if (known !== undefined) {
       const isSame = sameChanges(known.changes, changes);
-      must(isSame, 'members tell the same history', () => {
+      must(isSame, 'members report the same history', () => {
         return `member ${node}, revision ${revision}: ${show(changes)}, not ${show(known.changes)}`;
       });
       return;

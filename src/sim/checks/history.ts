@@ -100,7 +100,7 @@ export class History {
     const isStaleAllowed = action.kind === 'read' && action.isSerializable;
     const least = hasWritten ? floor + 1 : floor;
     const isNew = isStaleAllowed || revision >= least;
-    must(isNew, 'nobody sees the past', () => {
+    must(isNew, 'no response is stale', () => {
       const what = `${formatAction(action)} of ${operation.client}`;
       return `${what} is of ${revision}, not ${least} or later`;
     });
@@ -119,7 +119,7 @@ export class History {
     const isCompacted = revision < this.compactedMax;
     must(
       isCompacted,
-      'only what is compacted is gone',
+      'only compacted revisions are gone',
       () => `${revision} of ${this.compactedMax}`,
     );
   }

@@ -134,7 +134,7 @@ export class SafetyChecker {
   /** Checks that a node that shut down because it was removed really was removed. */
   checkRemoved(id: NodeId): void {
     const isTrue = wasRemoved(this.#configuration, id);
-    must(isTrue, 'only who was removed ends as removed', () => `member ${id}`);
+    must(isTrue, 'only a removed member exits as removed', () => `member ${id}`);
   }
 
   #compareEntry(id: NodeId, entry: Entry, before: Term): void {
@@ -234,7 +234,7 @@ export class SafetyChecker {
         this.#onFirstCommit(entry);
       } else {
         const isSame = isSameFingerprint(known, mark);
-        must(isSame, 'what is committed never changes', () => `member ${id}, entry ${index}`);
+        must(isSame, 'committed entries never change', () => `member ${id}, entry ${index}`);
       }
     }
     tracked.checkedIndex = log.commitIndex;

@@ -77,7 +77,7 @@ export class V2GroundTruth {
     const resultText = responseText(response);
     const entry = this.#entryAt(response.logIndex);
     const isSame = entry?.logIndex === response.logIndex && entry.resultText === resultText;
-    must(isSame, 'what is acknowledged is there', () => {
+    must(isSame, 'no acknowledged write is lost', () => {
       return `entry ${response.logIndex} of v2: ${resultText}, not ${entry?.resultText}`;
     });
   }

@@ -189,7 +189,7 @@ export class SimCluster {
       if (raft?.role !== Role.Leader || raft.term >= term) continue;
       const lease = { ...raft.lease, nowMs: options.time.nowMs };
       const isOver = !hasReadLease({ ...raft, lease });
-      must(isOver, 'a leader with a lease is the last', () => `${raft.id} has one, ${id} leads`);
+      must(isOver, 'only the latest leader has a lease', () => `${raft.id} has one, ${id} leads`);
     }
   }
 

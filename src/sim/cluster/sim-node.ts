@@ -155,7 +155,7 @@ export class SimNode {
     });
     this.directory = new SimDirectory(options.id, this.disk, this.#home);
     this.directory.onSetAside = () => {
-      must(this.isWalCorrupted, 'a sound log is not moved aside', () => `member ${this.id}`);
+      must(this.isWalCorrupted, 'an intact log is not moved aside', () => `member ${this.id}`);
       this.isWalCorrupted = false;
     };
   }
@@ -267,7 +267,7 @@ export class SimNode {
     const tracked = this.#tracked ?? this.#attach(node);
     const { mutationHooks, safety, random } = this.options;
     const isRight = this.isStoreCorrupted || node.member.store.corruption() === undefined;
-    must(isRight, 'a sound store is not called damaged', () => `member ${this.id}`);
+    must(isRight, 'an intact store is not called corrupt', () => `member ${this.id}`);
     if (!node.member.isCorrupt) this.#resumeWatch();
     this.hasLoggedEntries ||= node.member.raft.writes.persistedIndex > 0;
     mutationHooks.settled?.(node, random);
@@ -311,7 +311,7 @@ export class SimNode {
         this.#machine(process),
       );
       if (process.isDead) return;
-      must(!this.isWalCorrupted, 'a damaged log is refused', () => `member ${id} started`);
+      must(!this.isWalCorrupted, 'a corrupt log is rejected', () => `member ${id} started`);
       this.node = node;
       this.#attach(node);
     } catch (cause) {

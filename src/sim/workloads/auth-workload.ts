@@ -122,7 +122,7 @@ export class AuthWorkload {
         world.counters.count('guest writes');
         must(
           !isForbidden || grantCount !== this.#grantCount,
-          'nobody writes what is forbidden',
+          'a forbidden write is rejected',
           () => `${host.name} at ${revision}`,
         );
       } catch (error) {

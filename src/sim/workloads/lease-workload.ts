@@ -110,7 +110,7 @@ export class LeaseWorkload {
         const renewal = await client.keepAliveLease(id);
         if (renewal.ttlSeconds === 0) return;
         const isFullTtl = renewal.ttlSeconds === ttlSeconds;
-        must(isFullTtl, 'a renewal gives the whole time', () => `${key}: ${renewal.ttlSeconds}`);
+        must(isFullTtl, 'a renewal restores the full TTL', () => `${key}: ${renewal.ttlSeconds}`);
         held.renewedMs = requestedMs;
       }
       if (below(4) > 0) return;

@@ -15,7 +15,7 @@ export async function executeAction(client: Client, action: Action): Promise<Act
     }
     case 'delete': {
       const { revision, deleted, prevKvs } = await client.delete(action.key, { prevKv: true });
-      must(deleted === prevKvs.length, 'a deletion tells what it deleted', () => action.key);
+      must(deleted === prevKvs.length, 'a deletion reports what it deleted', () => action.key);
       return { revision, hasWritten: deleted > 0, seen: seenOf([action.key], prevKvs) };
     }
     case 'swap': {

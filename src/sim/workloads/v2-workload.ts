@@ -113,7 +113,7 @@ export class V2Workload {
     for (const { key, modifiedIndex, ttlMs, requestedMs } of this.#guarantees) {
       const livedMs =
         (ended.get(`${key} ${modifiedIndex}`) ?? Number.POSITIVE_INFINITY) - requestedMs;
-      must(livedMs >= ttlMs, 'nothing of v2 runs out early', () => {
+      must(livedMs >= ttlMs, 'no v2 key expires early', () => {
         return `${key} of ${modifiedIndex}, for ${ttlMs} ms, ended after ${livedMs} ms`;
       });
     }
@@ -208,7 +208,7 @@ export class V2Workload {
   }
 
   #checkNotStale({ index }: V2Reply, least: number): void {
-    must(index >= least, 'nobody sees the past', () => `v2 of ${index}, not ${least} or later`);
+    must(index >= least, 'no response is stale', () => `v2 of ${index}, not ${least} or later`);
     this.#seenIndexMax = Math.max(this.#seenIndexMax, index);
   }
 
@@ -225,7 +225,7 @@ export class V2Workload {
         const { index } = this.#options.truth;
         const next = (this.#watched.get(path) ?? 0) + 1;
         const isGone = next + LIMITS.v2HistoryEventsMax <= index + 1;
-        must(isGone, 'only what is too old is gone', () => `${next} of ${index}`);
+        must(isGone, 'only old v2 events are cleared', () => `${next} of ${index}`);
         world.counters.count('events of v2 are gone');
         this.#watched.set(path, index);
       }
@@ -236,7 +236,7 @@ export class V2Workload {
     const { world } = this.#options;
     const { modifiedIndex } = event.node;
     const expected = this.#nextFor(path, this.#watched.get(path) ?? 0);
-    must(expected === modifiedIndex, 'a watch is told all, once, in order', () => {
+    must(expected === modifiedIndex, 'a watch gets each event once, in order', () => {
       return `the watch of ${path} in v2: ${modifiedIndex}, not ${expected}`;
     });
     world.counters.count('told of v2');

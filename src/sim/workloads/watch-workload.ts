@@ -79,7 +79,7 @@ export class WatchWorkload {
         const { compactRevision } = error;
         const isGone = compactRevision > active.next;
         const wasRequested = compactRevision <= this.#history.compactedMax;
-        must(isGone && wasRequested, 'a watch ends only at what is compacted', () => {
+        must(isGone && wasRequested, 'only compaction cancels a watch', () => {
           return `${show(active)} at ${active.next}, compacted below ${compactRevision}`;
         });
       } finally {
@@ -106,7 +106,7 @@ export class WatchWorkload {
       expected.map(({ change }) => change),
     );
     const isPlaced = events.every(({ kv }, at) => kv.modRevision === expected[at]?.revision);
-    must(isWhole && isPlaced, 'a watch is told all, once, in order', () => {
+    must(isWhole && isPlaced, 'a watch gets each event once, in order', () => {
       const received = events.map(({ kv }) => `${kv.key}@${kv.modRevision}`).join(' ');
       const wanted = expected.map((one) => `${one.change.key}@${one.revision}`).join(' ');
       return `${show(active)} from ${active.next} to ${revision}: told ${received}, not ${wanted}`;
@@ -115,7 +115,7 @@ export class WatchWorkload {
       if (prevKv === undefined) continue;
       const before = this.#truth.pairAt(kv.key.toString('latin1'), kv.modRevision - 1);
       const pair: Pair = { ...prevKv, value: prevKv.value.toString('latin1') };
-      must(isSamePair(pair, before), 'a watch tells what was before', () => show(active));
+      must(isSamePair(pair, before), 'an event has the correct prevKv', () => show(active));
     }
     active.next = Math.max(active.next, revision + 1);
   }
@@ -125,7 +125,7 @@ export class WatchWorkload {
     const expected = [];
     for (let number = Math.max(next, 2); number <= to; number += 1) {
       const revision = this.#truth.at(number);
-      must(revision !== undefined, 'nobody is told what did not happen', () => `${number}`);
+      must(revision !== undefined, 'a watch gets only real revisions', () => `${number}`);
       for (const change of revision.changes) {
         const isPut = change.pair !== undefined;
         if ((isPut && spec.noPut) || (!isPut && spec.noDelete)) continue;
