@@ -37,7 +37,7 @@ export function findEtcds(files: readonly string[]): Installation[] {
     const version = /etcd Version: (\S+)/.exec(stdout ?? '')?.[1];
     if (version !== undefined) return [{ name: `etcd ${version}`, file }];
     if (file === INSTALLED.file) return [];
-    throw new Error(`${file} is no etcd`);
+    throw new Error(`${file} is not an etcd binary`);
   });
   return found.sort((a, b) => b.name.localeCompare(a.name, 'en', { numeric: true }));
 }

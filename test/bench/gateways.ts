@@ -137,7 +137,7 @@ export async function gatewayServes(port: number): Promise<void> {
     if (answer?.ok === true) return;
     await sleep(SETTLE_MS);
   }
-  throw new Error(`nobody answers at port ${port} after ${START_MS / 1_000} s`);
+  throw new Error(`no response on port ${port} after ${START_MS / 1_000} s`);
 }
 
 async function measureLoad(
@@ -251,7 +251,7 @@ async function driveHttp(
 function countIn(report: string, pattern: RegExp): number {
   const count = Number(pattern.exec(report)?.[1]);
   if (Number.isInteger(count)) return count;
-  throw new Error(`answers that are not good: ${report}`);
+  throw new Error(`unsuccessful responses: ${report}`);
 }
 
 /** Writes the request body for h2load or the script for wrk, and returns the file's path. */
