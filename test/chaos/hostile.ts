@@ -125,13 +125,13 @@ function makeCertificates(binary: string, cwd: string): Secured {
 }
 
 /** Enables authentication and returns root's credentials. */
-async function guard(anybody: Client): Promise<{ user: string; password: string }> {
+async function guard(anonymous: Client): Promise<{ user: string; password: string }> {
   const [user, password] = [ROOT, 'right'];
-  await anybody.addUser(user, { password });
-  await anybody.addRole(ROOT);
-  await anybody.grantRole(user, ROOT);
-  await anybody.enableAuth();
-  await anybody.close();
+  await anonymous.addUser(user, { password });
+  await anonymous.addRole(ROOT);
+  await anonymous.grantRole(user, ROOT);
+  await anonymous.enableAuth();
+  await anonymous.close();
   return { user, password };
 }
 

@@ -7,29 +7,29 @@ import { Cleanup } from './cleanup.ts';
 import { FreezableDisk } from './freezable-disk.ts';
 import { run, succeeds } from './system.ts';
 
-/** How links can be made bad. */
+/** The ways to degrade a link. */
 export const Impairment = {
   /** Loss and delay of packets (`tc netem`). */
   Netem: 'netem',
-  /** A narrow link: packets queue up, and are lost when the queue is full (`tc tbf`). */
+  /** A bandwidth limit: packets queue up, and are dropped when the queue is full (`tc tbf`). */
   Narrow: 'tbf',
   None: 'none',
 } as const;
 /** One of the values of Impairment. */
 export type Impairment = (typeof Impairment)[keyof typeof Impairment];
 
-/** What is possible. */
+/** The fault-injection capabilities of this machine. */
 export type Machine = {
   /** Nodes in network namespaces of their own, so that links between them can be cut. */
   readonly hasNamespaces: boolean;
   readonly impairment: Impairment;
   /** Small file systems, which fill up. */
   readonly hasMounts: boolean;
-  /** What is not possible, and why: a line each, for people. */
+  /** One human-readable line per missing capability, with the reason. */
   readonly lacks: readonly string[];
 };
 
-/** Finds out. Leaves nothing behind. */
+/** Detects the machine's capabilities, and cleans up after itself. */
 export function probeMachine(): Machine {
   if (process.getuid?.() !== 0) {
     return {

@@ -23,11 +23,11 @@ import { sweep } from './sweep.ts';
 
 const MINUTES_DEFAULT = 5;
 
-/** Longest misfortune of a round, in milliseconds: a history is judged as a whole. */
+/** The longest fault phase of a round. It is bounded because a history is checked as a whole. */
 const HARD_MS_MAX = 60_000;
 const HARD_MS_MIN = 10_000;
 
-/** What a round takes besides its misfortune, in milliseconds. */
+/** The time that a round takes in addition to its fault phase. */
 const REST_MS = 12_000;
 
 const minutes = Number(process.env.MINUTES ?? MINUTES_DEFAULT);
@@ -64,7 +64,7 @@ console.log(showFigures(all, performance.now() - startedMs));
 console.log(`${all.length} passed, ${failed} failed`);
 process.exitCode = failed === 0 ? 0 : 1;
 
-/** Plays a round; undefined when it failed. */
+/** Runs a round. Returns undefined if it failed. */
 async function playRound(count: number, hardMs: number): Promise<Figures | undefined> {
   const nodeCount = count % 2 === 0 && !isCombined ? 3 : 5;
   const home = mkdtempSync(join(tmpdir(), `kvorum-chaos-${process.pid}-`));
@@ -109,7 +109,7 @@ function tellCause(cause: unknown): string {
   return cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
 }
 
-/** Leaves what shows what happened; says where. */
+/** Saves the evidence of a failed round, and returns its directory. */
 function keep(home: string, number: number, round: Round, lines: readonly string[]): string {
   const kept = join(tmpdir(), `kvorum-failed-${seed}-${process.pid}-${number}`);
   const asLines = (list: readonly unknown[]): string =>
@@ -121,7 +121,7 @@ function keep(home: string, number: number, round: Round, lines: readonly string
   return kept;
 }
 
-/** What JSON does not know. */
+/** A JSON replacer for types that JSON does not support. */
 function asText(_name: string, value: unknown): unknown {
   if (value instanceof Map) return Object.fromEntries(value);
   if (typeof value === 'bigint') return value.toString(16);

@@ -15,7 +15,7 @@ const machine = probeMachine();
 const needsNamespaces = needsAll({ 'network namespaces (root, ip)': machine.hasNamespaces });
 const PORT = 7001;
 
-/** Says what it hears, and sends it back. */
+/** A UDP server that prints and echoes each datagram. */
 const ECHO = `
   const socket = require('node:dgram').createSocket('udp4');
   socket.on('message', (bytes, { address, port }) => {
@@ -42,7 +42,7 @@ t.test(
     socket.on('message', (bytes) => echoes.push(bytes.toString()));
     const send = (text: string): Promise<void> =>
       new Promise((sent) => socket.send(text, PORT, network.addresses[0], () => sent()));
-    /** Everything sent before has arrived, or is lost, when this comes back. */
+    /** Once this marker is echoed, every earlier datagram has arrived or is lost. */
     const marked = async (text: string): Promise<void> => {
       await send(text);
       while (!echoes.includes(text)) await once(socket, 'message');

@@ -12,18 +12,18 @@ import { Impairment, type Machine } from './machine.ts';
 import type { Network, Path } from './network.ts';
 import { run, succeeds } from './system.ts';
 
-/** An address that nobody has. */
+/** An unused MAC address. */
 const NOWHERE = '02:00:00:00:00:01';
 
-/** How bad a link can be, from bad to worse. */
+/** Link impairments, in order of increasing severity. */
 const NETEM = ['delay 5ms 5ms', 'delay 20ms 10ms loss 2%', 'delay 50ms 30ms loss 10%', 'loss 30%'];
 const NARROW = ['rate 8mbit', 'rate 2mbit', 'rate 500kbit', 'rate 100kbit'];
 const NARROW_QUEUE = 'burst 4kb limit 30kb';
 
-/** Severities of bad links are below this. */
+/** The number of impairment levels. */
 export const SEVERITIES = NETEM.length;
 
-/** What bears the number of the run that made it, so that another can tell whose it is. */
+/** Names include the process ID, so that a later run can identify leftovers. */
 const namespaceOf = (slot: number): string => `kvorum-chaos-${process.pid}-${slot}`;
 const linkOf = (slot: number): string => `kv${process.pid}n${slot}`;
 
@@ -41,7 +41,7 @@ export class NamespaceNetwork implements Network {
   readonly #cut: Map<string, Path> = new Map();
   readonly #spoilt: Set<number> = new Set();
 
-  /** Makes it; it is put away with the leavings. */
+  /** Creates the network and registers its cleanup. */
   constructor(nodeCount: number, { impairment }: Machine, cleanup: Cleanup) {
     const { pid } = process;
     const subnet = `10.${128 + ((pid >> 8) & 127)}.${pid & 255}`;
@@ -52,7 +52,7 @@ export class NamespaceNetwork implements Network {
     this.#impairment = impairment;
     this.#hostAddresses = [...this.addresses, `${subnet}.254`];
     cleanup.add(() => {
-      // The links first: with a namespace they go when its last process is gone, some time later.
+      // Delete the links first. A namespace releases them only after its last process has exited.
       for (const slot of slots) succeeds('ip', ['link', 'delete', linkOf(slot)]);
       for (const slot of slots) succeeds('ip', ['netns', 'delete', namespaceOf(slot)]);
       succeeds('ip', ['link', 'delete', bridgeOf(pid)]);
@@ -110,7 +110,7 @@ export class NamespaceNetwork implements Network {
     }
   }
 
-  /** Changes what the senders of some paths know of the receivers. */
+  /** Changes each sender's neighbour entry for its receiver. */
   #change(paths: readonly Path[], lineOf: (address: string) => string): void {
     for (const host of new Set(paths.map(({ from }) => from))) {
       const isClients = host === this.clients;

@@ -7,30 +7,30 @@
 export type Network = {
   /** Where each node listens. */
   readonly addresses: readonly string[];
-  /** The clients' host: the number behind the last node's. */
+  /** The clients' host number, which follows that of the last node. */
   readonly clients: number;
   /** Whether links can be cut at all. */
   readonly canCut: boolean;
-  /** Whether links can be made bad. */
+  /** Whether links can be degraded. */
   readonly canSpoil: boolean;
-  /** What to put before a command so that it runs at a node's place. */
+  /** Returns the prefix that runs a command on a node's host. */
   readonly enter: (slot: number) => readonly string[];
-  /** From now on packets from one host to another vanish on the way. */
+  /** Starts dropping the packets on these paths. */
   readonly cut: (paths: readonly Path[]) => void;
-  /** From now on they arrive again. */
+  /** Stops dropping the packets on these paths. */
   readonly join: (paths: readonly Path[]) => void;
-  /** Makes the link of a node bad; says how. */
+  /** Degrades a node's link, and returns a description of the impairment. */
   readonly spoil: (slot: number, severity: number) => string;
-  /** Makes it good. */
+  /** Removes the impairment of a node's link. */
   readonly clean: (slot: number) => void;
-  /** Joins all paths, cleans all links. */
+  /** Removes all partitions and impairments. */
   readonly heal: () => void;
 };
 
 /** One direction between two hosts. */
 export type Path = { readonly from: number; readonly to: number };
 
-/** All nodes at 127.0.0.1: nothing can be cut. */
+/** Creates a network with all nodes at 127.0.0.1, which cannot be partitioned. */
 export function createLoopback(nodeCount: number): Network {
   return {
     addresses: Array.from({ length: nodeCount }, () => '127.0.0.1'),

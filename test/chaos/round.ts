@@ -376,7 +376,7 @@ export class Round {
       // A round that has failed meanwhile must not go on to start processes.
       if (this.#isOver) throw new Error('the round is over');
       if (lacking === undefined) return;
-      must(performance.now() < endMs, 'a cluster in peace makes progress', () => lacking);
+      must(performance.now() < endMs, 'a fault-free cluster makes progress', () => lacking);
       await pause(LOOK_MS);
     }
   }

@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import type { Cleanup } from './cleanup.ts';
 import { run, succeeds } from './system.ts';
 
-/** Written at once. */
+/** One write of filler data. */
 const BALLAST = Buffer.alloc(1024 * 1024, 1);
 
 /** A file system of its own at a path. */
 export class SmallDisk {
-  /** Where a node may live. */
+  /** The path for a node's data directory. */
   readonly path: string;
   readonly #ballastPath: string;
 
-  /** Mounts it; it is put away with the leavings. */
+  /** Mounts the file system and registers its cleanup. */
   constructor(path: string, sizeMib: number, cleanup: Cleanup) {
     mkdirSync(path);
     run('mount', ['-t', 'tmpfs', '-o', `size=${sizeMib}m`, 'tmpfs', path]);
@@ -23,7 +23,7 @@ export class SmallDisk {
     this.#ballastPath = join(path, 'ballast');
   }
 
-  /** Leaves not a byte free. */
+  /** Fills the disk completely. */
   fill(): void {
     const file = openSync(this.#ballastPath, 'a');
     try {
@@ -36,7 +36,7 @@ export class SmallDisk {
     }
   }
 
-  /** Makes room again. */
+  /** Frees the disk space again. */
   clear(): void {
     rmSync(this.#ballastPath, { force: true });
   }

@@ -8,10 +8,10 @@ import type { Machine } from './machine.ts';
 import { bridgeOf } from './namespaces.ts';
 import { isAlive, run, succeeds } from './system.ts';
 
-/** What is left of a run bears its process id. */
+/** Matches the leftovers of a run, whose names include its process ID. */
 const LEFT = /kvorum-chaos-(\d+)-/;
 
-/** Looks for it, and puts it away. */
+/** Finds and removes the leftovers of earlier runs. */
 export function sweep({ hasNamespaces }: Machine): void {
   if (hasNamespaces) sweepNamespaces();
   for (const line of readFileSync('/proc/mounts', 'utf8').split('\n')) {
@@ -39,7 +39,7 @@ function sweepNamespaces(): void {
   }
 }
 
-/** The run that something is left of; undefined when it is of none, or of one that goes on. */
+/** Returns the process ID in a leftover's name, unless there is none or it is still running. */
 function abandonedBy(name: string): number | undefined {
   const [, pid] = LEFT.exec(name) ?? [];
   return pid === undefined || isAlive(Number(pid)) ? undefined : Number(pid);

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
-/** Runs a program to its end. @throws Error with what it said */
+/** Runs a program to completion. @throws Error with its output */
 export function run(file: string, args: readonly string[], input = ''): string {
   const { status, stdout, stderr, error } = spawnSync(file, args, { input, encoding: 'utf8' });
   if (status === 0) return stdout;
@@ -11,12 +11,12 @@ export function run(file: string, args: readonly string[], input = ''): string {
   throw new Error(`${file} ${args.join(' ')}: ${why}`, { cause: error });
 }
 
-/** Runs a program; whether it went well. */
+/** Runs a program and returns whether it succeeded. */
 export function succeeds(file: string, args: readonly string[]): boolean {
   return spawnSync(file, args, { stdio: 'ignore' }).status === 0;
 }
 
-/** Whether a process runs: one that ended and that nobody asked after does not. */
+/** Returns whether a process is running. A zombie is not. */
 export function isAlive(pid: number): boolean {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
