@@ -7,7 +7,7 @@ import type { Client } from '../../include/client.ts';
 import { commandLine } from '../program.ts';
 import { startCluster } from './processes.ts';
 
-/** A command as a process, and its output as it comes. */
+/** Starts a command as a process, and collects its output. */
 function startProcess(args: readonly string[], endpoint: string) {
   const child = spawn(...commandLine(['--endpoints', endpoint, ...args]));
   let output = '';
@@ -106,7 +106,7 @@ t.test('make-mirror loses no change while its destination is down', async (t) =>
   t.equal((await target.client().get('b'))?.value.toString(), '2');
 });
 
-/** Waits until there are so many keys. */
+/** Waits until a prefix has `count` keys. */
 async function untilKeys(client: Client, prefix: string, count: number): Promise<void> {
   const watch = client.watch(prefix, { prefix: true, startRevision: 1 });
   for await (const _told of watch) {

@@ -29,7 +29,7 @@ t.test('gateway threads share one connection limit and stop together', async (t)
   await cluster.node(0).waitFor((line) => line.event === 'gateway started');
   const first = connect(clientPort, '127.0.0.1');
   first.write('GET /version HTTP/1.1\r\nhost: a\r\n\r\n');
-  // Connected is not taken yet: of two that come at once, any may be the one too many.
+  // Wait until the server accepts it. Of two simultaneous connections, either may be rejected.
   await new Promise((resolve) => first.once('data', resolve));
   const second = connect(clientPort, '127.0.0.1');
   second.on('error', () => undefined);

@@ -52,7 +52,7 @@ t.test('each of three nodes serves transactions, leases and watches', async (t) 
       const watchers = cluster.endpoints.map((endpoint) => follower.watch('brief', { endpoint }));
       await Promise.all(watchers.map((watcher) => watcher.created));
       const { id, ttlSeconds } = await follower.grantLease(1);
-      t.equal(ttlSeconds, 2, 'the least a node allows');
+      t.equal(ttlSeconds, 2, 'the minimum TTL');
       await follower.put('brief', 'x', { lease: id });
       for (const watcher of watchers) {
         const kinds: number[] = [];
@@ -158,7 +158,7 @@ t.test('a watch has no gap or duplicate after its node installs a snapshot', asy
   await write('before');
   const node = cluster.node(away);
   const isInstalled = (): boolean => node.lines.some(({ event }) => event === 'snapshot installed');
-  // The log is trimmed once a second, behind what the store has flushed: long absences see it.
+  // The log is trimmed once per second, up to the flushed index, so the pause must be long.
   for (let puts = 500; !isInstalled(); puts *= 2) {
     node.kill('SIGSTOP');
     for (let i = 0; i < puts; i += 1) await write(`${puts} ${i}`);

@@ -13,10 +13,10 @@ t.setTimeout(180_000);
 
 const FAULTY_DISK = pathToFileURL(resolve(import.meta.dirname, 'faulty-disk.ts')).href;
 
-/** A cluster, and what makes the disk of one of its nodes do wrong. */
+/** A cluster whose nodes accept injected disk faults. */
 type Spoilt = {
   readonly cluster: ProcessCluster;
-  /** From now on the disk of that node does this; undefined for nothing. */
+  /** Sets a node's disk fault, or clears it with undefined. */
   readonly spoil: (id: number, fault: DiskFault | undefined) => Promise<void>;
   readonly start: (id: number) => Promise<NodeProcess>;
 };
@@ -34,8 +34,8 @@ async function createSpoilt(t: Test, size: number): Promise<Spoilt> {
 }
 
 /**
- * Puts keys of a prefix, each of several sectors, until one is refused or its fate is open; returns
- * how many were taken.
+ * Puts multi-sector values under a prefix until a put is rejected or its outcome is unknown.
+ * Returns the number of acknowledged puts.
  */
 async function putUntilFailed(client: Client, prefix: string): Promise<number> {
   for (let count = 0; ; count += 1) {
@@ -52,7 +52,7 @@ async function putSome(client: Client, prefix: string, count: number): Promise<v
   for (let n = 0; n < count; n += 1) await client.put(`${prefix}${n}`, `value ${n}`);
 }
 
-/** The values of the first so many keys of a prefix. */
+/** Returns the values of the first `count` keys of a prefix. */
 async function valuesOf(client: Client, prefix: string, count: number): Promise<string[]> {
   const values: string[] = [];
   for (let n = 0; n < count; n += 1) {
@@ -64,7 +64,7 @@ async function valuesOf(client: Client, prefix: string, count: number): Promise<
 const valuesPut = (count: number): string[] =>
   Array.from({ length: count }, (_, n) => `value ${n}`);
 
-/** A node ended since its disk failed, and said so once: why, where, and what to do. */
+/** Checks that a node exited on a disk failure, and logged the cause, path and remedy once. */
 async function assertFailed(t: Test, node: NodeProcess): Promise<void> {
   t.strictSame(await node.ended, { code: 1, signal: null });
   const told = node.lines.filter(({ event }) => event === 'node failed');
@@ -82,7 +82,7 @@ for (const fault of [DiskFault.Torn, DiskFault.Unsynced]) {
     const client = cluster.client([0], 2_000);
     await putSome(client, 'before', 20);
     await spoil(0, fault);
-    t.equal(await putUntilFailed(client, 'after'), 0, 'nothing is acknowledged that is not stable');
+    t.equal(await putUntilFailed(client, 'after'), 0, 'only durable writes are acknowledged');
     await assertFailed(t, node);
 
     await spoil(0, undefined);
@@ -178,10 +178,10 @@ t.test('a flipped bit in the WAL fails start-up with the file name and offset', 
   const [name = ''] = await readdir(directory);
   const path = join(directory, name);
   const whole = await readFile(path);
-  // Behind the head, before the last group: that one may be torn by the kill itself.
+  // Stay between the header and the last group, which the kill itself may have torn.
   const from = 4_096;
   const until = whole.indexOf('value 18');
-  t.ok(until > from, 'the log is where it is looked for');
+  t.ok(until > from, 'the value is in the log file');
   for (const part of [0.1, 0.5, 0.9]) {
     const spoilt = Buffer.from(whole);
     const offset = nextUsed(whole, Math.floor(from + part * (until - from)));
@@ -222,7 +222,7 @@ t.test('a flipped bit in the last acknowledged write does not lose it', async (t
   const node = await start(spoilt);
   const { reason: error } = await node.waitFor(({ event }) => event === 'data moved aside');
   t.match(error, `node-${spoilt}/wal/${name} at offset `);
-  // Something may follow it: what is committed, or a vote of the moment before the end.
+  // A commit index or a last vote may follow the corrupt group.
   t.match(error, /was fully written, but its checksum does not match|is incomplete, but/);
   await node.waitFor(({ event }) => event === 'waiting for readmission');
 

@@ -4,7 +4,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import type { Test } from 'tap';
 
-/** A record: where a member is. */
+/** An SRV record with a member's address. */
 export type SrvRecord = { readonly host: string; readonly port: number };
 
 const SRV = 33;
@@ -20,7 +20,7 @@ function encodeName(name: string): Buffer {
 function answerOf({ host, port }: SrvRecord): Buffer {
   const target = encodeName(host);
   const head = Buffer.alloc(18);
-  head.writeUInt16BE(0xc000 + HEADER_BYTES, 0); // the name asked for
+  head.writeUInt16BE(0xc000 + HEADER_BYTES, 0); // the queried name
   head.writeUInt16BE(SRV, 2);
   head.writeUInt16BE(1, 4);
   head.writeUInt16BE(6 + target.length, 10);

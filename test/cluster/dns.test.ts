@@ -10,7 +10,7 @@ t.setTimeout(60_000);
 t.test('DNS records expire with a lease, and without quorum at --dns-stale', async (t) => {
   const cluster = await createCluster(t, { size: 4 });
   const ports = await freePorts(2);
-  // The second one is not to tell what is old.
+  // The second node soon stops serving stale records.
   const stale = ['1h', '2s'];
   const flags = ports.map((port, id) => [
     ...['--listen-dns', `127.0.0.1:${port}`, '--dns-stale', stale[id]!],
@@ -43,5 +43,5 @@ t.test('DNS records expire with a lease, and without quorum at --dns-stale', asy
   await register(60);
   await Promise.all([cluster.kill(2), cluster.kill(3)]);
   await until(1, (found) => found === 'ESERVFAIL');
-  t.ok(isThere(await ask(0)), 'what it knows counts for an hour');
+  t.ok(isThere(await ask(0)), 'the first node serves stale records for an hour');
 });

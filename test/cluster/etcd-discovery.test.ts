@@ -86,9 +86,9 @@ t.test('v3 discovery works only with a valid password', needs('etcd'), async (t)
   await ask(port, 'auth/user/grant', { user: 'root', role: 'root' });
   await ask(port, 'auth/enable', {});
   const flags = ['--discovery-token=abc', `--discovery-endpoints=127.0.0.1:1,${etcd}`];
-  const stranger = await startMember(t, 'm', [...flags, '--discovery-user=root:q']);
-  t.match(await stranger.node.ended, { code: 1 });
-  t.match(stranger.node.errorOutput, /authentication failed, invalid user ID or password/);
+  const rejected = await startMember(t, 'm', [...flags, '--discovery-user=root:q']);
+  t.match(await rejected.node.ended, { code: 1 });
+  t.match(rejected.node.errorOutput, /authentication failed, invalid user ID or password/);
   const member = await startMember(t, 'm', [...flags, '--discovery-user=root:p']);
   await member.node.waitFor(isServing);
 });

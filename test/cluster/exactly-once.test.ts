@@ -9,7 +9,7 @@ import { type ProcessCluster, startCluster } from './processes.ts';
 
 const WORKERS = 32;
 
-/** Acknowledged writes between two misfortunes. */
+/** The number of acknowledged writes between two faults. */
 const WRITES_BETWEEN = 300;
 
 /** Milliseconds a write may take: longer than any election here. */
@@ -17,9 +17,9 @@ const TIMEOUT_MS = 60_000;
 
 /** Workers that write without a pause, each to a key of its own. */
 type Workers = {
-  /** What each worker counts as done, by its key. */
+  /** The number of acknowledged writes of each worker, by its key. */
   readonly counts: Map<string, number>;
-  /** Resolves when so many further writes are acknowledged, or a worker failed. */
+  /** Resolves after `count` more writes are acknowledged, or when a worker fails. */
   readonly untilMore: (count: number) => Promise<void>;
   readonly stop: () => Promise<void>;
 };
@@ -97,7 +97,7 @@ t.test('puts in flight when leaders die all succeed and apply exactly once', asy
 });
 
 t.test('a retried compare-and-swap returns its original result', async (t) => {
-  // So little is kept of the log that who was away gets a snapshot: sessions travel with it.
+  // With such a short log, a restarted node gets a snapshot, which must carry the sessions.
   const cluster = await startCluster(t, { flags: ['--log-entries-kept', '20'] });
   let failedCount = 0;
   const workers = startWorkers(
@@ -105,7 +105,7 @@ t.test('a retried compare-and-swap returns its original result', async (t) => {
     async (client, key, count) => {
       const expected = count === 0 ? { absent: true as const } : { value: `${count}` };
       const { succeeded } = await client.compareAndSwap(key, expected, `${count + 1}`);
-      // Nobody else writes to the key: it can only fail if it took effect before.
+      // The key has no other writer, so a failure means that the write was applied before.
       if (!succeeded) failedCount += 1;
     },
   );

@@ -58,7 +58,7 @@ t.test('a follower that needs compacted entries receives a snapshot', async (t) 
   t.equal(read.kvs.find((kv) => kv.key.toString() === 'k29')?.value.toString(), 'v299');
   t.equal(await local.get('before'), undefined);
   const old = await local.range('before', { revision: 2 });
-  t.equal(old.kvs[0]?.value.toString(), 'v', 'history came with it');
+  t.equal(old.kvs[0]?.value.toString(), 'v', 'the history was transferred too');
 
   await cluster.kill(away);
   await cluster.start(away);

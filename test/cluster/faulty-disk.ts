@@ -8,24 +8,24 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, dirname } from 'node:path';
 
-/** What a disk may do to a write of the log. */
+/** The faults that can be injected into a WAL write. */
 export const DiskFault = {
-  /** Its first sector is there, then the disk fails. */
+  /** The first sector is written, then the disk fails. */
   Torn: 'torn',
-  /** All of it is in the file, and what would make it stable fails: a write of an O_DSYNC file. */
+  /** The data is written, but the sync of the O_DSYNC write fails. */
   Unsynced: 'unsynced',
-  /** Its first bytes are taken, which the kernel may do and is no failure. */
+  /** A short write, which the kernel may do and which is not an error. */
   Short: 'short',
-  /** There is no room for it. */
+  /** The disk is full. */
   Full: 'full',
 } as const;
 /** One of the values of DiskFault. */
 export type DiskFault = (typeof DiskFault)[keyof typeof DiskFault];
 
-/** Less than a group of the log has, though most of its block is zeros. */
+/** Less than the used part of any WAL group. Most of a group's block is zeros. */
 const PART_BYTES = 100;
 
-/** A disk writes that much whole or not at all. */
+/** The unit that a disk writes atomically. */
 const SECTOR_BYTES = 512;
 
 type Written = (error: NodeJS.ErrnoException | null, written: number) => void;
@@ -84,7 +84,7 @@ function spoil(path: string): void {
   syncBuiltinESMExports();
 }
 
-/** What the disk is to do now; empty for nothing. */
+/** Returns the fault to inject now, or an empty string. */
 function read(path: string): string {
   return fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '';
 }

@@ -17,14 +17,14 @@ const needsMounts = needsAll({ 'permission to mount a tmpfs': probeMachine().has
 
 const VALUE = 'v'.repeat(20_000);
 
-/** Puts until a put is refused; returns how many were acknowledged. */
+/** Puts until a put is rejected, and returns how many were acknowledged. */
 async function putUntilFull(client: Client, prefix: string): Promise<number> {
   for (let count = 0; ; count += 1) {
     try {
       await client.put(`${prefix}${count}`, VALUE);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      // What was on its way to the disk when it was full may wait for too long instead.
+      // A write that was in flight when the disk filled up may time out instead.
       if (error.code === ErrorCode.NoSpace) return count;
       if (error.code !== ErrorCode.DeadlineExceeded) throw error;
     }
@@ -44,7 +44,7 @@ async function deleteUntilFull(client: Client): Promise<void> {
   }
 }
 
-/** Puts until a put is taken. */
+/** Retries a put until it is accepted. */
 async function putUntilTaken(client: Client, key: string): Promise<void> {
   for (;;) {
     try {
@@ -82,7 +82,7 @@ t.test(
       disk.clear();
       await putUntilTaken(client, `${prefix} again`);
       const { kvs } = await client.range(prefix, { prefix: true, keysOnly: true });
-      t.ok(kvs.length >= count + 1, `${kvs.length} keys of ${count} acknowledged, and one`);
+      t.ok(kvs.length >= count + 1, `${kvs.length} keys, expected at least ${count} + 1`);
     }
     const events = node.lines.map(({ event }) => event);
     t.ok(events.includes('disk full'));
@@ -95,14 +95,14 @@ t.test(
     const after = await cluster.client([0]).range('', { prefix: true });
     t.strictSame(after.kvs, before.kvs, 'nothing is lost');
 
-    // One that was stopped in order has to write a file that is not there yet.
+    // After a graceful stop, a node must create a new file when it starts.
     const stopped = cluster.nodes[0]!;
     stopped.kill('SIGTERM');
     await stopped.ended;
     disk.fill();
     await cluster.start(0);
     await cluster.leader();
-    t.equal(String((await cluster.client([0]).get('first'))?.value), '1', 'a start without room');
+    t.equal(String((await cluster.client([0]).get('first'))?.value), '1', 'starts on a full disk');
   },
 );
 

@@ -82,16 +82,16 @@ const heardIn = (heard: Buffer): string[] =>
   SECRETS.filter(([, secret]) => heard.includes(secret)).map(([name]) => name);
 
 /** How an unauthenticated client connects. */
-type Stranger = { readonly own?: Issued; readonly isPlain?: true; readonly serverName?: string };
+type Intruder = { readonly own?: Issued; readonly isPlain?: true; readonly serverName?: string };
 
-const STRANGERS: Readonly<Record<string, Stranger>> = {
-  'in clear': { isPlain: true },
+const INTRUDERS: Readonly<Record<string, Intruder>> = {
+  'over plaintext': { isPlain: true },
   'without a certificate': {},
   'by a certificate of another CA': { own: forged },
   'likewise, as a peer': { own: forged, serverName: PEER_SERVER_NAME },
 };
 
-function knock(port: number, { own, isPlain, serverName = '' }: Stranger): Socket {
+function knock(port: number, { own, isPlain, serverName = '' }: Intruder): Socket {
   const place = { host: '127.0.0.1', port };
   if (isPlain) return connectTcp(place);
   const files = own && { cert: readFileSync(own.certFile), key: readFileSync(own.keyFile) };
@@ -125,9 +125,9 @@ function forgedAppend(from: number): CoreMessage {
 }
 
 t.test('the native port sends only errors without a trusted certificate', async (t) => {
-  for (const [name, stranger] of Object.entries(STRANGERS)) {
+  for (const [name, intruder] of Object.entries(INTRUDERS)) {
     for (const hello of [CLIENT_HELLO, helloOf(ConnectionRole.Peer, 1)]) {
-      const client = new RawClient(knock(nativePorts[0]!, stranger));
+      const client = new RawClient(knock(nativePorts[0]!, intruder));
       client.write((writer) => writeHello(writer, hello));
       client.write((writer) => writeMessage(writer, forgedAppend(1)));
       await client.closed;

@@ -14,7 +14,7 @@ function frame(type: number, id: number, body: Buffer): Buffer {
   return bytes;
 }
 
-/** Written by hand from docs/internals/protocol.md, so that the codec is not its own judge. */
+/** Encodes a HELLO from docs/internals/protocol.md, independently of the codec under test. */
 function hello(version: number, clusterId: bigint): Buffer {
   const body = Buffer.alloc(23);
   body.write('KVRM', 0);
@@ -28,7 +28,7 @@ function hello(version: number, clusterId: bigint): Buffer {
 
 const greeting = hello(PROTOCOL_VERSION, 0n);
 
-/** What only a leader proposes, as the first write of session 1. */
+/** Encodes an expiry, which only a leader may propose, as the first write of session 1. */
 function expiryOnce(): Buffer {
   const body = Buffer.alloc(25 + 8);
   body.writeBigUInt64BE(1n, 0);
@@ -37,7 +37,7 @@ function expiryOnce(): Buffer {
   return body;
 }
 
-/** So many transactions within each other, the innermost empty. */
+/** Encodes transactions nested to the given depth. The innermost is empty. */
 function nested(depth: number): Buffer {
   const around = depth - 1;
   const bytes = Buffer.alloc(13 * around + 12 + 4 * around);
@@ -97,8 +97,8 @@ t.test('malformed input closes only its own connection', async (t) => {
     socket.on('data', (chunk: Buffer) => answer.push(chunk));
     socket.write(bytes);
     await closed(socket);
-    t.ok(Buffer.concat(answer).length > 10, `${name} is answered before the end`);
-    t.equal((await client.get('a'))?.value.toString(), '1', `${name} harms nobody else`);
+    t.ok(Buffer.concat(answer).length > 10, `${name} gets a response before the close`);
+    t.equal((await client.get('a'))?.value.toString(), '1', `${name} affects no other client`);
   }
 });
 

@@ -25,7 +25,7 @@ async function fill(client: Client): Promise<void> {
 }
 
 t.test('a large deletion is a single revision even if the leader dies', async (t) => {
-  // So little is kept of the log that who was away gets a snapshot.
+  // With such a short log, a node that was offline gets a snapshot.
   const cluster = await startCluster(t, { flags: ['--log-entries-kept', '20'] });
   const client = cluster.client(undefined, TIMEOUT_MS);
   await fill(client);

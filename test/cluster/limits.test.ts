@@ -52,7 +52,7 @@ t.test('the limit and keepalive flags of etcd take effect', async (t) => {
   t.equal(await put(3_999_000), 'fine');
   t.equal(await put(4_000_000), 'etcdserver: request is too large');
   const native = connectNative({ endpoints: [`127.0.0.1:${peer}`], requestBytesMax: 4_000_000 });
-  t.ok(await native.put('a', Buffer.alloc(3_999_000)), 'a native client that knows it likewise');
+  t.ok(await native.put('a', Buffer.alloc(3_999_000)), 'a native client can use the limit too');
   await native.close();
 
   const txn = (count: number) => {
@@ -75,6 +75,6 @@ t.test('the limit and keepalive flags of etcd take effect', async (t) => {
   mute.write(SETTINGS);
   mute.resume();
   await once(mute, 'close');
-  t.notOk(session.closed, 'who answers pings stays');
+  t.notOk(session.closed, 'a client that acknowledges pings stays connected');
   session.destroy();
 });

@@ -8,7 +8,7 @@ import { freePorts } from '../free-ports.ts';
 import { findLost, startLoad } from './load.ts';
 import { nextPoll, runCommand, startCluster } from './processes.ts';
 
-/** Asks for the members until they are as wanted. */
+/** Polls the member list until it satisfies a condition. */
 async function until(
   client: Client,
   isWanted: (reply: MembersReply) => boolean,
@@ -48,7 +48,7 @@ t.test('no write fails while a cluster goes from 1 to 5 to 3 members', async (t)
   const left = [0, 1, 2, 3, 4].filter((id) => !leaving.includes(id));
   t.strictSame(voters(await cluster.client(left).members()), left);
   await load.stop();
-  t.strictSame(load.failures, [], 'the session of a client carries each write through');
+  t.strictSame(load.failures, [], 'no write fails');
   for (const id of left) t.strictSame(await findLost(cluster.client([id]), load), []);
 
   await t.test('a removed node that restarts exits and reports its removal', async (t) => {
@@ -102,7 +102,7 @@ t.test('a membership change completes after its leader is killed', async (t) => 
   await load.stop();
   t.strictSame(await findLost(cluster.client([id]), load), []);
   await cluster.start(leader);
-  t.strictSame(await findLost(cluster.client([leader]), load), [], 'the old leader goes on');
+  t.strictSame(await findLost(cluster.client([leader]), load), [], 'the old leader has all writes');
 });
 
 t.test('a node killed while it joins resumes joining after a restart', async (t) => {
@@ -182,7 +182,7 @@ t.test('--force cannot add an unstarted voter to a single-node cluster', async (
   const client = cluster.client([0]);
   t.equal((await client.put('served', 'still')).revision, 2);
 
-  t.equal((await add()).code, 0, 'it learns first');
+  t.equal((await add()).code, 0, 'a new member starts as a learner');
   await cluster.start(1);
   t.strictSame(voters(await until(client, (reply) => voters(reply).length === 2)), [0, 1]);
 });

@@ -30,7 +30,7 @@ import { writeReport } from '../../src/rpc/codecs/report.ts';
 import { CLIENT_HELLO, RawClient } from '../rpc/raw-client.ts';
 import { nextTick, type ProcessCluster, startCluster } from './processes.ts';
 
-const STRANGER = 100;
+const NON_MEMBER = 100;
 const ABSURD_TERM = 2 ** 48 - 2;
 
 /** Returns a node's status, including the log position that a forged Append must follow. */
@@ -55,13 +55,13 @@ async function claim(cluster: ProcessCluster, from: number, to: number): Promise
 }
 
 /** Sends messages and waits until the node has read them. */
-async function say(stranger: RawClient, messages: readonly CoreMessage[]): Promise<void> {
-  for (const message of messages) stranger.write((writer) => writeMessage(writer, message));
-  const stamp = stranger.frames.length + 1;
-  stranger.write((writer) => writePing(writer, stamp));
+async function say(nonMember: RawClient, messages: readonly CoreMessage[]): Promise<void> {
+  for (const message of messages) nonMember.write((writer) => writeMessage(writer, message));
+  const stamp = nonMember.frames.length + 1;
+  nonMember.write((writer) => writePing(writer, stamp));
   for (let count = 1; ; count += 1) {
-    await stranger.heard(count);
-    const { type, body } = stranger.frames[count - 1]!;
+    await nonMember.heard(count);
+    const { type, body } = nonMember.frames[count - 1]!;
     if (type === FrameType.Pong && decodeStamp(body, 0, body.length) === stamp) return;
   }
 }
@@ -92,8 +92,8 @@ function replies(to: number, term: number): CoreMessage[] {
     MessageType.HeartbeatReply,
     MessageType.ReadIndexReply,
   ].flatMap((type) => [
-    message(type, STRANGER, to, { term }),
-    message(type, STRANGER, to, { term, reject: true }),
+    message(type, NON_MEMBER, to, { term }),
+    message(type, NON_MEMBER, to, { term, reject: true }),
   ]);
 }
 
@@ -111,27 +111,27 @@ t.test('no message from a non-member changes the term, leader or data', async (t
   const before = await cluster.leader();
   await cluster.client().put('a', 'true');
   for (const id of [0, 1, 2]) {
-    const stranger = await claim(cluster, STRANGER, id);
+    const nonMember = await claim(cluster, NON_MEMBER, id);
     const { term, lastIndex: index } = await statusOf(cluster, id);
     for (const later of [term, term + 1, term + 1_000, ABSURD_TERM]) {
       const data = putData('a', 'forged');
       const entry = { index: index + 1, term: later, type: EntryType.Command, data };
       const place = { term: later, index, logTerm: term };
       const candidacy = { term: later, index: index + 9, logTerm: later };
-      await say(stranger, [
+      await say(nonMember, [
         ...replies(id, later),
-        message(MessageType.Append, STRANGER, id, {
+        message(MessageType.Append, NON_MEMBER, id, {
           ...{ ...place, commit: index + 1, entries: [entry] },
         }),
-        message(MessageType.Heartbeat, STRANGER, id, { term: later, commit: index }),
-        message(MessageType.TimeoutNow, STRANGER, id, { term: later }),
-        message(MessageType.ReadIndex, STRANGER, id, { term: later }),
-        message(MessageType.PreVote, STRANGER, id, candidacy),
-        message(MessageType.Vote, STRANGER, id, candidacy),
-        message(MessageType.Vote, STRANGER, id, { ...candidacy, context: 1 }),
+        message(MessageType.Heartbeat, NON_MEMBER, id, { term: later, commit: index }),
+        message(MessageType.TimeoutNow, NON_MEMBER, id, { term: later }),
+        message(MessageType.ReadIndex, NON_MEMBER, id, { term: later }),
+        message(MessageType.PreVote, NON_MEMBER, id, candidacy),
+        message(MessageType.Vote, NON_MEMBER, id, candidacy),
+        message(MessageType.Vote, NON_MEMBER, id, { ...candidacy, context: 1 }),
       ]);
     }
-    stranger.socket.destroy();
+    nonMember.socket.destroy();
   }
   await isUnmoved(t, cluster, before);
   for (const id of [0, 1, 2]) {
@@ -147,10 +147,10 @@ t.test('a connection that claims a member ID does not displace the member', asyn
   for (const to of ids) {
     for (const from of ids) {
       if (from === to) continue;
-      const stranger = await claim(cluster, from, to);
-      stranger.write((writer) => writePing(writer, 0));
-      await stranger.closed;
-      t.equal(stranger.lastError?.code, ErrorCode.AlreadyConnected, `node ${to} has node ${from}`);
+      const nonMember = await claim(cluster, from, to);
+      nonMember.write((writer) => writePing(writer, 0));
+      await nonMember.closed;
+      t.equal(nonMember.lastError?.code, ErrorCode.AlreadyConnected, `node ${to} has node ${from}`);
     }
   }
   await isUnmoved(t, cluster, before);
@@ -168,24 +168,24 @@ t.test('a non-member cannot raise an alarm', async (t) => {
   const { nodeId: leader } = await cluster.leader();
   // Alarms need cluster version 2.
   while ((await statusOf(cluster, leader)).clusterVersion < 2) await nextTick();
-  const stranger = await claim(cluster, STRANGER, leader);
-  const alarm = { nodeId: STRANGER, kind: 1, action: 1 } as const;
-  stranger.write((writer) => writeReport(writer, { type: FrameType.AlarmSet, body: alarm }));
-  await say(stranger, []);
+  const nonMember = await claim(cluster, NON_MEMBER, leader);
+  const alarm = { nodeId: NON_MEMBER, kind: 1, action: 1 } as const;
+  nonMember.write((writer) => writeReport(writer, { type: FrameType.AlarmSet, body: alarm }));
+  await say(nonMember, []);
   await cluster.client().put('after', 'x');
   t.strictSame((await statusOf(cluster, leader)).alarms, []);
-  stranger.socket.destroy();
+  nonMember.socket.destroy();
 });
 
 t.test('the number of non-member peer connections is limited', async (t) => {
   const cluster = await startCluster(t);
   await cluster.leader();
   // All at once, because the node disconnects a peer that has been silent for two seconds.
-  const ids = Array.from({ length: 100 }, (_, slot) => STRANGER + slot);
-  const strangers = await Promise.all(ids.map((id) => claim(cluster, id, 0)));
-  const codes = new Set(strangers.map(({ lastError }) => lastError?.code));
+  const ids = Array.from({ length: 100 }, (_, slot) => NON_MEMBER + slot);
+  const nonMembers = await Promise.all(ids.map((id) => claim(cluster, id, 0)));
+  const codes = new Set(nonMembers.map(({ lastError }) => lastError?.code));
   t.strictSame(codes, new Set([undefined, ErrorCode.TooManyConnections]));
-  for (const { socket } of strangers) socket.destroy();
+  for (const { socket } of nonMembers) socket.destroy();
 });
 
 t.test('HELLO reveals neither the cluster ID nor the node ID to non-members', async (t) => {
@@ -202,9 +202,9 @@ t.test('HELLO reveals neither the cluster ID nor the node ID to non-members', as
     [clusterId + 1n, 0],
     [clusterId, 5],
   ] as const) {
-    const stranger = await RawClient.connect(port);
-    stranger.write((writer) => writeHello(writer, { ...peer, clusterId: clusterOf, targetId }));
-    await stranger.closed;
-    t.notMatch(stranger.lastError?.message ?? '', /node 0/);
+    const nonMember = await RawClient.connect(port);
+    nonMember.write((writer) => writeHello(writer, { ...peer, clusterId: clusterOf, targetId }));
+    await nonMember.closed;
+    t.notMatch(nonMember.lastError?.message ?? '', /node 0/);
   }
 });

@@ -25,19 +25,19 @@ skipFileWithout('curl');
 
 const PAGES = resolve(import.meta.dirname, '../../docs/operate');
 
-/** Places of the document, as endpoints and as lines of nodes.conf have them. */
+/** Matches an address in the document, as an endpoint or in a line of nodes.conf. */
 const PLACE = /(10\.0\.0\.\d+|127\.0\.0\.1)([: ])(\d+)/g;
 
-/** The nodes, as the document has them. */
+/** The endpoints that the document uses. */
 const ENDPOINTS = ['10.0.0.1:7001', '10.0.0.2:7001', '10.0.0.3:7001'];
 
-/** Most blocks that are not run. */
+/** The maximum number of blocks that may be skipped. */
 const SKIPPED_BLOCKS_MAX = 6;
 
 /** Exit code of diff where there is a difference. */
 const EXIT_DIFFERENT = 1;
 
-/** How long a command may take, in milliseconds: not a limit on speed, but an end of waiting. */
+/** The timeout of a command. It only bounds a hang and is not a speed target. */
 const COMMAND_MS_MAX = 300_000;
 
 t.setTimeout(1_800_000);
@@ -71,7 +71,7 @@ class Stage {
     this.#ports = ports;
   }
 
-  /** The words of the document as they are here. */
+  /** Adapts text from the document to this test's environment. */
   here(text: string): string {
     return text
       .replace(PLACE, (_, address, between, port) => {
@@ -81,12 +81,12 @@ class Stage {
   }
 
   /**
-   * Runs a command to its end, or a server until it serves; says what went wrong. A node that is
-   * started again takes the place of the one that runs.
+   * Runs a command to completion, or a server until it is serving, and returns any error. Starting
+   * a running node again replaces its process.
    */
   async run(command: string, started = 'node started'): Promise<string | undefined> {
     const isServer = /^kvorum (serve|etcd) /.test(command);
-    // A directory is one node's.
+    // A data directory identifies a node.
     const own = / --data-dir \S+/.exec(this.here(command))?.[0] ?? command;
     const old = this.#running.filter(({ spawnargs }) => spawnargs.join(' ').includes(own));
     if (isServer) await Promise.all(old.map((node) => endServer(node, 'SIGTERM')));
@@ -121,7 +121,7 @@ class Stage {
     return failure;
   }
 
-  /** Resolves when the nodes that run reach all members: one has just joined. */
+  /** Waits until the running nodes reach all members, including one that has just joined. */
   async #untilReached(): Promise<void> {
     const client = connect({ endpoints: ENDPOINTS.map((place) => this.here(place)) });
     const areReached = async (): Promise<boolean> => {
@@ -145,7 +145,7 @@ class Stage {
     for (const failure of await Promise.all(nodes)) if (failure !== undefined) throw failure;
   }
 
-  /** Has each disk garble a value in its own way; resolves when all nodes know that they differ. */
+  /** Corrupts a value differently on each node, and waits until all detect the mismatch. */
   async makeDiffer(): Promise<void> {
     await this.run(`kvorum put precious '${PRECIOUS}'`);
     await this.stop('SIGTERM');

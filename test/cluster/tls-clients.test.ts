@@ -117,9 +117,9 @@ t.test('the native port rejects untrusted clients, and none wrote a key', async 
   const certFile = join(cwd, 'other/alice.crt');
   const keyFile = join(cwd, 'other/alice.key');
   for (const tls of [undefined, { trustedCaFile }, { trustedCaFile, certFile, keyFile }]) {
-    const stranger = connect({ endpoints, tls, requestTimeoutMs: 1_000 });
-    await t.rejects(stranger.put('evil', '1'));
-    await stranger.close();
+    const untrusted = connect({ endpoints, tls, requestTimeoutMs: 1_000 });
+    await t.rejects(untrusted.put('evil', '1'));
+    await untrusted.close();
   }
   t.equal(await run('get', 'evil', ...native), '');
 });

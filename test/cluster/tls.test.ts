@@ -116,15 +116,15 @@ t.test('certificates rotate under load, and untrusted clients are rejected', asy
   await other.put('after', 'it');
   await other.close();
 
-  const strangers = [
+  const rejections = [
     [undefined, /this port requires TLS/],
     [trust, /this port requires a client certificate/],
     [{}, /not signed by a trusted CA/],
   ] as const;
-  for (const [tls, message] of strangers) {
-    const stranger = connect({ endpoints, tls, requestTimeoutMs: 1_000 });
-    await t.rejects(stranger.get('after'), { code: ErrorCode.Unreachable, message });
-    await stranger.close();
+  for (const [tls, message] of rejections) {
+    const untrusted = connect({ endpoints, tls, requestTimeoutMs: 1_000 });
+    await t.rejects(untrusted.get('after'), { code: ErrorCode.Unreachable, message });
+    await untrusted.close();
   }
   const status = await new Promise((resolve, reject) => {
     const socketPath = join(cluster.directory, 'gateway.sock');

@@ -62,7 +62,7 @@ t.test('a watch sees every write once and in order, whichever node is killed', a
   const wrong = seen.filter(
     ({ value, before }, at) => Number(value) !== at || before !== (at < 10 ? '' : `${at - 10}`),
   );
-  t.strictSame(wrong, [], 'values, and what was before them');
+  t.strictSame(wrong, [], 'values and previous values are correct');
 });
 
 t.test('a watch from a compacted revision fails with the compact revision', async (t) => {
