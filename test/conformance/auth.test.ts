@@ -131,20 +131,20 @@ t.test('npm etcd3 logs in, and logs in again when its token is invalidated', asy
     t.teardown(() => client.close());
     return client;
   };
-  const anybody = new Etcd3({ hosts });
-  t.teardown(() => anybody.close());
-  await anybody.user('root').create('secret');
-  await anybody.role('root').create();
-  await anybody.user('root').addRole('root');
-  await anybody.role('app').create();
-  await anybody
+  const anonymous = new Etcd3({ hosts });
+  t.teardown(() => anonymous.close());
+  await anonymous.user('root').create('secret');
+  await anonymous.role('root').create();
+  await anonymous.user('root').addRole('root');
+  await anonymous.role('app').create();
+  await anonymous
     .role('app')
-    .grant({ permission: 'Readwrite', range: anybody.range({ prefix: 'a' }) });
-  await anybody.user('ann').create('word');
-  await anybody.user('ann').addRole('app');
-  await anybody.auth.authEnable();
+    .grant({ permission: 'Readwrite', range: anonymous.range({ prefix: 'a' }) });
+  await anonymous.user('ann').create('word');
+  await anonymous.user('ann').addRole('app');
+  await anonymous.auth.authEnable();
 
-  await t.rejects(anybody.get('a').string(), /user name is empty/);
+  await t.rejects(anonymous.get('a').string(), /user name is empty/);
   const ann = open('ann', 'word');
   await ann.put('a').value('1');
   t.equal(await ann.get('a').string(), '1');
@@ -154,6 +154,6 @@ t.test('npm etcd3 logs in, and logs in again when its token is invalidated', asy
   // Disabling authentication invalidates all tokens, including those in use.
   const root = open('root', 'secret');
   await root.auth.authDisable();
-  await anybody.auth.authEnable();
+  await anonymous.auth.authEnable();
   t.equal(await ann.get('a').string(), '1');
 });

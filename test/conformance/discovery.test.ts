@@ -10,12 +10,12 @@ import { COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';
 import { startGateways } from './servers.ts';
 
-/** What starts a member, by whose it is. */
+/** The command that starts a member of each implementation. */
 const PROGRAMS = { etcd: ['etcd'], kvorum: [...COMMAND, 'etcd'] } as const;
 
 type Member = { readonly process: ChildProcess; readonly client: string };
 
-/** Starts a member that knows nothing but a URL. */
+/** Starts a member with only a discovery URL. */
 async function startMember(
   t: Test,
   [file, ...words]: readonly string[],

@@ -7,7 +7,7 @@ import { etcdctl } from '../commands/real-etcdctl.ts';
 import { needs } from '../requirements.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
-/** Lines as they are typed; `'` holds blanks together. */
+/** Command lines. Single quotes enclose arguments with spaces. */
 const LINES = `
 set /message Hello
 get message
@@ -78,7 +78,7 @@ user list
 auth disable
 `.trim();
 
-/** What must differ: which cluster it is, where it is, and how many changes there were before. */
+/** Masks the expected differences: the cluster's identity, its address and its indexes. */
 function show(text: string, port: number): string {
   return text
     .replaceAll(String(port), 'PORT')
@@ -90,7 +90,7 @@ function show(text: string, port: number): string {
     .replace(/(Index"?:) ?\d+/g, '$1 N');
 }
 
-/** It tells what changes while it runs, and goes on as long as one lets it. */
+/** Checks that `exec-watch` reports changes, and keeps running until it is stopped. */
 async function tryExecWatch(t: Test, port: number): Promise<void> {
   const endpoints = ['--endpoints', `http://127.0.0.1:${port}`];
   const words = [...endpoints, 'exec-watch', '--recursive', '/new', '--', 'echo', 'changed'];

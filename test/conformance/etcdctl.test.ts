@@ -5,7 +5,7 @@ import { needs } from '../requirements.ts';
 import { etcdctl, type Outcome, startEtcdctl } from './etcdctl.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
-/** Commands in order, with what goes into their standard input. */
+/** The commands to run in order, each with its stdin. */
 const SESSION: readonly (readonly [args: string, input?: string])[] = [
   ['put a 1'],
   ['put a 2 --prev-kv'],
@@ -65,7 +65,7 @@ const SESSION: readonly (readonly [args: string, input?: string])[] = [
 
 t.setTimeout(240_000);
 
-/** What of an outcome both must have in common. */
+/** Returns the parts of an outcome that are compared. */
 function comparable({ code, output, errorOutput }: Outcome): object {
   // The client library's own warnings are lines of JSON, and name the endpoint.
   const errors = errorOutput.split('\n').filter((line) => !line.startsWith('{'));
@@ -73,14 +73,14 @@ function comparable({ code, output, errorOutput }: Outcome): object {
   return { code, output: alike(text), errors: errors.map(alike) };
 }
 
-/** A text without what no two servers have in common: where they are, and how long it took. */
+/** Strips server addresses and durations from a text. */
 function alike(text: string): string {
   return text.replace(/127\.0\.0\.1:\d{4,}/g, 'ENDPOINT').replace(/took = [\d.]+(µs|ms|s)/, 'took');
 }
 
 /**
- * The shape of a text: without the ids, places, names and numbers in it. Lines and lists are
- * sorted, since members stand in the order of their ids.
+ * Returns the shape of the output, without IDs, addresses, names and numbers. Lines and lists are
+ * sorted, because members are listed in ID order.
  */
 function shapeOf({ code, output, errorOutput }: Outcome): object {
   const errors = errorOutput.split('\n').filter((line) => !line.startsWith('{'));

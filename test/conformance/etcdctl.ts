@@ -5,7 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 /** etcdctl logs in within its dial timeout, and hashing a password is slow on a busy machine. */
 export const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s'] as const;
 
-/** What a command came to. */
+/** The result of a command. */
 export type Outcome = {
   readonly code: number | null;
   readonly output: string;
@@ -23,11 +23,11 @@ export async function etcdctl(
   return running.ended;
 }
 
-/** A command that runs. */
+/** A running command. */
 export type Running = {
   readonly child: ChildProcess;
   readonly ended: Promise<Outcome>;
-  /** Resolves when what it has printed says so. */
+  /** Resolves when the output so far satisfies `isEnough`. */
   readonly until: (isEnough: (output: string) => boolean) => Promise<string>;
 };
 

@@ -1,11 +1,11 @@
-/** gRPC calls by node's own HTTP/2: any path, any bytes, and what comes back. */
+/** A raw gRPC client on node:http2, which can send any bytes to any path. */
 
 import { connect, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http2';
 import { decode } from '../../src/etcd/protobuf/decode.ts';
 import { encode } from '../../src/etcd/protobuf/encode.ts';
 import type { Method } from '../../src/etcd/protobuf/schema.ts';
 
-/** What a call came to. */
+/** The result of a call. */
 export type Told = {
   readonly httpStatus: number;
   readonly contentType: string | undefined;
@@ -16,7 +16,7 @@ export type Told = {
   readonly reset: number;
 };
 
-/** A message behind gRPC's prefix. */
+/** Prepends the gRPC length prefix to a message. */
 export function envelope(message: Buffer, isCompressed = 0): Buffer {
   const head = Buffer.alloc(5);
   head[0] = isCompressed;
@@ -74,7 +74,7 @@ export class GrpcClient {
     });
   }
 
-  /** Calls a method; rejects unless it ends well. */
+  /** Calls a method. Rejects unless the status is OK. */
   async call<Q, S>(method: Method<Q, S>, request: Partial<Q>): Promise<S> {
     const whole = { ...method.request.create(), ...request };
     const path = `/${method.service}/${method.name}`;

@@ -188,7 +188,7 @@ const CASES: readonly Case[] = [
   },
 ];
 
-/** What both must have in common. Heads of answers differ in ids and terms. */
+/** Returns the parts that are compared. Response headers differ in IDs and terms. */
 function comparable({ messages, ...told }: Told): object {
   return { ...told, count: messages.length };
 }

@@ -11,7 +11,7 @@ import { startGateways } from './servers.ts';
 
 const MAPS = '/api/v1/namespaces/default/configmaps';
 
-/** What an object says of itself. */
+/** The metadata of an object. */
 type Meta = { readonly name: string; readonly resourceVersion: string };
 type ConfigMap = { readonly metadata: Meta; readonly data?: Readonly<Record<string, string>> };
 type List = {
@@ -39,7 +39,7 @@ async function follow(api: ApiServer, from: string) {
 
 const mapOf = (name: string) => ({ metadata: { name }, data: { name } });
 
-/** Creates one for certain: who is not answered asks again, and may hear that it is there. */
+/** Creates an object, retrying after a lost response. A retry may find that it already exists. */
 async function create(ask: Ask, name: string): Promise<void> {
   for (;;) {
     const { status } = await ask('POST', MAPS, mapOf(name));

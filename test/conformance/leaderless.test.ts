@@ -56,7 +56,7 @@ t.test('without a leader, hasleader calls fail and other calls wait', async (t) 
     t.equal(message, 'etcdserver: no leader');
     break;
   }
-  t.equal((await grpc.ask(`${KV}/Range`, range(true))).code, '0', 'a local read needs none');
+  t.equal((await grpc.ask(`${KV}/Range`, range(true))).code, '0', 'a local read needs no leader');
   const [late, later] = await Promise.all([
     grpc.ask(`${KV}/Put`, put),
     grpc.ask(`${KV}/Range`, range(false), { 'grpc-timeout': '300m' }),
@@ -64,7 +64,7 @@ t.test('without a leader, hasleader calls fail and other calls wait', async (t) 
   t.equal(late.code, '14');
   t.match(late.message, /^etcdserver: request timed out/);
   t.equal(later.code, '4');
-  t.notOk(patient.stream.closed, 'who did not ask for a leader goes on waiting');
+  t.notOk(patient.stream.closed, 'a call that does not require a leader keeps waiting');
 
   await Promise.all([cluster.start(1), cluster.start(2)]);
   const told = new Promise((resolve) => patient.stream.once('data', resolve));

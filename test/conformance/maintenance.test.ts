@@ -10,7 +10,7 @@ t.setTimeout(240_000);
 const QUOTA_BYTES = 1_000_000;
 const LARGE = 'v'.repeat(600_000);
 
-/** Commands in order, with what goes into their standard input. */
+/** The commands to run in order, each with its stdin. */
 const SESSION: readonly (readonly [args: string, input?: string])[] = [
   ['put a 1'],
   ['alarm list'],
@@ -30,7 +30,7 @@ const SESSION: readonly (readonly [args: string, input?: string])[] = [
   ['defrag'],
 ];
 
-/** What both print of a full store. */
+/** Commands whose output is compared on a full store. */
 const FULL: readonly string[] = [
   'put a b',
   'lease grant 10',
@@ -42,7 +42,7 @@ const FULL: readonly string[] = [
   'alarm disarm',
 ];
 
-/** What of an outcome both must have in common: ids, hashes and places are their own. */
+/** Returns an outcome without its server-specific IDs, hashes and addresses. */
 function comparable({ code, output, errorOutput }: Outcome): object {
   const neutral = (text: string): string =>
     text
@@ -69,7 +69,7 @@ async function compare(t: Test): Promise<void> {
     const [ours, theirs] = await both(command.split(' '), input);
     t.strictSame(comparable(ours!), comparable(theirs!), command);
   }
-  // Two of them are too many for either; kvorum notices a moment later.
+  // Two such values exceed the quota of either server. kvorum notices slightly later.
   for (const endpoint of endpoints) {
     for (;;) {
       const put = await etcdctl(endpoint, ['put', 'large'], LARGE);
@@ -84,7 +84,7 @@ async function compare(t: Test): Promise<void> {
     t.strictSame(comparable(ours!), comparable(theirs!), command);
   }
   const [status] = await both(['endpoint', 'status']);
-  // The deletion may have made room, or the alarm is there again.
+  // The deletion may have freed enough space, or the alarm is raised again.
   t.match(status!.output, /, (memberID:\d+ alarm:NOSPACE )?\n$/);
 }
 

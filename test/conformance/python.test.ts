@@ -6,14 +6,14 @@ import t from 'tap';
 import { findProgram, needsAll, type SkipOptions } from '../requirements.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
-/** The one that Debian's packages are for. */
+/** The interpreter that can import Debian's Python packages. */
 const PYTHON = '/usr/bin/python3';
 
 const SCRIPT = join(import.meta.dirname, 'python-clients.py');
 
 function run(library: string, endpoint: string): Promise<string> {
   const child = spawn(PYTHON, [SCRIPT, library, ...endpoint.split(':')], {
-    // Threads of the library complain when it ends, or do not.
+    // The library's threads sometimes print errors on exit.
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   let text = '';
@@ -30,7 +30,7 @@ function needsLibrary(library: string): SkipOptions {
   });
 }
 
-/** Users that count: root, and ann, who may read and write `a`. */
+/** Enables authentication with root and with ann, who may read and write `a`. */
 async function addUsers(endpoint: string): Promise<void> {
   const key = Buffer.from('a').toString('base64');
   for (const [path, body] of [
@@ -62,7 +62,7 @@ for (const library of ['etcd3', 'etcd3gw', 'etcd']) {
         [clientEndpoints[0] ?? '', etcd].map((endpoint) => run(library, endpoint)),
       );
       t.strictSame(ours.split('\n'), theirs.split('\n'));
-      t.match(theirs, 'members 1 True', 'it came to its end');
+      t.match(theirs, 'members 1 True', 'the script ran to completion');
     },
   );
 }
@@ -76,5 +76,5 @@ t.test('python3-etcd3 logs in to kvorum as it does to etcd', needsLibrary('etcd3
     }),
   );
   t.strictSame(ours.split('\n'), theirs.split('\n'));
-  t.match(theirs, 'all keys', 'it came to its end');
+  t.match(theirs, 'all keys', 'the script ran to completion');
 });

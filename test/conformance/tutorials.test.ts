@@ -18,10 +18,10 @@ import { needs } from '../requirements.ts';
 
 t.setTimeout(120_000);
 
-/** What `kvorum` is in a line. */
+/** The expansion of `kvorum` in a command line. */
 const KVORUM = COMMAND.join(' ');
 
-/** A line, and what it prints: the text, a form of it, or part of its JSON. */
+/** A command line and its expected output: exact text, a pattern, or part of its JSON. */
 type Shown = readonly [line: string, printed: string | RegExp | object];
 
 /** Runs lines of a shell. */
@@ -34,7 +34,7 @@ class Typist {
     this.#environment = environment;
   }
 
-  /** Types a line, and what is to be typed meanwhile, until it has ended; what it printed. */
+  /** Runs a command line, optionally with a concurrent one, and returns its output. */
   async type(line: string, meanwhile?: string): Promise<string> {
     const patience = this.#environment.ETCDCTL_API === '2' ? PATIENT_V2.join(' ') : '';
     const etcdctl = `etcdctl() { command etcdctl ${patience} "$@"; }`;
@@ -55,7 +55,7 @@ class Typist {
     return printed;
   }
 
-  /** Types lines one after the other, and holds what they print to what is shown. */
+  /** Runs command lines in order, and compares their output with the expected output. */
   async compare(lines: readonly Shown[]): Promise<void> {
     for (const [line, expected] of lines) {
       const printed = await this.type(line);
@@ -66,7 +66,7 @@ class Typist {
   }
 }
 
-/** One node, started as etcd is, with the port of old clients besides. */
+/** Starts one node with etcd's flags, and with an additional port for legacy clients. */
 async function startAlone(t: Test): Promise<Record<'HOST' | 'OLD' | 'NATIVE', string>> {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-tutorial-'));
   const places = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
@@ -96,7 +96,7 @@ async function startAlone(t: Test): Promise<Record<'HOST' | 'OLD' | 'NATIVE', st
 const FILE = { modifiedIndex: Number, createdIndex: Number };
 const FOO = { key: '/nosql/foo', value: 'bar', ...FILE };
 
-/** With the words of v2. */
+/** The v2 commands. */
 const TREE: readonly Shown[] = [
   ['etcdctl set key1 value1', 'value1'],
   ['etcdctl get key1', 'value1'],
@@ -154,7 +154,7 @@ const REGISTRY: readonly Shown[] = [
   ],
 ];
 
-/** With the words of v3. A revision is that of the answer's header. */
+/** Returns a v3 command line that prints a key's mod revision. */
 const revisionOf = (key: string): string =>
   `etcdctl get ${key} -w json | grep -o '"mod_revision":[0-9]*'`;
 const REVISIONS: readonly Shown[] = [

@@ -11,7 +11,7 @@ const RANGE = { key: Buffer.from('k'), range_end: Buffer.from('l') };
 
 t.setTimeout(120_000);
 
-/** Does the same at any server; what it says, a line a response. */
+/** Runs a fixed sequence of watch requests, and returns one line per response. */
 async function converse(t: Test, endpoint: string): Promise<string[]> {
   const grpc = new GrpcClient(endpoint);
   t.teardown(() => grpc.close());
