@@ -34,10 +34,10 @@ const PAIRS = { client: [0, 1, 2, 3], json: [2, 3], grpc: [3, 2] } as const;
 /** Random sequences. */
 const SEQUENCES = Number(process.env.SEQUENCES ?? 600);
 
-/** Of them, the part that is asked each way: what is new there is how messages are said. */
+/** The share of the sequences per protocol. JSON and gRPC add only their encoding. */
 const PARTS: Readonly<Record<Protocol, number>> = { client: 0.7, json: 0.15, grpc: 0.15 };
 
-/** Milliseconds that all of them may take. */
+/** The timeout for all sequences together. */
 const TIMEOUT_MS = 480_000 + SEQUENCES * 600;
 
 async function compare(t: Test, lanes: readonly Lane[], part: number): Promise<void> {
@@ -78,7 +78,7 @@ async function report(t: Test, lane: Lane, seed: number, first: Difference): Pro
   tell(t, `SEED=${seed}`, (await lane.difference(sequence)) ?? first);
 }
 
-/** Fails when there is a difference, which is shown in lines that can be read. */
+/** Fails the test if there is a difference, and prints it readably. */
 function tell(t: Test, name: string, difference: Difference | undefined): void {
   if (difference === undefined) {
     t.pass(name);

@@ -1,11 +1,11 @@
-/** Steps and answers in the words of etcd's JSON gateway. */
+/** Converts steps and responses to and from the format of etcd's JSON gateway. */
 
 import type { Bytes, Condition, KeySpan, Operation } from '../../include/client.ts';
 import type { Event } from './event-log.ts';
 import type { Refusal } from './side.ts';
 import type { Answer, Step, WatchStep } from './steps.ts';
 
-/** An object as JSON has it. */
+/** A JSON object. */
 export type Json = { readonly [field: string]: unknown };
 
 /** Whether it is an object. */
@@ -92,7 +92,7 @@ function compareBody(condition: Condition): Json {
   };
 }
 
-/** What creates a watch. */
+/** Returns the request body that creates a watch. */
 export function watchBody(step: WatchStep): Json {
   return {
     create_request: {
@@ -109,9 +109,9 @@ function spanOf(key: Bytes, { rangeEnd }: KeySpan): Json {
   return { key: encode(key), range_end: encode(rangeEnd) };
 }
 
-/** The answer to a request, whatever it is. */
+/** Converts a JSON reply to a response or an error. */
 export function answerOf(step: Request, reply: Json): Answer | Refusal {
-  // 3.6 has other names, and of a stream's error the same as of others.
+  // etcd 3.6 renamed these fields, and uses the same ones for stream and unary errors.
   const error = isJson(reply.error) ? reply.error : reply;
   if ('message' in error) return refusalOf(error.message, error.grpc_code ?? error.code);
   if ('revoke' in step || 'compact' in step) return { revision: revisionOf(reply) };
@@ -180,17 +180,17 @@ export function eventsOf(message: Json): readonly Event[] {
   }));
 }
 
-/** A refusal. */
+/** Creates a rejection from an error's text and code. */
 export function refusalOf(text: unknown, code: unknown): Refusal {
   return { error: String(text), code: numberOf(code) };
 }
 
-/** The revision that a message's header tells; 0 for none. */
+/** Returns the revision in a response header, or 0 if there is none. */
 export function revisionOf(reply: Json): number {
   return isJson(reply.header) ? numberOf(reply.header.revision) : 0;
 }
 
-/** A counter, which is a text in JSON and left out when it is 0. */
+/** Parses a 64-bit number, which JSON encodes as a string and omits if it is 0. */
 export function numberOf(value: unknown): number {
   return Number(value ?? 0);
 }

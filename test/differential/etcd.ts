@@ -7,12 +7,12 @@ import { freePorts } from '../free-ports.ts';
 import { isJson } from './etcd-json.ts';
 import { JsonSubject } from './json-subject.ts';
 
-/** One etcd of its own, empty. */
+/** A dedicated, initially empty etcd. */
 export class RealEtcd {
   readonly #process: ChildProcess;
-  /** Where its clients find it. */
+  /** The client port. */
   readonly port: number;
-  /** As it says it. */
+  /** The version that the server reports. */
   readonly version: string;
 
   private constructor(process: ChildProcess, port: number, version: string) {

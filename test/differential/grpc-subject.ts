@@ -1,6 +1,6 @@
 /**
- * A server's gRPC as a subject: etcd's, or kvorum's. Messages are made from and read as the JSON of
- * the other gateway, so that one file knows how steps are said.
+ * The gRPC API of etcd or kvorum as a subject. Messages are converted through the JSON gateway's
+ * format, so that only one file defines how steps are encoded.
  */
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
@@ -56,7 +56,7 @@ export class GrpcSubject implements Subject {
   async watch(step: WatchStep): Promise<Watching | Refusal> {
     const { stream } = this.#open('/v3/watch', watchBody(step), (message) => reader.read(message));
     const reader = new WatchReader(step, () => stream.close());
-    stream.on('error', () => undefined); // the watch was ended here, or the server was
+    stream.on('error', () => undefined); // the watch was closed, or the server stopped
     stream.on('close', () => reader.closed());
     return reader.opening;
   }
@@ -76,7 +76,7 @@ export class GrpcSubject implements Subject {
     });
     let chunks: Buffer[] = [];
     let sizeBytes = 0;
-    // Of the message that has begun: put together once, however many chunks it comes in.
+    // Wait for the whole message, so that its chunks are concatenated only once.
     let wantedBytes = PREFIX_BYTES;
     stream.on('data', (chunk: Buffer) => {
       chunks.push(chunk);

@@ -12,13 +12,13 @@ import { type Answer, type Sequence, type Step, showSequence } from './steps.ts'
 type FakeOptions = {
   /** The revision it starts from. */
   readonly revision?: number;
-  /** What it answers to a deletion. */
+  /** The count in the response to a deletion. */
   readonly deleted?: (key: Bytes) => number;
-  /** What its watches tell. */
+  /** The result of its watches. */
   readonly told?: Answer;
 };
 
-/** A server that counts its writes, and knows nothing else. */
+/** Creates a fake server that only counts its writes. */
 function createFake({ revision: first = 1, deleted, told = {} }: FakeOptions = {}): Side {
   let revision = first;
   const answer = (step: Step): Answer => {
@@ -35,7 +35,7 @@ function createFake({ revision: first = 1, deleted, told = {} }: FakeOptions = {
   return new Side(subject);
 }
 
-/** Is wrong about one key. */
+/** Returns a wrong deletion count for one key. */
 const wrongAboutB = (key: Bytes): number => (key === 'b' ? 1 : 0);
 
 t.test('servers with equal responses do not differ, whatever their revision', async (t) => {

@@ -15,7 +15,7 @@ import { Side } from './side.ts';
 import type { Sequence } from './steps.ts';
 import type { SubjectNode } from './subject-node.ts';
 
-/** How kvorum is asked: its own client, or what etcd speaks as well. */
+/** The protocols used to reach kvorum: its native client, or one of etcd's APIs. */
 export const PROTOCOLS = ['client', 'json', 'grpc'] as const;
 /** One of PROTOCOLS. */
 export type Protocol = (typeof PROTOCOLS)[number];
@@ -42,7 +42,7 @@ export class Lane {
     return [this.#kvorum, this.#etcd];
   }
 
-  /** The first difference in a sequence, on stores that look empty. */
+  /** Resets the stores, runs a sequence and returns the first difference. */
   async difference(sequence: Sequence): Promise<Difference | undefined> {
     if (await this.#servers.replaceCrashed()) {
       this.#kvorum = kvorumSide(this.#test, this.#protocol, this.#servers.kvorum);

@@ -1,35 +1,35 @@
 /**
- * One of the two that are compared: a server that lives on, made to look empty before each
- * sequence. All keys are deleted, all leases revoked, all history compacted; what its revision is
- * then is taken for revision 1, in what is asked and in what is answered.
+ * One of the two servers under comparison. It keeps running, and is reset before each sequence by
+ * deleting all keys, revoking all leases and compacting the history. Its revision at that point is
+ * mapped to revision 1 in requests and responses.
  */
 
 import { type Answer, mapFields, type Step, show, type WatchStep } from './steps.ts';
 
-/** A server, asked in real revisions. */
+/** A server, addressed with its real revisions. */
 export type Subject = {
   readonly ask: (step: Step) => Promise<Answer>;
   /** Resolves when the server has accepted the watch, or refused it. */
   readonly watch: (step: WatchStep) => Promise<Watching | Refusal>;
 };
 
-/** Why a server did not do what it was asked. */
+/** The error with which a server rejected a request. */
 export type Refusal = {
   readonly error: string;
-  /** The class: a gRPC code. */
+  /** The gRPC status code. */
   readonly code: number;
 };
 
 /** A watch that a server has accepted. */
 export type Watching = {
-  /** From which revision on it tells. */
+  /** The start revision of the watch. */
   readonly from: number;
-  /** All that it told up to a revision, which must be one that it tells of; or how it ended. */
+  /** Returns the events up to a revision, which must have a matching event, or why it ended. */
   readonly until: (revision: number) => Promise<Answer>;
   readonly close: () => void;
 };
 
-/** Milliseconds a server may take to answer; beyond, the run ends with an error. */
+/** The run fails if a server does not respond within this time. */
 const ANSWER_MS = 30_000;
 
 /** Fields of requests and answers that are revisions. */
@@ -39,14 +39,14 @@ const REVISIONS: ReadonlySet<string> = new Set([
   ...['compact', 'from', 'tornRevision'],
 ]);
 
-/** The same data with other revisions. Revision 0 and what is below have a meaning of their own. */
+/** Shifts the revisions in the data, except 0 and below, which have a special meaning. */
 function shiftRevisions<T>(data: T, by: number): T {
   return mapFields(data, (leaf, field) =>
     typeof leaf === 'number' && leaf > 0 && REVISIONS.has(field) ? leaf + by : leaf,
   );
 }
 
-/** What a promise resolves to, unless that takes too long. */
+/** Awaits a promise with a timeout. */
 async function inTime<T>(promise: Promise<T>, step: Step | WatchStep): Promise<T> {
   const deadline = Promise.withResolvers<never>();
   const timer = setTimeout(() => {
@@ -59,10 +59,10 @@ async function inTime<T>(promise: Promise<T>, step: Step | WatchStep): Promise<T
   }
 }
 
-/** A server in the course of a sequence. */
+/** A server's state during a sequence. */
 export class Side {
   readonly #subject: Subject;
-  /** What is taken for revision 1. */
+  /** The real revision that is mapped to revision 1. */
   #first = 1;
   #watchings: Watching[] = [];
 
@@ -70,7 +70,7 @@ export class Side {
     this.#subject = subject;
   }
 
-  /** Makes it look empty. */
+  /** Makes the server appear empty. */
   async reset(): Promise<void> {
     for (const watching of this.#watchings) watching.close();
     this.#watchings = [];
@@ -82,12 +82,12 @@ export class Side {
     this.#first = revision;
   }
 
-  /** Asks in the revisions of the sequence. */
+  /** Sends a step, with revisions relative to the start of the sequence. */
   async ask(step: Step): Promise<Answer> {
     return this.#fromReal(await inTime(this.#subject.ask(this.#toReal(step)), step));
   }
 
-  /** Watches in the revisions of the sequence. */
+  /** Starts a watch, with revisions relative to the start of the sequence. */
   async watch(step: WatchStep): Promise<Watching | Refusal> {
     const watching = await inTime(this.#subject.watch(this.#toReal(step)), step);
     if (!('until' in watching)) return watching;

@@ -1,16 +1,16 @@
-/** What a stream of etcd's Watch says of its one watch, message by message. */
+/** Reads the responses of an etcd Watch stream that has a single watch. */
 
 import { eventsOf, type Json, numberOf, refusalOf, revisionOf } from './etcd-json.ts';
 import { EventLog } from './event-log.ts';
 import type { Refusal, Watching } from './side.ts';
 import type { WatchStep } from './steps.ts';
 
-/** gRPC's InvalidArgument: the watch's refusals come without a code. */
+/** gRPC's InvalidArgument. A rejected watch has no status code of its own. */
 const INVALID_ARGUMENT = 3;
-/** gRPC's OutOfRange, etcd's class of a compacted revision. */
+/** gRPC's OutOfRange, which etcd returns for a compacted revision. */
 const OUT_OF_RANGE = 11;
 
-/** Reads the messages of a stream, as JSON has them. */
+/** Reads a stream's messages in their JSON form. */
 export class WatchReader {
   /** Resolves when the server has accepted the watch, or refused it. */
   readonly opening: Promise<Watching | Refusal>;

@@ -77,19 +77,19 @@ class Draw {
     if (kind === 0) return [this.#login()];
     const asked = kind < 10 ? this.#keys() : kind < 14 ? this.#lease() : this.#other(kind);
     const isHole = this.#hasHoles && HOLES.test(`${asked.path} ${JSON.stringify(asked.body)}`);
-    return [{ ...(isHole ? { as: 'root' } : this.#asker(kind >= 17)), ...asked }];
+    return [{ ...(isHole ? { as: 'root' } : this.#pickUser(kind >= 17)), ...asked }];
   }
 
   #login(): AuthStep {
     // Repeated login failures are throttled, so use a new unknown name each time.
-    const stranger = `stranger ${this.#random.below(1_000_000_000)}`;
-    const login = this.#of([...USERS, 'root', stranger]);
+    const unknownUser = `stranger ${this.#random.below(1_000_000_000)}`;
+    const login = this.#of([...USERS, 'root', unknownUser]);
     const password = login === 'root' ? ROOT_PASSWORD : login;
     return { login, password: this.#chance(0.8) ? password : 'wrong' };
   }
 
   /** Picks the user who sends a request. Root sends most auth changes. */
-  #asker(isRoots: boolean): Pick<Asked, 'as'> {
+  #pickUser(isRoots: boolean): Pick<Asked, 'as'> {
     if (isRoots && this.#chance(0.8)) return { as: 'root' };
     const as = this.#of([...USERS, ...USERS, ...USERS, ...USERS, 'root', FORGER, undefined]);
     return as === undefined ? {} : { as };

@@ -1,18 +1,18 @@
 /**
- * Random sequences of v2: every request with every parameter, right ones and wrong ones, on few
- * paths, so that they meet.
+ * Generates random sequences of valid and invalid v2 requests with all their parameters. They use
+ * few paths, so that requests interact.
  *
- * What is left out, and why:
- * - streams from an old index: etcd tells their first event and then nothing more.
- * - old events below a directory with hidden names: etcd tells of those then, and else it does not.
- * - what runs out: time is not the same on both sides (fixed.ts has a case of it).
+ * These cases are excluded:
+ * - Streams from an old index, because etcd delivers only their first event.
+ * - Past events of hidden names in a directory, which etcd delivers although it hides live ones.
+ * - Expiry, because timing differs between the sides. fixed.ts has one such case.
  */
 
 import type { Random } from '../../../src/base/random.ts';
 import type { AskStep, V2Sequence, V2Step, WatchStep } from './steps.ts';
 import { PATHS, TTLS, VALUES } from './words.ts';
 
-/** Parameters that say something wrong, or nothing. */
+/** Invalid and empty parameters. */
 const STRANGE = [
   ...['ttl=', 'ttl=-1', 'ttl=1.5', 'ttl=x', 'prevIndex=', 'prevIndex=-3', 'prevIndex=x'],
   ...['prevValue=', 'prevExist=', 'prevExist=maybe', 'dir=', 'dir=yes', 'recursive=2'],
@@ -21,7 +21,7 @@ const STRANGE = [
   ...['prevExist=T', 'dir=1', 'recursive=t', 'value=first&value=second', 'prevIndex=00$1'],
 ];
 
-/** The sequence of a seed. */
+/** Generates a random sequence. */
 export function generateV2(random: Random): V2Sequence {
   const steps: V2Step[] = [];
   const count = 4 + random.below(random.below(3) === 0 ? 60 : 20);
@@ -35,7 +35,7 @@ function anyStep(random: Random, done: number): V2Step {
   const step = choice < 60 ? put(random, done) : choice < 67 ? post(random) : other(random, done);
   if (random.below(12) > 0) return step;
   const strange = pick(random, STRANGE);
-  // That is a watch, and not answered.
+  // This would turn the request into a watch, which gets no immediate response.
   if (strange === 'wait=true' && step.method === 'GET') return step;
   return { ...step, query: step.query === undefined ? strange : `${strange}&${step.query}` };
 }
@@ -44,7 +44,7 @@ function pick<T>(random: Random, list: readonly T[]): T {
   return list[random.below(list.length)]!;
 }
 
-/** Some of the parameters, each once in so many times. */
+/** Picks random parameters, each with a probability of 1 in its number. */
 function some(random: Random, parts: readonly (readonly [number, () => string])[]): string[] {
   return parts.flatMap(([times, part]) => (random.below(times) === 0 ? [part()] : []));
 }
@@ -67,7 +67,7 @@ function conditions(random: Random, done: number): string[] {
   ]);
 }
 
-/** Its parameters come by query or form. */
+/** Generates a PUT with its parameters in the query or in a form. */
 function put(random: Random, done: number): AskStep {
   const parts = [
     ...some(random, [

@@ -4,11 +4,11 @@ import { isDeepStrictEqual } from 'node:util';
 import type { V2Side, V2Watching } from './side.ts';
 import { type AskStep, showV2Step, type V2Sequence, type WatchStep } from './steps.ts';
 
-/** The sides differ. */
+/** A difference between the sides. */
 export type V2Difference = {
-  /** Which step, from 0; the sequence's length for what comes after the last one. */
+  /** The index of the step, or the sequence's length for the final checks. */
   readonly slot: number;
-  /** What was asked. */
+  /** A description of the request. */
   readonly what: string;
   readonly answers: readonly unknown[];
 };
@@ -34,7 +34,7 @@ export async function findV2Difference(
   return endWatches(sides, sequence.length, watches);
 }
 
-/** Makes an event that each watch must tell of, and compares all that they told by then. */
+/** Writes a marker event for each watch, and compares all events up to it. */
 async function endWatches(
   sides: readonly V2Side[],
   slot: number,
@@ -66,7 +66,7 @@ async function endWatches(
   return undefined;
 }
 
-/** Makes room for a file at the path of a watch, and writes it. */
+/** Returns steps that clear the path of a watch and write a file there. */
 function marksOf({ watch }: WatchStep, value: string): AskStep[] {
   const path = watch === '/' ? '/b' : watch;
   const top = path.split('/', 2).join('/');

@@ -1,10 +1,9 @@
 /**
- * A server of etcd's v2 API, asked over HTTP, whose tree is made to look empty before each
- * sequence.
+ * A v2 server under comparison, called over HTTP. Its tree is reset before each sequence.
  *
- * What is not compared: the date, and how a connection goes on; which cluster it is; how far its
- * log is; the moment that something expires at, and the seconds that went by; the order of a
- * directory that was not asked for in order; that a stream of etcd tells a deletion twice.
+ * The comparison ignores date and connection headers, the cluster ID, the Raft position, expiry
+ * times and elapsed seconds, the order of an unsorted directory, and the duplicate deletion events
+ * in etcd's streams.
  */
 
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
@@ -20,29 +19,29 @@ export type V2Answer = {
   readonly body: unknown;
 };
 
-/** A watch, its head answered. */
+/** A watch whose response headers have arrived. */
 export type V2Watching = {
   readonly step: WatchStep;
   readonly head: V2Answer;
-  /** All that it told up to an event with this value; or until it ended. */
+  /** Returns the events up to the one with this value, or up to the end of the watch. */
   readonly until: (value: string) => Promise<readonly unknown[]>;
 };
 
 /** Milliseconds that a server may take to answer. */
 const ANSWER_MS = 30_000;
 
-/** Headers that say how a connection goes on, or when it was. */
+/** Date and transport headers, which are not compared. */
 const PASSING = ['date', 'connection', 'keep-alive', 'content-length'];
 
 /** Headers that differ between any two clusters. */
 const OWN = ['x-etcd-cluster-id', 'x-raft-index', 'x-raft-term'];
 
-/** One of the two that are compared. */
+/** One of the two servers under comparison. */
 export class V2Side {
   readonly #port: number;
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 4 });
   readonly #streams: Set<IncomingMessage> = new Set();
-  /** The index that is taken for 0. */
+  /** The real index that is mapped to 0. */
   #first = 0;
 
   constructor(port: number) {
@@ -70,7 +69,7 @@ export class V2Side {
     this.#first = Number(empty.headers['x-etcd-index']);
   }
 
-  /** The index of the tree in the numbers of the sequence. */
+  /** Returns the tree's index, relative to the start of the sequence. */
   async index(): Promise<number> {
     const root = await this.#open('HEAD', '/');
     root.resume();
@@ -142,7 +141,7 @@ export class V2Side {
     });
   }
 
-  /** Numbers and names of the sequence as this server has them. */
+  /** Replaces relative indexes and names with this server's real ones. */
   #toReal(text: string): string {
     return text
       .replace(/\$(\d+)/g, (_, index: string) => String(this.#first + Number(index)))
@@ -158,7 +157,7 @@ export class V2Side {
     return { status: statusCode, headers: Object.fromEntries(shown.sort()), body };
   }
 
-  /** An index of 0 means that nobody looked. */
+  /** An index of 0 means that the request did not reach the store. */
   #header(name: string, value: unknown): unknown {
     if (name !== 'x-etcd-index' || value === '0') return value;
     return Number(value) - this.#first;
@@ -190,7 +189,7 @@ export class V2Side {
   }
 }
 
-/** A list without what only says again what stands before it. */
+/** Removes consecutive duplicates. */
 function withoutEchoes(lines: readonly unknown[]): unknown[] {
   return lines.filter((line, slot) => !isDeepStrictEqual(line, lines[slot - 1]));
 }
