@@ -1,4 +1,4 @@
-/** Names without a port: a table, and a responder that is asked in bytes. */
+/** DNS without a socket: a name table, and a responder that takes encoded queries. */
 
 import { type Answer, type DecodedPacket, decode, encode, RECURSION_DESIRED } from 'dns-packet';
 import { SERVICES_PREFIX } from '../../include/recipes.ts';
@@ -8,9 +8,9 @@ import { NameTable } from '../../src/dns/name-table.ts';
 import { Responder } from '../../src/dns/responder.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
-/** What a question is asked with. */
+/** Options of a query. */
 export type Asking = {
-  /** Bytes that the client takes by UDP; plain DNS without EDNS when left out. */
+  /** The client's UDP payload size. Omit for plain DNS without EDNS. */
   readonly udpBytes?: number;
   readonly isTcp?: boolean;
   readonly address?: string;
@@ -48,7 +48,7 @@ export class AskedNames {
     this.put(`services/${service}/${address}`, { Op: 0, Addr: address, Metadata: metadata });
   }
 
-  /** Asks in bytes. */
+  /** Sends an encoded query and decodes the response. */
   ask(name: string, type: string, how: Asking = {}): DecodedPacket & { readonly bytes: Buffer } {
     const query = queryOf(name, type, how.udpBytes);
     const bytes =
@@ -64,7 +64,7 @@ export class AskedNames {
   }
 }
 
-/** A query in bytes. */
+/** Encodes a query. */
 export function queryOf(name: string, type: string, udpBytes?: number): Buffer {
   const option: Answer = {
     ...{ type: 'OPT', name: '.', extendedRcode: 0, ednsVersion: 0, flags: 0, flag_do: false },
@@ -79,7 +79,7 @@ export function queryOf(name: string, type: string, udpBytes?: number): Buffer {
   });
 }
 
-/** What a record says. */
+/** Formats a record as a line. */
 export function lineOf(record: Answer): string {
   if (record.type === 'SRV') {
     const { priority, weight, port, target } = record.data;

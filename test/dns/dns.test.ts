@@ -40,9 +40,9 @@ t.test('DNS records follow registrations and removals', async (t) => {
     while (!isMeant(await ask(name)));
   };
 
-  // Until the node has confirmed who its members are there is no answer.
+  // There is no answer until the node has confirmed its membership.
   await until('0.node.kvorum', (found) => `${found}` === '127.0.0.1');
-  t.strictSame(await ask('www.example.com'), ['1.1.1.1'], 'what was there before');
+  t.strictSame(await ask('www.example.com'), ['1.1.1.1'], 'an existing record is served');
   const lease = await client.holdLease(60);
   const place = { address: '10.0.0.1:80', metadata: { tags: ['v2'] } };
   await registerService(client, 'services/web', place, { lease });
@@ -63,7 +63,7 @@ t.test('DNS records follow registrations and removals', async (t) => {
   });
 });
 
-/** A message as it travels on a connection. */
+/** Prepends the length prefix of DNS over TCP. */
 function framed(bytes: Buffer): Buffer {
   return Buffer.concat([Buffer.from([bytes.length >> 8, bytes.length & 255]), bytes]);
 }
@@ -103,7 +103,7 @@ t.test('the DNS listener keeps serving despite slow and malformed clients', asyn
     foolish.resume();
     await once(foolish, 'close');
     silent.write(Buffer.from([0]));
-    // It was taken when a later one was answered.
+    // A response on a later connection shows that the earlier one was accepted.
     const last = await dial();
     last.write(framed(query));
     await once(last, 'data');

@@ -96,7 +96,7 @@ t.test('SkyDNS keys resolve as in CoreDNS', async (t) => {
     const [record] = names.ask(name, 'CNAME').answers ?? [];
     return record && 'ttl' in record && record.ttl;
   });
-  t.strictSame(ttls, [300, 5], 'what is on a lease may go at any time');
+  t.strictSame(ttls, [300, 5], 'a record with a lease has a short TTL');
 });
 
 t.test('a CNAME chain that loops or is too long yields no records', async (t) => {

@@ -99,7 +99,7 @@ t.test('malformed queries are rejected, and responses are ignored', async (t) =>
   t.equal(answer?.readUInt8(answer.length - 6), 1, 'BADVERS');
   for (let end = 0; end < query.length; end += 1) rcodeOf(query.subarray(0, end));
   const many = changed((bytes) => bytes.fill(255, 6, 12));
-  t.equal(rcodeOf(many), 1, 'a count costs no more than the bytes that are there');
+  t.equal(rcodeOf(many), 1, 'record counts beyond the packet are rejected');
 });
 
 t.test('large UDP responses are rate-limited per network', async (t) => {
@@ -108,14 +108,14 @@ t.test('large UDP responses are rate-limited per network', async (t) => {
     names.ask('web.service.kvorum', 'A', { udpBytes: 1_232, address }).answers?.length ?? 0;
   let sentBytes = 0;
   while (ask('192.0.2.1') > 0) sentBytes += DNS_UDP_BYTES_MAX;
-  t.ok(sentBytes <= DNS_LARGE_BYTES_PER_SECOND + 10_000, 'so much a second');
-  t.equal(ask('192.0.2.77'), 0, 'a network together');
+  t.ok(sentBytes <= DNS_LARGE_BYTES_PER_SECOND + 10_000, 'bytes per second are limited');
+  t.equal(ask('192.0.2.77'), 0, 'a subnet shares the limit');
   t.ok(ask('198.51.100.1') > 0, 'others are served');
   const small = names.ask('0.node.kvorum', 'A', { address: '192.0.2.1' });
   t.match(small.answers?.map(lineOf), ['A 10.0.0.9'], 'small answers go out');
-  t.ok(names.ask('web.service.kvorum', 'A', { udpBytes: 1_232 }).flag_tc, 'come by TCP');
+  t.ok(names.ask('web.service.kvorum', 'A', { udpBytes: 1_232 }).flag_tc, 'truncated');
   names.clock.advance(1_000);
-  t.ok(ask('192.0.2.1') > 0, 'in the next second again');
+  t.ok(ask('192.0.2.1') > 0, 'served again in the next second');
 });
 
 t.test('the name table limits its keys and bytes', async (t) => {
@@ -129,7 +129,7 @@ t.test('the name table limits its keys and bytes', async (t) => {
   table.set('large', [], 0);
   for (let at = table.count; at < DNS_KEYS_MAX; at += 1) table.set(`${at}`, places, 1);
   t.notOk(table.set('one more', places, 1));
-  t.ok(table.set('5', places, 1), 'what is there changes');
+  t.ok(table.set('5', places, 1), 'an existing entry can be updated');
   table.keepOnly('', new Set(['5']));
   t.ok(table.hasSpace);
   t.ok(table.set('one more', places, 1));
