@@ -62,13 +62,13 @@ t.test('a store is unchanged by an export to etcd and an import', async (t) => {
     t.strictSame(show(store), show(source), `seed ${seed}`);
     t.match(store.applied(), { index: 20 * seed, term: 4, configuration: CONFIGURATION });
 
-    // What was compacted and not removed yet goes by and by, here and there.
+    // Compacted revisions are removed in steps, in both stores.
     for (const one of [source, store]) while (one.compactStep());
     t.strictSame(show(store), show(source), `seed ${seed}, swept`);
     const hashes = await Promise.all(
       [source, store].map(async (one) => keysHash(await savedFor(one))),
     );
-    t.equal(hashes[0], hashes[1], `seed ${seed}: the same history to the byte`);
+    t.equal(hashes[0], hashes[1], `seed ${seed}: the history is byte-identical`);
   }
 });
 
@@ -87,7 +87,7 @@ t.test('long keys survive export and import, even if leased or deleted', async (
   t.strictSame(store.leaseKeys(5n), source.leaseKeys(5n));
   t.equal(store.clusterVersion(), LONG_KEYS_VERSION, 'no older member joins');
 
-  // The way to an older release opens when they are gone: they were counted.
+  // The import counted the long keys, so a downgrade is possible only once they are gone.
   const isInTheWay = (): boolean => {
     const answer = store.downgrade({ action: DowngradeAction.Validate, version: 2 });
     store.setApplied({ index: store.applied().index + 1, term: 1, configuration: CONFIGURATION });
@@ -157,7 +157,7 @@ t.test('keys that any role denies are removed from every exported role', async (
   t.strictSame(permissions, [['0 a-m', '1 a-z', '0 n-z'], []]);
 });
 
-/** A database of one revision, with what may be wrong with it. */
+/** Builds a database from raw revision records, which may be invalid. */
 function withRevisions(...revisions: readonly (readonly [key: Buffer, value: Buffer])[]): Buffer {
   return databaseOf({ [Bucket.Key]: revisions });
 }

@@ -2,10 +2,10 @@
 
 import { crc32c } from '../../src/etcd/crc32c.ts';
 
-/** What a test says of an entry. */
+/** A log entry as a test specifies it. */
 export type EntryText = readonly [index: number, term: number, data: string];
 
-/** Makes a segment that begins behind `before`, with the room that etcd prepares. */
+/** Builds a segment whose CRC chain continues from `before`, with etcd's preallocated space. */
 export function segmentOf(entries: readonly EntryText[], commit: number, before = 0): Buffer {
   let crc = before;
   const frames: Buffer[] = [frameOf(recordOf(4, before, undefined))];

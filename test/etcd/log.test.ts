@@ -59,7 +59,7 @@ t.test('a corrupt or truncated segment never yields a wrong entry', async (t) =>
   );
   const expected = entriesOf(read(whole));
   for (let offset = 0; offset < whole.length - 512; offset += 1) {
-    // Of which kind a record is, its frame and a tag are before, no checksum covers.
+    // No checksum covers a record's type field.
     const isKind = whole[offset - 1] === 0x08 && whole[offset + 1] === 0x10;
     if (isKind) continue;
     for (const bytes of [flip(whole, offset), whole.subarray(0, offset)]) {

@@ -20,7 +20,7 @@ export function sourceOf(bytes: Buffer): ByteSource {
   return { sizeBytes: bytes.length, read };
 }
 
-/** Makes a database; with so many free pages more than it may need. */
+/** Builds a database, with `morePages` extra free pages. */
 export function databaseOf(buckets: Buckets, morePages = 0): Buffer {
   const amount: DataSize = Object.values(buckets).reduce(
     ({ bucketCount, pairCount, dataBytes }, pairs) => ({
@@ -39,7 +39,7 @@ export function databaseOf(buckets: Buckets, morePages = 0): Buffer {
   return Buffer.concat([...pieces, ...writer.end()]);
 }
 
-/** What a store is saved as for etcd: the database, and its checksum behind it. */
+/** Exports a store as an etcd snapshot: the database followed by its checksum. */
 export async function savedFor(store: Store, clock: Clock = new ManualClock()): Promise<Buffer> {
   const pieces: Buffer[] = [];
   await saveDatabase(clock, memberIdOf, async (format) => {

@@ -26,7 +26,7 @@ export const MESSAGE_TYPES: readonly MessageType[] = [
 
 const DEPTH_MAX = 4;
 
-/** Draws a message. */
+/** Generates a random message. */
 export function drawMessage(type: MessageType, random: Random, depth = 0): Message {
   const message = type.create() as Message;
   const taken = new Set<string>();
