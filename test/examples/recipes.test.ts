@@ -7,7 +7,7 @@ import { createProject } from './project.ts';
 
 const cluster = await startCluster(t);
 
-/** Starts programs for the cluster, as often as asked. Its lines are the events of its log. */
+/** Returns a function that starts programs against the cluster. Output lines become log events. */
 async function openProject(t: Test): Promise<(program: string, ...args: string[]) => NodeProcess> {
   const project = await createProject(t, 'recipes');
   return (program, ...args) => {
@@ -27,7 +27,7 @@ async function told(program: NodeProcess, pattern: RegExp, from = 0): Promise<st
   return pattern.exec(event)?.[1] ?? '';
 }
 
-/** Kills the node that leads; it is there again for the next test. */
+/** Kills the leader, and restarts it before the next test. */
 async function killLeader(t: Test): Promise<void> {
   const { nodeId } = await cluster.leader();
   t.teardown(() => cluster.start(nodeId));
@@ -118,7 +118,7 @@ t.test('a cron job never runs twice when its leader is paused and then killed', 
 
   const times: string[] = [];
   for await (const { kv } of cluster.client().history('cron/done')) times.push(String(kv?.value));
-  t.strictSame(times, [...new Set(times)].sort(), 'no time came twice, or after a later one');
+  t.strictSame(times, [...new Set(times)].sort(), 'the times are unique and in order');
 });
 
 t.test('the rate limiter enforces one limit across several servers', async (t) => {
@@ -138,7 +138,7 @@ t.test('the rate limiter enforces one limit across several servers', async (t) =
   t.equal(await ask(1), 429);
   const client = cluster.client();
   const { kvs } = await client.range('limits/', { prefix: true });
-  await client.revokeLease(kvs[0]?.lease ?? 0n); // as when its time is over
+  await client.revokeLease(kvs[0]?.lease ?? 0n); // simulates expiry
   t.equal(await ask(1), 200);
 });
 
