@@ -4,7 +4,7 @@ import type { Target } from './target.ts';
 
 const draw = (): Buffer => Buffer.from('a canary sings');
 
-/** What each does with what begins as it should and is not what was drawn. */
+/** Targets that misbehave on input that starts correctly but has been mutated. */
 export const CANARIES = {
   crash: { name: 'crash', draw, read: (bytes) => isWhole(bytes) || bytes.readUInt32BE(99) === 0 },
   reject: { name: 'reject', draw, read: async (bytes) => isWhole(bytes) || fail() },

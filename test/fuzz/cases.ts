@@ -4,10 +4,10 @@ import { createRandom } from '../../src/base/random.ts';
 import { mutate } from './mutate.ts';
 import type { Target } from './target.ts';
 
-/** One in so many cases is valid, and must be read. */
+/** One in this many cases is valid and must be accepted. */
 const VALID = 16;
 
-/** Numbers of cases of one seed are apart from those of the next. */
+/** Keeps the case numbers of consecutive seeds apart. */
 const SEED_STRIDE = 0x9e37_79b1;
 
 /** A case that shows a fault. */
@@ -18,14 +18,10 @@ export type Finding = {
   readonly why: string;
 };
 
-/** What cases of a target came to. */
+/** The counts of a target's cases. */
 export type Tally = { cases: number; read: number };
 
-/**
- * Runs one case.
- *
- * @returns undefined when all was as it should be
- */
+/** Runs one case. @returns undefined if it passed */
 export async function runCase(
   targets: readonly Target[],
   seed: number,

@@ -14,7 +14,7 @@ const RECORDS = [
   { text: 'hello', priority: 1 },
 ];
 
-/** What is asked of a name that a record has. */
+/** Queries a name for every record type. */
 function askAll(names: AskedNames, name: string): void {
   for (const type of TYPES) names.ask(name, type, { isTcp: true });
 }
@@ -40,8 +40,8 @@ const query: Target = {
     const byStream = asked.responder.respondTcp(bytes);
     const isLong =
       (byDatagram?.length ?? 0) > DNS_UDP_BYTES_MAX || (byStream?.length ?? 0) > DNS_TCP_BYTES_MAX;
-    if (isLong) throw new Error('an answer is longer than may be');
-    // Refused for its form: what else is wrong is a question that was understood.
+    if (isLong) throw new Error('a response exceeds the size limit');
+    // Only FORMERR counts as a rejection. Any other error means that the query was parsed.
     return byStream !== undefined && (byStream.readUInt16BE(2) & 0xf) !== 1;
   },
 };
@@ -61,5 +61,5 @@ const record: Target = {
   },
 };
 
-/** Both. */
+/** All DNS fuzz targets. */
 export const DNS_TARGETS: readonly Target[] = [query, record];

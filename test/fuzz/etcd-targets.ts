@@ -14,15 +14,15 @@ import { savedFor, sourceOf } from '../etcd/memory-source.ts';
 import { applyRandomCommands } from './random-store.ts';
 import { readOrRefuse, type Target } from './target.ts';
 
-/** What follows the database. */
+/** The size of the hash after the database. */
 const HASH_BYTES = 32;
 
 const DATABASES = await Promise.all([0, 10, 60].map(databaseOf));
 
-/** Zeros that are put back at most. */
+/** The maximum number of zeros that unpacking restores. */
 const ZEROS_MAX = 1024 * 1024;
 
-/** A database is mostly zeros: in place of each run stands its length, so that damage hits. */
+/** Run-length encodes the zeros that fill most of a database, so that mutations hit its data. */
 function pack(bytes: Buffer): Buffer {
   const parts: Buffer[] = [];
   for (let offset = 0; offset < bytes.length; ) {
@@ -98,7 +98,7 @@ const log: Target = {
     readOrRefuse(() => readSegment(createLog(), sourceOf(bytes), 'log', 0), [KvorumError]),
 };
 
-/** Requests that stand there. */
+/** Sample requests, encoded as in etcd's log. */
 const REQUESTS = [
   '0801 2208 0a01 6b12 0376 616c',
   '0801 2a06 0a01 6112 0162',
@@ -123,5 +123,5 @@ const request: Target = {
   },
 };
 
-/** All of them. */
+/** All fuzz targets for etcd's file formats. */
 export const ETCD_TARGETS: readonly Target[] = [database, log, request];

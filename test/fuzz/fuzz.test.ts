@@ -56,7 +56,7 @@ async function runMain(canary: Canary, environment: Readonly<Record<string, stri
 }
 
 t.test('the fuzzer detects a decoder that hangs', async (t) => {
-  // Of this seed the first two cases are valid.
+  // The first two cases of this seed are valid.
   const environment = { SEED: '195', CASES: '100', PATIENCE_MS: '3000' };
   const { output, code } = await runMain('hang', environment);
   t.match(output, /^case 2 of seed 195 hangs$/m);

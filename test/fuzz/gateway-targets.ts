@@ -28,7 +28,7 @@ const protobuf: Target[] = MESSAGE_TYPES.flatMap((type) => [
     draw: (random) => encode(type, drawMessage(type, random)),
     read: (bytes) =>
       readOrRefuse(() => {
-        // What can be read can be written.
+        // Every message that decodes must also encode.
         encode(type, decode(type, bytes, 0, bytes.length));
       }, [ProtobufError]),
   },
@@ -65,7 +65,7 @@ const hpack: Target = {
   },
   read: (bytes) => {
     const reader = new HpackReader();
-    // Twice, with one table: a block goes on from what the last one left.
+    // Read twice with one table, because a block depends on the state that the last one left.
     return readOrRefuse(() => {
       reader.read(bytes);
       reader.read(Buffer.from(bytes));
@@ -73,7 +73,7 @@ const hpack: Target = {
   },
 };
 
-/** Nobody waits: nothing is done later. */
+/** A stopped clock whose timers never fire. */
 const STILL: Clock = {
   nowMs: () => 0,
   wallMs: () => 0,
@@ -117,5 +117,5 @@ const http2: Target = {
   },
 };
 
-/** All of them. */
+/** All gateway fuzz targets. */
 export const GATEWAY_TARGETS: readonly Target[] = [...protobuf, ...[splitter, hpack, http2]];

@@ -27,7 +27,7 @@ export const HTTP1_TARGET: Target = {
     const text = bytes.toString('latin1');
     const head = readHead(text);
     if (head === undefined) return false;
-    // etcd takes what is not ASCII in a target, Node does not.
+    // etcd accepts non-ASCII bytes in a request target, but Node does not.
     if (/[\x80-\xff]/.test(head.target)) return true;
     const { method, url, rawHeaders } = await readByNode(`${text}\r\n\r\n`);
     const headers = rawHeaders.map((word, at) => (at % 2 === 0 ? word.toLowerCase() : word));
@@ -40,7 +40,7 @@ function one<T>(of: readonly T[], random: Random): T {
   return of[random.below(of.length)]!;
 }
 
-/** Rejects when it is refused. */
+/** Parses a request with node:http. Rejects if it is invalid. */
 function readByNode(text: string): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const server = createServer((request) => {

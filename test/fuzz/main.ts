@@ -18,33 +18,33 @@ import { createTallies, type Finding, runCase, type Tally } from './cases.ts';
 import type { Target } from './target.ts';
 import { TARGETS } from './targets.ts';
 
-/** A worker is given so many cases at once, and does no more in one turn. */
+/** The number of cases in one job of a worker. */
 const BATCH = Number(process.env.BATCH ?? 2_000);
 
-/** What a worker is given. */
+/** A worker's job. */
 type Job = { readonly seed: number; readonly from: number; readonly to: number };
 
-/** Where a worker tells which case it is at: a hang leaves it no other way. */
+/** Shared memory with a worker's current case, which is readable even if the worker hangs. */
 type Place = Int32Array<SharedArrayBuffer>;
 
-/** What a worker says of it. */
+/** The result of a job. */
 type Report = { readonly findings: readonly Finding[]; readonly tallies: readonly Tally[] };
 
 const CASES_DEFAULT = 1_000_000;
 
-/** Milliseconds that a batch may take: a thousand times what it does. */
+/** The timeout of a batch, about a thousand times its normal duration. */
 const PATIENCE_MS = Number(process.env.PATIENCE_MS ?? 60_000);
 
 /** Bytes by which the process may grow once it is warm. */
 const GROWTH_BYTES_MAX = 512 * 1024 * 1024;
 
-/** Part of the cases after which it is warm. */
+/** The fraction of the cases that counts as warm-up. */
 const WARM = 0.1;
 
 /** Hexadecimal digits of an input that are shown. */
 const INPUT_CHARACTERS_MAX = 1_024;
 
-/** Findings after which nothing more is learnt. */
+/** The run stops after this many findings. */
 const FINDINGS_MAX = 20;
 
 const canary = process.env.CANARY as Canary | undefined;
@@ -54,7 +54,7 @@ if (!isMainThread) serve();
 else if (process.env.CASE !== undefined) await showOne(Number(process.env.CASE));
 else await runAll(Number(process.env.CASES ?? CASES_DEFAULT));
 
-/** A worker: says that it is up, which may take longer than a case, and does what it is given. */
+/** Runs jobs in a worker. It reports when it is ready, since start-up may outlast a case. */
 function serve(): void {
   parentPort?.on('message', async (job) => parentPort?.postMessage(await work(job)));
   parentPort?.postMessage({ findings: [], tallies: [] } satisfies Report);
@@ -141,7 +141,7 @@ async function runAll(caseCount: number): Promise<void> {
 }
 
 function tell({ number, target, input, why }: Finding): string {
-  // A buffer that came from a worker is bytes without its methods.
+  // A Buffer from a worker arrives as a plain Uint8Array.
   const hex = Buffer.from(input).toString('hex');
   const shown = hex.length > INPUT_CHARACTERS_MAX ? `${hex.slice(0, INPUT_CHARACTERS_MAX)}…` : hex;
   return `case ${number}, ${target}: ${why}\n  input ${shown}`;

@@ -2,7 +2,7 @@
 
 import type { Random } from '../../src/base/random.ts';
 
-/** Numbers at the limits of what decoders reckon with. */
+/** Boundary values for decoders. */
 const NUMBERS: readonly Buffer[] = [
   '00000000',
   '00000001',
@@ -16,61 +16,61 @@ const NUMBERS: readonly Buffer[] = [
   'ffffffffffffffff',
 ].map((hex) => Buffer.from(hex, 'hex'));
 
-/** Most bytes that damage adds at once. */
+/** The maximum number of bytes that one mutation adds. */
 const ADDED_BYTES_MAX = 64;
 
-/** Most bytes that damage copies: more than any number or key of a revision has. */
+/** The most bytes that a mutation copies, which exceeds any number or revision key. */
 const COPIED_BYTES_MAX = 16;
 
-/** One in so many inputs is nothing but chance. */
+/** One in this many inputs is purely random. */
 const CHANCE = 16;
 
 type Damage = (random: Random, bytes: Buffer, other: Buffer) => Buffer;
 
 const DAMAGES: readonly Damage[] = [
-  // A bit.
+  // Flip a bit.
   (random, bytes) => {
     const offset = random.below(bytes.length);
     bytes[offset] = bytes[offset]! ^ (1 << random.below(8));
     return bytes;
   },
-  // A byte.
+  // Replace a byte.
   (random, bytes) => {
     bytes[random.below(bytes.length)] = random.below(256);
     return bytes;
   },
-  // A number at a limit.
+  // Write a boundary value.
   (random, bytes) => {
     NUMBERS[random.below(NUMBERS.length)]!.copy(bytes, random.below(bytes.length));
     return bytes;
   },
-  // What stands in one place stands in another too.
+  // Copy bytes to another position.
   (random, bytes) => {
     const from = random.below(bytes.length);
     const to = from + 1 + random.below(COPIED_BYTES_MAX);
     return bytes.copyWithin(random.below(bytes.length), from, to);
   },
-  // Cut off.
+  // Truncate.
   (random, bytes) => bytes.subarray(0, random.below(bytes.length)),
-  // A part is missing.
+  // Remove a part.
   (random, bytes) => {
     const from = random.below(bytes.length);
     const to = from + 1 + random.below(bytes.length - from);
     return Buffer.concat([bytes.subarray(0, from), bytes.subarray(to)]);
   },
-  // A part comes twice.
+  // Duplicate a part.
   (random, bytes) => {
     const from = random.below(bytes.length);
     const to = Math.min(bytes.length, from + 1 + random.below(ADDED_BYTES_MAX));
     return Buffer.concat([bytes.subarray(0, to), bytes.subarray(from)]);
   },
-  // Something comes in between.
+  // Insert bytes.
   (random, bytes) => {
     const at = random.below(bytes.length + 1);
     const added = drawChance(random, ADDED_BYTES_MAX);
     return Buffer.concat([bytes.subarray(0, at), added, bytes.subarray(at)]);
   },
-  // It goes on as something else.
+  // Splice with another input.
   (random, bytes, other) => {
     const at = random.below(bytes.length + 1);
     return Buffer.concat([bytes.subarray(0, at), other.subarray(random.below(other.length + 1))]);
@@ -78,10 +78,10 @@ const DAMAGES: readonly Damage[] = [
 ];
 
 /**
- * Damages bytes.
+ * Mutates an input.
  *
- * @param bytes given away
- * @param other valid bytes of the same kind
+ * @param bytes may be modified in place
+ * @param other another valid input of the same kind
  */
 export function mutate(random: Random, bytes: Buffer, other: Buffer): Buffer {
   if (random.below(CHANCE) === 0) return drawChance(random, 2 * bytes.length + 8);

@@ -7,10 +7,10 @@ import { treeDelete, treePut } from '../kvstore/v2/tree-requests.ts';
 
 const CONFIGURATION = { voters: [0, 1], outgoing: [], learners: [] };
 
-/** The keys that it may have. */
+/** The keys that a random store may contain. */
 export const KEYS: readonly string[] = ['k0', 'k1', 'k2', 'k3', 'k4'];
 
-/** Applies so many commands. */
+/** Applies `count` random commands. */
 export function applyRandomCommands(store: Store, random: Random, count: number): void {
   const drawKey = (): string => KEYS[random.below(KEYS.length)]!;
   const commands: readonly (() => void)[] = [
@@ -30,7 +30,7 @@ export function applyRandomCommands(store: Store, random: Random, count: number)
   }
 }
 
-/** Adds users and roles in turn, which have what was added before. */
+/** Alternately adds users and roles, which refer to those added earlier. */
 function changeUsers(store: Store, index: number): void {
   const name = KEYS[index % KEYS.length]!;
   const permission = {
@@ -45,7 +45,7 @@ function changeUsers(store: Store, index: number): void {
   store.auth.apply({ action: AuthAction.UserGrantRole, user: name, role: KEYS[0]! });
 }
 
-/** Adds files of v2 in turn, which run out, and removes a directory now and then. */
+/** Adds v2 files with a TTL, and occasionally removes a directory. */
 function changeTree(store: Store, index: number): void {
   const directory = `/${KEYS[index % KEYS.length]}`;
   store.v2.write(treePut(`${directory}/a`, `${index}`, { ttlSeconds: 60 }));

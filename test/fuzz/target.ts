@@ -5,16 +5,16 @@ import type { Random } from '../../src/base/random.ts';
 /** A decoder. */
 export type Target = {
   readonly name: string;
-  /** Draws valid input. */
+  /** Generates a valid input. */
   readonly draw: (random: Random) => Buffer;
   /**
-   * Gives it a buffer of its own. Returns whether it was read; false when it was refused by the
-   * error that it owes. Whatever else is thrown is a fault, and so is anything valid refused.
+   * Decodes a buffer, which it may modify. Returns false if the decoder rejected it with its
+   * documented error. Any other exception is a bug, and so is the rejection of valid input.
    */
   readonly read: (bytes: Buffer) => boolean | Promise<boolean>;
 };
 
-/** Runs a decoder that refuses by an error of some class. */
+/** Runs a decoder, and returns false if it throws an error of an expected class. */
 export function readOrRefuse(
   read: () => unknown,
   refusals: readonly (new (...args: never[]) => Error)[],

@@ -9,7 +9,7 @@ import { KEYS } from './random-store.ts';
 /** All keys. */
 const FIRST = '\0';
 
-/** Revisions, leases and turns beyond which nothing new is learnt. */
+/** The limit on revisions, leases and steps to try. More would add no coverage. */
 const ASKED_MAX = 20;
 
 const COUNTED_MAX = Number.MAX_SAFE_INTEGER - ASKED_MAX;
@@ -21,10 +21,10 @@ const DEAF: WatchSink = {
   cancelled: () => {},
 };
 
-/** Reads all of it, watches it from the start, writes, and reads and watches it once more. */
+/** Reads and watches a store's whole history, writes to it, and then does both again. */
 export async function useStore(store: Store): Promise<void> {
   look(store);
-  // One that has counted to its end takes no more.
+  // A store whose counters are at their maximum accepts no more writes.
   if (store.revision() < COUNTED_MAX && store.applied().index < COUNTED_MAX) {
     write(store);
     look(store);
