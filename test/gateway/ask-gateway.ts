@@ -1,4 +1,4 @@
-/** A gateway that is asked over HTTP, in front of any node: of one that is hung too. */
+/** Test helpers that send HTTP requests to a gateway, whose node may be hung. */
 
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -14,7 +14,7 @@ import { bytesOf } from '../../src/sim/faults/frames.ts';
 import { nextTick } from '../cluster/processes.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
-/** Waits for something while time passes, if the test makes it pass. */
+/** Awaits a promise, and advances the clock meanwhile if it is a manual one. */
 export async function during<T>(promise: Promise<T>, clock: Clock): Promise<T> {
   let isSettled = !(clock instanceof ManualClock);
   const settled = promise.finally(() => {
@@ -27,7 +27,7 @@ export async function during<T>(promise: Promise<T>, clock: Clock): Promise<T> {
   return await settled;
 }
 
-/** Starts a gateway in front of a node; returns how to ask for a page. */
+/** Starts a gateway in front of a node, and returns a function that fetches a page. */
 export async function openGateway(
   t: Test,
   endpoint: string,
@@ -51,7 +51,7 @@ export async function openGateway(
   };
 }
 
-/** A process that holds its port and does nothing but say HELLO: a node whose event loop hangs. */
+/** Simulates a node whose event loop hangs: it sends HELLO and nothing else. */
 export async function startHung(t: Test): Promise<string> {
   const hello = {
     version: PROTOCOL_VERSION,

@@ -88,7 +88,7 @@ t.test('range reads are cancelled when their call ends', async (t) => {
   const started = await start(t);
   const { port } = started;
   const most = (RANGES * ANSWER_BYTES) / 2;
-  const tell = (bytes: number): string => `${bytes} of ${RANGES * ANSWER_BYTES} bytes were told`;
+  const tell = (bytes: number): string => `${bytes} of ${RANGES * ANSWER_BYTES} bytes were sent`;
 
   await t.test('when the connection closes', async (t) => {
     const told = await leave(started, () => {

@@ -32,11 +32,11 @@ t.test('a client certificate identifies a gRPC user, and a token takes precedenc
     const ca = readFileSync(authority.caFile);
     return { ca, cert: readFileSync(certFile), key: readFileSync(keyFile) };
   };
-  const [root, ann, stranger] = ['root', 'ann', 'stranger'].map((name) =>
+  const [root, ann, unknownUser] = ['root', 'ann', 'stranger'].map((name) =>
     grpcCaller(port, shown(name)),
   );
   t.teardown(() => {
-    for (const caller of [root, ann, stranger]) caller?.close();
+    for (const caller of [root, ann, unknownUser]) caller?.close();
   });
   // This client connects before authentication is enabled, as it also seems to a lagging member.
   const { certFile, keyFile } = authority.issue('early', { commonName: 'ann', names: '' });
@@ -64,7 +64,7 @@ t.test('a client certificate identifies a gRPC user, and a token takes precedenc
   t.notOk('error' in (await root!.ask('/v3/kv/put', KEY, undefined)));
   t.match(await ann!.ask('/v3/kv/range', KEY, undefined), { count: '1' });
   t.strictSame(await ann!.ask('/v3/kv/put', KEY, undefined), denied);
-  t.strictSame(await stranger!.ask('/v3/kv/range', KEY, undefined), denied);
+  t.strictSame(await unknownUser!.ask('/v3/kv/range', KEY, undefined), denied);
 
   const login = { name: 'root', password: 'secret' };
   const { token } = await ann!.ask('/v3/auth/authenticate', login, undefined);

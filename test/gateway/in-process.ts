@@ -18,20 +18,20 @@ const QUIET: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** A gateway and its node. */
 export type InProcess = {
-  /** Of the gateway. */
+  /** The gateway's port. */
   readonly port: number;
-  /** Of the node. */
+  /** The node's endpoint. */
   readonly endpoint: string;
   /** A client of the node. */
   readonly client: Client;
   readonly member: Member;
-  /** Bytes that the node has told the gateway. */
+  /** Returns the number of bytes that the node has sent to the gateway. */
   readonly toldBytes: () => number;
   /** Stops the gateway. */
   readonly stop: () => Promise<void>;
 };
 
-/** Starts both, the node until it leads; they end with the test. */
+/** Starts a gateway and its node, and waits for leadership. Both stop when the test ends. */
 export async function startInProcess(
   t: Test,
   limits: Pick<GatewayOptions, 'connectionsMax' | 'hasV2' | 'release' | 'bcryptCost' | 'secret'> &

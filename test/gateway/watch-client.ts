@@ -1,4 +1,4 @@
-/** A client of Watch, by HTTP/2: requests out, responses in, when it is asked for one. */
+/** A Watch client over HTTP/2 that reads responses only on demand. */
 
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { decode } from '../../src/etcd/protobuf/decode.ts';
@@ -8,19 +8,19 @@ import { envelope } from '../conformance/grpc-client.ts';
 
 const PATH = '/etcdserverpb.Watch/Watch';
 
-/** Asks for a watch. */
+/** Encodes a create request. */
 export function create(request: Partial<WatchCreateRequest>): Buffer {
   const create_request = { ...WatchCreateRequest.create(), ...request };
   return envelope(encode(WatchRequest, { ...WatchRequest.create(), create_request }));
 }
 
-/** Ends a watch. */
+/** Encodes a cancel request. */
 export function cancel(watch_id: bigint): Buffer {
   const cancel_request = { watch_id };
   return envelope(encode(WatchRequest, { ...WatchRequest.create(), cancel_request }));
 }
 
-/** Asks how far the watches are. */
+/** An encoded progress request. */
 export const PROGRESS: Buffer = envelope(
   encode(WatchRequest, { ...WatchRequest.create(), progress_request: {} }),
 );
@@ -31,7 +31,7 @@ export class WatchClient {
   readonly #stream: ClientHttp2Stream;
   readonly #responses: AsyncGenerator<WatchResponse>;
 
-  /** @param metadata what is sent with the call */
+  /** @param metadata the call's gRPC metadata */
   constructor(endpoint: string, metadata: Readonly<Record<string, string>> = {}) {
     this.#session = connect(`http://${endpoint}`);
     this.#session.on('error', () => undefined);
@@ -49,14 +49,14 @@ export class WatchClient {
     this.#stream.write(Buffer.concat(requests));
   }
 
-  /** The next response; nothing is read from the server unless it is asked for. */
+  /** Returns the next response. The stream is read only on demand. */
   async next(): Promise<WatchResponse> {
     const { value } = await this.#responses.next();
     if (value === undefined) throw new Error('the stream has ended');
     return value;
   }
 
-  /** Responses until one is the last that is waited for. */
+  /** Reads responses until `isLast` accepts one. */
   async until(isLast: (response: WatchResponse) => boolean): Promise<WatchResponse[]> {
     const seen: WatchResponse[] = [];
     do seen.push(await this.next());
@@ -74,7 +74,7 @@ export class WatchClient {
   }
 }
 
-/** A response in a line, without what it has from its server. */
+/** Formats a response as a line, without its server-specific fields. */
 export function show(response: WatchResponse): string {
   const words = [`${response.watch_id} at ${response.header?.revision}:`];
   if (response.created) words.push('created');
@@ -85,7 +85,7 @@ export function show(response: WatchResponse): string {
   return words.join(' ');
 }
 
-/** Reads a stream's responses, as they are asked for. */
+/** Reads a stream's responses on demand. */
 export async function* responsesOf(stream: ClientHttp2Stream): AsyncGenerator<WatchResponse> {
   let bytes: Buffer = Buffer.alloc(0);
   for await (const chunk of stream) {

@@ -5,7 +5,7 @@ import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts'
 import { NOT_IN_BAG } from '../../../src/base/bag.ts';
 import { Outbox, Outboxes, type Read } from '../../../src/gateway/calls/outbox.ts';
 
-/** A connection, and the reads that were begun on it and not taken back. */
+/** Opens a connection, and tracks its reads that were started and not cancelled. */
 function open(all: Outboxes) {
   const state = { isCut: false };
   const outbox = new Outbox(all, () => {
@@ -46,19 +46,19 @@ t.test('a full backlog cancels in-flight reads and restarts them gradually', asy
   const { outbox, underWay, begun, add, answer } = open(new Outboxes(still));
   const reads = [add(), add(), add()];
   answer(OUTBOX_BYTES_MAX - 1);
-  t.strictSame(underWay, reads.slice(1), 'there is room for one byte');
+  t.strictSame(underWay, reads.slice(1), 'one byte of space is left');
   answer(1);
   t.strictSame(underWay, []);
   const late = add();
   t.strictSame(underWay, []);
   outbox.setQueuedBytes(OUTBOX_BYTES_MAX - 1);
-  t.strictSame(underWay, [reads[2]], 'it goes on where it was, with one');
+  t.strictSame(underWay, [reads[2]], 'it resumes with the next read');
   answer(0);
   t.strictSame(underWay, [late]);
   t.equal(begun.length, 5);
   answer(0);
   const more = Array.from({ length: 9 }, add);
-  t.strictSame(underWay, more.slice(0, 3), 'one more after each that was taken');
+  t.strictSame(underWay, more.slice(0, 3), 'one more read per consumed response');
 });
 
 t.test('a dropped read is cancelled or never starts', async (t) => {
@@ -90,12 +90,12 @@ t.test('over the total limit, the longest-stalled client is disconnected', async
   nowMs = 1;
   reader.outbox.setQueuedBytes(UNREAD_BYTES_MAX / 2 - 1);
   other.outbox.setQueuedBytes(3 * UNREAD_BYTES_MAX);
-  t.notOk(sleeper.state.isCut, 'one largest answer has room besides');
+  t.notOk(sleeper.state.isCut, 'one maximum-size response is allowed on top');
   reader.outbox.setQueuedBytes(UNREAD_BYTES_MAX / 2 + 1);
   t.ok(sleeper.state.isCut);
   t.notOk(reader.state.isCut || other.state.isCut);
   t.equal(all.queuedBytes, 3 * UNREAD_BYTES_MAX + UNREAD_BYTES_MAX / 2 + 1);
   sleeper.outbox.setQueuedBytes(1_000);
   sleeper.outbox.close();
-  t.equal(sleeper.outbox.queuedBytes, 0, 'what is closed holds nothing');
+  t.equal(sleeper.outbox.queuedBytes, 0, 'a closed outbox is empty');
 });

@@ -18,7 +18,7 @@ function open(t: Test, port: number): Socket {
   return socket;
 }
 
-/** All that comes until the connection is closed. */
+/** Reads until the connection closes. */
 async function readAll(socket: Socket): Promise<Buffer> {
   const chunks: Buffer[] = [];
   socket.on('data', (chunk: Buffer) => chunks.push(chunk));

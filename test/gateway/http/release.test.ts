@@ -9,7 +9,7 @@ import { startInProcess } from '../in-process.ts';
 
 type Answer = { readonly status: number; readonly body: unknown };
 
-/** Asks a gateway that claims a release; an answer that is no JSON is its text. */
+/** Calls a gateway that emulates an etcd release. A non-JSON response is returned as text. */
 async function openRelease(t: Test, version: string) {
   const release = etcdRelease(version);
   t.ok(release, `${version} is a release`);
@@ -24,7 +24,7 @@ async function openRelease(t: Test, version: string) {
   };
 }
 
-/** What waits for ever is ended, and what does not has time enough. */
+/** A deadline that ends blocking calls, and is long enough for all others. */
 const IN_TIME = { 'grpc-timeout': '2S' };
 
 const NO_KEY = 'etcdserver: key is not provided';
@@ -59,7 +59,7 @@ t.test('a gateway that claims 3.5 sends the errors and versions of 3.5', async (
   t.strictSame((await ask('/version')).body, version);
   const status = (await ask('/v3/maintenance/status', {})).body as Record<string, unknown>;
   t.equal(status.version, '3.5.21');
-  t.notOk('storageVersion' in status, 'which came with 3.6');
+  t.notOk('storageVersion' in status, 'storageVersion was added in 3.6');
   const { body: metrics } = await ask('/metrics');
   t.match(metrics, /^etcd_server_version\{server_version="3\.5\.21"\} 1$/m);
   t.match(metrics, /^etcd_cluster_version\{cluster_version="3\.5"\} 1$/m);
@@ -80,7 +80,7 @@ t.test('the OpenAPI document is valid, and all its paths exist', async (t) => {
   t.ok(paths.includes('/v3/kv/range') && paths.includes('/v3/lease/keepalive'));
   for (const path of paths) t.match(await ask(path), { status: 501 }, `${path} wants a POST`);
 
-  // What a client made from it relies on.
+  // Generated clients rely on these types.
   const schemas = JSON.stringify(document);
   t.match(schemas, '"mod_revision":{"type":"string","format":"int64"}');
   t.match(schemas, '"sort_order":{"type":"string","enum":["NONE","ASCEND","DESCEND"]}');

@@ -8,7 +8,7 @@ import {
   StateVersion,
 } from '../../../src/rpc/connections/state-version.ts';
 
-/** What is kept, and the node's side of its mark. */
+/** Creates a cache, and the node's side of its state version. */
 function create(): { readonly kept: ResponseCache; readonly mark: StateVersion } {
   const memory = createStateVersionMemory();
   return { kept: new ResponseCache(new StateVersion(memory)), mark: new StateVersion(memory) };

@@ -16,7 +16,7 @@ import { clientFrame, WebSocketOp } from './web-socket-client.ts';
 
 const { Text, Continuation, Ping, Close, Binary, Pong } = WebSocketOp;
 
-/** Opens a WebSocket as browsers do; tells its messages one by one. */
+/** Opens a WebSocket as a browser does, and returns its messages one by one. */
 async function open(t: Test, port: number, path: string) {
   const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`);
   t.teardown(() => socket.close());

@@ -61,7 +61,7 @@ t.test('the RFC examples decode, both plain and Huffman-coded', async (t) => {
 });
 
 t.test('random header values encoded by node:http2 decode correctly', async (t) => {
-  // A server that says nothing: what the client writes is all there is.
+  // A silent server, which only captures the client's bytes.
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const address = server.address();

@@ -1,4 +1,4 @@
-/** HTTP/2 by hand: a client that can say anything, and a server of nothing but connections. */
+/** Raw HTTP/2: a client that can send any frame, and a server with only the connection layer. */
 
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
@@ -13,7 +13,7 @@ import { type Header, writeHeaderBlock } from '../../../src/gateway/http2/hpack.
 import type { Http2Stream } from '../../../src/gateway/http2/stream.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
 
-/** A frame that came. */
+/** A received frame. */
 export type Frame = {
   readonly type: number;
   readonly flags: number;
@@ -49,14 +49,14 @@ export function headersFrame(
   return frame(H2Frame.Headers, flags, streamId, writeHeaderBlock(headers));
 }
 
-/** A number of four bytes. */
+/** Encodes a 32-bit integer. */
 export function u32(value: number): Buffer {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(value);
   return bytes;
 }
 
-/** What a client says first. */
+/** The first bytes that a client sends. */
 export const OPENING: Buffer = Buffer.concat([
   PREFACE,
   frame(H2Frame.Settings, 0, 0, Buffer.alloc(0)),
@@ -85,7 +85,7 @@ export class RawClient {
     this.socket.write(Buffer.concat(parts));
   }
 
-  /** The first frame that is meant; rejects when the connection ends without it. */
+  /** Waits for the first matching frame. Rejects if the connection closes first. */
   async until(isMeant: (frame: Frame) => boolean): Promise<Frame> {
     for (;;) {
       const found = this.frames.find(isMeant);
@@ -122,7 +122,7 @@ export class RawClient {
   }
 }
 
-/** A server whose connections are ours; ends with the test. */
+/** A server with kvorum's HTTP/2 connections, which closes when the test ends. */
 export type RawServer = {
   readonly port: number;
   readonly connections: ReadonlySet<Http2Connection>;

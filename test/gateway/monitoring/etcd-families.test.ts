@@ -55,7 +55,7 @@ const MISSING = [
   'promhttp_metric_handler_requests_total',
 ];
 
-/** Families of which a cluster that is well has no series. */
+/** Families that have no series in a healthy cluster. */
 const WITHOUT_SERIES = [
   'etcd_debugging_server_alarms',
   'etcd_network_snapshot_receive_failures',
@@ -68,7 +68,7 @@ const WITHOUT_SERIES = [
   'etcd_network_snapshot_send_total_duration_seconds',
 ];
 
-/** Two members in this process, and the pages of the one that leads. */
+/** Starts two in-process members, and serves the leader's pages. */
 async function startPair(t: Test) {
   const directory = await mkdtemp(join(tmpdir(), 'kvorum-families-'));
   const ports = await freePorts(2);
@@ -88,7 +88,7 @@ async function startPair(t: Test) {
   return { client, page };
 }
 
-/** What a page says of each family. */
+/** Parses the type and labels of each metric family on a page. */
 function readFamilies(page: string): Map<string, { type: string; labels: Set<string> }> {
   const families = new Map<string, { type: string; labels: Set<string> }>();
   for (const line of page.split('\n')) {

@@ -29,8 +29,8 @@ async function openLone(t: Test, options: Partial<NodeOptions> = {}) {
 }
 
 /**
- * What the alerts and the dashboard that etcd's own repository publishes (its mixin) ask for; but
- * `up`, which Prometheus makes.
+ * The metrics that the alerts and dashboard of etcd's mixin use, except `up`, which Prometheus
+ * generates.
  */
 const ALERTED = [
   'etcd_disk_backend_commit_duration_seconds_bucket',
@@ -52,7 +52,7 @@ const ALERTED = [
   'process_resident_memory_bytes',
 ];
 
-/** Those that have a series for each peer, and so none where there is no peer. */
+/** Metrics with one series per peer, which a single node does not have. */
 const ALERTED_BY_PEER = [
   'etcd_network_peer_received_bytes_total',
   'etcd_network_peer_round_trip_time_seconds',
@@ -86,7 +86,7 @@ t.test('every line of /metrics is valid Prometheus text', async (t) => {
     [],
   );
   const names = lines.flatMap((line) => /^# TYPE (\w+)/.exec(line)?.[1] ?? []);
-  t.equal(new Set(names).size, names.length, 'no family comes twice');
+  t.equal(new Set(names).size, names.length, 'no family is duplicated');
 });
 
 t.test('a put through the JSON gateway updates all related metrics', async (t) => {
@@ -177,7 +177,7 @@ t.test('a full store fails /health unless NOSPACE is excluded', async (t) => {
   t.strictSame(await page('/health'), { status: 503, text });
   t.equal((await page('/health?exclude=NOSPACE')).status, 200);
   t.equal((await page('/livez')).status, 200);
-  t.equal((await page('/readyz')).status, 200, 'it is no corruption');
+  t.equal((await page('/readyz')).status, 200, 'the store is not corrupt');
   t.match((await page('/metrics')).text, /\netcd_server_health_failures 1\n/);
 });
 
@@ -274,7 +274,7 @@ t.test('one connection above the limit is closed at once, and counted', async (t
   let text = '';
   for await (const chunk of first) text += chunk;
   t.match(text, /\nkvorum_gateway_connections_refused_total 1\n/);
-  // Its place is free again, as soon as the gateway has seen it go.
+  // The slot is released once the gateway notices the disconnect.
   let status = 0;
   while (status !== 200) {
     const answer = await fetch(`http://127.0.0.1:${gateway.ports[0]}/livez`).catch(() => undefined);

@@ -4,7 +4,7 @@ import t from 'tap';
 import type { RaftView } from '../../../include/raft-view.ts';
 import { startGateways } from '../../conformance/servers.ts';
 
-/** Reads views until one is as wanted. */
+/** Reads views until `isWanted` accepts one. */
 async function watch(place: string, isWanted: (view: RaftView) => boolean): Promise<RaftView> {
   const reading = new AbortController();
   const { body } = await fetch(`${place}/ui/live`, { signal: reading.signal });
@@ -43,7 +43,7 @@ t.test('the live view shows roles, logs, messages and unreachable members', asyn
 
   t.equal(faults, undefined);
   const broken = await fetch(`${place}/ui/faults?do=[]`, { method: 'PUT' });
-  t.equal(broken.status, 404, 'what serves cannot be broken');
+  t.equal(broken.status, 404, 'a real server has no fault injection');
 
   const away = (leader + 1) % 3;
   await cluster.kill(away);

@@ -14,17 +14,17 @@ export type V2Answer = {
   readonly text: string;
 };
 
-/** A gateway to ask. */
+/** A gateway under test. */
 export type V2Gateway = {
   readonly port: number;
-  /** Asks for a path; a body is a form, unless headers say what it is. */
+  /** Sends a request. The body is a form unless the headers specify another type. */
   readonly ask: (
     method: string,
     path: string,
     body?: string,
     headers?: Readonly<Record<string, string>>,
   ) => Promise<V2Answer>;
-  /** Asks, and returns what comes as it comes. */
+  /** Sends a request and returns the response as a stream. */
   readonly open: (path: string) => Promise<IncomingMessage>;
 };
 
