@@ -9,20 +9,20 @@ import { STORE_LIMITS, type StoreLimits } from '../../src/kvstore/state/store-st
 import { PatientMachine } from './patient-machine.ts';
 import { deleteOf, delOp, putOf, putOp, txnOf } from './store-requests.ts';
 
-/** Every so many entries a session is opened and a lease granted, and those before it end. */
+/** At this interval, a new session and lease replace the previous ones. */
 const LIFE_ENTRIES = 500;
 
-/** Every so many entries some hundred keys are deleted, and the child flushes. */
+/** At this interval, a few hundred keys are deleted and the child flushes. */
 export const FLUSH_ENTRIES = 200;
 
-/** So small that a few of the keys make a large deletion. */
+/** Limits so low that deleting a few keys takes several steps. */
 export const CRASH_LIMITS: StoreLimits = {
   ...STORE_LIMITS,
   deleteAtOnceKeysMax: 20,
   deleteStepKeysMax: 3,
 };
 
-/** Applies the next entry, as soon as it may be. */
+/** Applies the next entry as soon as no deletion blocks it. */
 export function applyEntry(store: Store, seed: number): void {
   const machine = new PatientMachine(store, () => store.deletions.step());
   const index = store.applied().index + 1;
@@ -45,7 +45,7 @@ export function applyEntry(store: Store, seed: number): void {
   } else if (choice < 45) {
     machine.put(drawPut(random, index));
   } else if (choice < 75) {
-    // At times a write that was sent before, which must not take effect again.
+    // Sometimes resend an earlier write, which must not take effect again.
     const sequence = index - (random.below(4) === 0 ? 1 + random.below(20) : 0);
     const mark = { session: birth, sequence, acknowledged: Math.max(0, sequence - 200) };
     const request = drawPut(random, index);
@@ -65,13 +65,13 @@ export function applyEntry(store: Store, seed: number): void {
   store.setApplied({ index, term: 1 + Math.floor(index / 1000), configuration });
 }
 
-/** One in ten is longer than a page of the store takes. */
+/** Generates a key. One in ten is too long for a store page. */
 function drawKey(random: Random): string {
   const number = random.below(300);
   return `key-${number}`.padEnd(number % 10 === 0 ? 2_500 : 0, '.');
 }
 
-/** A put, at times with the newest lease. */
+/** Generates a put, sometimes with the newest lease. */
 function drawPut(random: Random, index: number): PutRequest {
   const lease = random.below(3) === 0 ? BigInt(index - (index % LIFE_ENTRIES) + 1) : 0n;
   const value = `${index}`.repeat(1 + random.below(50));

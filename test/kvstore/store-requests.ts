@@ -97,7 +97,7 @@ export function txnOf(
   return { compares, success, failure };
 }
 
-/** A compare of a key with a number, a text or a lease, as its target has it. */
+/** A compare of a key with a number, text or lease, depending on the target. */
 export function compareOf(
   key: string,
   target: CompareTarget,
@@ -124,14 +124,14 @@ export function showPair(kv: KeyValue): string {
   return `${pair} ${createRevision}/${modRevision}/${version}${lease}`;
 }
 
-/** An answer to a range as text; a refusal by its name. */
+/** Formats a range response, or the name of an error. */
 export function showRange(result: RangeResult | ErrorCode): string {
   if (typeof result === 'number') return showError(result);
   const pairs = result.kvs.map(showPair).join(', ');
   return `@${result.revision} count=${result.count}${result.more ? ' more' : ''} [${pairs}]`;
 }
 
-/** Any answer as text, a refusal by its name. */
+/** Formats any response, or the name of an error. */
 export function showAnswer(answer: unknown): string {
   for (const [code, { name }] of ERRORS) if (code === answer) return name;
   return show(answer);
@@ -146,12 +146,12 @@ function show(value: unknown): string {
   return `{${fields.map(([name, field]) => `${name}:${show(field)}`).join(' ')}}`;
 }
 
-/** The name of a refusal. */
+/** Returns the name of an error code. */
 export function showError(code: ErrorCode): string {
   return ERRORS.get(code)?.name ?? `error ${code}`;
 }
 
-/** Longer than a page of the store takes. */
+/** Too long for a store page. */
 const LONG = 'b'.padEnd(2_000, '\xff');
 
 /**
@@ -215,7 +215,7 @@ export function randomRange(random: Random, revision: number): RangeRequest {
   });
 }
 
-/** A read, at times of a page, or without the count. */
+/** Randomly makes a read paginated or uncounted. */
 export function randomPage(random: Random, request: RangeRequest): RangeRequest {
   return {
     ...request,
@@ -224,7 +224,7 @@ export function randomPage(random: Random, request: RangeRequest): RangeRequest 
   };
 }
 
-/** The answer to a transaction as text, its operations one behind the other. */
+/** Formats the response to a transaction, with its operations in order. */
 export function showTxn(result: TxnResult): string {
   const ops = result.results.map((each) => {
     const pairs = (kvs: readonly KeyValue[]) => `[${kvs.map(showPair).join(', ')}]`;

@@ -98,8 +98,8 @@ t.test('errors and the auth revision match etcd', async (t) => {
     t.strictSame(found, [answer, revision], `step ${slot}`);
   }
   t.equal(store.revision(), 1, 'keys have a revision of their own');
-  t.strictSame(store.auth.user('np')?.roles, [], 'a role that is deleted is nobody’s');
-  t.equal(store.auth.passwordHash('np'), undefined, 'who has no password gets none');
+  t.strictSame(store.auth.user('np')?.roles, [], 'a deleted role is revoked from its users');
+  t.equal(store.auth.passwordHash('np'), undefined, 'a passwordless user stays so');
 });
 
 t.test('a permission replaces an earlier permission on the same keys', async (t) => {
@@ -108,7 +108,7 @@ t.test('a permission replaces an earlier permission on the same keys', async (t)
   const answer = store.auth.runQuery('cluster', { question: 4, name: 'ann' });
   if (typeof answer === 'number') throw new Error(nameOf(answer));
   const left = [permissionOf('readwrite a c'), permissionOf('deny read a')];
-  t.strictSame(answer.permissions, left, 'as they were granted, where they begin with one key');
+  t.strictSame(answer.permissions, left, 'rules with the same start key are in grant order');
 });
 
 t.test('user names are listed in byte order', async (t) => {

@@ -18,7 +18,7 @@ import {
 } from '../../../src/kvstore/auth/key-permissions.ts';
 import { permissionOf } from './auth-requests.ts';
 
-/** All keys that the twin knows, in order: one between each two that a rule may name. */
+/** The keys that rules may name, in order. The model also checks one key between each two. */
 const NAMED = ['\0', 'a', 'a\0', 'ab', 'b', 'b\xff', 'c', '\xff', '\xff\xff'];
 const KEYS = NAMED.flatMap((key) => [key, `${key}\0\0`]);
 
@@ -47,7 +47,7 @@ function isIn(key: string, span: KeySpan): boolean {
   return key >= from && (end === '\0' || key < end);
 }
 
-/** The twin: each key by itself. */
+/** The reference model, which checks a single key. */
 function mayRead(roles: readonly Role[], key: string): boolean {
   const rules = roles
     .flatMap(({ permissions }) => permissions)
@@ -79,7 +79,7 @@ t.test('merged intervals permit the same keys as a check of each key', async (t)
   t.ok(coveredCount > 400, `${coveredCount} ranges were permitted`);
 });
 
-/** Rules, what is asked, and what of it may be read. */
+/** The rules, the requested range, and its readable parts. */
 const CASES: readonly (readonly [name: string, rules: string[], asked: string, parts: string[]])[] =
   [
     ['adjacent ranges are merged', ['read a b', 'read b c'], 'read a c', ['read a c']],

@@ -5,10 +5,10 @@ import { open } from 'lmdb';
 import { CHECKSUM_BYTES } from '../../../src/kvstore/lmdb/checksum.ts';
 
 /**
- * Flips a bit wherever these bytes stand in a file.
+ * Flips a bit in every occurrence of `bytes` in a file.
  *
- * @param at which of the bytes
- * @returns how often they stood there
+ * @param at the offset within `bytes`
+ * @returns the number of occurrences
  */
 export function flipAll(path: string, bytes: Buffer, at = 0): number {
   const file = readFileSync(path);
@@ -21,7 +21,7 @@ export function flipAll(path: string, bytes: Buffer, at = 0): number {
   return count;
 }
 
-/** Makes of a file what a kvorum without seals would have written. */
+/** Converts a file to the format of a release without record checksums. */
 export async function unseal(path: string): Promise<void> {
   const binary = { encoding: 'binary', keyEncoding: 'binary', cache: false } as const;
   const root = open<Buffer, Buffer>({ path, noSubdir: true, maxDbs: 8, ...binary });

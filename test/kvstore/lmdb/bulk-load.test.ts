@@ -21,9 +21,9 @@ const SHAPES: readonly (readonly [string, Shape])[] = [
   ['no pair', { count: 0, keyBytes: 8, valueBytes: () => 1 }],
   ['one pair', { count: 1, keyBytes: 8, valueBytes: () => 1 }],
   ['many leaves', { count: 30_000, keyBytes: 12, valueBytes: (slot) => slot % 50 }],
-  // Two or three keys are a page, so that the tree is as deep as it can be.
+  // Two or three keys fill a page, which maximises the depth of the tree.
   ['the longest keys', { count: 700, keyBytes: WHOLE_KEY_BYTES_MAX, valueBytes: () => 0 }],
-  // About where a value no longer has room beside its key.
+  // Around the size at which a value no longer fits in its key's page.
   ['values of half a page', { count: 200, keyBytes: 8, valueBytes: (slot) => 1_914 + slot }],
   ['overflow values', { count: 60, keyBytes: 8, valueBytes: (slot) => 4_040 * (slot % 5) + slot }],
   ['a value above a MiB', { count: 3, keyBytes: 8, valueBytes: (slot) => slot * 1_500_000 }],

@@ -19,16 +19,16 @@ import { flipAll } from './bit-rot.ts';
 
 const CHILD = resolve(import.meta.dirname, 'rotten-child.ts');
 const PAGE_BYTES = 4_096;
-/** The kind of a page that has records. */
+/** The type of a leaf page. */
 const LEAF = 2;
-/** The kind of a page that leads to others. */
+/** The type of a branch page. */
 const BRANCH = 1;
 const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const LARGE = 'l'.repeat(20_000);
 
 type Test = Parameters<typeof temporaryDirectory>[0];
 
-/** A directory whose store has some thousand records, small and large, closed. */
+/** Writes and closes a store with a few thousand small and large records. */
 async function fill(test: Test): Promise<{ directory: string; path: string }> {
   const directory = await temporaryDirectory(test);
   const store = await openStore(createLmdbLocation(directory));
@@ -61,7 +61,7 @@ function livePages(bytes: Buffer, path: string): number[] {
   return numbers;
 }
 
-/** Looks at all that the store's file holds. */
+/** Scrubs the whole store file. */
 function scrubAll(store: Store): void {
   let place = SCRUB_BEGIN;
   for (;;) {
@@ -83,7 +83,7 @@ t.test('an intact file passes the page check however its process ended', async (
     }
     const store = await openStore(createLmdbLocation(directory));
     await store.close();
-    t.notOk(existsSync(`${path}-unproven`), 'closed in order');
+    t.notOk(existsSync(`${path}-unproven`), 'closed cleanly');
   });
 
   await t.test('confirming a store removes the crash-loop marker', async (t) => {
@@ -101,7 +101,7 @@ t.test('a corrupt page may crash one process, and the next start reports it', as
   const random = createRandom(3);
   const leaves = livePages(sound, path).filter((page) => sound[page * PAGE_BYTES + 18] === LEAF);
   const deaths: string[] = [];
-  // Until one has died: LMDB finds some of it by itself.
+  // Repeat until a process crashes, because LMDB detects some corruption by itself.
   for (let round = 0; round < 40 && deaths.length < 1; round += 1) {
     const page = leaves[random.below(leaves.length)]!;
     const rotten = Buffer.from(sound);
@@ -117,7 +117,7 @@ t.test('a corrupt page may crash one process, and the next start reports it', as
       /is corrupt: page \d+ has a record that ends outside the page.* \d+; the node crashed/,
     );
     writeFileSync(path, sound);
-    t.equal(readAll(directory).status, 0, 'put back, it is opened');
+    t.equal(readAll(directory).status, 0, 'the restored file opens');
   }
   t.equal(deaths.length, 1, `by ${deaths}`);
 });
@@ -172,7 +172,7 @@ t.test('a flush that encounters corrupt pages halts the store without throwing',
     const rotten = Buffer.from(sound);
     const start = page * PAGE_BYTES + 24;
     const lastNode = start + sound.readUInt16LE(page * PAGE_BYTES + 20) - 2;
-    // The page that its last child is said to be lies far behind the file's end.
+    // Point the last child far beyond the end of the file.
     rotten[start + sound.readUInt16LE(lastNode) + 3]! ^= 0x70;
     writeFileSync(path, rotten);
     const store = await openStore(createLmdbLocation(directory));
@@ -181,7 +181,7 @@ t.test('a flush that encounters corrupt pages halts the store without throwing',
       store.put(putOf('zzz', 'new'));
       store.setApplied({ index: index + 1, term: 1, configuration: CONFIGURATION });
     } catch {
-      t.ok(store.isHalted(), 'the put itself came across it');
+      t.ok(store.isHalted(), 'the put detected the corruption');
     }
     const wasHalted = store.isHalted();
     await store.flush();
@@ -193,5 +193,5 @@ t.test('a flush that encounters corrupt pages halts the store without throwing',
     }
     await store.close();
   }
-  t.ok(haltedCount > 0, 'a flush came across it');
+  t.ok(haltedCount > 0, 'a flush detected the corruption');
 });

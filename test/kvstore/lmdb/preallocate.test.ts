@@ -137,7 +137,7 @@ t.test(
     const home = createLmdbLocation(place);
     const store = await openStore(home);
     await store.close();
-    // The directories are there, and not a byte for what comes into them.
+    // The directories exist, but there is no space for their files.
     disk.fill();
     await t.rejects(home.createIncoming(), { name: 'StoreError', message: /space/ });
     await t.rejects(home.createIncoming(), { name: 'StoreError', message: /space/ });

@@ -33,7 +33,7 @@ t.test('revisions are stored correctly in whatever order they are written', asyn
   for (let flush = 0; flush < 10; flush += 1) {
     const written: [Table, Buffer, Buffer | undefined][] = [];
     for (let count = 0; count < 200; count += 1) {
-      // Mostly upwards, as revisions are made; at times one from before, or a deletion.
+      // Mostly ascending, like revisions, with an occasional earlier key or deletion.
       const isBack = random.below(5) === 0;
       const main = isBack ? random.below(flush * 200 + count + 1) : flush * 200 + count;
       const key = encodeRevisionKey(main, random.below(2));

@@ -72,7 +72,7 @@ for (const home of HOMES) {
     map.put(Table.Keys, Buffer.from('a'), Buffer.alloc(100));
     t.ok(map.unflushedBytes() > 100);
     const flush = map.flush();
-    t.equal(map.unflushedBytes(), 0, 'what is in flight does not count');
+    t.equal(map.unflushedBytes(), 0, 'bytes being flushed do not count');
     map.put(Table.Keys, Buffer.from('b'), Buffer.alloc(100));
     await flush;
     t.ok(map.unflushedBytes() > 100);
@@ -89,7 +89,7 @@ for (const home of HOMES) {
     for (const value of values) map.put(Table.Revisions, value.subarray(0, 1), value);
     await map.flush();
     const bounds = { from: Buffer.alloc(0), to: undefined, reverse: false, lends: true };
-    // The room is used again and again.
+    // The buffer is reused in each round.
     for (let round = 0; round < 5; round += 1) {
       const lent: Buffer[] = [];
       map.scan(Table.Revisions, bounds, (_key, value) => lent.push(value) > 0);
@@ -119,7 +119,7 @@ for (const home of HOMES) {
     t.equal(await map.readAhead(Table.Revisions, empty, 2), undefined);
     const reading = map.readAhead(Table.Revisions, { ...bounds, to: undefined }, 3);
     await map.close();
-    t.equal(await reading, undefined, 'a map that closes waits for what is being read');
+    t.equal(await reading, undefined, 'close waits for reads in progress');
   });
 
   t.test(`${home.name}: installing the incoming map replaces the current one`, async (t) => {

@@ -12,13 +12,13 @@ import { flipAll } from '../lmdb/bit-rot.ts';
 import { HOMES, temporaryDirectory } from './map-homes.ts';
 import { findDifference } from './map-twin.ts';
 
-/** Where keys are cut, and where they begin to be. */
+/** The length from which keys are split, and the boundaries of their pieces. */
 const EDGES = [0, WHOLE_KEY_BYTES_MAX, ...[1, 2, 3, 10].map((pieces) => pieces * PIECE_BYTES)];
 
-/** Most bytes of the keys drawn. */
+/** The maximum length of a generated key. */
 const KEY_BYTES_MAX = 20_000;
 
-/** Keys that begin with the same bytes, many with each other, and end in any way. */
+/** Generates keys with long common prefixes and random endings. */
 function drawKey(random: Random): Buffer {
   const edge = EDGES[random.below(EDGES.length)]! + random.below(3) - 1;
   const startBytes = random.below(3) === 0 ? random.below(KEY_BYTES_MAX) : Math.max(0, edge);
@@ -52,7 +52,7 @@ for (const home of HOMES) {
       map.delete(slot % 2 === 0 ? Table.Keys : Table.LeaseKeys, key);
       if (slot === 150) await map.flush();
     }
-    t.equal(pieceCount(map), 1, 'but which numbers were given');
+    t.equal(pieceCount(map), 1, 'only the number allocation record remains');
     await map.flush();
     await map.close();
     map = await place.open();

@@ -7,17 +7,17 @@ import type { StoreLocation } from '../../../include/kvstore.ts';
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 
-/** Something that can be asked to clean up after a test. */
+/** The part of a test that registers cleanup. */
 type Test = { readonly teardown: (run: () => Promise<void>) => void };
 
-/** Makes a directory that goes away with the test. */
+/** Creates a directory that is removed when the test ends. */
 export async function temporaryDirectory(test: Test): Promise<string> {
   const path = await mkdtemp(join(tmpdir(), 'kvorum-store-'));
   test.teardown(() => rm(path, { recursive: true, force: true }));
   return path;
 }
 
-/** Each kind of home: a name for titles and how to make an empty one. */
+/** Each kind of store location, with its name and a function that creates an empty one. */
 export const HOMES: readonly {
   readonly name: string;
   readonly create: (test: Test) => Promise<StoreLocation>;

@@ -13,7 +13,7 @@ type Pair = { readonly key: Buffer; readonly value: Buffer };
 
 const TABLES = [Table.Meta, Table.Keys, Table.Revisions, Table.Tombstones];
 
-/** The twin: a sorted array a table. */
+/** The reference model: one sorted array per table. */
 class SortedArrays {
   tables: Pair[][] = TABLES.map(() => []);
 
@@ -37,7 +37,7 @@ class SortedArrays {
   }
 }
 
-/** Draws a key. */
+/** Generates a random key. */
 type DrawKey = (random: Random) => Buffer;
 
 function randomBounds(random: Random, randomKey: DrawKey): ScanBounds {
@@ -77,8 +77,9 @@ function sameBytes(a: readonly Pair[], b: readonly Pair[]): boolean {
 }
 
 /**
- * Does random things to a map of a home, which is empty, and to its twin.
- * @returns where they differ; undefined when they do not
+ * Applies random operations to an empty map and to the model.
+ *
+ * @returns the first difference, or undefined
  */
 export async function findDifference(
   place: StoreLocation,
@@ -112,7 +113,7 @@ export async function findDifference(
       map.delete(table, key);
       twin.write(table, key, undefined);
     } else if (choice < 75) {
-      // A flush asked for during another one covers what is written until it begins.
+      // A flush requested during another one covers all writes until it begins.
       if (flushing !== undefined) await flushing;
       const state = twin.copy();
       flushing = map.flush().then(() => {

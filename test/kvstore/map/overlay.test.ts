@@ -34,7 +34,7 @@ t.test('the cost per key stays low in a revision that changes many keys', async 
     overlay.write(Table.Revisions, encodeRevisionKey(2, sub), value);
   }
   overlay.write(Table.Revisions, encodeRevisionKey(3, 5), value);
-  t.ok(looks() < changes * 50, `${looks()} looks for ${changes} keys`);
+  t.ok(looks() < changes * 50, `${looks()} key accesses for ${changes} keys`);
   for (let sub = 0; sub < changes; sub += 1) {
     const entry = table.find(encodeRevisionKey(2, sub));
     if (table.keyOf(entry).readUInt32BE(8) !== sub) t.fail(`sub ${sub} is not found`);
@@ -86,7 +86,7 @@ t.test('a value that spans several slabs is read back intact', async (t) => {
   const table = overlay.tables[Table.Keys]!;
   const written: [string, Buffer][] = [];
   for (let number = 0; number < 60; number += 1) {
-    // Some end where a slab does, to the byte; most do not.
+    // A few end exactly at a slab boundary.
     const sizeBytes = number % 3 === 0 ? SLAB_BYTES - random.below(40) : random.below(900_000);
     const value = Buffer.alloc(sizeBytes, `${number} `);
     written.push([`key ${number}`, value]);

@@ -19,7 +19,7 @@ async function createFilled(): Promise<Store> {
   return store;
 }
 
-/** Asks for a page of ten; returns its count, and the turns that it took. */
+/** Reads a page of ten keys, and returns its count and the number of steps taken. */
 function page(store: Store, from: number, to: number, revision: number) {
   const begun = store.beginRange(rangeOf(keyOf(from), keyOf(to), { revision, limit: 10 }));
   for (let turns = 1; ; turns += 1) {
@@ -35,7 +35,7 @@ t.test('a later page does not visit the remaining keys, even after many changes'
   for (let number = 0; number < KEYS; number += 5) store.deleteRange(deleteOf(keyOf(number)));
   const [first, later] = [page(store, 0, KEYS, revision), page(store, 30, KEYS, revision)];
   t.strictSame([first.count, later.count], [KEYS, KEYS - 30]);
-  t.ok(later.turns < first.turns / 5, 'it takes few turns', { first, later });
+  t.ok(later.turns < first.turns / 5, 'a later page takes few steps', { first, later });
 });
 
 t.test('counts are correct for pages in any order, at several revisions and ends', async (t) => {

@@ -12,7 +12,7 @@ import { applyRandomCommands } from '../../fuzz/random-store.ts';
 
 type Pair = readonly [key: Buffer, value: Buffer];
 
-/** What stores of many random commands have in each table. */
+/** The pairs in each table of stores that applied many random commands. */
 const ALL = new Map<Table, Pair[]>(Object.values(Table).map((table) => [table, []]));
 for (let seed = 1; seed <= 20; seed += 1) await addPairs(seed);
 
@@ -28,7 +28,7 @@ async function addPairs(seed: number): Promise<void> {
   await map.close();
 }
 
-/** One of a table. */
+/** Returns the first pair of a table. */
 function first(table: Table): Pair {
   const [pair] = ALL.get(table) ?? [];
   if (pair === undefined) throw new Error(`table ${table} is empty`);
@@ -87,7 +87,7 @@ t.test('a key of the wrong length is rejected', async (t) => {
   t.notOk(isValidPair(Table.LeaseKeys, attached.subarray(0, 8), nothing), 'a lease without a key');
 });
 
-/** The key of the newest revision that there can be. */
+/** The key of the highest possible revision. */
 const NEWEST = encodeRevisionKey(Number.MAX_SAFE_INTEGER, 0xffff_ffff);
 
 t.test('a record with an out-of-range counter or a wrong first byte is rejected', async (t) => {
@@ -108,7 +108,7 @@ t.test('a record with an out-of-range counter or a wrong first byte is rejected'
   t.notOk(isValidPair(Table.Revisions, key, spoilt));
 });
 
-/** Offsets in a revision's record of the keys of older ones. */
+/** The offsets of the links to older revisions in a revision record. */
 const LINKS = { prev: 3, jump: 15 };
 
 t.test('a revision that links to itself or to a newer revision is rejected', async (t) => {

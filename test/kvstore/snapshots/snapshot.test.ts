@@ -17,7 +17,7 @@ import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES, temporaryDirectory } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
-/** More than the length of a key says in two bytes. */
+/** Too long for a two-byte length field. */
 const LONG_KEY_BYTES = 100_000;
 
 const CONFIGURATION = { voters: [0, 1, 2], outgoing: [1], learners: [9] };
@@ -103,7 +103,7 @@ for (const home of HOMES) {
     t.equal(target.leaseKeys(1n).at(-1)?.length, LONG_KEY_BYTES);
     const id = 2002;
     const again = target.once({ session: id, sequence: 399, acknowledged: 0 }, () => 36);
-    t.match(again, { prevKv: Object }, 'a write that comes again gets its first answer');
+    t.match(again, { prevKv: Object }, 'a retried write gets its original response');
     const given = target.once({ session: id, sequence: 100, acknowledged: 0 }, () => 36);
     t.equal(given, ErrorCode.AnswerGiven);
     account(target);
@@ -202,7 +202,7 @@ t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
   });
 });
 
-/** A store at revision 8, whose state says 5. */
+/** Creates a store at revision 8 whose state record claims revision 5. */
 async function behindItself(spoil: (map: ByteMap) => void = () => {}): Promise<Store> {
   const home = createMemoryLocation();
   const store = await openStore(home);
@@ -258,7 +258,7 @@ for (const [where, spoil] of Object.entries(LATER)) {
 
 t.test('writing a revision older than the newest of its key fails an assertion', async (t) => {
   const store = await behindItself();
-  // It would be 6, and lead to 8: a read of the past went from one to the other for ever.
+  // Revision 6 would link to revision 8, and a historical read would loop between them forever.
   t.throws(() => store.put(putOf('k', 'v')), /a revision points only to older revisions/);
 });
 

@@ -94,7 +94,7 @@ t.test('a session record that is truncated at any byte is rejected', async (t) =
   });
   t.equal(pairs.length, 2, 'the session, and a block of answers');
   for (const [key, value] of pairs) {
-    // A block of no answers is one.
+    // A block without responses is valid.
     const isBlock = key.length > 8;
     for (let end = isBlock ? 1 : 0; end < value.length; end += 1) {
       map.put(Table.Sessions, key, value.subarray(0, end));
@@ -141,10 +141,10 @@ t.test('a state with an out-of-range counter is rejected', async (t) => {
   const head = Buffer.from(map.get(Table.Sessions, session)!);
   head.writeUInt32BE(0x20_0000, 8);
   map.put(Table.Sessions, session, head);
-  t.throws(() => loadState(map, 'of the test'), StoreError, 'of a session');
+  t.throws(() => loadState(map, 'of the test'), StoreError, 'in a session');
   await map.close();
 
   const bytes = encodeDeletions([deletion]);
   bytes.writeUInt32BE(0x20_0000, 4);
-  t.equal(decodeDeletions(bytes), undefined, 'of a deletion');
+  t.equal(decodeDeletions(bytes), undefined, 'in a deletion');
 });

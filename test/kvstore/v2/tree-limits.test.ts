@@ -37,7 +37,7 @@ function account(store: Store): void {
   });
 }
 
-/** The least index that can still be waited for. */
+/** Returns the lowest index that a wait can still start from. */
 function oldest({ v2 }: Store): number {
   for (let fromIndex = 1; ; fromIndex += 1) {
     const request = { path: '/', isRecursive: true, fromIndex, eventsMax: 1 };
@@ -55,7 +55,7 @@ t.test('the event history is limited by count and size, but keeps the newest eve
   write(treePut('/b', 'x'.repeat(600)));
   t.equal(oldest(store), 4);
   write(treePut('/c', 'x'.repeat(600)));
-  t.equal(oldest(store), 7, 'two of them are too much');
+  t.equal(oldest(store), 7, 'two such events exceed the limit');
   write(treePut('/d', 'x'.repeat(2_000)));
   t.equal(oldest(store), 8);
   write(treePut('/a', 'x'));
@@ -88,7 +88,7 @@ t.test('reading a directory that exceeds the response size limit is rejected', a
   t.equal(
     typeof answer === 'object' && answer.events.length,
     fitting,
-    'the rest comes with the next',
+    'the next response has the rest',
   );
 });
 

@@ -11,7 +11,7 @@ import type { Random } from '../../../src/base/random.ts';
 
 const WALL_MS = 1_800_000_000_000;
 
-/** So many milliseconds after a certain one; the wall clock shows more. */
+/** Returns the time `ms` after a fixed start. The wall clock is 5 s ahead. */
 export function timeAt(ms: number): V2Time {
   return { clockMs: WALL_MS + ms, wallMs: WALL_MS + ms + 5_000 };
 }
@@ -43,7 +43,7 @@ export function treeDelete(path: string, more: Partial<V2WriteRequest> = {}): V2
   return treePut(path, '', { method: V2Method.Delete, ...more });
 }
 
-/** A read of all that is below a path. */
+/** A read of the subtree at a path. */
 export function treeGet(path = '/', isRecursive = true): V2ReadRequest {
   return { path, isRecursive, isLinearizable: false };
 }
@@ -78,7 +78,7 @@ export function randomTreeWrite(random: Random, index: number, time: V2Time): V2
   };
 }
 
-/** An expiry of what has run out by then. */
+/** A request that expires everything due by `time`. */
 export function treeExpiry(time: V2Time): V2ExpireRequest {
   return { time };
 }

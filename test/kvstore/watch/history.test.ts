@@ -31,7 +31,7 @@ t.test('catch-up delivers whole revisions, in batches of WATCH_BATCH_EVENTS_MAX'
   await store.close();
 });
 
-/** How many events the batches of a watch have, fragments put together. */
+/** Returns the number of events in each batch of a watch, with fragments merged. */
 function wholeCounts(listener: Listener, watchId: number): number[] {
   const counts: number[] = [];
   let count = 0;
@@ -79,7 +79,7 @@ t.test('a revision too large for one step is delivered in several', async (t) =>
     stream.create(3, watchOf('k00007', '', { startRevision, noPut: true }));
     apply(store, 'del k l');
     store.watches.notify();
-    if (startRevision === 0) t.ok(listener.lines.length < count, 'not all of it in one turn');
+    if (startRevision === 0) t.ok(listener.lines.length < count, 'delivery takes several steps');
     catchUp(store);
     for (const [id, own] of [
       [1, count],
@@ -163,7 +163,7 @@ t.test('all watches catch up when they have more start revisions than cohorts', 
   const count = starts.length * distance;
   for (let round = 0; round < count; round += 1) apply(store, `put a${round % 100} ${round}`);
   store.watches.notify();
-  // Each is behind all that came before it, so that none can join another.
+  // Each watch starts before all earlier ones, so that none can join another.
   for (const startRevision of starts.toReversed()) {
     stream.create(startRevision, watchOf('a', 'b', { startRevision }));
   }

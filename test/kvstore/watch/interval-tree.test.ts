@@ -10,7 +10,7 @@ function bound(value: number): string {
   return String.fromCharCode(value % 256, value >> 4);
 }
 
-/** What differs from a search through all ranges; undefined if nothing does. */
+/** Returns a difference from a linear search of all ranges, or undefined. */
 function findDifference(seed: number): string | undefined {
   const random = createRandom(seed);
   const span = 1 + random.below(seed % 2 === 0 ? 20 : 600);

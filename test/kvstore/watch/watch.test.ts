@@ -24,7 +24,7 @@ t.test('a watch gets the events of its key, range, prefix or open-ended range', 
     t.equal(stream.create(id, request), 0);
   });
   t.equal(stream.count(), 6);
-  t.strictSame(listener.take(), [], 'nothing of what was before');
+  t.strictSame(listener.take(), [], 'no past events');
   const toldOf = (line: string) => {
     write(store, line);
     return listener
@@ -41,7 +41,7 @@ t.test('a watch gets the events of its key, range, prefix or open-ended range', 
   t.strictSame(toldOf('put d 1'), ['2', '3']);
   t.strictSame(toldOf('del b'), ['0', '1', '3']);
   t.strictSame(toldOf('put \xff 1'), ['2', '3']);
-  t.strictSame(toldOf('put \0 1'), ['3', '5'], 'an empty key is the smallest there is');
+  t.strictSame(toldOf('put \0 1'), ['3', '5'], 'an empty key means the smallest key');
   await store.close();
 });
 
@@ -180,9 +180,9 @@ t.test('the watches of all streams share one memory limit', async (t) => {
   t.equal(second!.create(1, request), 0);
   t.equal(second!.create(2, request), ErrorCode.TooManyWatches);
   t.equal(first!.cancel(1), true);
-  t.equal(second!.create(2, request), 0, 'there is room again');
+  t.equal(second!.create(2, request), 0, 'cancelling frees a slot');
   first!.close();
-  t.equal(second!.create(3, request), 0, 'who leaves makes room');
+  t.equal(second!.create(3, request), 0, 'closing a stream frees its slots');
   await store.close();
 });
 

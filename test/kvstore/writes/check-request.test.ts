@@ -62,7 +62,7 @@ t.test('a range or deletion with invalid bounds is rejected', (t) => {
     const deletion = checkRequest({ type: FrameType.DeleteRange, body: deleteOf(key, end) });
     t.equal(show(deletion), expected, title);
   }
-  // Only what is replicated has a limit, as in etcd.
+  // Only replicated requests have a size limit, as in etcd.
   const [range, body] = [rangeOf(longest), deleteOf(longest)];
   t.equal(show(checkRequest({ type: FrameType.Range, body: range })), 'fine');
   t.equal(show(checkRequest({ type: FrameType.DeleteRange, body })), 'RequestTooLarge');
@@ -71,7 +71,7 @@ t.test('a range or deletion with invalid bounds is rejected', (t) => {
 });
 
 t.test('a range with an unknown sort order or target is rejected', (t) => {
-  // A decoder hands enums on as numbers.
+  // A decoder passes enums through as unchecked numbers.
   const ask = (more: object) => {
     const body: RangeRequest = { ...rangeOf('k'), ...more };
     return show(checkRequest({ type: FrameType.Range, body }));

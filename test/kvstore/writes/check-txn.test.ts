@@ -80,8 +80,8 @@ t.test('compares are checked before operations', (t) => {
   const one = (compare: Compare): string =>
     show({ type: FrameType.Txn, body: txnOf([compare], [putOp('', '')]) });
   const good = compareOf('k', CompareTarget.Version, CompareResult.Equal, 0);
-  t.equal(one(good), 'KeyEmpty', 'the operation comes after it');
-  // A decoder hands enums on as numbers.
+  t.equal(one(good), 'KeyEmpty', 'the operation is checked after the compare');
+  // A decoder passes enums through as unchecked numbers.
   t.equal(one(Object.assign({ ...good }, { target: 5 })), 'InvalidCompare');
   t.equal(one(Object.assign({ ...good }, { result: 4 })), 'InvalidCompare');
   t.equal(one(Object.assign({ ...good }, { target: 5, key: Buffer.alloc(0) })), 'KeyEmpty');
@@ -186,7 +186,7 @@ function randomOps(random: Random, depth: number): TxnOp[] {
   });
 }
 
-/** A write, and where: slots of operations and, of each transaction around it, the branch. */
+/** A write and its path: the operation index and branch in each enclosing transaction. */
 type Write = { readonly op: TxnOp; readonly path: readonly number[] };
 
 function listWrites(ops: readonly TxnOp[], path: readonly number[]): Write[] {
@@ -200,11 +200,11 @@ function listWrites(ops: readonly TxnOp[], path: readonly number[]): Write[] {
   );
 }
 
-/** Whether two writes of one branch exclude each other, `a` before `b`: the rules one by one. */
+/** The reference check of whether two writes conflict. `a` precedes `b`. */
 function clash(a: Write, b: Write): boolean {
   let apart = 0;
   while (a.path[apart] === b.path[apart]) apart += 1;
-  // Paths alternate between slots and branches: apart at a branch, only one of them runs.
+  // Paths alternate between indexes and branches. Writes in different branches never both run.
   if (apart % 2 === 1) return false;
   const [put, other] = a.op.kind === OpKind.Put ? [a.op, b.op] : [b.op, a.op];
   if (put.kind !== OpKind.Put) return false;
@@ -272,7 +272,7 @@ t.test('a lease TTL is limited, and a session write is validated like the write 
   });
   t.equal(show(grant(LEASE_TTL_SECONDS_MAX)), 'fine');
   t.equal(show(grant(LEASE_TTL_SECONDS_MAX + 1)), 'LeaseTtlTooLarge');
-  t.equal(show(grant(-5)), 'fine', 'it is raised when it is proposed');
+  t.equal(show(grant(-5)), 'fine', 'a low TTL is raised when the grant is proposed');
   const mark = { session: 1, sequence: 1, acknowledged: 0 };
   const put = (key: string): Request => ({
     type: FrameType.Once,

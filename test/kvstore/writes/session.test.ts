@@ -19,7 +19,7 @@ import { HOMES } from '../map/map-homes.ts';
 import { randomTxn } from '../random-commands.ts';
 import { deleteOf, delOp, putOf, putOp, showAnswer, txnOf } from '../store-requests.ts';
 
-/** Applies an entry; its answer as text. */
+/** Applies an entry and returns its response as text. */
 function apply(store: Store, run: (store: Store) => unknown): string {
   const answer = showAnswer(run(store));
   const configuration = { voters: [0], outgoing: [], learners: [] };
@@ -61,7 +61,7 @@ for (const home of HOMES) {
     t.equal(first, '{prevKv:undefined revision:2}');
     const second = put(store, session, 3, 0, 'y', { prevKv: true });
     t.match(second, /revision:3/, 'numbers may be applied in any order');
-    t.equal(put(store, session, 1, 0, 'z'), first, 'again: the first answer');
+    t.equal(put(store, session, 1, 0, 'z'), first, 'a retry gets the original response');
     t.equal(put(store, session, 2), '{prevKv:undefined revision:4}');
     await store.close();
     store = await openStore(place);
@@ -81,10 +81,10 @@ for (const home of HOMES) {
     t.equal(put(store, session, 599), '{prevKv:undefined revision:600}');
     await store.close();
     store = await openStore(place);
-    t.equal(put(store, session, 598), 'AnswerGiven', 'a restart knows it too');
+    t.equal(put(store, session, 598), 'AnswerGiven', 'also after a restart');
     t.equal(put(store, session, 599), '{prevKv:undefined revision:600}');
     t.equal(put(store, session, 602, 600), '{prevKv:undefined revision:603}');
-    t.equal(put(store, session, 5, 2), 'AnswerGiven', 'what is acknowledged stays so');
+    t.equal(put(store, session, 5, 2), 'AnswerGiven', 'an acknowledgement is permanent');
     t.equal(put(store, session, 7, 9_000_000_000), 'AnswerGiven', 'far ahead of all writes');
     t.equal(put(store, session, 602), 'AnswerGiven');
     t.equal(store.revision(), 603);
@@ -105,7 +105,7 @@ for (const home of HOMES) {
     await store.flush();
     t.strictSame(store.session(used), { session: 1, ttlSeconds: 5, lastIndex: 3 });
     put(store, used, 1);
-    t.equal(store.session(used)?.lastIndex, 5, 'a write that comes again is a use');
+    t.equal(store.session(used)?.lastIndex, 5, 'a retried write counts as a use');
     const sessions = [
       { session: used, lastIndex: 3 },
       { session: idle, lastIndex: 4 },
@@ -114,7 +114,7 @@ for (const home of HOMES) {
     apply(store, () => store.expire({ leases: [], sessions }));
     t.equal(store.session(idle), undefined);
     t.equal(put(store, idle, 2), 'SessionExpired');
-    t.equal(put(store, 12345, 1), 'SessionExpired', 'one that never was');
+    t.equal(put(store, 12345, 1), 'SessionExpired', 'an unknown session');
     t.match(put(store, used, 1), /revision:2/);
     await store.close();
     store = await openStore(place);
@@ -189,7 +189,7 @@ t.test('transaction responses round-trip through their encoding', async (t) => {
 t.test('a response that is too large is cached only as a placeholder', async (t) => {
   const store = await openStore(createMemoryLocation());
   const session = open(store);
-  // An answer to a put with the pair before it takes 50 bytes besides key and value.
+  // A put response with a previous pair takes 50 bytes plus the key and value.
   const largest = 'v'.repeat(SESSION_RESPONSE_BYTES_MAX - 51);
   put(store, session, 1, 0, largest);
   const fits = put(store, session, 2, 0, `${largest}v`, { prevKv: true });
@@ -214,7 +214,7 @@ t.test('responses beyond the size limit of a session are cached as placeholders'
   t.match(large(fit + 1, 0), /revision/);
   t.equal(large(fit + 2, 0), 'AnswerForgotten');
   large(fit + 3, 3);
-  t.match(large(fit + 3, 0), /revision/, 'there is room again');
+  t.match(large(fit + 3, 0), /revision/, 'space is available again');
   await store.close();
 });
 
