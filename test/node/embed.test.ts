@@ -149,7 +149,7 @@ t.test('members in one process form a cluster, and the client of each can write'
   const clients = nodes.map((node) => node.client());
   for (const [id, client] of clients.entries()) {
     await client.put(`member/${id}`, 'here');
-    t.equal((await client.status()).nodeId, id, 'it asks its own node');
+    t.equal((await client.status()).nodeId, id, 'the client uses its own node');
   }
   for (const client of clients) {
     t.equal((await client.range('member/', { prefix: true })).count, 3);
@@ -187,13 +187,13 @@ t.test('a client of a stopped node fails with Unreachable', async (t) => {
   await client.close();
 });
 
-/** Fills a disk that takes some MiB a file. */
+/** Runs a program that writes until it hits a file size limit of a few MiB. */
 async function fillDisk(
   dataDir: string,
   how: string,
 ): Promise<{ code: number | null; output: string; errorOutput: string }> {
   const program = join(import.meta.dirname, 'fill-disk.ts');
-  // What the test runner puts into every process ends it by a signal; a program's write just fails.
+  // With the test runner's NODE_OPTIONS, SIGXFSZ would end the process instead of failing a write.
   const limited = `unset NODE_OPTIONS; ulimit -f 6000; exec "${process.execPath}"`;
   const command = `${limited} "${program}" "${dataDir}" ${how}`;
   const child = spawn('bash', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'] });

@@ -22,7 +22,7 @@ export class GrowingCluster {
   readonly #more: Partial<NodeOptions>;
   readonly nodes: Map<number, Node> = new Map();
   readonly ports: Map<number, number> = new Map();
-  /** Why nodes ended by themselves. */
+  /** The fault of each node that stopped by itself. */
   readonly faults: Map<number, NodeFault> = new Map();
   #cluster: ClusterConfig;
   readonly #clients: Client[] = [];
@@ -72,7 +72,7 @@ export class GrowingCluster {
     };
   }
 
-  /** What a node has. */
+  /** Returns a node's data directory. */
   directoryOf(id: number): string {
     return join(this.#directory, `node-${id}`);
   }
@@ -83,7 +83,7 @@ export class GrowingCluster {
     this.nodes.delete(id);
   }
 
-  /** A port for a node to be. */
+  /** Allocates a port for a future node. */
   async choosePort(): Promise<number> {
     const [port = 0] = await freePorts(1);
     return port;
@@ -108,7 +108,7 @@ export class GrowingCluster {
     return id;
   }
 
-  /** Asks for the members until they are as wanted. */
+  /** Polls the member list until `isWanted` accepts it. */
   async until(client: Client, isWanted: (reply: MembersReply) => boolean): Promise<MembersReply> {
     for (;;) {
       const reply = await client.members();
@@ -117,7 +117,7 @@ export class GrowingCluster {
     }
   }
 
-  /** The id of the node that leads, as soon as one does. */
+  /** Waits for a leader and returns its ID. */
   async leader(): Promise<number> {
     for (;;) {
       for (const [id, { member }] of this.nodes) if (member.raft.role === Role.Leader) return id;
@@ -125,7 +125,7 @@ export class GrowingCluster {
     }
   }
 
-  /** Waits until a node has ended by itself, and why. */
+  /** Waits until a node stops by itself, and returns its fault. */
   async fault(id: number): Promise<NodeFault> {
     for (;;) {
       const fault = this.faults.get(id);
@@ -154,7 +154,7 @@ export class GrowingCluster {
   }
 }
 
-/** The alarms that some of its members know, once there are any. */
+/** Waits until the given members list alarms, and returns them. */
 export async function alarmsOf(
   cluster: GrowingCluster,
   ids: readonly number[],

@@ -22,7 +22,7 @@ function name(number: number): string {
   return `big/${String(number).padStart(6, '0')}`;
 }
 
-/** Puts the keys, a hundred a transaction. */
+/** Puts the keys, a hundred per transaction. */
 async function fill(lone: LoneMember, value = 'v'): Promise<void> {
   const writes: Promise<unknown>[] = [];
   for (let start = 0; start < KEYS; start += 100) {
@@ -102,7 +102,7 @@ t.test('thousands of keys are read at one revision during concurrent writes', as
     t.equal(kvs.length, KEYS);
     t.ok(
       kvs.every((kv) => kv.modRevision <= reply.revision),
-      'of one revision',
+      'all pairs are from one revision',
     );
   }
 });

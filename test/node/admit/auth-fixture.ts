@@ -48,10 +48,10 @@ export async function enableAuth(
   endpoints: readonly string[],
   how: Pick<ClientOptions, 'tls'> = {},
 ): Promise<Client> {
-  const anybody = clientOf(t, endpoints, how);
-  await anybody.changeAuth({ action: AuthAction.RoleAdd, role: ROOT }).catch(() => {});
-  await addUser(anybody, ROOT);
-  await anybody.changeAuth({ action: AuthAction.Enable, secret: Buffer.from(GATEWAY_SECRET) });
+  const anonymous = clientOf(t, endpoints, how);
+  await anonymous.changeAuth({ action: AuthAction.RoleAdd, role: ROOT }).catch(() => {});
+  await addUser(anonymous, ROOT);
+  await anonymous.changeAuth({ action: AuthAction.Enable, secret: Buffer.from(GATEWAY_SECRET) });
   return clientOf(t, endpoints, { ...how, user: ROOT, password: PASSWORD });
 }
 

@@ -12,7 +12,7 @@ t.setTimeout(120_000);
 
 const asUser = (user: string) => ({ user, password: PASSWORD });
 
-/** What each kind of request is answered: `ok`, or the name of the error. */
+/** Returns the outcome of each kind of request: `ok` or the error name. */
 async function outcomes(client: Client): Promise<Record<string, string>> {
   const requests: Record<string, () => Promise<unknown>> = {
     put: () => client.put('a', '1'),

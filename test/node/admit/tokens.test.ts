@@ -21,10 +21,10 @@ t.test('a token is accepted by every member and survives a leader change', async
   const leader = await cluster.leader();
   // Log in at a follower, which redirects only authenticated clients.
   const follower = endpoints[ids.findIndex((id) => id !== leader)]!;
-  const stranger = clientOf(t, [follower]);
-  await t.rejects(stranger.logIn('ann', 'wrong'), { code: ErrorCode.AuthFailed });
-  await t.rejects(stranger.put('a', '1'), { code: ErrorCode.UserEmpty });
-  const { token, user } = await stranger.logIn('ann', PASSWORD);
+  const anonymous = clientOf(t, [follower]);
+  await t.rejects(anonymous.logIn('ann', 'wrong'), { code: ErrorCode.AuthFailed });
+  await t.rejects(anonymous.put('a', '1'), { code: ErrorCode.UserEmpty });
+  const { token, user } = await anonymous.logIn('ann', PASSWORD);
   t.equal(user, 'ann');
   for (const endpoint of endpoints) await clientOf(t, [endpoint], { token }).put('a', endpoint);
 

@@ -12,9 +12,9 @@ const WATCHES = 3_500;
 t.test('watches are reauthorized in batches and deliver no denied event', async (t) => {
   const lone = await LoneMember.start(t);
   const { proposer } = lone.member.writes;
-  const anybody = clientOf(t, [lone.endpoint]);
-  await anybody.changeAuth({ action: AuthAction.RoleAdd, role: ROOT });
-  await addUser(anybody, ROOT);
+  const anonymous = clientOf(t, [lone.endpoint]);
+  await anonymous.changeAuth({ action: AuthAction.RoleAdd, role: ROOT });
+  await addUser(anonymous, ROOT);
   const watcher = lone.watcher();
   for (let watchId = 1; watchId <= WATCHES; watchId += 1) {
     const body = { ...watchRequest('a', {}), watchId };

@@ -303,7 +303,7 @@ const held: readonly (readonly [string, LoggedCommand, boolean])[] = [
   ['one that does in another', txn([txnOp([], [putOp('big/x')])]), true],
   ['one that deletes one', txn([delOp('big/x')]), true],
   ['one that reads them', txn([rangeOp('big/', 'big0'), putOp('c')]), false],
-  ['the end of a lease they hang on', { type: FrameType.LeaseRevoke, body: { id: 1n } }, true],
+  ['the revocation of their lease', { type: FrameType.LeaseRevoke, body: { id: 1n } }, true],
   ['that of another', { type: FrameType.LeaseRevoke, body: { id: 2n } }, false],
   ['its expiry', expiry(2n, 1n), true],
   ['another expiry', expiry(2n), false],

@@ -8,7 +8,7 @@ import { Throttle } from '../../../src/node/maintenance/throttle.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 
-/** A removal of a store that has so many steps left, and must read before each of a compaction. */
+/** Creates a removal on a fake store, which must read ahead before each compaction step. */
 function createRemoval() {
   const state = {
     deletions: 0,
@@ -17,7 +17,7 @@ function createRemoval() {
     revision: 1,
     isAwaited: false,
     steps: [] as string[],
-    /** Ends what is being read. */
+    /** Completes the pending read. */
     arrive: undefined as (() => void) | undefined,
     isRead: false,
   };
@@ -61,7 +61,7 @@ function createRemoval() {
     onStep: () => {},
     onFatal: (cause) => t.fail(String(cause)),
   });
-  /** Lets all steps be taken that are due. @returns how many there were so far */
+  /** Runs all steps that are due. @returns the number of steps so far */
   const sweep = async (): Promise<number> => {
     removal.run();
     for (let before = -1; before < state.steps.length; ) {
@@ -75,7 +75,7 @@ function createRemoval() {
   return { state, removal, clock, sweep };
 }
 
-/** Lets steps be taken as long as they follow each other. */
+/** Waits while steps run back to back. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn += 1) await nextTurn();
 }
@@ -121,7 +121,7 @@ t.test('removal pauses while too much data is unflushed', async (t) => {
   t.strictSame(state.steps, ['delete']);
 });
 
-/** A compaction of 120 revisions, one a step, behind which four more were made. */
+/** Starts a compaction of 120 revisions, one per step, with four newer revisions. */
 function beginBesideWrites(): ReturnType<typeof createRemoval> {
   const made = createRemoval();
   made.state.compactions = 120;

@@ -190,7 +190,7 @@ t.test('a flush waits longer only while many writes arrive on an ample disk', as
   t.equal(dueMsAfter(10, 1_000 * WRITE_BYTES), FLUSH_BUSY_MS, 'many writes');
   t.equal(dueMsAfter(50, 0), FLUSH_BUSY_MS, 'a short pause');
   t.equal(dueMsAfter(50, 0), FLUSH_MS, 'the writes have stopped');
-  t.equal(dueMsAfter(10, WRITE_BYTES), FLUSH_BUSY_MS, 'they go on');
+  t.equal(dueMsAfter(10, WRITE_BYTES), FLUSH_BUSY_MS, 'the writes continue');
   space.isAmple = false;
   t.equal(dueMsAfter(10, WRITE_BYTES), FLUSH_MS, 'little free space');
 });

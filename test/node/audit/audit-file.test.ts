@@ -34,7 +34,7 @@ const settingsOf = (path: string, fileBytesMax = 1_000_000): AuditSettings => ({
   ...{ path, level: 'writes', fileBytesMax, filesMax: 2 },
 });
 
-/** A log that keeps its warnings, and who waits for one. */
+/** Creates a log that records warnings and lets a test wait for one. */
 function keptLog() {
   const waiting = new Map<string, (fields: LogFields) => void>();
   const kept: string[] = [];
@@ -99,16 +99,16 @@ t.test('a full disk is logged once and further lines are accepted', async (t) =>
 t.test('lines that a slow disk cannot accept are dropped, counted and reported', async (t) => {
   const path = join(directory, 'slow');
   spawnSync('mkfifo', [path]);
-  // Both ends: a pipe that nobody reads holds 64 KiB.
+  // Open both ends. An unread pipe holds 64 KiB.
   const pipe = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
   const { log, told, kept } = keptLog();
   const file = await openAuditFile(settingsOf(path), clock, log);
   const members = `,"filling":"${'x'.repeat(1_000_000)}"`;
   let queuedBytes = 0;
   for (; kept.length === 0; queuedBytes += members.length) add(file, members);
-  t.ok(queuedBytes < 1.5 * AUDIT_QUEUED_BYTES_MAX, 'there is a bound');
+  t.ok(queuedBytes < 1.5 * AUDIT_QUEUED_BYTES_MAX, 'the queue is bounded');
   for (const _ of [1, 2]) add(file, members);
-  t.strictSame(kept, ['audit log not written'], 'told once');
+  t.strictSame(kept, ['audit log not written'], 'logged once');
 
   const again = told('audit log written again');
   const reader = setInterval(() => drain(pipe), 1);

@@ -32,7 +32,7 @@ const ANN = { user: 'ann', authRevision: 3, isVouchedFor: false };
 type Party = Exclude<Principal, undefined> | 'nobody';
 type End = { readonly reply: Reply } | { readonly refusal: ErrorCode };
 
-/** The notes of a connection, and the lines that come of them. */
+/** Creates a connection's audit recorder, and collects its lines. */
 function keepNotes(level: AuditLevel) {
   const lines: unknown[] = [];
   const text = new AuditBuffer();
@@ -44,7 +44,7 @@ function keepNotes(level: AuditLevel) {
   return { lines, notes: new ConnectionAudit(trail, '10.0.0.9:5') };
 }
 
-/** The lines that a request leaves behind. */
+/** Returns the audit lines of a request. */
 function linesOf(request: OwnRequest, outcome: End, level: AuditLevel = 'reads', who: Party = ANN) {
   const { lines, notes } = keepNotes(level);
   notes.begin(1, request, who === 'nobody' ? undefined : who);

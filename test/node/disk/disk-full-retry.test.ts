@@ -31,7 +31,7 @@ t.test('an operation that fails on a full disk is retried until it succeeds', as
     clock.advance(1_000);
     t.notOk(room.isFull);
     t.strictSame(done, [null]);
-    t.strictSame(events, ['disk full', 'disk has room again'], 'told once');
+    t.strictSame(events, ['disk full', 'disk has room again'], 'logged once');
   }
 });
 

@@ -15,7 +15,7 @@ t.test('both halves of a lease id are random', async (t) => {
   const ids: bigint[] = [];
   for (let drawn = 0; drawn < 100; drawn += 1) ids.push(await grant(lone));
   t.ok(ids.every((id) => id > 0n && id < 2n ** 63n));
-  // Of 256 values 100 draws hit some 83.
+  // 100 random samples of 256 values yield about 83 distinct ones.
   for (const shift of [0n, 24n, 32n, 55n]) {
     const seen = new Set(ids.map((id) => (id >> shift) & 0xffn));
     t.ok(seen.size > 40, `bits from ${shift} on take ${seen.size} values`);

@@ -5,10 +5,10 @@ import { V2Clock } from '../../../src/node/leases/v2-clock.ts';
 
 const WALL_MS = 1_800_000_000_000;
 
-/** What all members see of one log, and the time that passes for all of them. */
+/** The log state and the time that all members share. */
 type World = { nowMs: number; time: V2Time; term: number };
 
-/** A member: its clocks show something of their own. */
+/** A member with its own clock offsets. */
 class Stage {
   readonly raft = { role: Role.Follower as Role, term: 1 };
   readonly clock: V2Clock;
@@ -47,7 +47,7 @@ t.test(
     second.lead(world, 2);
     const { clockMs, wallMs } = second.clock.now();
     t.equal(clockMs, WALL_MS + 4_000);
-    t.equal(wallMs, WALL_MS + 4_000 + 3_600_000, 'people are shown what its own clock shows');
+    t.equal(wallMs, WALL_MS + 4_000 + 3_600_000, "users see the member's own wall clock");
   },
 );
 
@@ -72,7 +72,7 @@ t.test('a member that is ahead of a new leader is set back by it', async (t) => 
   world.term = 2;
   member.clock.follow();
   member.lead(world, 3);
-  t.equal(member.clock.now().clockMs, 11_500, 'what that one promised does not end early');
+  t.equal(member.clock.now().clockMs, 11_500, "the previous leader's TTLs do not expire early");
 });
 
 t.test('a new leader issues no timestamp until it has applied earlier terms', async (t) => {

@@ -18,7 +18,7 @@ t.setTimeout(240_000);
 const NO_BYTES = Buffer.alloc(0);
 const VALUE = Buffer.alloc(100_000, 'v');
 
-/** Above what an empty store takes. */
+/** Larger than an empty store. */
 const QUOTA_BYTES = 1_000_000;
 
 function putOf(key: string, value = VALUE): PutRequest {
@@ -43,7 +43,7 @@ const alarmOf = (kind: AlarmKind, action: AlarmAction, nodeId = 0) =>
 const alarms = (lone: LoneMember) =>
   lone.read({ type: FrameType.AlarmList }).then((reply) => reply.alarms);
 
-/** Waits until the alarms are so many. */
+/** Waits until there are `count` alarms. */
 async function alarmed(lone: LoneMember, count: number): Promise<void> {
   while (lone.member.store.alarms().length !== count) await nextTick();
 }
@@ -74,7 +74,7 @@ t.test('a store that exceeds its quota rejects puts until the alarm is disarmed'
     }
     const revision = lone.member.store.revision();
     await lone.write({ type: FrameType.Compact, body: { revision, physical: true } });
-    // Of the revision compacted to, what it deleted stays until the next compaction.
+    // Data deleted at the compact revision stays until the next compaction.
     await lone.member.store.flush();
     t.ok(lone.member.store.size().dbSizeInUseBytes < QUOTA_BYTES);
     t.ok(lone.member.store.size().dbSizeBytes > QUOTA_BYTES, 'the file has not shrunk');

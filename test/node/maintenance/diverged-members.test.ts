@@ -3,7 +3,7 @@
 import t from 'tap';
 import { divergedMembers } from '../../../src/node/maintenance/diverged-members.ts';
 
-/** Reports by members 0, 1, …: a letter a hash, `-` none yet; a digit behind: what is compacted. */
+/** One report per member: a letter for its hash or `-` for none, then a compact revision digit. */
 function judge(voterCount: number, reports: string, isOvertaken = false): readonly number[] {
   const heard = new Map(
     reports.split(' ').flatMap((report, id) => {

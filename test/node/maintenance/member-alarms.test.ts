@@ -76,7 +76,7 @@ t.test('watches on a corrupt member fail there, or resume on another member', as
   const { store } = cluster.nodes.get(odd)!.member;
   const own = cluster.client([odd]).watch('seen');
   await own.created;
-  // Which endpoint a client begins with is drawn.
+  // A client picks its first endpoint at random.
   let any = cluster.client().watch('seen');
   await any.created;
   while (store.watches.counts().watches < 2) {

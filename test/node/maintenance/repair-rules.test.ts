@@ -153,7 +153,7 @@ t.test('no member is repaired without a healthy online majority', async (t) => {
     ['itself', ward([0, 1, 2]), [0], []],
     ['itself, and another', ward([0, 1, 2, 3, 4]), [0, 1], []],
     ['who is away', ward([0, 1, 2]), [1], [1]],
-    ['a stranger', ward([0, 1, 2]), [7], []],
+    ['a non-member', ward([0, 1, 2]), [7], []],
   ];
   for (const [name, { state, pass, agree }, corrupt, offline] of wards) {
     for (const id of corrupt) state.corrupt.add(id);

@@ -14,7 +14,7 @@ import { Scrub } from '../../../src/node/maintenance/scrub.ts';
 const PAGE_BYTES = 4_096;
 const TICK_MS = 20;
 
-/** A store of so many pages, the last of which may be damaged. */
+/** Creates a fake store of `pages` pages, the last of which may be corrupt. */
 function createStore(pages: number, isDamaged = false) {
   const found = new StoreCorruption('store', 'a page');
   const state = {
@@ -62,7 +62,7 @@ t.test('a scrub keeps to its rate, ends, and starts again after its interval', a
   const store = createStore(pages);
   const { scrub, events, run } = createScrub(store, 10_000);
   run(9_980);
-  t.equal(store.state.reads, 0, 'not before its time');
+  t.equal(store.state.reads, 0, 'no read before the scrub is due');
   run(2_000);
   const half = scrub.state.readBytes;
   t.ok(half > 1.9 * SCRUB_BYTES_PER_SECOND && half < 2.1 * SCRUB_BYTES_PER_SECOND, `${half} bytes`);

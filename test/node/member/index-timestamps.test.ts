@@ -10,7 +10,7 @@ t.test('an index has the time of the first batch that contains it', async (t) =>
   t.equal(milestones.timeOf(3), 10);
   t.equal(milestones.timeOf(4), 20);
   t.equal(milestones.timeOf(7), 20);
-  t.equal(milestones.timeOf(8), undefined, 'it has not come so far');
+  t.equal(milestones.timeOf(8), undefined, 'the index has not been reached');
 });
 
 t.test('indexes that a new leader overwrites get the new time', async (t) => {
@@ -28,5 +28,5 @@ t.test('the oldest batches are dropped beyond the limit', async (t) => {
   for (let index = 1; index <= MILESTONES_MAX + 2; index += 1) milestones.record(index, index * 10);
   t.equal(milestones.timeOf(3), 30, 'the oldest one kept');
   t.equal(milestones.timeOf(MILESTONES_MAX + 2), (MILESTONES_MAX + 2) * 10);
-  t.equal(milestones.timeOf(1), 30, 'what is older seems to have come with the oldest one kept');
+  t.equal(milestones.timeOf(1), 30, 'an older index gets the oldest retained time');
 });

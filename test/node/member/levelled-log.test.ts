@@ -11,7 +11,7 @@ t.test('a flood of one kind of event does not evict other kinds', async (t) => {
   for (nowMs = 1; nowMs <= 100; nowMs += 1) log.warn('slow request', { tookMs: nowMs });
   log.debug('nobody remembers this');
   const { level, events, nowMs: told } = log.tail();
-  t.equal(level, 'error', 'what is not written is remembered');
+  t.equal(level, 'error', 'events below the log level are retained too');
   t.equal(told, 101);
   t.equal(events.length, 1 + LOG_TAIL_EACH_MAX);
   t.strictSame(events[0], {

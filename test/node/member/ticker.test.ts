@@ -84,12 +84,12 @@ t.test('work that becomes due earlier moves the wake-up forward', async (t) => {
 t.test('a paused process counts no more ticks than it had planned to sleep', async (t) => {
   for (const wake of ['catchUp', 'poll'] as const) {
     const { raft, clock, ticker } = start();
-    // Ticks that no timer rang for: the message is heard first.
+    // No timer fired for these ticks, so the message is handled first.
     const nowMs = 1_000 + 60_000;
     Object.assign(clock, { nowMs: () => nowMs });
     ticker[wake]();
     t.equal(raft.electionElapsedTicks, TICKS_SLEPT_MAX - 1, wake);
-    if (wake === 'poll') t.ok(ticker.countedMs >= nowMs - TICK_MS, 'the rest is not made up for');
+    if (wake === 'poll') t.ok(ticker.countedMs >= nowMs - TICK_MS, 'the other ticks are dropped');
   }
 });
 

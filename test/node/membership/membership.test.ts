@@ -164,7 +164,7 @@ t.test('a member moves to another port', async (t) => {
   const id = await cluster.addVoter(client);
   const port = await cluster.choosePort();
   await client.updateMember(id, { port, name: 'b' });
-  // It hears of it, though nobody finds it at its new place yet.
+  // The member learns of the change, although it is not yet reachable at its new address.
   const own = cluster.client([id]);
   const isKnown = (): Promise<boolean> =>
     own.members({ serializable: true }).then(({ members }) => members.some((m) => m.port === port));
@@ -250,7 +250,7 @@ t.test('a learner stays a learner until it is promoted', async (t) => {
   const own = cluster.client([id]);
   while ((await own.get('a', { serializable: true })) === undefined);
   t.equal((await own.status()).isLearner, true);
-  // Until the leader, too, has found the way to it.
+  // Retry until the leader has connected to the member too.
   const isReady = (): Promise<boolean> => client.promoteMember(id).then(Boolean, () => false);
   while (!(await isReady()));
   const { members } = await client.members();

@@ -11,7 +11,7 @@ import { createCluster, DEFAULT_SETTINGS, memberOf } from '../../../src/sim/inte
 const SETTINGS = { ...DEFAULT_SETTINGS, electionTicks: 100, lostLeaderStaggerTicks: 3 };
 const VOTERS = [1, 2, 3];
 
-/** A member that has just started, and who of the others it can reach. */
+/** Creates a newly started member, with the set of peers that it can reach. */
 function start(id: number, peerWaitMs?: number) {
   const configuration = { voters: VOTERS, outgoing: [], learners: [] };
   const { raft } = memberOf(createCluster(configuration, SETTINGS), id);
@@ -44,7 +44,7 @@ function start(id: number, peerWaitMs?: number) {
   return { raft, reach, timers };
 }
 
-/** Ticks until it asks for votes. */
+/** Returns the number of ticks until the member campaigns. */
 function ticksToCampaign(raft: Raft): number {
   let ticks = 0;
   for (; raft.role === Role.Follower; ticks += 1) tick(raft);

@@ -34,7 +34,7 @@ t.test('a write whose log index is reused fails with LeaderChanged', async (t) =
   // The first write of a term follows a stamp.
   const index = core.lastIndex(raft) + 2;
   const old = { index, term: raft.term - 1, responder, id: 1, command: put, receivedMs: 0 };
-  proposals.add(old, () => t.fail('it is the only one'));
+  proposals.add(old, () => t.fail('no proposal should be displaced'));
   proposer.proposeFor(responder, 2, encodeCommand(put), put);
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
 });
@@ -47,7 +47,7 @@ t.test('a membership change that a snapshot covers fails with LeaderChanged', as
   member.cluster.membership.change(responder, 1, { steps: [add], force: false });
   const index = core.lastIndex(member.raft);
   member.cluster.membership.snapshotInstalled(index - 1);
-  t.strictSame(told, [], 'it is behind the snapshot');
+  t.strictSame(told, [], 'the proposal is after the snapshot');
   member.cluster.membership.snapshotInstalled(index);
   t.strictSame(told, [`1 refused ${ErrorCode.LeaderChanged}`]);
 });

@@ -24,7 +24,7 @@ function entryOf(index: number, id: number | undefined): Entry {
 t.test('the configuration as of each entry matches a scan of the log', async (t) => {
   const random = createRandom(1);
   for (let run = 0; run < 300; run += 1) {
-    /** By index: the configuration that an entry carries, if any; all that ever was. */
+    /** The configuration of each entry that has one, by index, including compacted entries. */
     let log: (number | undefined)[] = [random.below(9)];
     let start = 0;
     const configurations = createConfigurations(0, named(log[0]!), []);

@@ -29,7 +29,7 @@ function entryOf(index: number, term: number, sizeBytes = 0): Entry {
   return { index, term, type: EntryType.Command, data: Buffer.alloc(sizeBytes) };
 }
 
-/** A log behind `startIndex` of term 1 with entries of these terms. */
+/** Creates a log that starts after `startIndex` (term 1), with entries of the given terms. */
 function logOf(startIndex: number, terms: readonly number[]): Log {
   const entries = terms.map((term, i) => entryOf(startIndex + 1 + i, term));
   return createLog({ index: startIndex, term: 1, configuration }, entries, startIndex, startIndex);

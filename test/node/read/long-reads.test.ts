@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { LongReads } from '../../../src/node/read/long-reads.ts';
 import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
 
-/** A read of so many steps; counts those it took. */
+/** Creates a read that needs `steps` steps, and counts those taken. */
 function readOf(steps: number) {
   let taken = 0;
   return {
@@ -98,7 +98,7 @@ t.test('buffering is bounded for all reads but the oldest, however many start', 
   }
 });
 
-/** A client that may leave, and may leave much unread. */
+/** Creates a client that can disconnect or apply backpressure. */
 function createReader() {
   const state = { isGone: false, isFull: false };
   return { state, reader: { isGone: () => state.isGone, isFull: () => state.isFull } };
@@ -113,7 +113,7 @@ t.test('a cancelled read ends at the next step', async (t) => {
     NO_FLOW_CONTROL,
     1,
     () => readOf(1_000),
-    () => t.fail('it has not ended'),
+    () => t.fail('the read ended early'),
   );
   longReads.add<object>(
     reader,
@@ -149,7 +149,7 @@ t.test('no read starts or continues for a backpressured client', async (t) => {
     return { answer: 2 };
   };
   longReads.add<object>(reader, 2, begin, (result) => told.push(result));
-  t.notOk(longReads.step(), 'nothing can go on: no turn is spent on it');
+  t.notOk(longReads.step(), 'no step is scheduled while all reads are blocked');
   t.notOk(hasBegun);
   const others: unknown[] = [];
   longReads.add<object>(

@@ -62,7 +62,7 @@ for (const [reason, tlsOf] of [
     await cluster.startNode(OLD, { id: 1, dataDir, tls });
     const { history } = standingOf(cluster, 0);
     t.match(await conflictOf(cluster, OLD), { kind: ConflictKind.Rival, history });
-    t.ok(await cluster.client([0]).put('k', 'third'), 'the working history goes on');
+    t.ok(await cluster.client([0]).put('k', 'third'), 'the working history continues');
   });
 }
 

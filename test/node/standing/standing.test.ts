@@ -103,7 +103,7 @@ t.test(
     await until(() => memberOf(cluster, 0).cluster.standing.conflict !== undefined);
     t.match(memberOf(cluster, 0).cluster.standing.conflict, { kind: ConflictKind.Rival });
     await t.rejects(watch, { code: ErrorCode.CorruptCluster });
-    t.equal(await read(cluster, 1, 'k'), 'old', 'the others go on');
+    t.equal(await read(cluster, 1, 'k'), 'old', 'the others keep serving');
 
     await stop(cluster, ...ALL);
     await cluster.startNode(0);

@@ -20,7 +20,7 @@ function open(path: string, clusterId = 0xabcn, nodeId = 1): Promise<DataDirecto
   return openDataDirectory({ path, clusterId, nodeId });
 }
 
-/** The fault that opening ends in. */
+/** Returns the fault with which opening the directory fails. */
 async function refusal(path: string, clusterId = 0xabcn, nodeId = 1): Promise<NodeFault> {
   try {
     const directory = await open(path, clusterId, nodeId);
@@ -81,7 +81,7 @@ t.test('a directory stores the read lease promise until it is cleared', async (t
     const directory = await open(path);
     if (change !== undefined) directory.savePromise(change);
     await directory.close();
-    directory.savePromise(1); // It may be another's by now.
+    directory.savePromise(1); // Another process may own the directory by now.
     return directory.promisedMs;
   };
   t.equal(await promisedMs(250), 0);
@@ -89,7 +89,7 @@ t.test('a directory stores the read lease promise until it is cleared', async (t
   t.equal(await promisedMs(0), 250);
   t.equal(await promisedMs(), 0);
   fs.writeFileSync(join(path, 'promise'), 'soon');
-  t.equal(await promisedMs(), PROMISE_MS_MAX, 'what cannot be read is taken for the longest');
+  t.equal(await promisedMs(), PROMISE_MS_MAX, 'an unreadable promise counts as the maximum');
 });
 
 t.test('a directory with a store is not new, whether it is confirmed or not', async (t) => {
@@ -219,7 +219,7 @@ t.test('a lock held by another process holds until kill -9', async (t) => {
   t.match(await refusal(path), { kind: FaultKind.DirectoryLocked });
   holder.kill('SIGKILL');
   await once(holder, 'exit');
-  t.ok(fs.existsSync(join(path, 'lock')), 'what the killed process left does not matter');
+  t.ok(fs.existsSync(join(path, 'lock')), 'the killed process left its lock file');
   await (await open(path)).close();
 });
 

@@ -112,7 +112,7 @@ t.test('a v2 write needs permission for its path and for every path that it affe
   t.equal(write(treePut('/own/a', '1')), 'ok');
   t.equal(write(treePut('/other', '1')), no);
   t.equal(write(treePut('/own/dir/a', '2', { prevValue: Buffer.from('1') })), 'ok');
-  t.equal(write(treePut('/own/secret', '2', { prevValue: Buffer.from('0') })), no, 'it tells it');
+  t.equal(write(treePut('/own/secret', '2', { prevValue: Buffer.from('0') })), no, 'needs read');
   t.equal(write(treePut('/own/queue', '', { method: V2Method.Post })), 'ok');
   t.equal(write(treePut('/', '', { method: V2Method.Post })), no);
   t.equal(write(treeDelete('/own/dir', { isRecursive: true })), no, 'a name in it is denied');

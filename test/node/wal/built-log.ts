@@ -17,7 +17,7 @@ import {
   openLog,
 } from './log-fixture.ts';
 
-/** Room for a head, an opening group, three groups of one block and the seal. */
+/** Space for a header, an opening group, three one-block groups and the end-of-segment record. */
 export const SMALL = { segmentBytes: 6 * WAL_BLOCK_BYTES };
 export const OWNER = { clusterId: 0xfeed_beefn, nodeId: 2 };
 
@@ -26,7 +26,7 @@ export type File = {
   readonly path: string;
   readonly bytes: Buffer;
   readonly groups: readonly { readonly offset: number; readonly end: number }[];
-  /** Behind the last group. */
+  /** The offset after the last group. */
   readonly end: number;
   readonly nextGroup: number;
   readonly salt: number;
@@ -63,8 +63,8 @@ export function diskOf(files: readonly File[]): FaultDisk {
 }
 
 /**
- * The files, the older ones cut behind their seals: short, so that thousands of changes can be
- * tried.
+ * Returns the files, with older ones truncated after their end-of-segment record. They are short
+ * enough to try thousands of changes.
  */
 export function shortened(files: readonly File[]): Map<string, Buffer> {
   return new Map(
@@ -75,7 +75,7 @@ export function shortened(files: readonly File[]): Map<string, Buffer> {
   );
 }
 
-/** Recovers from files that nothing is written to: what there is, or the kind of fault. */
+/** Recovers from read-only files. Returns the recovered log or the kind of fault. */
 export function recoverFrom(files: ReadonlyMap<string, Buffer>): Recovered | string {
   const paths = [...files.keys()];
   const contentOf = (file: number) => files.get(paths[file] ?? '') ?? Buffer.alloc(0);
@@ -106,7 +106,7 @@ export function attempt(disk: FaultDisk): Recovered | string {
   return recovered ?? fault?.kind ?? 'nothing';
 }
 
-/** Writes a group behind the last one of a file, as a log with a bug might. */
+/** Writes a group after the last one of a file, as a buggy WAL might. */
 export function addGroup(disk: FaultDisk, file: File, group: Group, skip = 0): void {
   const offset = file.end + skip * WAL_BLOCK_BYTES;
   const place = {

@@ -75,7 +75,7 @@ t.test('a zeroed block is corruption only if a valid group follows it', async (t
     disk.replace(last.path, holed);
     const fault = faultOf(() => openLog(disk));
     if (slot < last.groups.length - 1) t.match(fault, { kind: FaultKind.LogCorrupt, offset });
-    else t.equal(fault, undefined, 'an empty place behind the last group is no trace of one');
+    else t.equal(fault, undefined, 'a zeroed last group looks like unwritten space');
   }
 });
 

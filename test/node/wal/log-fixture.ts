@@ -22,7 +22,7 @@ export const INITIAL: SnapshotMeta = {
   configuration: { voters: [0, 1, 2], outgoing: [], learners: [] },
 };
 
-/** A log that is open, and what it told its owner. */
+/** An open log and its recorded callbacks. */
 export type OpenLog = {
   readonly wal: Wal;
   readonly recovered: Recovered;
@@ -83,17 +83,17 @@ export function show(list: readonly Entry[]): string[] {
   );
 }
 
-/** The log as a plain value. */
+/** A model of the log as a plain value. */
 export type Twin = {
   readonly hardState: HardState;
   readonly base: SnapshotMeta;
   readonly entries: readonly Entry[];
 };
 
-/** The twin of a new log. */
+/** The model of a new log. */
 export const NEW_TWIN: Twin = { hardState: hardState(0), base: INITIAL, entries: [] };
 
-/** What the twin is after an append. */
+/** Returns the model after an append. */
 export function twinAppend(
   twin: Twin,
   state: HardState | undefined,
@@ -107,12 +107,12 @@ export function twinAppend(
   };
 }
 
-/** What the twin is when the log is cut. */
+/** Returns the model after its prefix is truncated. */
 export function twinCut(twin: Twin, base: SnapshotMeta): Twin {
   return { ...twin, base, entries: twin.entries.filter(({ index }) => index > base.index) };
 }
 
-/** Last index of the twin. */
+/** Returns the model's last index. */
 export function twinLast(twin: Twin): number {
   return twin.entries.at(-1)?.index ?? twin.base.index;
 }

@@ -25,7 +25,7 @@ import {
 
 const SMALL = { segmentBytes: 32 * 1024 };
 const LAST = 40;
-/** More than the log takes. */
+/** Larger than the whole log. */
 const LOG_BYTES = 64 * 1024 * 1024;
 
 function meta(index: number, term = 1): SnapshotMeta {
@@ -45,7 +45,7 @@ function grown(list: readonly Entry[] = entries(1, LAST, 1, 2000)): FaultDisk {
   return disk;
 }
 
-/** Opens a log and tells how many of its segments were read. */
+/** Opens a log and counts the segments that were read. */
 function openWatched(disk: FaultDisk, options: Partial<WalOptions>) {
   const read = new Set<number>();
   const readNow: Disk['readNow'] = (...place) => {
@@ -74,9 +74,9 @@ t.test('start-up reads only the tail segments and deletes the older ones', async
   t.equal(wal.lastIndex, LAST);
 
   const left = () => paths.filter((path) => disk.paths().includes(path));
-  t.strictSame(left(), paths, 'nothing goes before the cut is on disk');
+  t.strictSame(left(), paths, 'no segment is removed before the truncation is durable');
   disk.finishAll();
-  t.ok(left().length <= readCount, 'what was not read is gone');
+  t.ok(left().length <= readCount, 'the skipped segments are removed');
   t.equal(left().at(-1), paths.at(-1));
   wal.close(() => {});
   disk.finishAll();
@@ -112,7 +112,7 @@ t.test('recovery reaches the last entry for any applied index and tail size', as
     for (const readBytesMin of [0, 40_000, LOG_BYTES]) {
       const { recovered } = openLog(grown(), { ...SMALL, applied: meta(applied), readBytesMin });
       const { index } = recovered.snapshot;
-      t.ok(index <= applied, `${applied} applied, behind ${index}`);
+      t.ok(index <= applied, `${applied} applied, log starts after ${index}`);
       if (readBytesMin === LOG_BYTES) t.equal(index, 0);
       t.strictSame(show(recovered.entries), show(all.slice(index)));
     }
@@ -138,7 +138,7 @@ t.test('start-up reads only the tail of a long segment', async (t) => {
   t.ok(index < 1_900, `kept from ${index} on`);
   t.strictSame(show(log.recovered.entries), show(all.slice(index)));
   const again = reopen(disk, log, { segmentBytes });
-  t.strictSame(again.recovered.snapshot, log.recovered.snapshot, 'a marker says so');
+  t.strictSame(again.recovered.snapshot, log.recovered.snapshot, 'a marker records the start');
   t.strictSame(show(again.recovered.entries), show(log.recovered.entries));
 
   again.wal.close(() => {});
@@ -147,7 +147,7 @@ t.test('start-up reads only the tail of a long segment', async (t) => {
   const bytes = disk.contentOf(path);
   bytes[bytes.lastIndexOf(all.at(-20)!.data)]! ^= 1;
   disk.replace(path, bytes);
-  t.equal(faultOf(() => openLog(disk, options))?.kind, FaultKind.LogCorrupt, 'what is damaged');
+  t.equal(faultOf(() => openLog(disk, options))?.kind, FaultKind.LogCorrupt, 'corruption');
 });
 
 t.test('recovery reaches the last entry wherever the tail starts', async (t) => {
@@ -156,7 +156,7 @@ t.test('recovery reaches the last entry wherever the tail starts', async (t) => 
   grown.wal.append(hardState(1), entries(1, LAST, 1, 2000), true);
   disk.finishAll();
   disk.crashProcess();
-  // Behind the entries are groups without any: a marker of each start, and a vote.
+  // Groups without entries follow: a marker for each start, and a vote.
   for (let blocks = 1; blocks < WAL_EXTEND_BYTES / WAL_BLOCK_BYTES; blocks += 1) {
     const part = { applied: meta(38), readBytesMin: blocks * WAL_BLOCK_BYTES };
     const { wal, recovered } = openLog(disk, part);

@@ -35,7 +35,7 @@ function payloadOf(): { payload: Buffer; ends: number[] } {
   return { payload: bytes.subarray(GROUP_HEADER_BYTES, GROUP_HEADER_BYTES + ends[2]!), ends };
 }
 
-/** Decodes; what was found, and the fault if there is one. */
+/** Decodes a payload, and returns its records and any fault. */
 function decode(payload: Buffer) {
   const found: unknown[] = [];
   const fault = decodeRecords(payload, {

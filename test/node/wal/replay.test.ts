@@ -22,7 +22,7 @@ function group(
 const meta = (index: number, term = 1): SnapshotMeta => ({ ...INITIAL, index, term });
 const opens = (marker: SnapshotMeta) => encodeMarker(MarkerKind.Compaction, marker);
 
-/** A log whose oldest segment begins at index 8, behind a marker for 7. */
+/** A log whose oldest segment begins at index 8, after a marker for 7. */
 function begun(): Replay {
   const replay = createReplay(hardState(0), INITIAL);
   group(replay, GroupFlag.Opening, opens(meta(7)));

@@ -37,7 +37,7 @@ t.test('a flipped bit after the log is rejected or discarded without data loss',
     content[offset]! ^= 1 << (offset % 8);
     const result = recoverFrom(contents);
     content[offset] = 0;
-    // In its first sector it may be what became of a header.
+    // In the first sector, the bit may be the remains of a corrupt header.
     const isRefused = offset < end + WAL_SECTOR_BYTES;
     const isRight =
       typeof result === 'string'
@@ -49,7 +49,7 @@ t.test('a flipped bit after the log is rejected or discarded without data loss',
   }
 });
 
-/** What a crash may leave of a group, and what no crash leaves. */
+/** Generates a random group. */
 function drawGroup(random: Random): Group {
   const group = createGroup();
   for (let index = 17; index < 17 + 1 + random.below(4); index += 1) {
@@ -90,7 +90,7 @@ t.test('torn and corrupt groups are distinguished even with zeroed values', asyn
     const offset = last.end + random.below(usedBytes);
     written[offset]! ^= 1 << random.below(8);
     const sector = offset - ((offset - last.end) % WAL_SECTOR_BYTES);
-    // A sector whose one bit was flipped looks as if it was not written.
+    // A sector whose only set bit was flipped looks unwritten.
     if (written.subarray(sector, sector + WAL_SECTOR_BYTES).every((byte) => byte === 0)) continue;
     counts.spoilt += 1;
     t.equal(found(written), FaultKind.LogCorrupt, `seed ${seed} offset ${offset}`);
