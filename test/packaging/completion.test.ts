@@ -16,7 +16,7 @@ const program = join(directory, 'kvorum');
 await writeFile(program, `#!/bin/sh\nexec ${SHELL_COMMAND} "$@"\n`);
 await chmod(program, 0o755);
 
-/** What bash has to offer for the last of some words. */
+/** Returns bash's completions for the last argument. */
 function completeInBash(words: readonly string[]): string[] {
   const script = `source <(kvorum completion bash)
     COMP_WORDS=(kvorum "$@"); COMP_CWORD=$#; _kvorum; printf '%s\\n' "\${COMPREPLY[@]}"`;

@@ -15,7 +15,7 @@ import t from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
 import { freePorts } from '../free-ports.ts';
 
-/** Runs a command as a user would: without what the test runner puts into every process. */
+/** Runs a command as a user would, without the test runner's NODE_OPTIONS. */
 const PLAIN = ['-u', 'NODE_OPTIONS'];
 const runFile = promisify(execFile);
 const root = resolve(import.meta.dirname, '../..');
@@ -24,7 +24,7 @@ async function run(file: string, args: readonly string[], cwd = root): Promise<s
   return (await runFile('env', [...PLAIN, file, ...args], { cwd })).stdout;
 }
 
-/** Makes a project that has the packed kvorum, and of its dependencies those named. */
+/** Creates a project with the packed kvorum and the given dependencies. */
 async function createProject(packed: string, dependencies: readonly string[]): Promise<string> {
   const project = await mkdtemp(join(tmpdir(), 'kvorum-project-'));
   const installed = join(project, 'node_modules', manifest.name);
@@ -48,7 +48,7 @@ async function readExamples(): Promise<Map<string, string>> {
 
 const shelf = await mkdtemp(join(tmpdir(), 'kvorum-packed-'));
 const told = await run('npm', ['pack', '--json', '--pack-destination', shelf]);
-// What prepack prints comes before, and may be JSON too.
+// The output of prepack comes first, and may be JSON too.
 const [{ filename }] = JSON.parse(told.slice(told.search(/^\[$/m)));
 const project = await createProject(join(shelf, filename), Object.keys(manifest.dependencies));
 const examples = await readExamples();
@@ -70,7 +70,7 @@ function runExample(name: string): Promise<string> {
   return run(process.execPath, [name], project);
 }
 
-/** What the compiler says to a file of the project, and to the package's declarations. */
+/** Type-checks a project file and the package's declarations, and returns the output. */
 function checkTypes(file: string, how: readonly string[]): Promise<string> {
   const tsc = join(root, 'node_modules/.bin/tsc');
   const types = ['--typeRoots', join(root, 'node_modules/@types'), '--types', 'node'];
@@ -103,7 +103,7 @@ t.test('three programs that each embed a member form a cluster', async (t) => {
   for (const { child } of members) {
     const ended = once(child, 'exit');
     child.kill('SIGTERM');
-    t.strictSame(await ended, [0, null], 'it stops in order');
+    t.strictSame(await ended, [0, null], 'it stops gracefully');
   }
 });
 
