@@ -52,7 +52,7 @@ export class RawClient {
     return new RawClient(socket);
   }
 
-  /** Connects, says HELLO and hears the answer. */
+  /** Connects, sends HELLO and waits for the response. */
   static async greet(port: number, hello: Hello = CLIENT_HELLO): Promise<RawClient> {
     const client = await RawClient.connect(port);
     client.write((writer) => writeHello(writer, hello));
@@ -64,7 +64,7 @@ export class RawClient {
     this.socket.write(bytesOf(write));
   }
 
-  /** Settles once so many frames have come; fails when the socket closes before. */
+  /** Resolves once `count` frames have arrived. Rejects if the socket closes first. */
   async heard(count: number): Promise<void> {
     while (this.frames.length < count) {
       const next = new Promise<'frame'>((resolve) => {
@@ -77,7 +77,7 @@ export class RawClient {
     }
   }
 
-  /** The error of the ERROR frame that came last. */
+  /** The error in the most recent ERROR frame. */
   get lastError(): KvorumError | undefined {
     const frame = this.frames.findLast(({ type }) => type === FrameType.Error);
     return frame === undefined ? undefined : decodeError(frame.body, 0, frame.body.length);

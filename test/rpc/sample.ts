@@ -10,9 +10,9 @@ export type Sample<T> = {
   readonly draw: (random: Random) => T;
   readonly write: (writer: FrameWriter, id: number, value: T) => void;
   readonly decode: (buffer: Buffer, start: number, end: number) => unknown;
-  /** Whether any cut of the body is refused; false where the last field is all that is left. */
+  /** Whether every truncated body is rejected. False if the last field extends to the end. */
   readonly isCutRefused: boolean;
 };
 
-/** Forgets what a sample is of, for the table. */
+/** Erases a sample's type, so that all samples fit in one table. */
 export const sample = <T>(given: Sample<T>): Sample<unknown> => given as Sample<unknown>;

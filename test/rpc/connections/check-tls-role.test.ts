@@ -32,7 +32,7 @@ const asClient: Hello = {
 };
 const asPeer: Hello = { ...asClient, role: ConnectionRole.Peer, nodeId: 2, targetId: 1 };
 
-/** Says HELLO; resolves with `welcome`, or the name of the error. */
+/** Sends HELLO. Resolves with `welcome` or the error name. */
 function greet(
   port: number,
   hello: Hello,
@@ -58,7 +58,7 @@ const ways = {
   plain: openTcp,
   nobody: openWay(trust, {}).open,
   alice: openWay({ ...trust, ...alice }, {}).open,
-  /** A client's certificate, shown as peers show theirs. */
+  /** Presents a client certificate on a peer connection. */
   bold: new PeerDialer({ peer: { ...peer, ...alice } }, openTcp, machine).open,
   peer: new PeerDialer({ peer }, openTcp, machine).open,
   elsewhere: new PeerDialer({ peer: { ...peer, ...elsewhere } }, openTcp, machine).open,

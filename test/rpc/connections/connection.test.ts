@@ -171,7 +171,7 @@ t.test('a client with too much unread data is disconnected with SlowReader', asy
   clock.advance(CLOSE_LINGER_MS);
   client.socket.resume();
   await client.closed;
-  t.equal(connection.queuedBytes <= 10_000_000, true, 'what was queued is dropped');
+  t.equal(connection.queuedBytes <= 10_000_000, true, 'queued data is dropped');
 });
 
 t.test('a stalled client is disconnected, but one that reads slowly is not', async (t) => {

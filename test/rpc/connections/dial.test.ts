@@ -50,7 +50,7 @@ function attempt(t: Test, port: number, address = '127.0.0.1'): Attempt {
   return { connection, clock, outcome };
 }
 
-/** A listener that treats each connection as told. */
+/** Starts a listener that passes each connection to `onSocket`. */
 async function listenRaw(t: Test, onSocket: (socket: Socket) => void): Promise<number> {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {

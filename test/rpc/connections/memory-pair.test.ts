@@ -20,7 +20,7 @@ import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO } from '../raw-client.ts';
 import { startServer } from '../test-server.ts';
 
-// Whoever waits for a bell does not keep the process alive by that.
+// Waiting for a shared-memory notification does not keep the process alive.
 const hold = setInterval(() => {}, 60_000);
 t.teardown(() => clearInterval(hold));
 
@@ -99,7 +99,7 @@ t.test('chunks of any size reach another thread in order', async (t) => {
   t.equal(read.digest('hex'), written.digest('hex'));
   const closed = once(end, 'close');
   await echo.terminate();
-  t.notOk(end.destroyed, 'nobody knows yet');
+  t.notOk(end.destroyed, 'the exit is not detected yet');
   connections.hangUp();
   await closed;
 });

@@ -5,7 +5,7 @@ import t from 'tap';
 import { isDirect, readSocket } from '../../../src/rpc/connections/read-socket.ts';
 import { openPair } from './socket-pair.ts';
 
-/** What was read, and a way to await so many bytes of it. */
+/** Collects the chunks read, and lets a test wait for a number of bytes. */
 function gather(): {
   readonly chunks: Buffer[];
   readonly take: (chunk: Buffer) => void;
@@ -79,7 +79,7 @@ t.test('a paused socket reads nothing until it is resumed', async (t) => {
   const other = gather();
   readSocket(near, other.take);
   near.write('first');
-  // Its answer has left behind what the other end was sent, and so was read later.
+  // The response is sent after the other end's data, and is therefore read later.
   far.write('answer');
   await other.until(6);
   t.same(chunks, []);

@@ -75,7 +75,7 @@ const tooLong = Buffer.alloc(4);
 tooLong.writeUInt32BE(HELLO_LENGTH_MAX + 1);
 const helloOf = (hello: Hello): Buffer => bytesOf((writer) => writeHello(writer, hello));
 
-const strangers: readonly (readonly [string, Buffer, ErrorCode])[] = [
+const badOpenings: readonly (readonly [string, Buffer, ErrorCode])[] = [
   ['speaks HTTP', http, ErrorCode.FrameTooLong],
   ['sends zeros', Buffer.alloc(64), ErrorCode.FrameTooShort],
   ['announces a HELLO above its limit', tooLong, ErrorCode.FrameTooLong],
@@ -88,15 +88,15 @@ const strangers: readonly (readonly [string, Buffer, ErrorCode])[] = [
   ['names another node', helloOf({ ...CLIENT_HELLO, targetId: 2 }), ErrorCode.NodeMismatch],
   ['comes from a removed member', helloOf({ ...PEER_HELLO, nodeId: 7 }), ErrorCode.MemberRemoved],
 ];
-for (const [name, bytes, code] of strangers) {
+for (const [name, bytes, code] of badOpenings) {
   t.test(`only a connection that ${name} is closed, with the reason`, async (t) => {
     const { port, clock, signal, lines, clients } = await startServer(t);
     const beside = await RawClient.greet(port);
-    const stranger = await RawClient.connect(port);
-    stranger.socket.write(bytes);
-    await stranger.closed;
-    t.equal(stranger.lastError?.code, code);
-    t.equal(stranger.frames.length, 1);
+    const badClient = await RawClient.connect(port);
+    badClient.socket.write(bytes);
+    await badClient.closed;
+    t.equal(badClient.lastError?.code, code);
+    t.equal(badClient.frames.length, 1);
     await signal.until(() => lines.length > 0);
     t.match(lines, [{ event: 'connection refused', fields: { count: 1 } }]);
 
@@ -171,9 +171,9 @@ t.test('a peer is accepted when the client limit is reached', async (t) => {
 t.test('rejections are logged once per cause and period, with their count', async (t) => {
   const { port, clock, signal, lines, server } = await startServer(t);
   const refuse = async (): Promise<void> => {
-    const stranger = await RawClient.connect(port);
-    stranger.socket.write(http);
-    await stranger.closed;
+    const badClient = await RawClient.connect(port);
+    badClient.socket.write(http);
+    await badClient.closed;
     while (server.connectionCount > 0) await new Promise(setImmediate);
   };
   for (let count = 0; count < 4; count += 1) await refuse();
@@ -379,14 +379,14 @@ t.test('connections that send random bytes are closed without a crash', async (t
   const { port, server } = await startServer(t);
   const random = createRandom(9);
   for (let round = 0; round < 30; round += 1) {
-    const stranger = await RawClient.connect(port);
+    const badClient = await RawClient.connect(port);
     const noise = Buffer.alloc(1 + random.below(10_000));
     for (let offset = 0; offset < noise.length; offset += 1) noise[offset] = random.below(256);
     if (random.below(2) === 0) goodHello.copy(noise);
     const cut = random.below(noise.length);
-    stranger.socket.write(noise.subarray(0, cut));
-    stranger.socket.end(noise.subarray(cut));
-    if (!stranger.socket.destroyed) await once(stranger.socket, 'close');
+    badClient.socket.write(noise.subarray(0, cut));
+    badClient.socket.end(noise.subarray(cut));
+    if (!badClient.socket.destroyed) await once(badClient.socket, 'close');
   }
   while (server.connectionCount > 0) await new Promise(setImmediate);
 });

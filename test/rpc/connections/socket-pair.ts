@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import type { Test } from 'tap';
 
-/** Two ends of a connection: who connected, and who was connected to. */
+/** Returns the dialing and the accepting end of a new connection. */
 export async function openPair(t: Test): Promise<readonly [near: Socket, far: Socket]> {
   const server = createServer().listen(0, '127.0.0.1');
   t.teardown(() => server.close());

@@ -96,7 +96,7 @@ t.test('a frame is preallocated only up to the trusted length', async (t) => {
       reader.read(frame.subarray(firstBytes, 20));
       t.equal(reader.heldBytes, Math.min(frame.length, believedBytes));
       reader.read(frame.subarray(20));
-      t.ok(frames.length === 1 && frames[0]!.equals(frame), `${length} bytes come whole`);
+      t.ok(frames.length === 1 && frames[0]!.equals(frame), `${length} bytes arrive intact`);
     }
   }
 });
@@ -128,7 +128,7 @@ t.test('a reader stopped in the middle of a chunk resumes there', async (t) => {
   reader.read(stream.subarray(0, half));
   t.equal(frames.length, 1);
   reader.read(stream.subarray(half));
-  t.equal(frames.length, 1, 'what comes while stopped waits');
+  t.equal(frames.length, 1, 'data is buffered while the reader is stopped');
   const whole = framesOf(stream);
   for (let count = 2; count <= whole.length; count += 1) {
     reader.resume();

@@ -73,7 +73,7 @@ async function startReceiver(
   return { server, received, signal };
 }
 
-/** Sends chunks to a server; counts how many were asked for. */
+/** Sends chunks to a server, and counts how many the sender requested. */
 function send(
   port: number,
   next: () => Buffer | undefined | Promise<Buffer | undefined>,
@@ -151,8 +151,8 @@ t.test('a slow receiver applies backpressure to the sender', async (t) => {
     for (let turns = 0; turns < 100; turns += 1) await turn();
   }
   t.equal(taken, 1, 'one at a time');
-  // What waits: the sender's queue, the kernel's buffers of both sides.
-  t.ok(asked < SNAPSHOT_QUEUED_BYTES / chunk.length + 50, `${asked} were asked for`);
+  // Data is buffered in the sender's queue and in the kernel on both sides.
+  t.ok(asked < SNAPSHOT_QUEUED_BYTES / chunk.length + 50, `${asked} chunks were requested`);
   const pump = setInterval(() => release(), 0);
   await sent;
   clearInterval(pump);
