@@ -8,7 +8,7 @@ import {
   UnavailableError,
 } from '../../../src/server/discovery/registry.ts';
 
-/** A registry, and what was said to those who wait. */
+/** Creates a registry, and records the messages logged while members wait. */
 function createRegistry(size: string | undefined, ...values: string[]) {
   const members: Registration[] = values.map((value) => ({ id: value, value }));
   const told: string[] = [];

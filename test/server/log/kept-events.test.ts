@@ -29,7 +29,7 @@ t.test('logged events are restored after a restart', async (t) => {
   (await KeptEvents.open(path, before, clock)).begin();
   before.record('info', 'backup sent');
   clock.advance(1_000);
-  // Comes while the first are written.
+  // This event arrives while the first ones are being written.
   before.record('warn', 'peer offline', { peer: 2 });
   const file = join(path, 'events');
   const isThere = async (text: string): Promise<boolean> =>

@@ -33,7 +33,7 @@ class Lines {
   }
 }
 
-/** What a gateway of two threads is started with; nobody answers in place of its node. */
+/** Returns the start-up data of a two-thread gateway, with no node at its node's port. */
 async function twoThreads(): Promise<GatewayWorkerData> {
   const [port = 0, nodePort = 0] = await freePorts(2);
   return {
@@ -46,7 +46,7 @@ async function twoThreads(): Promise<GatewayWorkerData> {
   };
 }
 
-/** Opens connections until so many are there that some have come to each thread. */
+/** Opens enough connections for each thread to get some. */
 async function ask(t: Test, { listens }: GatewayWorkerData, count = 24): Promise<number> {
   const statuses = await Promise.all(
     Array.from({ length: count }, () => {
@@ -87,7 +87,7 @@ t.test('a crashed thread is logged and restarted while the other keeps serving',
   ]);
   t.equal(await ask(t, data), 24);
   await gateway.stop();
-  t.equal(await ask(t, data, 1), 0, 'nobody listens');
+  t.equal(await ask(t, data, 1), 0, 'the port is closed');
 });
 
 t.test('a port that another gateway shares is reported as in use', async (t) => {

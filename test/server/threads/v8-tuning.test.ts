@@ -18,7 +18,7 @@ async function work(): Promise<void> {
   }
 }
 
-/** What a thread comes to. @param body of a function */
+/** Runs code in a worker and returns its result. @param body a function body */
 async function inWorker(body: string, options: WorkerOptions): Promise<number> {
   const code = `require('node:worker_threads').parentPort.postMessage((() => { ${body} })());`;
   const [result] = await once(new Worker(code, { ...options, eval: true }), 'message');
@@ -37,8 +37,8 @@ t.test('the compiler flags change only some time after the first load', async (t
 });
 
 /**
- * Tells the most memory that its young generation had behind a collection. One look says little:
- * a collection of the whole heap, which comes when it likes, gives the empty half back.
+ * Returns the largest size of the young generation after a collection. One sample is unreliable,
+ * because a full collection may run at any time and release the empty semi-space.
  */
 const GROWING = `
   const profiler = new (require('node:v8').GCProfiler)();
@@ -52,10 +52,10 @@ const GROWING = `
 t.test('the young generation of a worker still grows to its maximum', async (t) => {
   const resourceLimits = { maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX) / MIB };
   const sizeBytes = await inWorker(GROWING, { resourceLimits });
-  t.ok(sizeBytes >= YOUNG_BYTES_MAX, 'as far as it may', { sizeBytes });
+  t.ok(sizeBytes >= YOUNG_BYTES_MAX, 'the young generation grows to its limit', { sizeBytes });
 });
 
-/** Makes 48 MiB of buffers, and nothing else: tells how often new objects were collected. */
+/** Allocates 48 MiB of buffers, and returns the number of young-generation collections. */
 const LISTING = `
   globalThis.ballast = new ArrayBuffer(${Ballast.Frontend});
   gc();
@@ -68,10 +68,10 @@ const LISTING = `
 t.test('allocating buffers triggers scavenges', async (t) => {
   setFlagsFromString('--expose-gc');
   const count = await inWorker(LISTING, {});
-  t.ok(count >= 2, 'with the new objects', { count });
+  t.ok(count >= 2, 'buffers trigger young-generation collections', { count });
 });
 
-/** Keeps 3,000 batches of objects, and tells of how many the last was old at once. */
+/** Retains 3,000 batches of objects, and counts those whose last object was pretenured. */
 const KEEPING = `
   const underWay = [];
   const take = () => { for (let id = 0; id < 1000; id += 1) underWay.push({ id }); };
@@ -86,5 +86,5 @@ t.test('a worker does not pretenure objects, even if many of them survive', asyn
   setFlagsFromString('--allow-natives-syntax');
   const resourceLimits = { maxYoungGenerationSizeMb: 3 };
   const oldCount = await inWorker(KEEPING, { resourceLimits });
-  t.ok(oldCount < 300, 'but for those that a collection has just moved', { oldCount });
+  t.ok(oldCount < 300, 'only objects promoted by a collection are old', { oldCount });
 });
