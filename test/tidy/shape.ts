@@ -8,7 +8,7 @@ export const FUNCTION_LINES_MAX = 70;
 
 const VAGUE_NAMES = ['util', 'utils', 'helper', 'helpers', 'common', 'misc', 'index'];
 
-/** Words that promise work; spelt in halves, for this file is checked as well. */
+/** Markers of unfinished work. They are hyphenated because this file is checked too. */
 export const PROMISES = ['TO-DO', 'FIX-ME', 'XX-X', 'HA-CK'].map((word) => word.replace('-', ''));
 
 export function findNames(sources: readonly Source[]): string[] {
@@ -68,7 +68,7 @@ export function findPromises(sources: readonly Source[]): string[] {
 
 const EXPORT = /^export (?:declare )?(?:abstract )?(\w+) (\w+)/;
 
-/** Exports of the headers that say nothing about themselves. */
+/** Finds exports in include/ that have no docstring. */
 export function findUndocumented(sources: readonly Source[]): string[] {
   return sources
     .filter(({ path }) => path.startsWith('include/'))
