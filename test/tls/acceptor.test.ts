@@ -19,7 +19,7 @@ const theirs = createAuthority(join(home, 'theirs'), 'theirs');
 const server = ours.issue('server');
 const alice = ours.issue('alice', { names: 'DNS:alice.example' });
 const mallory = ours.issue('mallory');
-const stranger = theirs.issue('alice', { names: 'DNS:alice.example' });
+const untrusted = theirs.issue('alice', { names: 'DNS:alice.example' });
 
 const trust = { trustedCaFile: ours.caFile };
 const demanding: TlsServerSettings = {
@@ -57,7 +57,7 @@ t.test('a client whose certificate is rejected receives the reason', async (t) =
   const cases = [
     ['none', {}, {}, 'this port requires a client certificate: set --cert and --key'],
     ['one of ours', {}, alice, 'hello'],
-    ['one of another CA', {}, stranger, /not signed by a trusted CA/],
+    ['one of another CA', {}, untrusted, /not signed by a trusted CA/],
     ['an allowed CN', { allowedCommonNames }, alice, 'hello'],
     ['a CN that is not allowed', { allowedCommonNames }, mallory, /common name "mallory" is not/],
     ['an allowed host', { allowedHostnames }, alice, 'hello'],
@@ -78,7 +78,7 @@ t.test('an optional client certificate may be absent but not invalid', async (t)
   const clientCertificates = ClientCertificates.Asked;
   const { port } = await openPort(t, { client: { ...demanding, clientCertificates } });
   t.equal(await ask(trust, port), 'hello');
-  t.match(await ask({ ...trust, ...stranger }, port), /not signed by a trusted CA/);
+  t.match(await ask({ ...trust, ...untrusted }, port), /not signed by a trusted CA/);
 });
 
 t.test('an accepted connection has the names in its certificate', async (t) => {
