@@ -9,7 +9,7 @@ import { startGateways } from '../conformance/servers.ts';
 
 t.setTimeout(420_000);
 
-/** Each with something that it shows when it is all there. */
+/** Each page, with content that appears once it has fully loaded. */
 const PAGES = [
   ['#', 'Recent events'],
   ['#keys', 'blue'],
@@ -20,7 +20,7 @@ const PAGES = [
   ['#users', 'Add role'],
 ] as const;
 
-/** Presses Tab until it has been everywhere; returns what can be used and never had the focus. */
+/** Tabs through the page, and returns the controls that never got the focus. */
 async function findUnreached(page: Page): Promise<readonly string[]> {
   const count = await page.evaluate<number>(`
     unreached = new Set([...document.querySelectorAll('a, button, input, select, [role=button]')]
@@ -123,7 +123,7 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     await go('Operate');
     await page.getByRole('heading', { name: 'Members' }).waitFor();
     left.resolve();
-    // This one looks less often.
+    // This page polls less often.
     for (let looks = 0; looks < 2; looks += 1) await page.waitForRequest('**/member/list');
     t.equal(askedCount, 1);
   });

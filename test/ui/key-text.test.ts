@@ -17,7 +17,7 @@ t.test('a displayed key parses back to the same bytes', async (t) => {
     t.equal(showKey(key), shown);
     t.strictSame(readKey(shown), key, shown);
   }
-  t.strictSame(readKey('a\\b'), new TextEncoder().encode('a\\b'), 'a lone backslash is one');
+  t.strictSame(readKey('a\\b'), new TextEncoder().encode('a\\b'), 'a lone backslash is literal');
 });
 
 t.test('a byte order mark is kept in a value and is visible in a key', async (t) => {
@@ -38,7 +38,7 @@ t.test('binary data is not treated as text and is shown as a hex dump', async (t
 t.test('prefixEnd returns the first key after all keys with the prefix', async (t) => {
   t.strictSame(prefixEnd(bytes(1, 2)), bytes(1, 3));
   t.strictSame(prefixEnd(bytes(1, 0xff)), bytes(2));
-  t.strictSame(prefixEnd(bytes(0xff)), bytes(0), 'all that follow');
+  t.strictSame(prefixEnd(bytes(0xff)), bytes(0), 'an open-ended range');
   t.strictSame(prefixEnd(bytes()), bytes(0));
 });
 

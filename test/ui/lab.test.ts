@@ -8,7 +8,7 @@ import { runExperiment } from '../sim/lab/run-experiment.ts';
 
 t.setTimeout(420_000);
 
-/** Waits until the page shows a moment as Node has it. */
+/** Waits until the page shows the same step and hash as a run in Node. */
 async function shows(page: Page, ...to: Parameters<typeof runExperiment>): Promise<void> {
   const { step, hash } = (await runExperiment(...to)).at(-1)!;
   await page.getByText(`step ${step}, run ${hash}`).waitFor();
@@ -47,11 +47,11 @@ t.test('the laboratory runs the simulator in a browser', needsBrowser(), async (
     const other = await open(link);
     await shows(other, { kind: 'cluster', members: 3, seed: 1 }, step, [kill]);
     await other.getByRole('button', { name: /^node-0: offline/ }).waitFor();
-    t.pass('who opens the link sees the same');
+    t.pass('the link reproduces the state');
 
     await other.setViewportSize({ width: 390, height: 800 });
     const width = await other.evaluate('document.documentElement.scrollWidth');
-    t.equal(width, 390, 'nothing sticks out on a phone');
+    t.equal(width, 390, 'no horizontal overflow on a phone');
     await other.close();
     await page.close();
   });

@@ -73,7 +73,7 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
   });
 
   await show('Members');
-  // Not the one whose page it is.
+  // Avoid the member that serves the page.
   const other = next === 1 ? 2 : 1;
   await t.test('a member can be replaced by a new one', async (t) => {
     const { cluster } = nodes;
@@ -87,7 +87,7 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
     const raft = await openPage(t, browser, address.replace('operate', 'raft'));
     await raft.getByText(`node-${next} is the leader`).waitFor();
 
-    // As the page says it.
+    // Run the command that the page shows.
     const args = command.replace('DIRECTORY', 'new').split(' ').slice(1);
     const started = new NodeProcess(id, place, args, cluster.directory);
     t.teardown(() => started.kill('SIGKILL'));
@@ -97,7 +97,7 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
       .getByTitle(/^\(joint\): term/)
       .first()
       .waitFor();
-    // It takes some milliseconds, and is drawn for three seconds: by now it is the past.
+    // The change takes milliseconds and is shown for three seconds, so it is in the past by now.
     const change = raft.getByText('Membership is changing (joint consensus).');
     const moment = raft.getByRole('slider', { name: 'Playback position' });
     while (!(await change.isVisible())) await moment.press('ArrowLeft');

@@ -17,10 +17,10 @@ t.setTimeout(1_800_000);
 const IMAGES = resolve(import.meta.dirname, '../../docs/images');
 const WINDOW = { width: 1200, height: 700 };
 
-/** Numbers of the last hour, one each ten seconds, with which its plots show something. */
+/** The number of samples, one per ten seconds, that the plots need to show a curve. */
 const PAST_COUNT = 13;
 
-/** What the laboratory shows, and the steps after which its leader loses its power. */
+/** The lab experiment to show, and the step at which its leader loses power. */
 const EXPERIMENT: Experiment = { kind: 'cluster', members: 5, seed: 3 };
 const POWER_STEP = 5_500;
 
@@ -34,7 +34,7 @@ t.test('overview and keys', async (t) => {
   let isTaken = false;
   const work = async (): Promise<void> => {
     for (let number = 0; !isTaken; number += 1) {
-      // Now more, now less.
+      // Vary the load.
       const count = 20 + 15 * Math.sin(number / 40);
       const keys = Array.from({ length: count }, (_, key) => `jobs/${key}`);
       await setTimeout(50);
@@ -44,7 +44,7 @@ t.test('overview and keys', async (t) => {
   };
   const working = work();
   await client.snapshot(() => {});
-  // The one that has times of puts.
+  // Only the leader has put latencies.
   const { nodeId: leader } = await cluster.leader();
   const place = `http://${clientEndpoints[leader]}/ui/`;
   const page = await openWindow(t, `${place}#overview?range=5m`);
@@ -107,7 +107,7 @@ t.test('the voting application', async (t) => {
   await take(page, 'voting');
 });
 
-/** A moment of the laboratory at which a leader has gone, and another member asks for votes. */
+/** Finds a step at which the leader is down and another member requests votes. */
 async function findElection(): Promise<{ readonly link: string; readonly step: number }> {
   const laboratory = new Laboratory();
   let now: LabSnapshot | undefined;
@@ -128,7 +128,7 @@ async function findElection(): Promise<{ readonly link: string; readonly step: n
   return { link: writeLink(place), step: moment.step };
 }
 
-/** Whether a candidate's messages can be seen on their way. */
+/** Whether a candidate's messages are visibly in flight. */
 function isAsking({ atMs, members, messages }: LabSnapshot): boolean {
   const candidate = members.find(({ role }) => role === 'candidate');
   const seen = messages.filter(
@@ -141,7 +141,7 @@ function isAsking({ atMs, members, messages }: LabSnapshot): boolean {
   return seen.length > 1;
 }
 
-/** Opens a page that waits for what it is to show, however busy the machine is. */
+/** Opens a page with timeouts that are long enough for a busy machine. */
 async function openWindow(t: Parameters<typeof openBrowser>[0], address: string): Promise<Page> {
   const page = await (await openBrowser(t)).newPage({ viewport: WINDOW });
   page.setDefaultTimeout(0);

@@ -39,7 +39,7 @@ t.test('users and roles created in the web UI can log in', needsBrowser(), async
     await row(name)
       .getByRole('button', { name: `${role} ×` })
       .waitFor();
-    if (name === 'root') t.equal(await next.inputValue(), 'another', 'what was typed stays');
+    if (name === 'root') t.equal(await next.inputValue(), 'another', 'the input is kept');
   }
   await page.getByRole('button', { name: 'Enable authentication' }).click();
   await page.getByRole('button', { name: 'Enable authentication' }).click();

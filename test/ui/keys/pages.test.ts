@@ -40,7 +40,7 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     await page.getByRole('heading', { name: 'app/name' }).waitFor();
     await client.put('app/name', 'green');
     await page.getByText('version 2').waitFor();
-    t.equal(await value.inputValue(), 'green', 'what others write is shown');
+    t.equal(await value.inputValue(), 'green', "another client's write is shown");
     await value.fill('red');
     await button('Save').click();
     await page.getByText('version 3').waitFor();
@@ -144,7 +144,7 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     const button = buttonsOf(page);
     await button('past').click();
     await button('Delete').press('Enter');
-    // What will happen has the focus, the button for it comes next.
+    // The description of the action has the focus, and its button is next.
     await page.locator('.considered:focus').waitFor();
     await page.keyboard.press('Tab');
     await page.keyboard.press('Enter');
@@ -262,7 +262,7 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     await button('All keys').click();
     await title('All keys').waitFor();
     const width = await page.evaluate('document.documentElement.scrollWidth');
-    t.equal(width, 390, 'nothing sticks out');
+    t.equal(width, 390, 'no horizontal overflow');
   });
 
   await t.test('listing skips a large folder with a few requests', async (t) => {

@@ -99,5 +99,5 @@ t.test('a membership change stays visible for longer than it takes', async (t) =
   t.strictSame(history.outgoingAt(10_500), [0, 1, 2], 'it was done between two views');
   t.strictSame(history.outgoingAt(13_500), []);
   history.add(voting(20_000, [0, 3], [0, 1, 3]));
-  t.strictSame(history.outgoingAt(90_000), [0, 1, 3], 'as long as it lasts');
+  t.strictSame(history.outgoingAt(90_000), [0, 1, 3], 'while the joint configuration lasts');
 });

@@ -4,7 +4,7 @@ import t from 'tap';
 import type { RaftMemberView, RaftView } from '../../../include/raft-view.ts';
 import { TOUR } from '../../../src/ui/raft/tour-steps.ts';
 
-/** A member by its log, such as `1:a 2:b`; a bar stands behind what is committed. */
+/** Creates a member from a log such as `1:a 2:b`. A `|` follows the committed entries. */
 function member(id: number, role: string, term: number, log: string): RaftMemberView {
   const [committed = '', open = ''] = log.split('|');
   const words = (text: string): string[] => text.split(' ').filter((word) => word !== '');
