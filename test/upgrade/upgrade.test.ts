@@ -7,15 +7,15 @@ import { createCluster, nextTick } from '../cluster/processes.ts';
 
 const OLDER = PROTOCOL_VERSION - 1;
 
-/** Milliseconds a request may take: not a limit on speed, but an end of waiting. */
+/** The request timeout. It only bounds a hang and is not a speed target. */
 const REQUEST_MS = 120_000;
 
 t.setTimeout(900_000);
 
 /**
- * Restarts all nodes in turn as they are now, those that are older at the end, under load.
+ * Does a rolling restart of all nodes to the current version under load, older nodes last.
  *
- * @param older ids of nodes that begin as an older version
+ * @param older IDs of the nodes that start with an older version
  */
 async function upgrade(t: Test, older: readonly number[]): Promise<void> {
   const cluster = await createCluster(t);
@@ -27,7 +27,7 @@ async function upgrade(t: Test, older: readonly number[]): Promise<void> {
   const client = cluster.client(undefined, REQUEST_MS);
   const statuses = () =>
     Promise.all(cluster.endpoints.map((endpoint) => client.status({ endpoint })));
-  // The leader raises the version once it has heard all members.
+  // The leader raises the cluster version once all members have reported theirs.
   const reach = async (version: number): Promise<void> => {
     while ((await statuses()).some((one) => one.clusterVersion < version)) await nextTick();
   };
@@ -45,7 +45,7 @@ async function upgrade(t: Test, older: readonly number[]): Promise<void> {
   await reach(PROTOCOL_VERSION);
   await load.nextAcknowledgement();
   await load.stop();
-  t.strictSame(load.failures, [], 'the client has tried again by itself');
+  t.strictSame(load.failures, [], 'the client retried automatically');
   t.ok(load.acknowledged.size > 0);
   t.strictSame(await findLost(client, load), []);
 }
