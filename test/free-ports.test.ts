@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { freePorts } from './free-ports.ts';
 
-/** By chance alone so many of two takers would have eleven in common. */
+/** Two random sets of this many ports would have about eleven in common. */
 const COUNT = 500;
 
 t.test('no port is allocated twice, within a process or across processes', async (t) => {
@@ -16,5 +16,5 @@ t.test('no port is allocated twice, within a process or across processes', async
   const { stdout } = await promisify(execFile)(process.execPath, args);
   const all: number[] = [...own, ...JSON.parse(stdout)];
   t.equal(new Set(all).size, 3 * COUNT);
-  t.ok(Math.max(...all) < 32_768, 'none that an outgoing connection may get');
+  t.ok(Math.max(...all) < 32_768, 'all are below the ephemeral port range');
 });
