@@ -102,7 +102,7 @@ export class History {
     const isNew = isStaleAllowed || revision >= least;
     must(isNew, 'no response is stale', () => {
       const what = `${formatAction(action)} of ${operation.client}`;
-      return `${what} is of ${revision}, not ${least} or later`;
+      return `${what} has revision ${revision}, expected at least ${least}`;
     });
     this.#floor = Math.max(this.#floor, revision);
   }

@@ -136,7 +136,7 @@ export class V2GroundTruth {
     const right = isNew ? expected() : known.resultText;
     const isRight = isNew || known.logIndex === logIndex;
     must(isRight && resultText === right, 'the same entries make the same state', () => {
-      return `member ${node} behind entry ${logIndex} of v2: ${resultText}, not ${right}`;
+      return `member ${node} after v2 entry ${logIndex}: ${resultText}, not ${right}`;
     });
     if (!isNew) return;
     const fastestMs = this.fastestMs();

@@ -303,7 +303,7 @@ function settle(session: Session, args: CommandArgs): string[] {
     const delivered = deliverSome(session, { positional: [], named: new Map() });
     if (!args.positional.includes('quiet')) lines.push(...delivered);
   }
-  throw new Error('the cluster does not come to rest');
+  throw new Error('the cluster does not become idle');
 }
 
 function cut(session: Session, args: CommandArgs): string[] {
