@@ -13,15 +13,15 @@ t.test('a bag behaves like a Set under random adds and deletes', async (t) => {
     const thing = things[random.below(things.length)]!;
     if (set.has(thing)) {
       set.delete(thing);
-      if (!bag.delete(thing)) t.fail(`step ${step}: it was there`);
+      if (!bag.delete(thing)) t.fail(`step ${step}: a present element was not deleted`);
     } else if (bag.delete(thing)) {
-      t.fail(`step ${step}: it was not there`);
+      t.fail(`step ${step}: an absent element was deleted`);
     } else {
       set.add(thing);
       bag.add(thing);
     }
     const isSame = bag.size === set.size && bag.all().every((each) => set.has(each));
-    if (!isSame) t.fail(`step ${step}: another content`);
+    if (!isSame) t.fail(`step ${step}: the contents differ`);
   }
   t.pass();
 });

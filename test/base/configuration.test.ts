@@ -53,7 +53,7 @@ t.test('a truncated or overlong configuration is rejected', async (t) => {
   const bytes = encodeConfiguration(EXAMPLE);
   const lists = encodeConfiguration({ ...EXAMPLE, roster: { nextId: 0, members: [] } }).length - 8;
   for (let length = 0; length < bytes.length; length += 1) {
-    if (length === lists) continue; // There it is one without a roster.
+    if (length === lists) continue; // This prefix is a valid configuration without a roster.
     t.equal(decodeConfiguration(bytes.subarray(0, length)), undefined, `${length} bytes`);
   }
   t.equal(decodeConfiguration(Buffer.concat([bytes, Buffer.alloc(1)])), undefined, 'one too many');

@@ -5,7 +5,7 @@ import { Passwords } from '../../../src/base/passwords/passwords.ts';
 
 const COST = 4;
 
-/** Made by etcd 3.4 of `geheim`. */
+/** The hash of `geheim` that etcd 3.4 generated. */
 const OF_ETCD = '$2a$10$9J6uy//UNeOvKGVHTIQ/JOb67cGc/av76G64BlePwtN8hBmvtY1f2';
 
 t.test('a hash matches only its own password', async (t) => {
