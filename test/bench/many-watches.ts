@@ -54,7 +54,7 @@ async function measure(
     serverPids: cluster.pids,
   });
   const each = Math.round(result.openedBytes / manyWatchesCount);
-  const told = `the last is told after ${Math.round(result.lastP50Micros / 1_000)} ms`;
+  const told = `the last is notified after ${Math.round(result.lastP50Micros / 1_000)} ms`;
   const opened = `opened in ${Math.round(result.openMs)} ms`;
   progress(`${cluster.system.name} by ${protocol}: ${each} bytes a watch, ${opened}, ${told}`);
   return result;
