@@ -12,7 +12,7 @@ export class FreezableDisk {
   readonly #mountPath: string;
   #isFrozen = false;
 
-  /** Mounts it; it is thawed and unmounted with the leavings. @throws Error if that fails */
+  /** Mounts the file system and registers its cleanup. @throws Error if mounting fails */
   constructor(path: string, sizeMib: number, cleanup: Cleanup) {
     const image = `${path}.img`;
     mkdirSync(path);
