@@ -96,7 +96,7 @@ t.test('start-up fails if two SRV records lead to this node', async (t) => {
   );
 });
 
-/** Three members are collected at a URL; a fourth, a double and a wrong token are refused. */
+/** Three members register at a URL. A fourth, a duplicate and a wrong token are rejected. */
 async function collect(t: Test, url: string, putSize: () => Promise<unknown>): Promise<void> {
   const { endpoints, start, refused } = await createNodes(t, 4);
   t.match(

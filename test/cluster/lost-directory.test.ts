@@ -15,7 +15,7 @@ import {
 
 const ALL = [0, 1, 2];
 
-/** Not a limit on speed, but an end of waiting. */
+/** The request timeout. It only bounds a hang and is not a speed target. */
 const REQUEST_MS = 60_000;
 
 t.setTimeout(600_000);

@@ -23,7 +23,7 @@ import {
 /** The members of a cluster of three. */
 export const ALL = [0, 1, 2];
 
-/** The end of waiting for a request that must succeed. */
+/** The timeout of a request that must succeed. */
 const REQUEST_MS = 60_000;
 
 /** How long a member that must not answer is given to do so. */
@@ -63,7 +63,7 @@ export class Operator {
     await Promise.all(ids.map((id) => this.cluster.kill(id)));
   }
 
-  /** Stops members in order. */
+  /** Stops members gracefully. */
   async stop(...ids: readonly number[]): Promise<void> {
     await Promise.all(ids.map((id) => this.cluster.stop(id)));
   }
@@ -104,7 +104,7 @@ export class Operator {
     this.#t.not(reply?.nodeId, nodeId, `member ${id} answers no read`);
   }
 
-  /** Waits until a member's standing is as `isMeant` wants it. */
+  /** Waits until `isMeant` accepts a member's standing. */
   async untilStanding(id: number, isMeant: (standing: Standing) => unknown): Promise<Standing> {
     const client = this.cluster.client([id]) as OperatorClient;
     for (;;) {
