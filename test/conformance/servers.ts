@@ -36,7 +36,7 @@ export async function startEtcd(t: Test, flags: readonly string[] = []): Promise
   return (await startEtcdProcess(t, flags)).endpoint;
 }
 
-/** A real etcd, and how it is ended before the test does. */
+/** A real etcd process that a test can stop early. */
 export type EtcdProcess = {
   readonly endpoint: string;
   readonly kill: (signal: NodeJS.Signals) => Promise<void>;

@@ -14,7 +14,7 @@ import { ServerReflectionService as V1Alpha } from '../../src/etcd/schema/reflec
 import { startInProcess } from '../gateway/in-process.ts';
 import { envelope, GrpcClient, type Told } from './grpc-client.ts';
 
-/** Sends requests, and the end of them. */
+/** Sends requests and half-closes the stream. */
 function tell<Q, S>(
   client: GrpcClient,
   method: Method<Q, S>,
