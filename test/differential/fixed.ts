@@ -5,7 +5,7 @@ import type { Sequence } from './steps.ts';
 
 const gets = (count: number): Operation[] => Array.from({ length: count }, () => ({ get: 'a' }));
 
-/** For stores that were never compacted: the one thing that the others cannot show. */
+/** Needs stores that were never compacted, a state that a reset cannot produce. */
 export const NEVER_COMPACTED: Sequence = [
   { get: 'a', revision: 1 },
   { put: 'a', value: '1' },
@@ -19,7 +19,7 @@ export const NEVER_COMPACTED: Sequence = [
   { get: 'a', revision: 2 },
 ];
 
-/** By name. */
+/** The fixed sequences, by name. */
 export const FIXED: Readonly<Record<string, Sequence>> = {
   'a key is compared as it was before the transaction': [
     { put: 'a', value: '1' },

@@ -28,7 +28,7 @@ export class JsonSubject implements Subject {
     const chunks: Buffer[] = [];
     for await (const chunk of reply) chunks.push(chunk);
     const parsed: unknown = JSON.parse(Buffer.concat(chunks).toString());
-    if (!isJson(parsed)) throw new Error('the answer is something else than an object');
+    if (!isJson(parsed)) throw new Error('the response is not a JSON object');
     return answerOf(step, parsed);
   }
 
@@ -37,7 +37,7 @@ export class JsonSubject implements Subject {
     const reader = new WatchReader(step, () => stream.destroy());
     stream.on('close', () => reader.closed());
     const lines = createInterface({ input: stream });
-    lines.on('error', () => undefined); // the watch was ended here, or the server was
+    lines.on('error', () => undefined); // the watch was closed, or the server stopped
     lines.on('line', (line) => {
       const parsed: unknown = JSON.parse(line);
       reader.read(isJson(parsed) && isJson(parsed.result) ? parsed.result : {});

@@ -7,13 +7,13 @@
 import type { Condition, Operation, Transaction } from '../../include/client.ts';
 import type { Sequence } from './steps.ts';
 
-/** Runs of the sequence after which it is small enough. */
+/** Shrinking stops after this many runs. */
 const RUNS_MAX = 2_000;
 
 /**
- * The smallest sequence found that `isFailing`.
+ * Returns the smallest sequence found for which `isFailing` is true.
  *
- * @param smallerSteps makes a step a little less; left out where steps are as small as can be
+ * @param smallerSteps yields simpler variants of a step; omit it if steps cannot be simplified
  */
 export async function shrink<T>(
   sequence: readonly T[],
@@ -36,7 +36,7 @@ export async function shrink<T>(
   return smallest;
 }
 
-/** Sequences that are a little less, those that are least first. */
+/** Yields smaller variants of a sequence, smallest first. */
 function* smallerOnes<T>(
   sequence: readonly T[],
   smallerSteps: (step: T) => Iterable<T>,

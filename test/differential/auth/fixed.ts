@@ -9,7 +9,7 @@ const ask = (path: string, body: Json): AuthStep => ({ path: `/v3/auth/role/${pa
 const grant = (permType: string, range_end: string): AuthStep =>
   ask('grant', { name: 'one', perm: { permType, key: B, range_end } });
 
-/** By name. */
+/** The fixed sequences, by name. */
 export const FIXED: Readonly<Record<string, readonly AuthStep[]>> = {
   'permissions with the same start key are listed in grant order': [
     ask('add', { name: 'one' }),

@@ -43,7 +43,7 @@ export const MUTUAL_TLS_FLAGS = ['--', '--peer-']
 
 const ADDRESSES = ['CLIENT', 'PEER', 'CLIENT2', 'PEER2', 'CLIENT3', 'PEER3', 'METRICS'];
 
-/** Not a limit on speed, only an end to waiting. */
+/** These timeouts only bound a hang and are not a speed target. */
 const PATIENT = ['--dial-timeout=120s', '--command-timeout=120s'];
 
 const POLL_MS = 25;

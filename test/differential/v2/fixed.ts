@@ -2,7 +2,7 @@
 
 import type { V2Sequence } from './steps.ts';
 
-/** By name. */
+/** The fixed sequences, by name. */
 export const FIXED: Readonly<Record<string, V2Sequence>> = {
   'a key is created, replaced, compared and deleted': [
     { method: 'PUT', path: '/a', form: 'value=one' },

@@ -22,7 +22,7 @@ import { showV2Sequence, type V2Sequence } from './steps.ts';
 /** Random sequences. */
 const SEQUENCES = Number(process.env.SEQUENCES ?? 60);
 
-/** Milliseconds that all of them may take. */
+/** The timeout for all sequences together. */
 const TIMEOUT_MS = 240_000 + SEQUENCES * 2_000;
 
 /** Starts both, kvorum first; they end with the test. */
