@@ -61,7 +61,7 @@ t.test('a separately encoded repeated field can be appended to a message', async
     const message = drawMessage(WatchResponse, random) as WatchResponse;
     const list = encodeField(WatchResponse, 'events', message.events);
     const rest = encode(WatchResponse, { ...message, events: [] });
-    // It is the last field: so it is the same, to the byte.
+    // The list is the last field, so the encodings are byte-identical.
     if (!t.ok(Buffer.concat([rest, list]).equals(encode(WatchResponse, message)))) break;
   }
 });
