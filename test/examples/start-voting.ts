@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import type { Test } from 'tap';
 import { createProject } from './project.ts';
 
-/** Starts the application for a cluster; resolves with where it is. */
+/** Starts the application against a cluster, and resolves with its address. */
 export async function startVoting(t: Test, endpoints: readonly string[]): Promise<string> {
   const cwd = await createProject(t, 'voting');
   const args = ['server.js', '--port', '0', '--endpoints', endpoints.join()];
