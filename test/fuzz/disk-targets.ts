@@ -129,5 +129,5 @@ const configuration: Target = {
   read: (bytes) => decodeConfiguration(bytes) !== undefined,
 };
 
-/** All of them. */
+/** All fuzz targets for on-disk formats. */
 export const DISK_TARGETS: readonly Target[] = [payload, segment, configuration];

@@ -10,7 +10,7 @@ import type { Target } from './target.ts';
 import { TEXT_TARGETS } from './text-targets.ts';
 import { WIRE_TARGETS } from './wire-targets.ts';
 
-/** All of them, in an order that stays: a case names its decoder by its number. */
+/** All fuzz targets. Their order must be stable, because a case's number selects its target. */
 export const TARGETS: readonly Target[] = [
   ...WIRE_TARGETS,
   ...DISK_TARGETS,

@@ -63,5 +63,5 @@ const script: Target = {
   },
 };
 
-/** All of them. */
+/** All fuzz targets for text formats. */
 export const TEXT_TARGETS: readonly Target[] = [nodesConf, script];

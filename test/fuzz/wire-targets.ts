@@ -8,7 +8,7 @@ import { bytesOf, frameOf } from '../../src/sim/faults/frames.ts';
 import { SAMPLES } from '../rpc/samples.ts';
 import { readOrRefuse, type Target } from './target.ts';
 
-/** Bytes that a reader may hold beyond what it was given: what it takes at once. */
+/** The bytes that a reader may allocate beyond those that it has received. */
 const HELD_BYTES_MAX = 2_048;
 
 const bodies: Target[] = SAMPLES.map(({ name, draw, write, decode }) => ({
@@ -41,5 +41,5 @@ function draw(random: Random): Buffer {
   return bytesOf((writer) => sample.write(writer, 1, value));
 }
 
-/** All of them. */
+/** All fuzz targets for the native protocol. */
 export const WIRE_TARGETS: readonly Target[] = [...bodies, stream];
