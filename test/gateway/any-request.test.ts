@@ -26,10 +26,10 @@ import { WatchService } from '../../src/etcd/schema/watch.ts';
 import { envelope, GrpcClient } from '../conformance/grpc-client.ts';
 import { startInProcess } from './in-process.ts';
 
-/** Requests to each method, each way. */
+/** The number of requests per method and protocol. */
 const ROUNDS = Number(process.env.ROUNDS ?? 20);
 
-/** Messages within each other. */
+/** The maximum nesting depth of messages. */
 const DEPTH_MAX = 4;
 
 const NUMBERS = [0, 1, 2, 3, 77, -1, -2, 2 ** 31, Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER];

@@ -36,7 +36,7 @@ import { addWatch } from '../../src/gateway/v3/watch.ts';
 
 const ADMIT_ALL = { admit: (_call: unknown, proceed: () => void) => proceed(), follow: () => {} };
 
-/** An exchange that keeps what it is answered. */
+/** An exchange that records its response. */
 class FakeExchange implements Exchange {
   readonly method = 'POST';
   readonly path = '/';
@@ -75,7 +75,7 @@ t.test('an oversized message is rejected from its length prefix', async (t) => {
   const budget = { heldBytes: 0 };
   const reader = new MessageReader(budget, undefined);
   const head = (length: number): Buffer => Buffer.from([0, ...u32(length)]);
-  reader.push(head(MESSAGE_BYTES_MAX), () => t.fail('it is not whole'));
+  reader.push(head(MESSAGE_BYTES_MAX), () => t.fail('the message is incomplete'));
   t.equal(budget.heldBytes, 5);
   reader.clear();
   t.throws(() => reader.push(head(MESSAGE_BYTES_MAX + 1), () => {}), {
@@ -93,7 +93,7 @@ t.test('partial gRPC messages share one memory budget', async (t) => {
   t.throws(() => other.push(half, () => {}), { message: 'kvorum: too many unfinished requests' });
   reader.clear();
   other.clear();
-  t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 10, 'all was given back');
+  t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 10, 'the budget was released');
 });
 
 t.test(
@@ -124,7 +124,7 @@ t.test('partial JSON bodies share one memory budget', async (t) => {
   stream.onBody(Buffer.from('{"ID":"1'));
   t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 2);
   stream.onBody(Buffer.from('"}'));
-  t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 10, 'a whole request holds nothing');
+  t.equal(budget.heldBytes, UNFINISHED_BYTES_MAX - 10, 'a complete request holds no budget');
   stream.onClosed();
 });
 

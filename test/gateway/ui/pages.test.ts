@@ -109,7 +109,11 @@ t.test('the session cookie authenticates only requests under /ui/', async (t) =>
   const headers = { cookie: `theme=dark; ${cookie.split(';')[0]}` };
   t.equal((await ask('/ui/v3/kv/range', range, headers)).status, 200);
   t.equal((await ask('/ui/v3/kv/range', range)).status, 400, 'nobody');
-  t.equal((await ask('/v3/kv/range', range, headers)).status, 400, 'the cookie is for the pages');
+  t.equal(
+    (await ask('/v3/kv/range', range, headers)).status,
+    400,
+    'the cookie is only for the web UI',
+  );
   t.equal((await fetch(`${place}/ui/cluster`, { headers })).status, 200);
   t.equal((await fetch(`${place}/ui/cluster`)).status, 400);
 });
