@@ -51,6 +51,6 @@ t.test('one insertion rehashes only a small share of the entries', async (t) => 
   for (const [entry, key] of keys.entries()) index.add(entry, hashKey(key));
   globalThis.Int32Array = Numbers;
   t.ok(made.length >= SHARDS, 'it grew');
-  // Two numbers a place, half of them free, twice as many after it doubled, and some chance.
+  // Two numbers per slot, half of the slots free, doubled on growth, and a margin for variance.
   t.ok(Math.max(...made) <= (16 * ENTRIES) / SHARDS, `${Math.max(...made)} numbers at once`);
 });

@@ -6,7 +6,7 @@ import { createRandom, type Random } from '../../../src/base/random.ts';
 import { Records } from '../../../src/kvstore/map/slabs.ts';
 import { type EntryOrder, sortEntries } from '../../../src/kvstore/map/sort-entries.ts';
 
-/** Kinds of keys that are hard to sort, each with what makes one from a number. */
+/** Kinds of keys that are hard to sort, each with its generator. */
 const KINDS: readonly (readonly [string, (random: Random) => Buffer])[] = [
   ['with a long common prefix', (random) => Buffer.from(`registry/pods/${random.below(90_000)}`)],
   ['of equal length', (random) => Buffer.from(`key-${`${random.below(1e6)}`.padStart(15, '0')}`)],

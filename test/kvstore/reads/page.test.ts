@@ -68,7 +68,7 @@ for (const home of HOMES) {
   });
 }
 
-/** A home whose map counts the pairs that it hands out. */
+/** Creates a store location whose map counts the pairs that it returns. */
 function countingHome(): { home: StoreLocation; take: () => number } {
   let visits = 0;
   const memory = createMemoryLocation();

@@ -9,7 +9,7 @@ import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, LEASES, putOf, rangeOf, showAnswer, showRange } from '../store-requests.ts';
 
-/** Applies an entry; its answer as text. */
+/** Applies an entry and returns its response as text. */
 function apply(store: Store, run: (store: Store) => unknown): string {
   const answer = showAnswer(run(store));
   const configuration = { voters: [0], outgoing: [], learners: [] };
@@ -51,7 +51,7 @@ for (const home of HOMES) {
     t.strictSame(store.lease(2n), expected);
     await store.close();
     store = await openStore(place);
-    t.strictSame(store.lease(2n), expected, 'a restart knows it');
+    t.strictSame(store.lease(2n), expected, 'the lease survives a restart');
     t.strictSame(idsOf(store), [...LEASES].sort());
     await store.close();
   });
@@ -71,7 +71,7 @@ for (const home of HOMES) {
     put(store, 'a', 0n, { ignoreLease: true });
     t.equal(keysOf(store, 2n), 'a', 'the lease is kept');
     put(store, 'a', 0n);
-    t.equal(keysOf(store, 2n), '', 'a put without a lease takes it off');
+    t.equal(keysOf(store, 2n), '', 'a put without a lease detaches the key');
     apply(store, () => store.deleteRange(deleteOf('b')));
     t.equal(keysOf(store, 1n), '', 'so does its deletion');
     await store.close();
