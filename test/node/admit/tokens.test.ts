@@ -19,7 +19,7 @@ t.test('a token is accepted by every member and survives a leader change', async
   const root = await enableAuth(t, endpoints);
   await addUser(root, 'ann', 'a');
   const leader = await cluster.leader();
-  // Log in at a follower, which redirects only authenticated clients.
+  // Log in at a follower, which passes on only authenticated requests.
   const follower = endpoints[ids.findIndex((id) => id !== leader)]!;
   const anonymous = clientOf(t, [follower]);
   await t.rejects(anonymous.logIn('ann', 'wrong'), { code: ErrorCode.AuthFailed });

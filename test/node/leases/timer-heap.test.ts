@@ -24,7 +24,8 @@ t.test('the earliest timer is first after any additions and removals', async (t)
       twin.delete(taken);
     }
     if (heap.count !== twin.size) t.fail(`${heap.count} timers, expected ${twin.size}`);
-    if (twin.size > 0 && heap.peek()?.fireMs !== earliest()) t.fail('not the earliest rings first');
+    if (twin.size > 0 && heap.peek()?.fireMs !== earliest())
+      t.fail('the earliest timer is not first');
     if (twin.size > 100)
       for (const each of [...twin].slice(0, 80)) {
         heap.remove(each);

@@ -7,7 +7,7 @@ import { AutoCompactor } from '../../../src/node/maintenance/auto-compaction.ts'
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** A compactor on time that passes by the minute, ten revisions in each. */
+/** A compactor with a manual clock, and ten revisions per minute. */
 class Bench {
   nowMs = 0;
   isLeader = true;

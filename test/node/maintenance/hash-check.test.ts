@@ -10,8 +10,8 @@ import { alarmsOf, GrowingCluster } from '../growing-cluster.ts';
 t.setTimeout(280_000);
 
 /**
- * Elections that a machine with other work does not cause. No member of so old a release is healed
- * (repair.test.ts).
+ * A long election timeout, so that a busy machine causes no elections, and a protocol version that
+ * is too old for automatic repair (see repair.test.ts).
  */
 const PATIENT = {
   maintenance: { corruptCheckMs: 300 },

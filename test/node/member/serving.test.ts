@@ -202,7 +202,7 @@ t.test('a lease is granted, renewed, listed and revoked with its keys', async (t
   const granted = await lone.write(grant(0n, 60));
   t.ok(granted.id > 0n);
   t.equal(granted.ttlSeconds, 60);
-  t.strictSame((await lone.write(grant(7n, -5))).ttlSeconds, 2, '1.5 elections at least');
+  t.strictSame((await lone.write(grant(7n, -5))).ttlSeconds, 2, 'at least 1.5 election timeouts');
   await t.rejects(lone.write(grant(7n, 60)), { code: ErrorCode.LeaseExists });
 
   await lone.write(put('a', '1', granted.id));

@@ -94,7 +94,7 @@ t.test('with force, a new voter votes at once', async (t) => {
 
 t.test('a caught-up learner is promoted automatically unless it is permanent', async (t) => {
   const cluster = clusterOf(1, [MemberGoal.Voter, MemberGoal.Learner]);
-  t.equal(nextStep(cluster, down(1)), undefined, 'not before it has');
+  t.equal(nextStep(cluster, down(1)), undefined, 'not before it has caught up');
   t.match(nextStep(cluster, WELL), { voters: [0, 1], learners: [2] });
   t.equal(nextStep(clusterOf(1, [MemberGoal.Learner]), WELL), undefined);
 });
@@ -141,7 +141,7 @@ t.test('a replaced voter is removed when its replacement has caught up', async (
     const { target: back } = planned(target as Known, [remove(3)]);
     t.match(back, { voters: [0, 1, 2], learners: [] });
     t.equal(goalOf(back, 1), MemberGoal.Voter);
-    t.equal(back.roster?.nextId, 4, 'an id is never given again');
+    t.equal(back.roster?.nextId, 4, 'an ID is never reused');
   });
 });
 

@@ -20,13 +20,13 @@ t.test('a write without a majority is logged when it times out', async (t) => {
   const second = await cluster.addVoter(cluster.client());
   const { member } = cluster.nodes.get(await cluster.leader())!;
   const other = member.raft.id === second ? 0 : second;
-  // At once it acknowledges nothing any more; that it is gone, the leader sees later.
+  // The node stops acknowledging at once, but the leader notices its absence only later.
   const stopped = cluster.stopNode(other);
   const put = { type: FrameType.Put, body: putOf('key', 'v') } as const;
   const code = await new Promise<ErrorCode>((resolve, reject) => {
     const refuse = (_: number, code: ErrorCode): void => resolve(code);
     const responder = { ...NO_FLOW_CONTROL, respond: reject, reject: refuse };
-    const redirect = (): void => reject(new Error('it does not lead'));
+    const redirect = (): void => reject(new Error('the member is not the leader'));
     handleWrite(member, { ...responder, redirect }, 1, encodeCommand(put), put);
   });
   await stopped;

@@ -26,7 +26,9 @@ function dumbMajorityValue(values: readonly number[]): number {
   return best;
 }
 
-/** Won if it is won however the missing votes fall, lost likewise, by trying all ways they can. */
+/**
+ * Decides a vote by brute force: it is won or lost if every outcome of the missing votes agrees.
+ */
 function dumbVerdict(
   lists: readonly (readonly number[])[],
   votes: ReadonlyMap<number, boolean>,

@@ -38,7 +38,7 @@ function open(directory: string): { wal: Wal; recovered: Recovered } {
   });
 }
 
-/** A log whose last entries are not known to be committed, and what force leaves. */
+/** Forces a new cluster on a log whose last entries are not known to be committed. */
 async function force(t: Test, more: readonly Entry[] = [], term = 6): Promise<Recovered> {
   const directory = t.testdir();
   const first = open(directory);
@@ -53,7 +53,7 @@ async function force(t: Test, more: readonly Entry[] = [], term = 6): Promise<Re
   t.strictSame(again.recovered.entries, forced.entries, 'it is in the log');
   t.equal(again.recovered.hardState.term, forced.hardState.term);
   const twice = forceNewCluster({ id: 1, roster: ROSTER }, again.recovered, again.wal);
-  t.equal(twice, again.recovered, 'once is enough');
+  t.equal(twice, again.recovered, 'a second force changes nothing');
   await new Promise<void>((done) => again.wal.close(done));
   return forced;
 }

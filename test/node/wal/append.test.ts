@@ -82,7 +82,7 @@ t.test('appends during a sync are batched into the next write', async (t) => {
   log.wal.append(hardState(1), entries(1, 1), true);
   t.equal(disk.writeCount(), before + 1, 'the first does not wait');
   for (let index = 2; index <= 50; index += 1) log.wal.append(undefined, entries(index, 1), true);
-  t.equal(disk.writeCount(), before + 1, 'the others gather');
+  t.equal(disk.writeCount(), before + 1, 'the others are batched');
   t.strictSame(log.synced, []);
 
   disk.finishOne();
