@@ -23,7 +23,7 @@ export function drawBytes(random: Random, most = 40): Buffer {
   return bytes;
 }
 
-/** A counter, often at an edge of its halves. */
+/** Generates a counter, often at a boundary of its 32-bit halves. */
 export function drawCounter(random: Random): number {
   const edges = [0, 1, 0xffff_ffff, 0x1_0000_0000, 0x1_0000_0001, Number.MAX_SAFE_INTEGER];
   const slot = random.below(edges.length * 2);

@@ -15,13 +15,17 @@ t.test('above the total limit, the longest-stalled client is chosen', async (t) 
   const reader = unread(60, 0);
   const sleeper = unread(30, 5);
   const large = unread(900, 1);
-  t.equal(findSlowest([reader, sleeper, large], 90), undefined, 'the largest has its place');
+  t.equal(findSlowest([reader, sleeper, large], 90), undefined, 'the largest backlog is exempt');
   t.equal(findSlowest([reader, sleeper, large], 89), sleeper);
   t.equal(findSlowest([reader, unread(31, 0), large], 90), large);
   t.equal(findSlowest([unread(50, 2), sleeper, unread(40, 5), unread(70, 2)], 9)?.queuedBytes, 40);
   const peer = unread(99, 9, { hello: { ...CLIENT_HELLO, role: ConnectionRole.Peer } });
   const closed = unread(99, 9, { isClosed: true });
-  t.equal(findSlowest([peer, closed, large], 10), undefined, 'members and the closed do not count');
+  t.equal(
+    findSlowest([peer, closed, large], 10),
+    undefined,
+    'peers and closed connections do not count',
+  );
 });
 
 t.test('only one of two stalled clients is disconnected, with SlowReader', async (t) => {
@@ -29,7 +33,7 @@ t.test('only one of two stalled clients is disconnected, with SlowReader', async
   const { port, clock, clients } = await startServer(t, { clientsQueuedBytesMax: 1024 * 1024 });
   const [first, second] = [await RawClient.greet(port), await RawClient.greet(port)];
   for (const client of [first, second]) client.socket.pause();
-  // More than the kernel takes.
+  // More than the kernel buffers.
   for (const { writer } of clients) {
     writer.begin(FrameType.Reply, 1);
     writer.bytes(Buffer.alloc(FRAME_BYTES));
