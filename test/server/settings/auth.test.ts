@@ -46,7 +46,7 @@ t.test('--auth-token selects simple tokens, or JWTs signed with key files', asyn
   t.equal(await readAuthToken('simple'), undefined);
 
   const verifying = await readAuthToken(`jwt,${publicField},sign-method=ES256`);
-  t.equal(await verifying?.sign(ann, 0), undefined, 'with the public key alone none is made');
+  t.equal(await verifying?.sign(ann, 0), undefined, 'a public key alone cannot sign');
   for (const [ttl, endMs] of [
     ['', 300_000],
     [',ttl=10m', 600_000],
