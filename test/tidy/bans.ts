@@ -20,7 +20,7 @@ const isStore = (path: string): boolean => path.startsWith('src/kvstore/');
 const isDeterministic = (path: string): boolean => isCore(path) || isStore(path);
 const isOurs = (path: string): boolean => /^(src|include)\//.test(path);
 
-/** Only these make a real clock or real chance; the rest gets them as arguments. */
+/** Only these files create a real clock or random source. All others receive them as arguments. */
 const makesReal = (path: string): boolean =>
   ['src/base/clock.ts', 'src/base/random.ts', 'src/ui/main.tsx'].includes(path) ||
   path.startsWith('src/server/log/') ||
