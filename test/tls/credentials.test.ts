@@ -108,7 +108,7 @@ t.test('reloaded files apply to new handshakes and keep connections open', async
   t.equal(await ask({ ...renewed, trustedCaFile: theirs.caFile }, port), 'hello');
   const refusals = log.lines.filter(({ event }) => event.startsWith('new credentials refused'));
   t.match(refusals, [{ fields: { reason: /^--key-file .*live.key: is not the key of/ } }]);
-  t.equal(refusals.length, 1, 'one line a change');
+  t.equal(refusals.length, 1, 'one log line per change');
 });
 
 t.test('a client reloads its CA file after a symlink swap', async (t) => {
