@@ -9,11 +9,11 @@ export type Development = {
   readonly cluster: ProcessCluster;
   /** All its nodes. */
   readonly process: NodeProcess;
-  /** `http://host:port` of the first node's pages. */
+  /** `http://host:port` of the first node's web UI. */
   readonly place: string;
 };
 
-/** Starts one; it ends with the test. */
+/** Starts a development cluster, which stops when the test ends. */
 export async function startDevelopment(t: Test, size: number): Promise<Development> {
   const ports = await freePorts(size);
   const attributes = Object.fromEntries(ports.map((port, id) => [id, `client=${port}`]));

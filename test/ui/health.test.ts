@@ -4,7 +4,7 @@ import t from 'tap';
 import type { ClusterView, MemberView } from '../../include/dashboard.ts';
 import { assessHealth } from '../../src/ui/health.ts';
 
-/** Three members, node 0 leading, each as `changes` has it. */
+/** Returns a view of three members, with node 0 as the leader and `changes` applied. */
 function cluster(...changes: readonly Partial<MemberView>[]): ClusterView {
   const members = [0, 1, 2].map((id) => ({
     ...{ id, address: `10.0.0.${id}:7001`, role: id === 0 ? 'leader' : 'follower', error: '' },

@@ -7,7 +7,7 @@ import { startGateways } from '../conformance/servers.ts';
 
 t.setTimeout(420_000);
 
-/** Milliseconds until a browser that has been there shows how the cluster is. */
+/** Returns the milliseconds until a browser with a warm cache shows the cluster's state. */
 async function timeOfPaint(page: Page): Promise<number> {
   await page.reload();
   await page.getByRole('heading', { name: /can fail without an outage/ }).waitFor();
@@ -23,7 +23,7 @@ t.test('the overview reports health and fault tolerance', needsBrowser(), async 
       name: 'The cluster is healthy. Any one member can fail without an outage.',
     })
     .waitFor();
-  t.comment(`first paint: ${await timeOfPaint(page)} ms, its numbers with it`);
+  t.comment(`first paint with data: ${await timeOfPaint(page)} ms`);
   const { nodeId: leader } = await cluster.leader();
   await page.getByRole('row', { name: new RegExp(`^node-${leader} .* leader `) }).waitFor();
 
@@ -57,7 +57,7 @@ t.test('the overview reports health and fault tolerance', needsBrowser(), async 
 
   await page.setViewportSize({ width: 390, height: 800 });
   const width = await page.evaluate('document.documentElement.scrollWidth');
-  t.equal(width, 390, 'nothing sticks out on a phone');
+  t.equal(width, 390, 'no horizontal overflow on a phone');
   // Measured in the task that narrows the page, before the plots are drawn at their new size.
   const overflow = await page.evaluate(`
     document.body.style.width = '300px';

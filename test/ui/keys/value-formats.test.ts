@@ -6,7 +6,7 @@ import { formatsOf, linesOf } from '../../../src/ui/keys/value-formats.ts';
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
-/** A field of protobuf that has bytes; those here are short. */
+/** Encodes a short length-delimited protobuf field. */
 function field(number: number, ...parts: readonly (string | Uint8Array)[]): Uint8Array {
   const value = parts.flatMap((part) => [...(typeof part === 'string' ? text(part) : part)]);
   return Uint8Array.of((number << 3) | 2, value.length, ...value);

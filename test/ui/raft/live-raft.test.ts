@@ -97,12 +97,12 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
     const moment = page.getByRole('slider', { name: 'Playback position' });
     await moment.press('Home');
     await title('No leader.').or(page.getByText(/ago$/)).first().waitFor();
-    t.equal(await page.getByRole('button', { name: 'Kill' }).count(), 0, 'the past stays');
+    t.equal(await page.getByRole('button', { name: 'Kill' }).count(), 0, 'playback is read-only');
     await press('Live');
     await page.getByText('Showing the live state.').waitFor();
     await page.setViewportSize({ width: 390, height: 800 });
     const width = await page.evaluate('document.documentElement.scrollWidth');
-    t.equal(width, 390, 'nothing sticks out on a phone');
+    t.equal(width, 390, 'no horizontal overflow on a phone');
   });
 
   await t.test('a cluster with a frozen member shuts down cleanly', async (t) => {
