@@ -12,7 +12,7 @@ import { needsHistory, unpackRelease } from './releases.ts';
 
 const IDS = [0, 1, 2];
 
-/** Not a limit on speed, only an end to waiting. */
+/** The request timeout. It only bounds a hang and is not a speed target. */
 const REQUEST_MS = 120_000;
 
 t.setTimeout(900_000);
