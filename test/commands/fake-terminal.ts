@@ -1,4 +1,4 @@
-/** Commands run in this process, with what they print kept. */
+/** Runs commands in this process and captures their output. */
 
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { type CommandContext, closeClients } from '../../src/commands/line/context.ts';
@@ -6,7 +6,7 @@ import { createInterrupts, type Interrupts } from '../../src/commands/line/inter
 import { run } from '../../src/commands/run.ts';
 import { createTerminal } from '../../src/commands/terminal/terminal.ts';
 
-/** What became of a command line. */
+/** The result of a command. */
 export type Outcome = { readonly exitCode: number; readonly out: string; readonly err: string };
 
 /** How a command line is run. */
@@ -15,24 +15,24 @@ export type RunOptions = {
   readonly environment?: Readonly<Record<string, string>>;
 };
 
-/** A command line that is still running, or not any more. */
+/** A command that has been started. */
 export type RunningCommand = {
-  /** What is typed. */
+  /** The command's stdin. */
   readonly input: PassThrough;
   readonly ended: Promise<Outcome>;
   /** Resolves when the output has this text, and it was not there before the last call. */
   readonly printed: (text: string) => Promise<void>;
-  /** Likewise on the error output. */
+  /** Like `printed`, for stderr. */
   readonly complained: (text: string) => Promise<void>;
   /** Ctrl-C, as in a shell. */
   readonly interrupt: () => void;
-  /** How often somebody began to listen to interrupts when nobody did. */
+  /** Returns how often the number of interrupt listeners rose from zero. */
   readonly listenedTimes: () => number;
-  /** The screen has another size from now on. */
+  /** Resizes the terminal. */
   readonly resize: (rows: number, columns: number) => void;
 };
 
-/** What makes an output a screen. */
+/** The properties that make an output stream a TTY. */
 export type Screen = { readonly isTTY: true; rows: number; columns: number };
 
 /** Runs one command line as a process of its own would be. */
@@ -53,7 +53,7 @@ export async function runCommand(
   return { exitCode, out: output.text(), err: errorOutput.text() };
 }
 
-/** Starts a command line that runs until it is told to end, or for a while. */
+/** Starts a long-running command without waiting for it to end. */
 export function startCommand(
   args: readonly string[],
   environment: Readonly<Record<string, string>>,
@@ -107,7 +107,7 @@ function countListening(inner: Interrupts): { interrupts: Interrupts; times: () 
   return { interrupts: { listen }, times: () => times };
 }
 
-/** A screen that is typed at: what readline needs to take itself for interactive. */
+/** Starts the shell on fake TTY streams, so that readline is interactive. */
 export function startShell(environment: Readonly<Record<string, string>>): RunningCommand {
   const input = Object.assign(new PassThrough(), { isTTY: true });
   const output = Object.assign(keep(), { isTTY: true, columns: 80 });
@@ -130,7 +130,7 @@ export function startShell(environment: Readonly<Record<string, string>>): Runni
   };
 }
 
-/** What changes the size of a screen, and says so as Node does. */
+/** Returns a function that resizes a TTY and emits `resize`, as Node does. */
 function resizer(output: Writable): (rows: number, columns: number) => void {
   return (rows, columns) => {
     Object.assign(output, { rows, columns }).emit('resize');

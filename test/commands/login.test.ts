@@ -17,7 +17,7 @@ t.afterEach(() => {
   node.requests.length = 0;
 });
 
-/** Who has logged in, as `name:password` each. */
+/** Returns the logins that the node received, as `name:password`. */
 function logins(): string[] {
   return node.requests.flatMap((request) => {
     if (request.type !== FrameType.Login) return [];
@@ -86,7 +86,7 @@ t.test('a new password must be non-empty and typed the same twice', async (t) =>
     t.equal(exitCode, 128);
     t.ok(err.endsWith(complaint), err);
   }
-  t.equal(node.requests.length, 0, 'nothing was asked of the node');
+  t.equal(node.requests.length, 0, 'no request was sent');
 });
 
 t.test('a password typed on a TTY is not echoed', async (t) => {

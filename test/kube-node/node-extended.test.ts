@@ -1,4 +1,4 @@
-/** Checks the harness itself, so that its faults can be told from those of the chart. */
+/** Checks the harness itself, to distinguish its faults from those of the chart. */
 
 import { join } from 'node:path';
 import t from 'tap';

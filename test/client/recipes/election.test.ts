@@ -4,7 +4,7 @@ import { aborted, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts'
 
 const makeClient = await startNode(t);
 
-/** The values that an observer is told, as they come. */
+/** Observes an election, and returns the leader values in order. */
 function observed(name: string): { next: () => Promise<string>; close: () => Promise<void> } {
   const closing = new AbortController();
   const leaders = createElection(makeClient(), name).observe({ signal: closing.signal });
@@ -71,12 +71,12 @@ t.test('observers receive the current leader, each new value and each new leader
   t.equal(await observer.next(), 'two');
 
   const late = observed('watched');
-  t.equal(await late.next(), 'two', 'who comes late is told at once');
+  t.equal(await late.next(), 'two', 'a late observer gets the current leader at once');
   await late.close();
   await (await second).resign();
 
   const third = await createElection(makeClient(), 'watched').campaign('three');
-  t.equal(await observer.next(), 'three', 'nobody in between is no news');
+  t.equal(await observer.next(), 'three', 'a period without a leader is not reported');
   await third.resign();
   await observer.close();
 });

@@ -7,7 +7,7 @@ import { startCluster } from '../../cluster/processes.ts';
 
 const cluster = await startCluster(t);
 
-/** Works with a client each until the leader was killed and is back; returns another client. */
+/** Runs workers until the leader has been killed and restarted. Returns another client. */
 async function workUnderKill(
   workers: number,
   work: (client: Client, isOver: () => boolean, id: number) => Promise<void>,
@@ -93,7 +93,7 @@ t.test('a campaign winner is the elected leader when the Raft leader is killed',
     while (!isOver()) {
       const leadership = await election.campaign(`candidate ${id}`);
       const leader = await election.leader();
-      t.equal(leader?.createRevision, leadership.token, 'who was told so leads');
+      t.equal(leader?.createRevision, leadership.token, 'the campaign winner is the leader');
       await leadership.resign();
     }
   });

@@ -8,7 +8,7 @@ const makeClient = await startNode(t);
 const LEVELS = Object.entries(Isolation);
 const CHECKED = LEVELS.filter(([, isolation]) => isolation !== Isolation.ReadCommitted);
 
-/** Runs `disturb` before the function's first end: somebody else is faster once. */
+/** Returns a function that runs `disturb` only on its first call, to cause one conflict. */
 function onceDisturbed(disturb: () => Promise<unknown>): () => Promise<void> {
   let isDone = false;
   return async () => {
@@ -48,7 +48,7 @@ for (const [name, isolation] of CHECKED) {
     const reply = await setup.range(`bank-${name}/`, { prefix: true });
     const total = reply.kvs.reduce((sum, { value }) => sum + Number(value), 0);
     t.equal(total, 500);
-    t.ok(attemptCount > 200, `${attemptCount} attempts for 200 transactions: they did meet`);
+    t.ok(attemptCount > 200, `${attemptCount} attempts for 200 transactions: some conflicted`);
   });
 
   t.test(`${name}: a transaction is retried if a key that it read has changed`, async (t) => {

@@ -32,7 +32,7 @@ import { FakeWatches } from '../fake-watches.ts';
 const ANN = { user: 'ann', password: 'geheim' };
 const NOTHING = Buffer.alloc(0);
 
-/** Serves, and takes any login that `judge` does not refuse. */
+/** A node script that accepts every login that `judge` does not reject. */
 function guarded(judge: (login: LoginRequest) => ErrorCode | 0, secret = NOTHING): Script {
   return (asked) => {
     const { request } = asked;
@@ -71,7 +71,7 @@ t.test('a client is served anonymously if auth is disabled or unsupported', asyn
   t.teardown(() => older.close());
 
   for (const client of clients) t.equal(String((await client.get('a'))?.value), 'A');
-  t.strictSame(typesOf(older), [FrameType.Range], 'it would not know what a login is');
+  t.strictSame(typesOf(older), [FrameType.Range], 'an older node gets no login');
 });
 
 t.test('a rejected login fails the request, and the next request logs in again', async (t) => {
@@ -120,7 +120,7 @@ for (const code of outdated) {
     await client.put('a', '1');
     const { Login, Put } = FrameType;
     t.strictSame(typesOf(node), [Login, Put, Login, Put, Login, Put]);
-    // The second refusal may stand in the log under the number, and would come again.
+    // The second error may be cached under its sequence number, so the retry needs a new one.
     t.strictSame(
       node.marks.map(({ sequence }) => sequence),
       [1, 1, 2],
@@ -139,7 +139,7 @@ t.test('a watch can be created and closed while its client logs in again', async
     if (type === FrameType.WatchCreate || (type === FrameType.Login && !isFirst)) held.push(asked);
     else if (type === FrameType.Login) takesAll(asked);
     else watches.script(asked);
-    // The client waits for its second login when it hears of the watch.
+    // The watch response arrives while the client waits for its second login.
     if (held.length === 2) watches.script(held[0]!);
   });
   const client = connect({ endpoints: [node.endpoint], ...ANN });
@@ -174,7 +174,7 @@ t.test('connect rejects a missing password and one that is too long', async (t) 
 
 const KEY = Buffer.from('a');
 
-/** What a gateway asks for somebody who has a token. */
+/** A request that a gateway sends on behalf of a user with a token. */
 const PUT_OF_ANN: Request = {
   type: FrameType.As,
   principal: { token: 'of ann' },
@@ -221,7 +221,7 @@ t.test('a gateway gets the secret for the leader from its own node', async (t) =
     if (!isProven) return asked.reject(ErrorCode.UserEmpty);
     asked.reply({ type: FrameType.Put, body: { ...headerOf(1), prevKv: undefined } });
   });
-  // Users came to count after the gateway had logged in.
+  // Authentication was enabled after the gateway had logged in.
   const logIns = [guarded(takes(ownSecret)), guarded(takes(ownSecret), secret)];
   const own = await startFakeNode(0, (asked) => {
     if (asked.request.type !== FrameType.Login) return asked.redirect(redirectTo(leader));
@@ -235,7 +235,7 @@ t.test('a gateway gets the secret for the leader from its own node', async (t) =
 
   const reply = await askFor(router, PUT_OF_ANN);
   t.match(reply, { type: FrameType.Put, body: { nodeId: 1 } });
-  t.strictSame(leader.requests.at(-1), PUT_OF_ANN, 'it says for whom it asks');
+  t.strictSame(leader.requests.at(-1), PUT_OF_ANN, 'the request names its principal');
 });
 
 t.test('an authenticated gateway does not retry an auth error of its principal', async (t) => {

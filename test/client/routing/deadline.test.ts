@@ -52,7 +52,7 @@ t.test('the deadline error includes the error message of the node', async (t) =>
   const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
   t.teardown(() => Promise.all([client.close(), node.close()]));
 
-  // The deadline may find the request between two attempts, or the last one under way.
+  // The deadline may expire between two attempts or during the last one.
   await t.rejects(client.put('a', '1'), { code: ErrorCode.DeadlineExceeded, message: why });
   await t.rejects(client.get('a'), { code: ErrorCode.DeadlineExceeded, message: why });
 });

@@ -65,7 +65,7 @@ t.test('a request in a redirect loop backs off and fails at its deadline', async
   client.put('a', '1').catch((cause: unknown) => {
     failure = cause;
   });
-  // Time passes only while nothing is under way: all sides are in this process.
+  // Advance time only while no request is in flight. All nodes are in this process.
   while (failure === undefined) {
     const before = askedCount();
     for (let turn = 0; turn < 50; turn += 1) await new Promise(setImmediate);

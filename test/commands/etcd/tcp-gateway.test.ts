@@ -8,7 +8,7 @@ import { readTcpGateway, startTcpGateway } from '../../../src/commands/etcd/tcp-
 import { freePorts } from '../../free-ports.ts';
 import { runCommand } from '../fake-terminal.ts';
 
-/** A member that answers its name and what it was told. */
+/** Starts a fake member that responds with its name and the data that it received. */
 async function startMember(t: Test, name: string, port: number): Promise<Server> {
   const server = createServer((socket) => {
     socket.once('data', (chunk) => socket.end(`${name} ${chunk}`));
@@ -19,7 +19,7 @@ async function startMember(t: Test, name: string, port: number): Promise<Server>
   return server;
 }
 
-/** What comes back until the connection is closed. */
+/** Sends a text, and returns everything received until the connection closes. */
 async function say(port: number, text: string): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   socket.write(text);

@@ -56,7 +56,7 @@ t.test('a batch is sent once per connection, then repeated by WATCH_AGAIN', asyn
   const told: WatchBatch[][] = writers.map(() => []);
   for (let turn = 0; turn < 300; turn += 1) {
     const slot = random.below(3);
-    // Mostly the same one many times in a row, as a cohort of watches is told.
+    // Repeat each batch many times in a row, as when a cohort of watches is notified.
     const batch = batches[Math.floor(turn / 20) % 3]!;
     numbers[slot] = sendWatchBatch(writers[slot]!, turn + 1, batch, numbers[slot]!);
     told[slot]!.push(batch);
@@ -73,7 +73,7 @@ t.test('a batch is sent once per connection, then repeated by WATCH_AGAIN', asyn
       return last;
     });
     t.strictSame(heard, told[slot]);
-    t.ok(againCount >= told[slot]!.length - 300 / 20, 'a batch comes once for each time in a row');
+    t.ok(againCount >= told[slot]!.length - 300 / 20, 'a batch is sent once per run of repeats');
   }
   t.throws(() => decodeWatchAgain(Buffer.alloc(0), 0, 0, undefined), {
     code: ErrorCode.FrameMalformed,
