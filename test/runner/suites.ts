@@ -88,6 +88,9 @@ const LONGEST = 'test/{differential/**/*,packaging/install*,sim/mutations,lifecy
 /** Files that add a bridge to the machine. Chromium aborts its requests when an address appears. */
 const BRIDGED = 'test/chaos/*.test.ts';
 
+/** Files that run a container engine. Each has a large CPU weight, so two starve the rest. */
+const ENGINES = 'test/{helm/cluster,kubeadm/*,packaging/docker,**/*-extended}.test.ts';
+
 /** Files of the quick suite that a pattern above would claim: three nodes and a leader kill. */
 const ALWAYS_QUICK = ['test/cluster/leader-kill.test.ts'];
 
@@ -128,6 +131,7 @@ export function inStartOrder(files: readonly string[]): string[] {
 
 /** Returns whether two files must not run at the same time. */
 export function areExclusive(one: string, other: string): boolean {
+  if (matchesGlob(one, ENGINES) && matchesGlob(other, ENGINES)) return true;
   const disturbs = (a: string, b: string): boolean =>
     matchesGlob(a, BRIDGED) && suiteOf(b) === 'browser';
   return disturbs(one, other) || disturbs(other, one);
