@@ -188,7 +188,8 @@ export function connect(
       // The download has a connection of its own, which cannot replace an expired token.
       if (credentials?.refresh) await unlessAborted(callOptions.signal, credentials.refresh());
       const { downloadSnapshot } = await import('./operations/snapshot-download.ts');
-      const from = { endpoint, dialTimeoutMs, clock, openStream, credentials };
+      const guard = callOptions.endpoint === undefined ? router.guard : undefined;
+      const from = { endpoint, dialTimeoutMs, clock, openStream, credentials, guard };
       return downloadSnapshot(from, onChunk, callOptions);
     },
     ...memberRequests(send),

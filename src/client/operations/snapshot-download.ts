@@ -33,6 +33,7 @@ import { CONNECTION_TICK_MS, clientSideLimits } from '../../rpc/connections/limi
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
+import type { HistoryGuard } from '../routing/history-guard.ts';
 import { supportsFrame } from '../routing/protocol-compatibility.ts';
 import { SnapshotFileWriter } from './snapshot-file.ts';
 
@@ -50,6 +51,8 @@ export type DownloadOptions = {
   readonly openStream: OpenStream;
   /** Login credentials. The download is anonymous if omitted. */
   readonly credentials?: Credentials | undefined;
+  /** Refuses a node of another cluster. */
+  readonly guard?: HistoryGuard | undefined;
   /** The principal on whose behalf a gateway downloads, if any. */
   readonly principal?: ForwardedPrincipal | undefined;
 };
@@ -135,6 +138,7 @@ class Download {
         timeoutMs: dialTimeoutMs,
       },
       {
+        onHello: ({ lineage }) => options.guard?.checkSource(endpoint.name, lineage),
         onReady: (connection) => this.#begin(connection),
         onFailed: (_, error) => this.fail(error),
       },

@@ -98,6 +98,13 @@ export class HistoryGuard {
     else if (!lineage.isUpgraded) this.#founding.add(link);
   }
 
+  /** Judges the node from which a snapshot is downloaded. @throws KvorumError ClusterMismatch */
+  checkSource(name: string, lineage: Lineage | undefined): void {
+    const kinship = kinshipOf(this.#own, lineage, true);
+    if (kinship !== 'unrelated' && kinship !== 'superseded') return;
+    throw new KvorumError(ErrorCode.ClusterMismatch, `${name} ${REFUSALS[kinship]}`);
+  }
+
   /** Ends the search with an error, once it has found only unrelated nodes. */
   takeMismatch(): KvorumError | undefined {
     const error = this.#search?.error;

@@ -183,3 +183,11 @@ play('a transaction accepts options, but no misspelled write', [/"note"/], async
     await t.rejects(client.txn({ then: [step] }), { code: ErrorCode.FrameMalformed });
   }
 });
+
+play('a snapshot is not taken from an unrelated cluster', [], async (t, client, stage) => {
+  await client.put('a', '');
+  const save = () => client.snapshot(() => {});
+  await save();
+  await stage.found();
+  await t.rejects(save(), { code: ErrorCode.ClusterMismatch });
+});
