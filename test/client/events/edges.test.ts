@@ -187,7 +187,7 @@ play('a transaction accepts options, but no misspelled write', [/"note"/], async
 play('a snapshot is not taken from an unrelated cluster', [], async (t, client, stage) => {
   await client.put('a', '');
   const save = () => client.snapshot(() => {});
-  await save();
+  await t.rejects(save(), { code: ErrorCode.PermissionDenied }, 'its own cluster responds');
   await stage.found();
   await t.rejects(save(), { code: ErrorCode.ClusterMismatch });
 });
