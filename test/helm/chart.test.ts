@@ -116,6 +116,7 @@ t.test('a setting changes only the pod template, and keeps its text', async (t) 
   const shared = 'ConfigMap/db-kvorum-members';
   t.strictSame(objects[shared], render(OWN_TLS)[shared]);
   t.has(settingsOf(objects), { 'audit-log': '/tmp/$$(POD_NAME)', cors: 'a,b' });
+  t.equal(settingsOf(render(OWN_TLS, 'config.no-ui=yes'))['no-ui'], 'true');
   const overridden = JSON.stringify(objects['StatefulSet/db-kvorum']).match(/LOG_LEVEL.*?}/g);
   t.strictSame(overridden, ['LOG_LEVEL","value":"debug"}']);
 });

@@ -1,10 +1,9 @@
 /** The main path of docs/operate/helm.md on a real node, while clients write. */
 
+import { run } from '../kube-node/processes.ts';
 import {
-  exec,
   expectMembers,
   expectRefusal,
-  FIVE,
   follow,
   install,
   podIds,
@@ -16,16 +15,6 @@ import { runSteps } from './stage.ts';
 
 await runSteps({
   'the chart installs': install,
-
-  'scaling to 5 and back restarts no pod, and may remove the leader': async (t) => {
-    const before = await podIds();
-    await follow('Scale', 0, 1);
-    await expectMembers(t, FIVE);
-    await exec(0, 'move-leader 4');
-    await follow('Scale', 1);
-    await expectMembers(t, THREE);
-    t.strictSame(await podIds(), before);
-  },
 
   'a bad setting changes neither the pods nor the membership': async (t) => {
     const values = 'replicas=2,config.auto-compaction-retention=1d';
@@ -39,5 +28,10 @@ await runSteps({
     await expectMembers(t, THREE);
     t.notOk((await podIds()).some((id) => before.includes(id)));
     t.strictSame(await readSecrets(names), secrets);
+  },
+
+  'scaling down removes a member': async (t) => {
+    await run(`${UPGRADE} --set replicas=2 --wait`);
+    await expectMembers(t, THREE.slice(0, 2));
   },
 });

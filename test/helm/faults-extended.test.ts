@@ -1,10 +1,11 @@
-/** Failed upgrades, evictions and lost volumes on a real node. */
+/** Scaling, failed upgrades, evictions and lost volumes on a real node. */
 
 import { attempt, run, until } from '../kube-node/processes.ts';
 import {
   exec,
   expectMembers,
   expectRefusal,
+  FIVE,
   follow,
   install,
   podIds,
@@ -25,6 +26,16 @@ function evict(name: string): ReturnType<typeof attempt> {
 
 await runSteps({
   'the chart installs': install,
+
+  'scaling to 5 and back restarts no pod, and may remove the leader': async (t) => {
+    const before = await podIds();
+    await follow('Scale', 0, 1);
+    await expectMembers(t, FIVE);
+    await exec(0, 'move-leader 4');
+    await follow('Scale', 1);
+    await expectMembers(t, THREE);
+    t.strictSame(await podIds(), before);
+  },
 
   'a failed upgrade is rolled back automatically': async (t) => {
     const before = await podIds();
@@ -60,7 +71,7 @@ await runSteps({
     await run(`${UPGRADE} --set replicas=3,antiAffinity=required`);
     await untilPending('kvorum-2');
     await run('helm rollback kvorum --wait');
-    await expectMembers(t, [...THREE, '4 kvorum-3']);
+    await expectMembers(t, [...THREE, '6 kvorum-3']);
     await run(`${UPGRADE} --set replicas=3 --wait`);
     await expectMembers(t, THREE);
   },

@@ -67,6 +67,8 @@ async function setUp(home: string): Promise<void> {
   fs.mkdirSync('bin');
   fs.symlinkSync(BINARY, 'bin/kvorum');
   process.env.PATH = `${home}/bin:${process.env.PATH}`;
+  // Kubernetes' programs, kubectl and Helm then spend less CPU time on garbage collection.
+  process.env.GOGC = '400';
   const values = parse(EXAMPLE_VALUES);
   // There is only one node.
   const config = { ...values.config, ...TEST_CONFIG };

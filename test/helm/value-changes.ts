@@ -16,7 +16,7 @@ export const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
     'tls.extraHosts={kv.example.org},minReadySeconds=1',
   ],
   'the pods, and backups to a claim': [
-    'image.repository=localhost/other,image.tag=1,image.digest=$DIGEST,image.pullPolicy=Never',
+    'image.repository=localhost/other,image.tag=v1,image.digest=$DIGEST,image.pullPolicy=Never',
     'imagePullSecrets[0].name=pull,priorityClassName=high,serviceAccountName=own',
     'antiAffinity=none,nodeSelector.disk=ssd,tolerations[0].operator=Exists',
     `${PREFERRED}.weight=1,${PREFERRED}.preference.matchExpressions[0].key=disk`,

@@ -46,14 +46,13 @@ async function createObjects(t: Test): Promise<void> {
 }
 
 async function changeBothWays(t: Test, values: string): Promise<void> {
-  for (const [step, command] of [
-    `${UPGRADE} --set "${values}"`,
-    UPGRADE,
-    ROLLBACK,
-    ROLLBACK,
-  ].entries()) {
+  const readSpec = (): Promise<string> => run(`kubectl get sts kvorum -o jsonpath='{.spec}'`);
+  const original = await readSpec();
+  const commands = [`${UPGRADE} --set "${values}"`, UPGRADE, ROLLBACK, ROLLBACK];
+  for (const [step, command] of commands.entries()) {
     await run(command);
     await expectMembers(t, THREE);
+    if (step % 2 === 1) t.equal(await readSpec(), original, 'nothing of the change remains');
     const has = (name: string): boolean => step % 2 === 0 && values.includes(name);
     if (has('backup.'))
       await run('kubectl exec kvorum-0 -- kvorum backup wait --command-timeout=1m');

@@ -22,6 +22,10 @@ upgraded restarts with the settings of its own revision. `extraEnv` overrides th
 {{- $variable := printf "KVORUM_%s" (upper $key | replace "-" "_") }}
 {{- if kindIs "slice" $value }}{{ $value = join "," $value }}{{ end }}
 {{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
+{{- /* A config file also accepts the booleans of YAML 1.1, but a variable does not. */}}
+{{- if regexMatch "^(no|enable|tls-allow)-" $key }}
+{{- $value = get (dict "yes" "true" "on" "true" "no" "false" "off" "false") (lower $value) | default $value }}
+{{- end }}
 {{- if not (has $variable $overridden) }}
 - name: {{ $variable }}
   {{- /* Kubernetes would expand $(NAME). */}}
@@ -81,7 +85,9 @@ upgraded restarts with the settings of its own revision. `extraEnv` overrides th
 {{- define "kvorum.podSpec" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-{{- $given := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" "serviceAccountName" }}
+{{- /* If this were omitted, Kubernetes would keep the account of the previous revision. */}}
+serviceAccountName: {{ .Values.serviceAccountName | default "default" | quote }}
+{{- $given := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
 {{- range $field, $value := set $given "securityContext" .Values.podSecurityContext }}
 {{- if $value }}
 {{ $field }}: {{ toJson $value }}
