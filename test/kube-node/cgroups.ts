@@ -7,7 +7,7 @@ import { until } from './processes.ts';
 /** Where Linux mounts the hierarchies. */
 export const CGROUP_ROOT = '/sys/fs/cgroup';
 
-/** A node runs a dozen servers, so on a busy machine it gets the share of four test files. */
+/** Four times the default, in versions 1 and 2. */
 const CPU_WEIGHTS = { 'cpu.shares': '4096', 'cpu.weight': '400' };
 
 /** A group, and the arguments of mount(8) for its hierarchy. */
@@ -33,12 +33,18 @@ export function createCgroups(name: string): Cgroup[] {
       for (const file of controllers.includes('cpuset') ? ['cpuset.cpus', 'cpuset.mems'] : []) {
         fs.writeFileSync(join(path, file), fs.readFileSync(join(parent, file)));
       }
-      for (const [file, weight] of Object.entries(CPU_WEIGHTS)) {
-        if (fs.existsSync(join(path, file))) fs.writeFileSync(join(path, file), weight);
-      }
+      // A node runs a dozen servers.
+      raiseCpuWeight(path);
       return [{ path, mountPoint, type, options }];
     },
   );
+}
+
+/** Gives a group more CPU time than its siblings on a busy machine, if it controls CPU time. */
+export function raiseCpuWeight(path: string): void {
+  for (const [file, weight] of Object.entries(CPU_WEIGHTS)) {
+    if (fs.existsSync(join(path, file))) fs.writeFileSync(join(path, file), weight);
+  }
 }
 
 /** Returns the CPU time of all processes that ran in the groups, if version 2 is mounted. */

@@ -1,5 +1,6 @@
 /** Puts the parts of this folder together: a one-node Kubernetes whose datastore is kvorum. */
 
+import { CGROUP_ROOT, raiseCpuWeight } from './cgroups.ts';
 import * as plane from './control-plane.ts';
 import { importLayout } from './images.ts';
 import { run } from './processes.ts';
@@ -24,6 +25,8 @@ export async function startKubernetes(layout: string, ...names: readonly string[
   await run('chown -R 65532 /var/lib/etcd /etc/kubernetes/pki/etcd');
   startKubelet();
   await plane.startApiServer();
+  // kubectl and Helm can wait, but the members in the pods have timeouts.
+  for (const path of ['k8s.io', 'cpu/k8s.io']) raiseCpuWeight(`${CGROUP_ROOT}/${path}`);
   plane.startServiceNetwork();
   await plane.startControllers();
 }
