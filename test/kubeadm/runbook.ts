@@ -6,7 +6,7 @@ import { blocksOf } from '../packaging/recipe.ts';
 import { findProgram } from '../requirements.ts';
 import { FIRST, type Host, KVORUM_TAG, untilMirrored } from './hosts.ts';
 
-const [variables, stop, save, restore, start, record] = blocksOf(
+const [variables, stop, save, restore, start, record, useOldFlags] = blocksOf(
   'kubernetes.md',
   'Move a stacked control plane from etcd',
 );
@@ -52,6 +52,7 @@ export async function move(t: Test, hosts: readonly Host[], tag: string): Promis
   const before = await readPairs(FIRST);
   t.ok(before.length > 100, `${before.length} keys`);
   await on(hosts, `cp ~/{revision,checksum,snapshot.db} $WORK\n${restore}`);
+  if (!isKvorum) await on(hosts, useOldFlags);
   await on(hosts, start);
   for (const host of hosts) {
     t.ok(
