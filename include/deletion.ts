@@ -17,7 +17,7 @@
 
 import type { ErrorCode } from './errors.ts';
 import type { DeleteRangeResult } from './key-values.ts';
-import type { SessionMark } from './session.ts';
+import type { SessionHeader } from './session.ts';
 
 /** A deletion of more keys than this is incremental. Deleting this many takes 5 to 10 ms. */
 export const DELETE_AT_ONCE_KEYS_MAX = 1_000;
@@ -66,7 +66,7 @@ export type Deletions = {
   /** Returns true if granting, revoking or expiring this lease must wait for a deletion. */
   readonly touchesLease: (id: bigint) => boolean;
   /** Returns true if this session write is served from the response cache and so writes nothing. */
-  readonly hasCachedResponse: (mark: SessionMark) => boolean;
+  readonly hasCachedResponse: (sessionHeader: SessionHeader) => boolean;
   /** Removes some keys, for a few milliseconds at most. Returns true if more remain. */
   readonly step: () => boolean;
   /**

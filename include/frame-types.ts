@@ -48,6 +48,8 @@ export const FrameType = {
   /** Changes users or roles, or enables or disables authentication. */
   Auth: 0x36,
   /** Queries users and roles. */
+  AuthQuery: 0x37,
+  /** @deprecated Use AuthQuery. */
   AuthAsk: 0x37,
   /** Authenticates the sender. */
   Login: 0x38,
@@ -65,7 +67,7 @@ export const FrameType = {
   Downgrade: 0x3e,
   /** Returns the free pages of the node's store to the file system. */
   Defragment: 0x3f,
-  /** A session write: its SessionMark, then the write's own type and body. */
+  /** A session write: its SessionHeader, then the write's own type and body. */
   Once: 0x40,
   MemberList: 0x41,
   MemberChange: 0x42,
@@ -91,7 +93,7 @@ export const FrameType = {
   /** A member reports recently used tokens to the leader. */
   TokenUses: 0x4d,
   /** Pushed by the node: the result of a V2Wait. The frame id is the wait's id. */
-  V2Told: 0x4e,
+  V2WaitResult: 0x4e,
   /** Requests the member's current Raft state (Observation). */
   Observe: 0x4f,
   // Internal commands that the leader proposes. They occur only in log entries, never as frames.
@@ -101,7 +103,7 @@ export const FrameType = {
   HashCheck: 0x53,
   V2Expire: 0x54,
   /** Pushed by the node: the connection's last WatchEvents frame also applies to this watch. */
-  WatchAgain: 0x55,
+  WatchRepeat: 0x55,
   /** Requests the member's history, log position and conflict (StandingReply). */
   Standing: 0x56,
   /** Requests the times of revisions, and the revision at a time. */
@@ -114,48 +116,81 @@ export const FrameType = {
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 
-/** The protocol version that introduced each frame or entry type. Unlisted types are version 1. */
-const SINCE_VERSION: ReadonlyMap<number, number> = new Map([
-  [FrameType.SnapshotSave, 2],
-  [FrameType.AlarmList, 2],
-  [FrameType.AlarmSet, 2],
-  [FrameType.HashKv, 2],
-  [FrameType.HashReport, 2],
-  [FrameType.HashCheck, 2],
-  [FrameType.Metrics, 2],
-  [FrameType.LogLevel, 2],
-  [FrameType.ClusterVersion, 2],
-  [FrameType.Cancel, 3],
-  [FrameType.SessionList, 3],
-  [FrameType.SessionEnd, 3],
-  [FrameType.Auth, 4],
-  [FrameType.AuthAsk, 4],
-  [FrameType.Login, 4],
-  [FrameType.As, 4],
-  [FrameType.TokenUses, 4],
-  [FrameType.V2Write, 5],
-  [FrameType.V2Read, 5],
-  [FrameType.V2Wait, 5],
-  [FrameType.V2Told, 5],
-  [FrameType.V2Expire, 5],
-  [FrameType.LogTail, 5],
-  [FrameType.SnapshotSizes, 5],
-  [FrameType.Observe, 5],
-  [FrameType.WatchAgain, 5],
-  [FrameType.Downgrade, 5],
-  [FrameType.Fitness, 6],
-  [FrameType.Introduce, 6],
-  [FrameType.Defragment, 6],
-  [FrameType.Forward, 6],
-  [FrameType.Committed, 6],
-  [FrameType.Standing, 7],
-  [FrameType.Locations, 7],
-  [FrameType.Times, 7],
-]);
+/** The protocol version that introduced each frame or entry type. */
+const SINCE_VERSION: Readonly<Record<FrameType, number>> = {
+  [FrameType.Hello]: 1,
+  [FrameType.Error]: 1,
+  [FrameType.Ping]: 1,
+  [FrameType.Pong]: 1,
+  [FrameType.Reply]: 1,
+  [FrameType.Redirect]: 1,
+  [FrameType.Put]: 1,
+  [FrameType.Range]: 1,
+  [FrameType.DeleteRange]: 1,
+  [FrameType.Compact]: 1,
+  [FrameType.Status]: 1,
+  [FrameType.MoveLeader]: 1,
+  [FrameType.Txn]: 1,
+  [FrameType.LeaseGrant]: 1,
+  [FrameType.LeaseRevoke]: 1,
+  [FrameType.LeaseKeepAlive]: 1,
+  [FrameType.LeaseTimeToLive]: 1,
+  [FrameType.LeaseList]: 1,
+  [FrameType.SessionOpen]: 1,
+  [FrameType.WatchCreate]: 1,
+  [FrameType.WatchCancel]: 1,
+  [FrameType.WatchProgress]: 1,
+  [FrameType.SnapshotBegin]: 1,
+  [FrameType.SnapshotChunk]: 1,
+  [FrameType.SnapshotEnd]: 1,
+  [FrameType.Once]: 1,
+  [FrameType.MemberList]: 1,
+  [FrameType.MemberChange]: 1,
+  [FrameType.WatchEvents]: 1,
+  [FrameType.WatchNote]: 1,
+  [FrameType.WatchCancelled]: 1,
+  [FrameType.Expire]: 1,
+  [FrameType.LeaseCheckpoint]: 1,
+  [FrameType.SnapshotSave]: 2,
+  [FrameType.AlarmList]: 2,
+  [FrameType.AlarmSet]: 2,
+  [FrameType.HashKv]: 2,
+  [FrameType.HashReport]: 2,
+  [FrameType.HashCheck]: 2,
+  [FrameType.Metrics]: 2,
+  [FrameType.LogLevel]: 2,
+  [FrameType.ClusterVersion]: 2,
+  [FrameType.Cancel]: 3,
+  [FrameType.SessionList]: 3,
+  [FrameType.SessionEnd]: 3,
+  [FrameType.Auth]: 4,
+  [FrameType.AuthQuery]: 4,
+  [FrameType.Login]: 4,
+  [FrameType.As]: 4,
+  [FrameType.TokenUses]: 4,
+  [FrameType.V2Write]: 5,
+  [FrameType.V2Read]: 5,
+  [FrameType.V2Wait]: 5,
+  [FrameType.V2WaitResult]: 5,
+  [FrameType.V2Expire]: 5,
+  [FrameType.LogTail]: 5,
+  [FrameType.SnapshotSizes]: 5,
+  [FrameType.Observe]: 5,
+  [FrameType.WatchRepeat]: 5,
+  [FrameType.Downgrade]: 5,
+  [FrameType.Fitness]: 6,
+  [FrameType.Introduce]: 6,
+  [FrameType.Defragment]: 6,
+  [FrameType.Forward]: 6,
+  [FrameType.Committed]: 6,
+  [FrameType.Standing]: 7,
+  [FrameType.Locations]: 7,
+  [FrameType.Times]: 7,
+};
 
 /**
  * Returns the minimum protocol version that a receiver of this frame or entry type must support.
  */
 export function sinceVersion(type: number): number {
-  return SINCE_VERSION.get(type) ?? 1;
+  return SINCE_VERSION[type as FrameType] ?? 1;
 }

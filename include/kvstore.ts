@@ -45,8 +45,8 @@ import type {
   Session,
   SessionEndRequest,
   SessionEndResult,
+  SessionHeader,
   SessionListResult,
-  SessionMark,
   SessionOpenRequest,
   SessionOpenResult,
 } from './session.ts';
@@ -298,7 +298,7 @@ export type Store = {
    * attempt, even if that was an error.
    */
   readonly once: (
-    mark: SessionMark,
+    sessionHeader: SessionHeader,
     apply: () => WriteResult | ErrorCode,
   ) => WriteResult | ErrorCode;
   /**

@@ -30,9 +30,9 @@ import type {
   RangeResult,
   SessionEndRequest,
   SessionEndResult,
+  SessionHeader,
   SessionListRequest,
   SessionListResult,
-  SessionMark,
   SessionOpenRequest,
   SessionOpenResult,
   TimesRequest,
@@ -98,7 +98,7 @@ export type WatchCreateRequest = WatchRequest & { readonly watchId: number };
 
 /**
  * Waits for a v2 event. The node replies immediately with any matching events in its history. If
- * there are none and no error, a V2Told or WatchCancelled frame follows later, unless WatchCancel
+ * there are none and no error, a V2WaitResult or WatchCancelled follows later, unless WatchCancel
  * ends the wait first. `watchId` must be unused on the connection; with 0, no frame follows.
  */
 export type V2WatchRequest = V2WaitRequest & { readonly watchId: number };
@@ -109,20 +109,69 @@ export type WatchCancelRequest = { readonly watchId: number };
 /** Sets the node's log level until it is set again or the node stops. */
 export type LogLevelRequest = { readonly level: LogLevel };
 
+/** The request body and the reply of each write. */
+type WriteBodies = {
+  [FrameType.Put]: [PutRequest, PutReply];
+  [FrameType.DeleteRange]: [DeleteRangeRequest, DeleteRangeReply];
+  [FrameType.Compact]: [CompactRequest, CompactReply];
+  [FrameType.Txn]: [TxnRequest, TxnReply];
+  [FrameType.LeaseGrant]: [LeaseGrantRequest, LeaseGrantReply];
+  [FrameType.LeaseRevoke]: [LeaseRevokeRequest, LeaseRevokeReply];
+  [FrameType.SessionOpen]: [SessionOpenRequest, SessionOpenReply];
+  [FrameType.SessionEnd]: [SessionEndRequest, SessionEndReply];
+  [FrameType.AlarmSet]: [AlarmRequest, AlarmsReply];
+  [FrameType.Downgrade]: [DowngradeRequest, DowngradeReply];
+  [FrameType.Auth]: [AuthRequest, AuthReply];
+  [FrameType.V2Write]: [V2WriteRequest, V2Reply];
+};
+
+/** The request body, if there is one, and the reply of every request. */
+type Bodies = WriteBodies & {
+  [FrameType.Login]: [LoginRequest, LoginReply];
+  [FrameType.AuthQuery]: [AuthQuery, AuthQueryReply];
+  [FrameType.Range]: [RangeRequest, RangeReply];
+  [FrameType.Status]: [undefined, StatusReply];
+  [FrameType.MoveLeader]: [MoveLeaderRequest, MoveLeaderReply];
+  [FrameType.LeaseKeepAlive]: [LeaseKeepAliveRequest, LeaseKeepAliveReply];
+  [FrameType.LeaseTimeToLive]: [LeaseTimeToLiveRequest, LeaseTimeToLiveReply];
+  [FrameType.LeaseList]: [undefined, LeaseListReply];
+  [FrameType.SessionList]: [SessionListRequest, SessionListReply];
+  [FrameType.AlarmList]: [undefined, AlarmsReply];
+  [FrameType.SnapshotSave]: [undefined, SnapshotSaveReply];
+  [FrameType.HashKv]: [HashKvRequest, HashKvReply];
+  [FrameType.MemberList]: [MemberListRequest, MemberListReply];
+  [FrameType.MemberChange]: [MemberChangeRequest, MemberChangeReply];
+  [FrameType.Metrics]: [undefined, MetricsReply];
+  [FrameType.Observe]: [undefined, ObserveReply];
+  [FrameType.Times]: [TimesRequest, TimesReply];
+  [FrameType.Standing]: [undefined, StandingReply];
+  [FrameType.LogLevel]: [LogLevelRequest, LogLevelReply];
+  [FrameType.LogTail]: [undefined, LogTailReply];
+  [FrameType.Defragment]: [undefined, DefragmentReply];
+  [FrameType.WatchCreate]: [WatchCreateRequest, WatchCreateReply];
+  [FrameType.WatchCancel]: [WatchCancelRequest, WatchCancelReply];
+  [FrameType.WatchProgress]: [undefined, WatchProgressReply];
+  [FrameType.V2Read]: [V2ReadRequest, V2Reply];
+  [FrameType.V2Wait]: [V2WatchRequest, V2Reply];
+};
+
+type Message<Type, Body> = [Body] extends [undefined]
+  ? { readonly type: Type }
+  : { readonly type: Type; readonly body: Body };
+
+/** The frame type of a request, other than the envelopes Once and As. */
+export type RequestType = keyof Bodies;
+
+type AnyRequest = { [Type in RequestType]: Message<Type, Bodies[Type][0]> }[RequestType];
+
+/** Requests by frame type. */
+export type Requests = { readonly [Each in AnyRequest as Each['type']]: Each };
+
+/** Reply bodies by the frame type of their request. */
+export type Replies = { readonly [Type in RequestType]: Bodies[Type][1] };
+
 /** A request that changes the store. */
-export type Command =
-  | { readonly type: typeof FrameType.Put; readonly body: PutRequest }
-  | { readonly type: typeof FrameType.DeleteRange; readonly body: DeleteRangeRequest }
-  | { readonly type: typeof FrameType.Compact; readonly body: CompactRequest }
-  | { readonly type: typeof FrameType.Txn; readonly body: TxnRequest }
-  | { readonly type: typeof FrameType.LeaseGrant; readonly body: LeaseGrantRequest }
-  | { readonly type: typeof FrameType.LeaseRevoke; readonly body: LeaseRevokeRequest }
-  | { readonly type: typeof FrameType.SessionOpen; readonly body: SessionOpenRequest }
-  | { readonly type: typeof FrameType.SessionEnd; readonly body: SessionEndRequest }
-  | { readonly type: typeof FrameType.AlarmSet; readonly body: AlarmRequest }
-  | { readonly type: typeof FrameType.Downgrade; readonly body: DowngradeRequest }
-  | { readonly type: typeof FrameType.Auth; readonly body: AuthRequest }
-  | { readonly type: typeof FrameType.V2Write; readonly body: V2WriteRequest };
+export type Command = Requests[keyof WriteBodies];
 
 /**
  * A session write, which gets the reply of the command that it wraps. SessionOpen is sent without a
@@ -130,7 +179,7 @@ export type Command =
  */
 export type OnceCommand = {
   readonly type: typeof FrameType.Once;
-  readonly mark: SessionMark;
+  readonly sessionHeader: SessionHeader;
   readonly command: Command;
 };
 
@@ -208,35 +257,7 @@ export type AsRequest = {
 };
 
 /** A request made as the connection's own principal. */
-export type OwnRequest =
-  | Command
-  | OnceCommand
-  | { readonly type: typeof FrameType.Login; readonly body: LoginRequest }
-  | { readonly type: typeof FrameType.AuthAsk; readonly body: AuthQuery }
-  | { readonly type: typeof FrameType.Range; readonly body: RangeRequest }
-  | { readonly type: typeof FrameType.Status }
-  | { readonly type: typeof FrameType.MoveLeader; readonly body: MoveLeaderRequest }
-  | { readonly type: typeof FrameType.LeaseKeepAlive; readonly body: LeaseKeepAliveRequest }
-  | { readonly type: typeof FrameType.LeaseTimeToLive; readonly body: LeaseTimeToLiveRequest }
-  | { readonly type: typeof FrameType.LeaseList }
-  | { readonly type: typeof FrameType.SessionList; readonly body: SessionListRequest }
-  | { readonly type: typeof FrameType.AlarmList }
-  | { readonly type: typeof FrameType.SnapshotSave }
-  | { readonly type: typeof FrameType.HashKv; readonly body: HashKvRequest }
-  | { readonly type: typeof FrameType.MemberList; readonly body: MemberListRequest }
-  | { readonly type: typeof FrameType.MemberChange; readonly body: MemberChangeRequest }
-  | { readonly type: typeof FrameType.Metrics }
-  | { readonly type: typeof FrameType.Observe }
-  | { readonly type: typeof FrameType.Times; readonly body: TimesRequest }
-  | { readonly type: typeof FrameType.Standing }
-  | { readonly type: typeof FrameType.LogLevel; readonly body: LogLevelRequest }
-  | { readonly type: typeof FrameType.LogTail }
-  | { readonly type: typeof FrameType.Defragment }
-  | { readonly type: typeof FrameType.WatchCreate; readonly body: WatchCreateRequest }
-  | { readonly type: typeof FrameType.WatchCancel; readonly body: WatchCancelRequest }
-  | { readonly type: typeof FrameType.WatchProgress }
-  | { readonly type: typeof FrameType.V2Read; readonly body: V2ReadRequest }
-  | { readonly type: typeof FrameType.V2Wait; readonly body: V2WatchRequest };
+export type OwnRequest = AnyRequest | OnceCommand;
 
 /** The reply to a put. */
 export type PutReply = ReplyHeader & Omit<PutResult, 'revision'>;
@@ -379,45 +400,7 @@ export type WatchCancelReply = ReplyHeader;
 export type WatchProgressReply = ReplyHeader;
 
 /** A reply, tagged with the frame type of its request. */
-export type Reply =
-  | { readonly type: typeof FrameType.Put; readonly body: PutReply }
-  | { readonly type: typeof FrameType.Range; readonly body: RangeReply }
-  | { readonly type: typeof FrameType.DeleteRange; readonly body: DeleteRangeReply }
-  | { readonly type: typeof FrameType.Compact; readonly body: CompactReply }
-  | { readonly type: typeof FrameType.Status; readonly body: StatusReply }
-  | { readonly type: typeof FrameType.MoveLeader; readonly body: MoveLeaderReply }
-  | { readonly type: typeof FrameType.Txn; readonly body: TxnReply }
-  | { readonly type: typeof FrameType.LeaseGrant; readonly body: LeaseGrantReply }
-  | { readonly type: typeof FrameType.LeaseRevoke; readonly body: LeaseRevokeReply }
-  | { readonly type: typeof FrameType.LeaseKeepAlive; readonly body: LeaseKeepAliveReply }
-  | { readonly type: typeof FrameType.LeaseTimeToLive; readonly body: LeaseTimeToLiveReply }
-  | { readonly type: typeof FrameType.LeaseList; readonly body: LeaseListReply }
-  | { readonly type: typeof FrameType.SessionOpen; readonly body: SessionOpenReply }
-  | { readonly type: typeof FrameType.SessionEnd; readonly body: SessionEndReply }
-  | { readonly type: typeof FrameType.SessionList; readonly body: SessionListReply }
-  | { readonly type: typeof FrameType.AlarmList; readonly body: AlarmsReply }
-  | { readonly type: typeof FrameType.AlarmSet; readonly body: AlarmsReply }
-  | { readonly type: typeof FrameType.Downgrade; readonly body: DowngradeReply }
-  | { readonly type: typeof FrameType.Auth; readonly body: AuthReply }
-  | { readonly type: typeof FrameType.AuthAsk; readonly body: AuthQueryReply }
-  | { readonly type: typeof FrameType.Login; readonly body: LoginReply }
-  | { readonly type: typeof FrameType.SnapshotSave; readonly body: SnapshotSaveReply }
-  | { readonly type: typeof FrameType.HashKv; readonly body: HashKvReply }
-  | { readonly type: typeof FrameType.MemberList; readonly body: MemberListReply }
-  | { readonly type: typeof FrameType.MemberChange; readonly body: MemberChangeReply }
-  | { readonly type: typeof FrameType.Metrics; readonly body: MetricsReply }
-  | { readonly type: typeof FrameType.Observe; readonly body: ObserveReply }
-  | { readonly type: typeof FrameType.Times; readonly body: TimesReply }
-  | { readonly type: typeof FrameType.Standing; readonly body: StandingReply }
-  | { readonly type: typeof FrameType.LogLevel; readonly body: LogLevelReply }
-  | { readonly type: typeof FrameType.LogTail; readonly body: LogTailReply }
-  | { readonly type: typeof FrameType.Defragment; readonly body: DefragmentReply }
-  | { readonly type: typeof FrameType.WatchCreate; readonly body: WatchCreateReply }
-  | { readonly type: typeof FrameType.WatchCancel; readonly body: WatchCancelReply }
-  | { readonly type: typeof FrameType.WatchProgress; readonly body: WatchProgressReply }
-  | { readonly type: typeof FrameType.V2Write; readonly body: V2Reply }
-  | { readonly type: typeof FrameType.V2Read; readonly body: V2Reply }
-  | { readonly type: typeof FrameType.V2Wait; readonly body: V2Reply };
+export type Reply = { [Type in RequestType]: Message<Type, Replies[Type]> }[RequestType];
 
 /** Notifies a client that the node cancelled a watch. */
 export type WatchCancellation = {

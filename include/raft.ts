@@ -29,7 +29,7 @@ export const EntryType = {
   Empty: 0,
   /**
    * A write to the key-value store. The data is a type byte followed by a request body
-   * (docs/internals/protocol.md).
+   * (docs/internals/peer-protocol.md).
    */
   Command: 1,
   /**
@@ -86,7 +86,7 @@ export type Role = (typeof Role)[keyof typeof Role];
 
 /**
  * The messages between two cores. The number is the frame type on the wire
- * (docs/internals/protocol.md).
+ * (docs/internals/peer-protocol.md).
  */
 export const MessageType = {
   /** Asks whether the receiver would grant a vote in term+1. Changes no term (thesis 9.6). */

@@ -75,7 +75,7 @@ export type SessionOpenResult = {
 };
 
 /** Identifies a write within its session. */
-export type SessionMark = {
+export type SessionHeader = {
   readonly session: number;
   /** The write's sequence number, from 1. Never reused within a session. */
   readonly sequence: number;

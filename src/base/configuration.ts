@@ -9,7 +9,7 @@
  * has URLs: 0 u48 | for each member, its peer URLs and its client URLs, each list as count u8 |
  * URLs, each as bytes u16 | URL. Then, if there are incarnations: cluster u48 (not 0) |
  * upgraded u8 | count u32 | records, each as id u32 | incarnation u48 | admitted u8.
- * Byte table: docs/internals/protocol.md#configuration.
+ * Byte table: docs/internals/peer-protocol.md#configuration.
  */
 
 import {

@@ -7,7 +7,7 @@
  *           | expiration u64, if any | value bytes u32, value, if any
  *           | count u32, child nodes, if included
  *
- * Byte table: docs/internals/protocol.md#replies.
+ * Byte table: docs/internals/protocol.md#reply-to-v2_write.
  */
 
 import { V2_ACTIONS, V2_PATH_NAMES_MAX, type V2Event, type V2Node } from '../../include/v2.ts';

@@ -19,7 +19,7 @@ import {
   type OperatorClient,
   type WatchOptions,
 } from '../../include/client.ts';
-import { AlarmAction, OpKind, type TxnRequest } from '../../include/kvstore.ts';
+import { AlarmAction, type KeyValue, OpKind, type TxnRequest } from '../../include/kvstore.ts';
 import {
   ErrorCode,
   FrameType,
@@ -27,6 +27,7 @@ import {
   type LeaseKeepAliveRequest,
   type LeaseRevokeReply,
   LoginMethod,
+  type RangeReply,
   REQUEST_TIMEOUT_MS,
 } from '../../include/rpc.ts';
 import { unlessAborted } from '../base/abort.ts';
@@ -59,34 +60,7 @@ import { swapReply, swapRequest, txnRequest } from './requests/transactions.ts';
 import { type Credentials, credentialsOf, tokenCredentials } from './routing/credentials.ts';
 import { type Endpoint, parseEndpoint } from './routing/endpoint.ts';
 import { Router } from './routing/router.ts';
-import {
-  createSendRequest,
-  pickAlarms,
-  pickCompact,
-  pickDefragment,
-  pickDelete,
-  pickDowngrade,
-  pickGrant,
-  pickHash,
-  pickKeepAlive,
-  pickLeases,
-  pickLogLevel,
-  pickLogTail,
-  pickMetrics,
-  pickMoveLeader,
-  pickPair,
-  pickPut,
-  pickRange,
-  pickRevoke,
-  pickSessionEnd,
-  pickSessions,
-  pickStanding,
-  pickStatus,
-  pickTimes,
-  pickTimeToLive,
-  pickTxn,
-  type SendRequest,
-} from './routing/send-request.ts';
+import { createSendRequest, type SendRequest } from './routing/send-request.ts';
 import { openTransport } from './routing/transport.ts';
 
 export * from '../../include/client.ts';
@@ -230,29 +204,21 @@ type KeyRequests = Pick<Client, 'put' | 'get' | 'range' | 'delete' | 'pages'>;
 function keyRequests({ send }: ClientParts): KeyRequests {
   return {
     put: (key, value, callOptions = {}) =>
-      send(
-        callOptions,
-        () => ({ type: FrameType.Put, body: putRequest(key, value, callOptions) }),
-        pickPut,
-      ),
+      send(callOptions, () => ({ type: FrameType.Put, body: putRequest(key, value, callOptions) })),
     get: (key, callOptions = {}) =>
       send(
         callOptions,
         () => ({ type: FrameType.Range, body: rangeRequest(key, callOptions) }),
-        pickPair,
+        undefined,
+        firstPair,
       ),
     range: (key, callOptions = {}) =>
-      send(
-        callOptions,
-        () => ({ type: FrameType.Range, body: rangeRequest(key, callOptions) }),
-        pickRange,
-      ),
+      send(callOptions, () => ({ type: FrameType.Range, body: rangeRequest(key, callOptions) })),
     delete: (key, callOptions = {}) =>
-      send(
-        callOptions,
-        () => ({ type: FrameType.DeleteRange, body: deleteRequest(key, callOptions) }),
-        pickDelete,
-      ),
+      send(callOptions, () => ({
+        type: FrameType.DeleteRange,
+        body: deleteRequest(key, callOptions),
+      })),
     pages: (key, callOptions = {}) => readPages(send, key, callOptions),
   };
 }
@@ -262,21 +228,20 @@ type TxnRequests = Pick<Client, 'txn' | 'compareAndSwap' | 'compareAndDelete'>;
 function txnRequests({ send }: ClientParts): TxnRequests {
   const asTxn = (body: TxnRequest) => ({ type: FrameType.Txn, body });
   return {
-    txn: (transaction, callOptions = {}) =>
-      send(callOptions, () => asTxn(txnRequest(transaction)), pickTxn),
+    txn: (transaction, callOptions = {}) => send(callOptions, () => asTxn(txnRequest(transaction))),
     compareAndSwap: async (key, expected, value, callOptions = {}) => {
       const build = () => {
         const request = putRequest(key, value, callOptions);
         return asTxn(swapRequest(key, expected, { kind: OpKind.Put, request }));
       };
-      return swapReply(await send(callOptions, build, pickTxn));
+      return swapReply(await send(callOptions, build));
     },
     compareAndDelete: async (key, expected, callOptions = {}) => {
       const build = () => {
         const request = deleteRequest(key, {});
         return asTxn(swapRequest(key, expected, { kind: OpKind.DeleteRange, request }));
       };
-      return swapReply(await send(callOptions, build, pickTxn));
+      return swapReply(await send(callOptions, build));
     },
   };
 }
@@ -331,16 +296,12 @@ function leaseRequests(parts: ClientParts): LeaseRequests {
     return reversibly(
       parts,
       callOptions.signal,
-      (signal) => send({ ...callOptions, signal }, build, pickGrant),
+      (signal) => send({ ...callOptions, signal }, build),
       ({ id }, call) => revoke(send, id, call),
     );
   };
   const keepAliveLease: Client['keepAliveLease'] = (id, callOptions = {}) =>
-    send(
-      callOptions,
-      () => ({ type: FrameType.LeaseKeepAlive, body: leaseIdRequest(id) }),
-      pickKeepAlive,
-    );
+    send(callOptions, () => ({ type: FrameType.LeaseKeepAlive, body: leaseIdRequest(id) }));
   const adoptLease: CoreClient['adoptLease'] = async (id, callOptions = {}) => {
     const sentMs = clock.nowMs();
     const { ttlSeconds } = await keepAliveLease(id, callOptions);
@@ -353,14 +314,9 @@ function leaseRequests(parts: ClientParts): LeaseRequests {
     keepAliveLease,
     leaseTimeToLive: (id, callOptions = {}) => {
       const build = () => ({ ...leaseIdRequest(id), keys: callOptions.keys ?? false });
-      return send(
-        callOptions,
-        () => ({ type: FrameType.LeaseTimeToLive, body: build() }),
-        pickTimeToLive,
-      );
+      return send(callOptions, () => ({ type: FrameType.LeaseTimeToLive, body: build() }));
     },
-    leases: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.LeaseList }), pickLeases),
+    leases: (callOptions = {}) => send(callOptions, () => ({ type: FrameType.LeaseList })),
     holdLease: async (ttlSeconds, callOptions = {}) => {
       const sentMs = clock.nowMs();
       const granted = await grantLease(ttlSeconds, callOptions);
@@ -401,64 +357,48 @@ type ClusterRequests = Pick<
 function clusterRequests({ send }: ClientParts): ClusterRequests {
   return {
     compact: (revision, callOptions = {}) =>
-      send(
-        callOptions,
-        () => ({ type: FrameType.Compact, body: compactRequest(revision, callOptions) }),
-        pickCompact,
-      ),
+      send(callOptions, () => ({
+        type: FrameType.Compact,
+        body: compactRequest(revision, callOptions),
+      })),
     defragment: ({ endpoint, timeoutMs = DEFRAG_TIMEOUT_MS, signal } = {}) =>
-      send({ timeoutMs, signal }, () => ({ type: FrameType.Defragment }), pickDefragment, endpoint),
+      send({ timeoutMs, signal }, () => ({ type: FrameType.Defragment }), endpoint),
     status: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Status }), pickStatus, callOptions.endpoint),
+      send(callOptions, () => ({ type: FrameType.Status }), callOptions.endpoint),
     standing: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Standing }), pickStanding, callOptions.endpoint),
-    times: (body, callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Times, body }), pickTimes),
+      send(callOptions, () => ({ type: FrameType.Standing }), callOptions.endpoint),
+    times: (body, callOptions = {}) => send(callOptions, () => ({ type: FrameType.Times, body })),
     metrics: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Metrics }), pickMetrics, callOptions.endpoint),
+      send(callOptions, () => ({ type: FrameType.Metrics }), callOptions.endpoint),
     setLogLevel: (level, callOptions = {}) => {
       const body = { level };
-      return send(
-        callOptions,
-        () => ({ type: FrameType.LogLevel, body }),
-        pickLogLevel,
-        callOptions.endpoint,
-      );
+      return send(callOptions, () => ({ type: FrameType.LogLevel, body }), callOptions.endpoint);
     },
     logTail: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.LogTail }), pickLogTail, callOptions.endpoint),
+      send(callOptions, () => ({ type: FrameType.LogTail }), callOptions.endpoint),
     hashKv: (callOptions = {}) => {
       const build = () => ({ revision: integer('revision', callOptions.revision) });
       const request = () => ({ type: FrameType.HashKv, body: build() }) as const;
-      return send(callOptions, request, pickHash, callOptions.endpoint);
+      return send(callOptions, request, callOptions.endpoint);
     },
-    alarms: (callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.AlarmList }), pickAlarms),
+    alarms: (callOptions = {}) => send(callOptions, () => ({ type: FrameType.AlarmList })),
     disarmAlarm: (alarm, callOptions = {}) => {
       const body = { ...alarm, action: AlarmAction.Disarm };
-      return send(callOptions, () => ({ type: FrameType.AlarmSet, body }), pickAlarms);
+      return send(callOptions, () => ({ type: FrameType.AlarmSet, body }));
     },
     downgrade: (body, callOptions = {}) =>
-      send(callOptions, () => ({ type: FrameType.Downgrade, body }), pickDowngrade),
+      send(callOptions, () => ({ type: FrameType.Downgrade, body })),
     sessions: (callOptions = {}) => {
       const build = () => ({ from: integer('from', callOptions.from) });
       const request = () => ({ type: FrameType.SessionList, body: build() }) as const;
-      return send(callOptions, request, pickSessions, callOptions.endpoint);
+      return send(callOptions, request, callOptions.endpoint);
     },
     endSession: (id, callOptions = {}) => {
       const build = () => ({ session: integer('session', id) });
-      return send(
-        callOptions,
-        () => ({ type: FrameType.SessionEnd, body: build() }),
-        pickSessionEnd,
-      );
+      return send(callOptions, () => ({ type: FrameType.SessionEnd, body: build() }));
     },
     moveLeader: (target, callOptions = {}) =>
-      send(
-        callOptions,
-        () => ({ type: FrameType.MoveLeader, body: moveLeaderRequest(target) }),
-        pickMoveLeader,
-      ),
+      send(callOptions, () => ({ type: FrameType.MoveLeader, body: moveLeaderRequest(target) })),
   };
 }
 
@@ -467,11 +407,7 @@ function revoke(
   id: bigint,
   callOptions: CallOptions,
 ): Promise<LeaseRevokeReply> {
-  return send(
-    callOptions,
-    () => ({ type: FrameType.LeaseRevoke, body: leaseIdRequest(id) }),
-    pickRevoke,
-  );
+  return send(callOptions, () => ({ type: FrameType.LeaseRevoke, body: leaseIdRequest(id) }));
 }
 
 function leaseIdRequest(id: bigint): LeaseKeepAliveRequest {
@@ -511,4 +447,8 @@ function parseEndpoints(texts: readonly string[]): readonly Endpoint[] {
   const byName = new Map<string, Endpoint>();
   for (const endpoint of texts.map(parseEndpoint)) byName.set(endpoint.name, endpoint);
   return [...byName.values()];
+}
+
+function firstPair({ kvs }: RangeReply): KeyValue | undefined {
+  return kvs[0];
 }

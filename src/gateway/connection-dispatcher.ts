@@ -169,7 +169,7 @@ export class ConnectionDispatcher {
   }
 
   #createFastHttp1(): FastHttp1 {
-    const { mark: stateVersion } = this.#options.node;
+    const { stateVersion } = this.#options.node;
     return new FastHttp1({
       clock: this.#options.clock,
       outboxes: this.#outboxes,

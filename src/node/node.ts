@@ -196,7 +196,7 @@ function memberSettings(options: NodeOptions) {
     leaseTtlSecondsMin: Math.ceil((1.5 * electionMs) / 1_000),
     ...(watchProgressMs === undefined ? {} : { watchProgressMs }),
     maintenance: { ...MAINTENANCE_DEFAULTS, ...options.maintenance },
-    mark: new StateVersion(options.mark),
+    stateVersion: new StateVersion(options.stateVersion),
     limits: options.limits ?? LIMITS,
     logKept: options.logKept ?? LOG_RETENTION,
     flushBudgetBytesMin: options.flushBudgetBytesMin,

@@ -83,7 +83,7 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   /** Whether to open the port. Default: true. If false, connections arrive only through `adopt`. */
   readonly listens?: boolean;
   /** Shared memory in which the node signals state changes to threads that cache responses. */
-  readonly mark?: StateVersionMemory | undefined;
+  readonly stateVersion?: StateVersionMemory | undefined;
   /** Milliseconds between progress notifications of an idle watch. Default: WATCH_PROGRESS_MS. */
   readonly watchProgressMs?: number;
 };

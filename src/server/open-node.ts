@@ -48,7 +48,7 @@ export async function openJwt(config: JwtConfig | undefined): Promise<Jwt | unde
 /** Starts a node on this thread. @throws NodeFault, StoreError, KvorumError (as rejection) */
 export async function openNode(
   start: NodeStart,
-  run: Pick<NodeOptions, 'mark' | 'onRestored'>,
+  run: Pick<NodeOptions, 'stateVersion' | 'onRestored'>,
 ): Promise<Node> {
   // Imported here so that they load in parallel with the gateway thread's modules.
   const { startNode } = await import('../node/node.ts');

@@ -192,7 +192,7 @@ async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
     id: identity.id,
     clusterId: identity.cluster.clusterId,
     secret,
-    mark: stateVersionMemory,
+    stateVersion: stateVersionMemory,
     log,
     isEmbedded: host.isEmbedded ?? false,
     connect: ({ memory, client }) => node?.adoptLocal(openEnd(memory, End.Second), client),
@@ -201,8 +201,8 @@ async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
     node = await openNode(
       start,
       config.followsRestore
-        ? { mark: stateVersionMemory, onRestored }
-        : { mark: stateVersionMemory },
+        ? { stateVersion: stateVersionMemory, onRestored }
+        : { stateVersion: stateVersionMemory },
     );
     await awaitFounding(node);
     await frontends.open();

@@ -82,7 +82,7 @@ function createKvorum(key: Buffer, count: number): WatchWire {
             created();
             break;
           case FrameType.WatchEvents:
-          case FrameType.WatchAgain:
+          case FrameType.WatchRepeat:
             told();
             break;
           case FrameType.Ping: {

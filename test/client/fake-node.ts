@@ -1,11 +1,11 @@
 /**
  * A fake node: a real server whose responses come from the test's script.
  *
- * A write in a session reaches the script unwrapped, with its sequence number in `mark`.
+ * A write in a session reaches the script unwrapped, with its sequence number in `sessionHeader`.
  * `onSession` opens sessions, and a test may replace it.
  */
 
-import type { SessionMark, WatchBatch } from '../../include/kvstore.ts';
+import type { SessionHeader, WatchBatch } from '../../include/kvstore.ts';
 import { NO_LOG } from '../../include/log.ts';
 import { type Configuration, MemberGoal, Role } from '../../include/node.ts';
 import {
@@ -40,7 +40,7 @@ export const CLUSTER_ID = 9_151_734_699_010_623_715n;
 export type IncomingRequest = {
   readonly request: Request;
   /** The write's number; undefined for what has none. */
-  readonly mark: SessionMark | undefined;
+  readonly sessionHeader: SessionHeader | undefined;
   readonly reply: (reply: Reply) => void;
   readonly reject: (code: ErrorCode, text?: string) => void;
   readonly redirect: (redirect: Redirect) => void;
@@ -65,7 +65,7 @@ export type FakeNode = {
   /** How many requests were taken back. */
   readonly cancelCount: () => number;
   /** The numbers of the writes that arrived. */
-  readonly marks: SessionMark[];
+  readonly sessionHeaders: SessionHeader[];
   script: Script;
   /** What it does when it is asked for a session: opens one, numbered from 1. */
   onSession: Script;
@@ -88,7 +88,7 @@ export async function startFakeNode(
   protocolVersion = PROTOCOL_VERSION,
 ): Promise<FakeNode> {
   const requests: Request[] = [];
-  const marks: SessionMark[] = [];
+  const sessionHeaders: SessionHeader[] = [];
   let sessionCount = 0;
   let cancelCount = 0;
   const connections: Connection[] = [];
@@ -119,7 +119,7 @@ export async function startFakeNode(
         }
         if (servesMembers(asked, node)) return;
         if (asked.request.type !== FrameType.SessionEnd) requests.push(asked.request);
-        if (asked.mark !== undefined) marks.push(asked.mark);
+        if (asked.sessionHeader !== undefined) sessionHeaders.push(asked.sessionHeader);
         node.script(asked);
       };
     },
@@ -135,7 +135,7 @@ export async function startFakeNode(
     endpoint: `127.0.0.1:${server.port}`,
     requests,
     cancelCount: () => cancelCount,
-    marks,
+    sessionHeaders,
     script,
     onSession: ({ reply }) => {
       const body = { ...headerOf(id), session: sessionCount, ttlSeconds: 60 };
@@ -173,7 +173,7 @@ function incomingOn(connection: Connection, id: number, received: Request): Inco
   const isNumbered = received.type === FrameType.Once;
   return {
     request: isNumbered ? received.command : received,
-    mark: isNumbered ? received.mark : undefined,
+    sessionHeader: isNumbered ? received.sessionHeader : undefined,
     reply: (reply) => writeReply(connection.writer, id, reply),
     reject: (code, text = '') => writeError(connection.writer, id, code, text),
     redirect: (redirect) => writeRedirect(connection.writer, id, redirect),

@@ -40,7 +40,7 @@ export async function startInProcess(
 ): Promise<InProcess> {
   const stateVersionMemory = createStateVersionMemory();
   const { endpoint, member } = await LoneMember.start(t, {
-    mark: stateVersionMemory,
+    stateVersion: stateVersionMemory,
     ...nodeOptions,
   });
   const client = clientOf(t, [endpoint]);
@@ -54,7 +54,7 @@ export async function startInProcess(
     return stream;
   };
   const gateway = await startGateway({
-    ...{ endpoint, clusterId, nodeId: 0, openStream, mark: stateVersionMemory, log: QUIET },
+    ...{ endpoint, clusterId, nodeId: 0, openStream, stateVersion: stateVersionMemory, log: QUIET },
     ...{ clock: createSystemClock(), random: createRandom(1) },
     listens: [{ host: '127.0.0.1', port: 0 }],
     ...limits,

@@ -87,8 +87,8 @@ async function measureWrites(): Promise<void> {
   const session = store.applied().index;
   await measure('put of 1,000 keys, by a session with 100 in flight', (slot) => {
     const request = put();
-    const mark = { session, sequence: slot + 1, acknowledged: Math.max(0, slot - 100) };
-    return () => store.once(mark, () => store.put(request));
+    const sessionHeader = { session, sequence: slot + 1, acknowledged: Math.max(0, slot - 100) };
+    return () => store.once(sessionHeader, () => store.put(request));
   });
 }
 
@@ -106,9 +106,9 @@ async function measureSessions(): Promise<void> {
   await flushOne('flush of 20,000 new sessions');
   for (let sequence = 1; sequence <= 2; sequence += 1) {
     for (let count = 0; count < SESSIONS; count += 1) {
-      const mark = { session: first + count, sequence, acknowledged: sequence - 1 };
+      const sessionHeader = { session: first + count, sequence, acknowledged: sequence - 1 };
       const request = putOf(keyName(count), VALUE);
-      apply(() => store.once(mark, () => store.put(request)));
+      apply(() => store.once(sessionHeader, () => store.put(request)));
       if (count % APPLIED_AT_ONCE === 0) void store.flushIfDue(0);
     }
     await flushOne('flush of 20,000 puts by 20,000 sessions');

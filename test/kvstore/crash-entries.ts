@@ -47,9 +47,9 @@ export function applyEntry(store: Store, seed: number): void {
   } else if (choice < 75) {
     // Sometimes resend an earlier write, which must not take effect again.
     const sequence = index - (random.below(4) === 0 ? 1 + random.below(20) : 0);
-    const mark = { session: birth, sequence, acknowledged: Math.max(0, sequence - 200) };
+    const sessionHeader = { session: birth, sequence, acknowledged: Math.max(0, sequence - 200) };
     const request = drawPut(random, index);
-    machine.once(mark, () => machine.put(request));
+    machine.once(sessionHeader, () => machine.put(request));
   } else if (choice < 85) {
     const key = drawKey(random);
     machine.txn(txnOf([], [putOp(key, `${index}`, { prevKv: true }), delOp('key-7', 'key-8')]));

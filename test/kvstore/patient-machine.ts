@@ -8,7 +8,7 @@ import type {
   LeaseGrantRequest,
   LeaseRevokeRequest,
   PutRequest,
-  SessionMark,
+  SessionHeader,
   SessionOpenRequest,
   Store,
   TxnRequest,
@@ -78,9 +78,9 @@ export class PatientMachine implements Machine {
     this.#store.expire(body);
   }
 
-  once(mark: SessionMark, apply: () => WriteResult | ErrorCode) {
-    this.#wait({ type: FrameType.Once, mark, command: this.#probe(apply) });
-    return this.#store.once(mark, apply);
+  once(sessionHeader: SessionHeader, apply: () => WriteResult | ErrorCode) {
+    this.#wait({ type: FrameType.Once, sessionHeader, command: this.#probe(apply) });
+    return this.#store.once(sessionHeader, apply);
   }
 
   #apply<T>(command: Command, run: () => T): T {

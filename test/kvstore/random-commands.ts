@@ -112,8 +112,8 @@ function randomOnceOf(random: Random, model: StoreModel, write: Write): Write {
   const last = Math.max(known?.acknowledged ?? 0, ...(known?.answers.keys() ?? []));
   const sequence = Math.max(1, last + 2 - random.below(5));
   const acknowledged = Math.max(0, sequence - 1 - random.below(6));
-  const mark = { session, sequence, acknowledged };
-  return (machine) => machine.once(mark, () => write(machine));
+  const sessionHeader = { session, sequence, acknowledged };
+  return (machine) => machine.once(sessionHeader, () => write(machine));
 }
 
 /** A random transaction that passes checkRequest. */

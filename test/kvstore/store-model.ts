@@ -20,7 +20,7 @@ import type {
   PutResult,
   RangeRequest,
   RangeResult,
-  SessionMark,
+  SessionHeader,
   SessionOpenRequest,
   SessionOpenResult,
   Store,
@@ -155,14 +155,17 @@ export class StoreModel implements Machine {
     return { revision: this.revision, session: this.index, ttlSeconds };
   }
 
-  once(mark: SessionMark, apply: () => WriteResult | ErrorCode): WriteResult | ErrorCode {
-    const session = this.sessions.get(mark.session);
+  once(
+    sessionHeader: SessionHeader,
+    apply: () => WriteResult | ErrorCode,
+  ): WriteResult | ErrorCode {
+    const session = this.sessions.get(sessionHeader.session);
     if (session === undefined) return ErrorCode.SessionExpired;
     session.lastIndex = this.index;
-    session.acknowledged = Math.max(session.acknowledged, mark.acknowledged);
-    if (mark.sequence <= session.acknowledged) return ErrorCode.AnswerGiven;
-    const answer = session.answers.get(mark.sequence) ?? apply();
-    session.answers.set(mark.sequence, answer);
+    session.acknowledged = Math.max(session.acknowledged, sessionHeader.acknowledged);
+    if (sessionHeader.sequence <= session.acknowledged) return ErrorCode.AnswerGiven;
+    const answer = session.answers.get(sessionHeader.sequence) ?? apply();
+    session.answers.set(sessionHeader.sequence, answer);
     return answer;
   }
 

@@ -18,7 +18,7 @@ import {
   type Reply,
 } from '../../include/rpc.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
-import { handleLeaseList, handleRead, handleWrite } from '../../src/node/admit/handlers.ts';
+import { handleRead, handleWrite } from '../../src/node/admit/handlers.ts';
 import { ClientWatches, type WatchOperation } from '../../src/node/admit/watches.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import { type Node, type NodeOptions, startNode } from '../../src/node/node.ts';
@@ -78,8 +78,8 @@ export class LoneMember {
     command: C,
     acknowledged = 0,
   ): Promise<BodyOf<C['type']>> {
-    const mark = { session, sequence, acknowledged };
-    const once: OnceCommand = { type: FrameType.Once, mark, command };
+    const sessionHeader = { session, sequence, acknowledged };
+    const once: OnceCommand = { type: FrameType.Once, sessionHeader, command };
     return this.#ask<C['type']>(command.type, (responder) =>
       handleWrite(this.member, responder, 1, encodeCommand(once), once),
     );
@@ -93,7 +93,7 @@ export class LoneMember {
 
   leases(): Promise<BodyOf<typeof FrameType.LeaseList>> {
     return this.#ask(FrameType.LeaseList, (responder) =>
-      handleLeaseList(this.member, responder, 1),
+      this.member.readServer.serveLeaseList(responder, 1),
     );
   }
 

@@ -1,17 +1,27 @@
 /** The protocol page matches the code: the real codec reads and writes its examples. */
 
 import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import t from 'tap';
 import * as kvstore from '../../include/kvstore.ts';
 import { MessageType } from '../../include/node.ts';
 import * as rpc from '../../include/rpc.ts';
 import { ERRORS, FrameType, KvorumError, Retry } from '../../include/rpc.ts';
+import {
+  PROTOCOL_PAGES,
+  PROTOCOL_TABLES,
+  withProtocolTables,
+} from '../../scripts/docs/protocol.ts';
 import { bytesOf, framesOf } from '../../src/sim/faults/frames.ts';
 import { SAMPLES } from './samples.ts';
 
-const path = resolve(import.meta.dirname, '../../docs/internals/protocol.md');
-const document = readFileSync(path, 'utf8');
+const document = PROTOCOL_PAGES.map((path) => readFileSync(path, 'utf8')).join('\n');
+
+t.test('every generated table is present and up to date', async (t) => {
+  for (const name of PROTOCOL_TABLES.keys()) {
+    t.ok(document.includes(`<!-- generated: ${name} -->`), name);
+  }
+  t.equal(document, withProtocolTables(document), 'if this fails, run `make docs`');
+});
 
 type Example = { readonly name: string; readonly bytes: Buffer; readonly says: string };
 
@@ -69,9 +79,10 @@ const rows = document
   .map((line) => line.slice(2, -2).split(' | '));
 
 t.test('the table of types has every frame and message, and no other', async (t) => {
+  const { AuthAsk: _alias, ...frameTypes } = FrameType;
   const types = rows.filter(([cell]) => /^0x[0-9a-f]{2}$/.test(cell!));
   t.strictSame(Object.fromEntries(types.map(([type, name]) => [name, Number(type)])), {
-    ...FrameType,
+    ...frameTypes,
     ...MessageType,
   });
 });

@@ -293,7 +293,7 @@ const requests: Sample<unknown>[] = [
   })),
   request('WATCH_PROGRESS', FrameType.WatchProgress, nothing),
   request('AUTH', FrameType.Auth, drawAuth),
-  request('AUTH_ASK', FrameType.AuthAsk, drawAuthQuery),
+  request('AUTH_QUERY', FrameType.AuthQuery, drawAuthQuery),
   request('LOGIN', FrameType.Login, drawLogin),
   request('V2_WRITE', FrameType.V2Write, drawV2Write),
   request('V2_READ', FrameType.V2Read, drawV2Read),

@@ -21,10 +21,7 @@ import {
   type AuthReply,
   FrameType,
   LoginMethod,
-  type LoginReply,
-  type Reply,
 } from '../../../include/rpc.ts';
-import { assert } from '../../base/assert.ts';
 import { checkPassword } from '../../base/passwords/check-password.ts';
 import type { Passwords } from '../../base/passwords/passwords.ts';
 import { spanOf } from '../requests/key-requests.ts';
@@ -33,9 +30,9 @@ import type { SendRequest } from '../routing/send-request.ts';
 /** Creates the client's user and role methods. */
 export function authRequests(send: SendRequest): AuthRequests & Pick<CoreClient, 'queryAuth'> {
   const changeAuth = (body: AuthRequest, options: CallOptions = {}): Promise<AuthReply> =>
-    send(options, () => ({ type: FrameType.Auth, body }), pickAuth);
+    send(options, () => ({ type: FrameType.Auth, body }));
   const queryAuth = (body: AuthQuery, options: CallOptions = {}): Promise<AuthQueryReply> =>
-    send(options, () => ({ type: FrameType.AuthAsk, body }), pickAuthQuery);
+    send(options, () => ({ type: FrameType.AuthQuery, body }));
   const names = async (
     question: AuthQueryKind,
     name: string,
@@ -56,7 +53,7 @@ export function authRequests(send: SendRequest): AuthRequests & Pick<CoreClient,
         checkPassword(password);
         return { method, user, password, origin: '', wantsToken: true } as const;
       };
-      return send(options, () => ({ type: FrameType.Login, body: build() }), pickLogin);
+      return send(options, () => ({ type: FrameType.Login, body: build() }));
     },
     enableAuth: async (options) => {
       const { randomBytes } = await import('node:crypto');
@@ -150,19 +147,4 @@ function hasher(): AuthRequests['hashPassword'] {
 
 function headerOf({ clusterId, nodeId, revision, term }: AuthQueryReply) {
   return { clusterId, nodeId, revision, term };
-}
-
-function pickAuth(reply: Reply): AuthReply {
-  assert(reply.type === FrameType.Auth, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-function pickLogin(reply: Reply): LoginReply {
-  assert(reply.type === FrameType.Login, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-function pickAuthQuery(reply: Reply): AuthQueryReply {
-  assert(reply.type === FrameType.AuthAsk, 'the reply type matches the request', reply.type);
-  return reply.body;
 }

@@ -16,10 +16,11 @@ import {
   type WatchOptions,
 } from '../../../include/client.ts';
 import { EventKind, type KeyValue } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
+import { hasCode } from '../../base/errors.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
-import { pickRange, type SendRequest } from '../routing/send-request.ts';
+import type { SendRequest } from '../routing/send-request.ts';
 
 /** The client components needed to read a history. */
 export type HistorySource = {
@@ -51,7 +52,7 @@ export async function* readHistory(
       }
       return;
     } catch (error) {
-      const isCompacted = error instanceof KvorumError && error.code === ErrorCode.Compacted;
+      const isCompacted = hasCode(error, ErrorCode.Compacted);
       if (error instanceof WatchError && error.cause !== undefined) throw error.cause;
       if (!isCompacted || hasYielded || restartCount >= RESTARTS_MAX) throw error;
       oldest = error instanceof WatchError ? error.compactRevision : 0;
@@ -117,7 +118,7 @@ async function readAt(
   revision: number,
 ): Promise<{ readonly revision: number; readonly pair: KeyValue | undefined }> {
   const body = rangeRequest(key, { revision });
-  const reply = await source.send(options, () => ({ type: FrameType.Range, body }), pickRange);
+  const reply = await source.send(options, () => ({ type: FrameType.Range, body }));
   return { revision: reply.revision, pair: reply.kvs[0] };
 }
 

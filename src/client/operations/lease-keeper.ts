@@ -18,11 +18,11 @@ import {
 } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
 import type { Clock } from '../../base/clock.ts';
+import { hasCode } from '../../base/errors.ts';
 import { DeadlineTimer } from '../routing/deadline-timer.ts';
 import type { LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
-import { pickKeepAlive } from '../routing/send-request.ts';
-import { hasCode } from './retry.ts';
+import { bodyOf } from '../routing/send-request.ts';
 
 /** Granularity of renewal times. */
 const RENEW_GRAIN_MS = 100;
@@ -186,7 +186,7 @@ export class LeaseKeeper {
 
   #onRenewed(lease: KeptLease, reply: Reply, sentMs: number): void {
     lease.call = undefined;
-    const renewal = pickKeepAlive(reply);
+    const renewal = bodyOf(FrameType.LeaseKeepAlive, reply);
     if (renewal.ttlSeconds <= 0) {
       this.#lose(lease, new KvorumError(ErrorCode.LeaseNotFound));
       return;

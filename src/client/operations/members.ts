@@ -1,7 +1,6 @@
 /** Client requests that list and change cluster members. */
 
 import type {
-  ChangedMembersReply,
   ChangeMembersOptions,
   Member,
   MemberChange,
@@ -23,9 +22,8 @@ import {
   type MemberChangeRequest,
   type MemberStep,
   MemberStepKind,
-  type Reply,
+  type MembersReport,
 } from '../../../include/rpc.ts';
-import { assert } from '../../base/assert.ts';
 import { urlsOf } from '../../base/member-urls.ts';
 import type { SendRequest } from '../routing/send-request.ts';
 
@@ -47,12 +45,13 @@ export function memberRequests(send: SendRequest): MemberRequests {
     send(
       options,
       () => ({ type: FrameType.MemberChange, body: changeRequest(changes, options) }),
-      pickChange,
+      undefined,
+      withMembers,
     );
   return {
     members: (options = {}) => {
       const body = { serializable: options.serializable ?? false };
-      return send(options, () => ({ type: FrameType.MemberList, body }), pickMembers);
+      return send(options, () => ({ type: FrameType.MemberList, body }), undefined, withMembers);
     },
     changeMembers: change,
     addMember: (member, options) => change([{ add: member }], options),
@@ -130,15 +129,11 @@ export function checkStep(step: MemberStep): MemberStep {
   throw new KvorumError(ErrorCode.InvalidPeerUrl);
 }
 
-function pickMembers(reply: Reply): MembersReply {
-  assert(reply.type === FrameType.MemberList, 'the reply type matches the request', reply.type);
-  const { configuration, ...header } = reply.body;
-  return { ...header, members: membersOf(configuration) };
-}
-
-function pickChange(reply: Reply): ChangedMembersReply {
-  assert(reply.type === FrameType.MemberChange, 'the reply type matches the request', reply.type);
-  const { configuration, ...rest } = reply.body;
+/** Replaces a reply's configuration with the members that it lists. */
+function withMembers<Body extends MembersReport>({
+  configuration,
+  ...rest
+}: Body): Omit<Body, 'configuration'> & Pick<MembersReply, 'members'> {
   return { ...rest, members: membersOf(configuration) };
 }
 

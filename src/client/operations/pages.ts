@@ -7,7 +7,7 @@ import { type Bytes, PAGE_BYTES, type Page, type PageOptions } from '../../../in
 import type { RangeRequest } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
-import { pickRange, type SendRequest } from '../routing/send-request.ts';
+import type { SendRequest } from '../routing/send-request.ts';
 
 const ONE_ZERO: Buffer = Buffer.from([0]);
 
@@ -20,7 +20,7 @@ export async function* readPages(
   const paging = { pageBytes: PAGE_BYTES, uncounted: true };
   const first = rangeRequest(key, { ...options, ...paging });
   const readPage = (request: RangeRequest) =>
-    send(options, () => ({ type: FrameType.Range, body: request }), pickRange);
+    send(options, () => ({ type: FrameType.Range, body: request }));
 
   let reply = await readPage(first);
   const revision = first.revision > 0 ? first.revision : reply.revision;

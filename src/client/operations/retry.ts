@@ -21,11 +21,6 @@ export function isTransient(error: unknown): boolean {
   return error.retry !== Retry.Never || RESTARTABLE.includes(error.code);
 }
 
-/** Returns true for a KvorumError with this code. */
-export function hasCode(error: unknown, code: ErrorCode): boolean {
-  return error instanceof KvorumError && error.code === code;
-}
-
 /** Runs `attempt` until it succeeds or fails permanently. @throws the reason of `signal` */
 export async function persist<T>(
   client: object,

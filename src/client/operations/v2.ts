@@ -7,14 +7,7 @@ import {
   V2Method,
   type V2WriteRequest,
 } from '../../../include/kvstore.ts';
-import {
-  ErrorCode,
-  FrameType,
-  KvorumError,
-  type Reply,
-  type V2Reply,
-} from '../../../include/rpc.ts';
-import { assert } from '../../base/assert.ts';
+import { ErrorCode, FrameType, KvorumError, type V2Reply } from '../../../include/rpc.ts';
 import { integer } from '../requests/key-requests.ts';
 import { cleanPath, v2DeleteRequest, v2PutRequest } from '../requests/v2-requests.ts';
 import type { Router } from '../routing/router.ts';
@@ -49,14 +42,13 @@ export function v2Requests(
         isRecursive: options.recursive ?? false,
         isLinearizable: !(options.serializable ?? false),
       });
-      return send(options, () => ({ type: FrameType.V2Read, body: build() }), pickV2);
+      return send(options, () => ({ type: FrameType.V2Read, body: build() }));
     },
     put: (path, value, options = {}) =>
-      send(options, () => write(v2PutRequest(V2Method.Put, path, value, options)), pickV2),
+      send(options, () => write(v2PutRequest(V2Method.Put, path, value, options))),
     post: (path, value, options = {}) =>
-      send(options, () => write(v2PutRequest(V2Method.Post, path, value, options)), pickV2),
-    delete: (path, options = {}) =>
-      send(options, () => write(v2DeleteRequest(path, options)), pickV2),
+      send(options, () => write(v2PutRequest(V2Method.Post, path, value, options))),
+    delete: (path, options = {}) => send(options, () => write(v2DeleteRequest(path, options))),
     wait: (path, options = {}) => wait(path, options, 1),
     watch: (path, options = {}) =>
       watchV2(
@@ -76,10 +68,4 @@ async function* watchV2(
     yield* events;
     fromIndex = (events.at(-1)?.node.modifiedIndex ?? fromIndex) + 1;
   }
-}
-
-function pickV2(reply: Reply): V2Reply {
-  const isOwn = reply.type === FrameType.V2Write || reply.type === FrameType.V2Read;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
 }

@@ -8,7 +8,7 @@ import {
   type DeadLetter,
   type DeadLetters,
 } from '../../../include/work-queue.ts';
-import { hasCode } from '../operations/retry.ts';
+import { hasCode } from '../../base/errors.ts';
 import { jsonCodec, TEXT_CODEC } from '../values/codecs.ts';
 import { createCollection } from '../values/collection.ts';
 import type { Claim } from './job-claim.ts';

@@ -14,8 +14,8 @@ import { type HoldOptions, RECIPE_TTL_SECONDS } from '../../../include/recipes.t
 import { ErrorCode, KvorumError, Retry } from '../../../include/rpc.ts';
 import { onAbort, unlessAborted } from '../../base/abort.ts';
 import type { Timer } from '../../base/clock.ts';
+import { hasCode } from '../../base/errors.ts';
 import { cleanUp } from '../operations/clean-up.ts';
-import { hasCode } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { SharedKey } from './shared-lease.ts';
 import { awaitDeletion } from './watch-events.ts';

@@ -13,7 +13,8 @@ import type {
   WaitOptions,
 } from '../../../include/recipes.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { hasCode, pause } from '../operations/retry.ts';
+import { hasCode } from '../../base/errors.ts';
+import { pause } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { HOLD_FIELDS } from '../requests/option-fields.ts';

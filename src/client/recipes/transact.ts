@@ -18,7 +18,7 @@ import {
 } from '../../../include/recipes.ts';
 import { ErrorCode, type RangeReply, type TxnReply } from '../../../include/rpc.ts';
 import { unlessAborted } from '../../base/abort.ts';
-import { hasCode } from '../operations/retry.ts';
+import { hasCode } from '../../base/errors.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { TRANSACT_FIELDS } from '../requests/option-fields.ts';

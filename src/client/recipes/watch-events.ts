@@ -7,7 +7,8 @@ import type { Bytes, Client, WatchOptions } from '../../../include/client.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, type RangeReply } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
-import { hasCode, persist } from '../operations/retry.ts';
+import { hasCode } from '../../base/errors.ts';
+import { persist } from '../operations/retry.ts';
 
 /** Watch options. `startRevision` is the revision of the preceding read plus one. */
 export type WatchFrom = WatchOptions & { readonly startRevision: number };

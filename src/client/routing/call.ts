@@ -12,7 +12,7 @@
  * A call goes back from Sent only if it is safe to repeat or is known to have had no effect.
  */
 
-import type { SessionMark } from '../../../include/kvstore.ts';
+import type { SessionHeader } from '../../../include/kvstore.ts';
 import {
   type Command,
   ErrorCode,
@@ -23,6 +23,7 @@ import {
   Retry,
 } from '../../../include/rpc.ts';
 import { type BagItem, NOT_IN_BAG } from '../../base/bag.ts';
+import { REQUESTS } from '../../rpc/codecs/request-table.ts';
 import { isReadTxn } from '../requests/transactions.ts';
 import type { Session } from './session.ts';
 
@@ -92,36 +93,34 @@ export type Call<LinkType> = BagItem & {
 
 /** Classifies a request by the effect of repeating it. */
 export function kindOf(request: Request): CallKind {
-  switch (request.type) {
-    case FrameType.As:
-      return kindOf(request.request);
-    case FrameType.LeaseKeepAlive:
-    case FrameType.LeaseTimeToLive:
-    case FrameType.SessionOpen: // an unused session expires
-    case FrameType.SessionEnd:
-    case FrameType.AlarmSet:
-    case FrameType.Downgrade:
-    case FrameType.Login:
+  if (request.type === FrameType.As) return kindOf(request.request);
+  if (request.type === FrameType.Once) return CallKind.Write;
+  switch (REQUESTS[request.type].retry) {
+    case 'read':
+      return CallKind.Read;
+    case 'idempotent':
       return CallKind.Renewal;
-    case FrameType.MoveLeader:
-    case FrameType.MemberChange:
-    case FrameType.Once:
-      return CallKind.Write;
-    default:
+    case 'session':
       return writeOf(request) === undefined ? CallKind.Read : CallKind.Write;
+    case 'never':
+      return CallKind.Write;
   }
 }
 
 /** Wraps a write with its session sequence number, keeping any on-behalf-of principal. */
-export function withSequenceNumber(request: Request, mark: SessionMark, command: Command): Request {
-  const once = { type: FrameType.Once, mark, command } as const;
+export function withSequenceNumber(
+  request: Request,
+  sessionHeader: SessionHeader,
+  command: Command,
+): Request {
+  const once = { type: FrameType.Once, sessionHeader, command } as const;
   return request.type === FrameType.As ? { ...request, request: once } : once;
 }
 
 /** Returns a write's session and sequence number, or undefined if it has none. */
-export function markOf(request: Request): SessionMark | undefined {
+export function sessionHeaderOf(request: Request): SessionHeader | undefined {
   const inner = request.type === FrameType.As ? request.request : request;
-  return inner.type === FrameType.Once ? inner.mark : undefined;
+  return inner.type === FrameType.Once ? inner.sessionHeader : undefined;
 }
 
 /** Returns the type of the reply to a request. */
@@ -132,22 +131,12 @@ export function replyTypeOf(request: Request): Reply['type'] {
 
 /** Returns the write in a request if a session can number it, and otherwise undefined. */
 export function writeOf(request: Request): Command | undefined {
-  switch (request.type) {
-    case FrameType.As:
-      return writeOf(request.request);
-    case FrameType.Put:
-    case FrameType.DeleteRange:
-    case FrameType.Compact:
-    case FrameType.LeaseGrant:
-    case FrameType.LeaseRevoke:
-    case FrameType.Auth:
-    case FrameType.V2Write:
-      return request;
-    case FrameType.Txn:
-      return isReadTxn(request.body) ? undefined : request;
-    default:
-      return undefined;
-  }
+  if (request.type === FrameType.As) return writeOf(request.request);
+  if (request.type === FrameType.Once || REQUESTS[request.type].retry !== 'session')
+    return undefined;
+  return request.type === FrameType.Txn && isReadTxn(request.body)
+    ? undefined
+    : (request as Command);
 }
 
 /** Creates an unsent call. */

@@ -50,9 +50,8 @@ import { type ConnectionLimits, clientSideLimits } from '../../rpc/connections/l
 import type { FlushQueue } from '../../rpc/frames/flush-queue.ts';
 import { type Call, CallState, replyTypeOf } from './call.ts';
 import { beginLogin, type Credentials, endLogin, LOGIN_ID } from './credentials.ts';
-import type { Endpoint } from './endpoint.ts';
+import { type Endpoint, formatEndpoint } from './endpoint.ts';
 import { adaptRequest, supportsFrame } from './protocol-compatibility.ts';
-import { describeUnreachablePeers } from './unreachable-peers.ts';
 import { type WatchListener, WatchListeners } from './watch-listeners.ts';
 
 /** Maximum requests in flight per connection. A node stops reading at CLIENT_INFLIGHT_MAX. */
@@ -454,4 +453,12 @@ function describeEnd(reason: CloseReason, error: KvorumError | undefined): strin
   if (reason === CloseReason.Local) return 'closed by this client';
   if (reason === CloseReason.Remote) return 'the node closed the connection';
   return error?.message ?? 'the connection broke';
+}
+
+/** Lists the offline peers, as in `node 1 at 127.0.0.1:7002 and node 2 at …`; empty if none. */
+function describeUnreachablePeers(status: NodeStatus): string {
+  return status.peers
+    .filter((peer) => !peer.isOnline)
+    .map((peer) => `node ${peer.id} at ${formatEndpoint(peer.address, peer.port)}`)
+    .join(' and ');
 }

@@ -13,10 +13,12 @@ import {
   FrameType,
   type OwnRequest,
   type RelayedClient,
+  type Replies,
   type Reply,
   type Request,
+  type Requests,
+  type RequestType,
 } from '../../../include/rpc.ts';
-import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { OpenStream } from '../../rpc/connections/dial.ts';
@@ -28,6 +30,7 @@ import {
   openMemberTransport,
 } from './member-transport.ts';
 import { Router } from './router.ts';
+import { bodyOf } from './send-request.ts';
 
 /** Watch IDs range from 1 to this value. */
 const WATCH_ID_MAX = 0xffff_ffff;
@@ -56,15 +59,6 @@ export type MemberClientOptions = MemberTransportOptions & {
   /** Defaults to LIMITS. */
   readonly limits?: Limits | undefined;
 };
-
-/** Reply bodies by frame type. */
-export type Replies = { readonly [Each in Reply as Each['type']]: Each['body'] };
-
-/** Requests by frame type. */
-export type Requests = { readonly [Each in Request as Each['type']]: Each };
-
-/** Request types whose reply has the same frame type. */
-export type RequestType = keyof Replies & keyof Requests;
 
 /** A client of the local node. */
 export class MemberClient {
@@ -126,10 +120,7 @@ export class MemberClient {
     caller: Sender = MEMBER_SENDER,
   ): Promise<Replies[Type]> {
     return new Promise((resolve, reject) => {
-      const settle = (reply: Reply): void => {
-        assert(reply.type === request.type, 'the reply type matches the request', reply.type);
-        resolve(reply.body as Replies[Type]);
-      };
+      const settle = (reply: Reply): void => resolve(bodyOf<Type>(request.type, reply));
       this.router.start(this.withCaller(caller, request), endpoint, timeoutMs, settle, reject);
     });
   }

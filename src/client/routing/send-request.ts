@@ -1,38 +1,7 @@
-/**
- * Wraps a request in a promise. Each `pick` function extracts the body of one reply type. A link
- * decodes a reply as the type of its request, so any other type is a bug.
- */
+/** Wraps a request in a promise of its reply, whose type follows from the request's. */
 
 import type { CallOptions } from '../../../include/client.ts';
-import type { KeyValue } from '../../../include/kvstore.ts';
-import {
-  type AlarmsReply,
-  type CompactReply,
-  type DefragmentReply,
-  type DeleteRangeReply,
-  type DowngradeReply,
-  FrameType,
-  type HashKvReply,
-  type LeaseGrantReply,
-  type LeaseKeepAliveReply,
-  type LeaseListReply,
-  type LeaseRevokeReply,
-  type LeaseTimeToLiveReply,
-  type LogLevelReply,
-  type LogTailReply,
-  type MetricsReply,
-  type MoveLeaderReply,
-  type PutReply,
-  type RangeReply,
-  type Reply,
-  type Request,
-  type SessionEndReply,
-  type SessionListReply,
-  type StandingReply,
-  type StatusReply,
-  type TimesReply,
-  type TxnReply,
-} from '../../../include/rpc.ts';
+import type { Replies, Reply, Request, Requests, RequestType } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
 import { mayHaveTakenEffect } from './call.ts';
@@ -43,13 +12,14 @@ import type { Router } from './router.ts';
  * Sends the request that `build` builds. The promise rejects if `build` throws.
  *
  * @param endpoint the only node to use; any node if omitted
+ * @param convert turns the reply into the result, without the cost of a second promise
  */
-export type SendRequest = <T>(
+export type SendRequest = <Type extends RequestType, Result = Replies[Type]>(
   options: CallOptions,
-  build: () => Request,
-  pick: (reply: Reply) => T,
+  build: () => { readonly type: Type } & Requests[Type],
   endpoint?: string,
-) => Promise<T>;
+  convert?: (reply: Replies[Type]) => Result,
+) => Promise<NoInfer<Result>>;
 
 /**
  * Marks a signal that cancels a request only while it cannot have taken effect. Otherwise the
@@ -57,19 +27,29 @@ export type SendRequest = <T>(
  */
 export const UNSENT_ONLY: unique symbol = Symbol.for('kvorum.unsentOnly');
 
-/** Creates the function that sends requests through a router. */
-export function createSendRequest(router: Router, requestTimeoutMs: number): SendRequest {
-  return (options, build, pick, endpoint) =>
+/** Creates the function that sends requests through a router. @param wrap adds an envelope */
+export function createSendRequest(
+  router: Router,
+  requestTimeoutMs: number,
+  wrap: (request: Requests[RequestType]) => Request = (request) => request,
+): SendRequest {
+  return (options, build, endpoint, convert) =>
     new Promise((resolve, reject) => {
       const only = endpoint === undefined ? undefined : parseEndpoint(endpoint);
       const timeoutMs = options.timeoutMs ?? requestTimeoutMs;
       const { signal } = options;
+      if (signal) signal.throwIfAborted();
+      const own = build();
+      const request = wrap(own);
+      const settle = (reply: Reply): void => {
+        const body = bodyOf(own.type, reply);
+        // Without `convert`, the result's type defaults to the body's.
+        resolve(convert === undefined ? (body as never) : convert(body));
+      };
       if (!signal) {
-        router.start(build(), only, timeoutMs, (reply) => resolve(pick(reply)), reject);
+        router.start(request, only, timeoutMs, settle, reject);
         return;
       }
-      signal.throwIfAborted();
-      const request = build();
       const stopListening = onAbort(signal, () => {
         if (call !== undefined && UNSENT_ONLY in signal && mayHaveTakenEffect(call)) {
           call.timeoutMs = Number.POSITIVE_INFINITY;
@@ -80,7 +60,7 @@ export function createSendRequest(router: Router, requestTimeoutMs: number): Sen
       });
       const onReply = (reply: Reply): void => {
         stopListening();
-        resolve(pick(reply));
+        settle(reply);
       };
       const onError = (error: unknown): void => {
         stopListening();
@@ -90,131 +70,8 @@ export function createSendRequest(router: Router, requestTimeoutMs: number): Sen
     });
 }
 
-export function pickPut(reply: Reply): PutReply {
-  assert(reply.type === FrameType.Put, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickRange(reply: Reply): RangeReply {
-  assert(reply.type === FrameType.Range, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickPair(reply: Reply): KeyValue | undefined {
-  return pickRange(reply).kvs[0];
-}
-
-export function pickDelete(reply: Reply): DeleteRangeReply {
-  const isOwn = reply.type === FrameType.DeleteRange;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickTxn(reply: Reply): TxnReply {
-  assert(reply.type === FrameType.Txn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickCompact(reply: Reply): CompactReply {
-  const isOwn = reply.type === FrameType.Compact;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickDefragment(reply: Reply): DefragmentReply {
-  const isOwn = reply.type === FrameType.Defragment;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickStatus(reply: Reply): StatusReply {
-  assert(reply.type === FrameType.Status, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickStanding(reply: Reply): StandingReply {
-  assert(reply.type === FrameType.Standing, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickTimes(reply: Reply): TimesReply {
-  assert(reply.type === FrameType.Times, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickMetrics(reply: Reply): MetricsReply {
-  assert(reply.type === FrameType.Metrics, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickLogLevel(reply: Reply): LogLevelReply {
-  assert(reply.type === FrameType.LogLevel, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickLogTail(reply: Reply): LogTailReply {
-  assert(reply.type === FrameType.LogTail, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickMoveLeader(reply: Reply): MoveLeaderReply {
-  const isOwn = reply.type === FrameType.MoveLeader;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickAlarms(reply: Reply): AlarmsReply {
-  const isOwn = reply.type === FrameType.AlarmList || reply.type === FrameType.AlarmSet;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickDowngrade(reply: Reply): DowngradeReply {
-  const isOwn = reply.type === FrameType.Downgrade;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickSessions(reply: Reply): SessionListReply {
-  assert(reply.type === FrameType.SessionList, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickSessionEnd(reply: Reply): SessionEndReply {
-  assert(reply.type === FrameType.SessionEnd, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickHash(reply: Reply): HashKvReply {
-  assert(reply.type === FrameType.HashKv, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickGrant(reply: Reply): LeaseGrantReply {
-  const isOwn = reply.type === FrameType.LeaseGrant;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickRevoke(reply: Reply): LeaseRevokeReply {
-  const isOwn = reply.type === FrameType.LeaseRevoke;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickKeepAlive(reply: Reply): LeaseKeepAliveReply {
-  const isOwn = reply.type === FrameType.LeaseKeepAlive;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickTimeToLive(reply: Reply): LeaseTimeToLiveReply {
-  const isOwn = reply.type === FrameType.LeaseTimeToLive;
-  assert(isOwn, 'the reply type matches the request', reply.type);
-  return reply.body;
-}
-
-export function pickLeases(reply: Reply): LeaseListReply {
-  assert(reply.type === FrameType.LeaseList, 'the reply type matches the request', reply.type);
-  return reply.body;
+/** Returns a reply's body. A link decodes a reply as its request's type, so any other is a bug. */
+export function bodyOf<Type extends RequestType>(type: Type, reply: Reply): Replies[Type] {
+  assert(reply.type === type, 'the reply type matches the request', reply.type);
+  return reply.body as Replies[Type];
 }

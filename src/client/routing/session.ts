@@ -10,7 +10,7 @@
  * write may.
  */
 
-import { SESSION_RESPONSES_MAX, type SessionMark } from '../../../include/kvstore.ts';
+import { SESSION_RESPONSES_MAX, type SessionHeader } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
 
 /** The client's state for one session. */
@@ -35,7 +35,7 @@ export class Session {
   }
 
   /** Assigns the next sequence number. */
-  nextSequence(): SessionMark {
+  nextSequence(): SessionHeader {
     assert(!this.isFull, 'a full session assigns no sequence number', this.id);
     const sequence = this.#next;
     this.#next = sequence + 1;

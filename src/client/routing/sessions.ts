@@ -15,7 +15,7 @@ import {
   type Reply,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
-import { CallState, markOf, withSequenceNumber } from './call.ts';
+import { CallState, sessionHeaderOf, withSequenceNumber } from './call.ts';
 import type { LinkCall } from './link.ts';
 import { Session } from './session.ts';
 
@@ -88,9 +88,9 @@ export class Sessions {
       if (call.state === CallState.Waiting) this.#leave(call);
       return;
     }
-    const mark = markOf(call.request);
-    assert(mark !== undefined, 'a call in a session has a sequence number');
-    call.session.settle(mark.sequence);
+    const sessionHeader = sessionHeaderOf(call.request);
+    assert(sessionHeader !== undefined, 'a call in a session has a sequence number');
+    call.session.settle(sessionHeader.sequence);
   }
 
   /** Releases the sequence number of a write that has had no effect and never will under it. */

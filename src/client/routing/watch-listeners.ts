@@ -31,7 +31,7 @@ export type WatchListener<LinkType> = {
 
 /** The listeners of one connection, by watch ID. */
 export class WatchListeners<LinkType> extends Map<number, WatchListener<LinkType>> {
-  /** The last batch received for any watch. WatchAgain frames repeat it for other watches. */
+  /** The last batch received for any watch. WatchRepeat frames repeat it for other watches. */
   #lastBatch: WatchBatch | undefined;
 
   /** Dispatches a watch frame. A malformed frame throws, which closes the connection. */
@@ -47,14 +47,14 @@ export class WatchListeners<LinkType> extends Map<number, WatchListener<LinkType
     if (type === FrameType.WatchEvents) {
       this.#lastBatch = decodeWatchEvents(ownBytes(buffer, start, end), 0, end - start);
       listener?.onEvents(this.#lastBatch);
-    } else if (type === FrameType.WatchAgain) {
+    } else if (type === FrameType.WatchRepeat) {
       const batch = decodeWatchAgain(buffer, start, end, this.#lastBatch);
       listener?.onEvents(batch);
     } else if (listener === undefined) {
       return;
     } else if (type === FrameType.WatchNote) {
       listener.onProgressNotify(decodeWatchNote(buffer, start, end));
-    } else if (type === FrameType.V2Told) {
+    } else if (type === FrameType.V2WaitResult) {
       const result = decodeV2WaitResult(ownBytes(buffer, start, end), 0, end - start);
       this.delete(watchId);
       listener.onV2Result?.(result);

@@ -19,8 +19,9 @@ import { EventKind, FROM_KEY, type KeyValue, type WatchEvent } from '../../../in
 import type { WaitOptions } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { unlessAborted, withAnySignal } from '../../base/abort.ts';
+import { hasCode } from '../../base/errors.ts';
 import { notify } from '../operations/callbacks.ts';
-import { backOff, hasCode, isTransient } from '../operations/retry.ts';
+import { backOff, isTransient } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions, checkType, TYPES, warn } from '../requests/argument-checks.ts';
 import { WAIT_FIELDS } from '../requests/option-fields.ts';

@@ -13,19 +13,16 @@ import {
   ErrorCode,
   FrameType,
   KvorumError,
+  type Replies,
   type Reply,
   type ReplyHeader,
+  type Requests,
+  type RequestType,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { NOT_IN_BAG } from '../../base/bag.ts';
 import { memoryBudget } from '../../base/memory.ts';
-import {
-  MemberClient,
-  type MemberClientOptions,
-  type Replies,
-  type Requests,
-  type RequestType,
-} from '../../client/routing/member-client.ts';
+import { MemberClient, type MemberClientOptions } from '../../client/routing/member-client.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { usesPeerTls } from '../../tls/member-tls.ts';
@@ -42,7 +39,7 @@ export type NodeClientOptions = MemberClientOptions & {
   readonly nodeId: NodeId;
   readonly advertised?: Advertised | undefined;
   /** Shared memory in which the node signals state changes. Responses are not cached if omitted. */
-  readonly mark?: StateVersionMemory | undefined;
+  readonly stateVersion?: StateVersionMemory | undefined;
 };
 
 /** A client for one node. */
@@ -57,14 +54,14 @@ export class NodeClient extends MemberClient {
   readonly clientScheme: string;
   readonly memory: MemoryBudget;
   /** Indicates whether a cached response is still valid; undefined if caching is off. */
-  readonly mark: StateVersion | undefined;
+  readonly stateVersion: StateVersion | undefined;
   /** The highest revision seen in a reply. */
   revision = 0;
   #term = 0;
 
   constructor(options: NodeClientOptions) {
     super(options);
-    const { clusterId, nodeId, tls, mark: memory, forwardsOrigins = false } = options;
+    const { clusterId, nodeId, tls, stateVersion: memory, forwardsOrigins = false } = options;
     this.clusterId = clusterId;
     this.nodeId = nodeId;
     this.memberId = memberIdOf(clusterId, nodeId);
@@ -73,7 +70,8 @@ export class NodeClient extends MemberClient {
     this.peerScheme = usesPeerTls(tls) ? 'https' : 'http';
     this.clientScheme = tls?.client === undefined ? 'http' : 'https';
     // Auditing disables caching, because the audit log needs a line per response.
-    this.mark = memory === undefined || forwardsOrigins ? undefined : new StateVersion(memory);
+    this.stateVersion =
+      memory === undefined || forwardsOrigins ? undefined : new StateVersion(memory);
   }
 
   /**

@@ -27,19 +27,19 @@ const ENTRY_BYTES = 200;
 
 /** Caches responses, keyed by request head. */
 export class ResponseCache {
-  readonly #mark: StateVersion;
+  readonly #stateVersion: StateVersion;
   readonly #entries: Map<string, Entry> = new Map();
   #asOf = 0;
   #heldBytes = 0;
 
   constructor(stateVersion: StateVersion) {
-    this.#mark = stateVersion;
+    this.#stateVersion = stateVersion;
   }
 
   /** Returns the complete cached response, if any. @param date the current Date header */
   find(head: string, date: string): string | undefined {
     if (this.#heldBytes === 0) return undefined;
-    if (this.#mark.current !== this.#asOf) {
+    if (this.#stateVersion.current !== this.#asOf) {
       this.#clear();
       return undefined;
     }
@@ -55,7 +55,7 @@ export class ResponseCache {
 
   /** Caches a response. @param asOf the state version before the request was sent to the node */
   add(head: string, asOf: number, response: CachedResponse): void {
-    if (asOf !== this.#mark.current) return;
+    if (asOf !== this.#stateVersion.current) return;
     if (asOf === this.#asOf && this.#entries.has(head)) return; // a concurrent duplicate
     // The text is stored twice: without and with the Date header.
     const bytes = ENTRY_BYTES + head.length + 2 * (response.before.length + response.after.length);

@@ -133,7 +133,7 @@ export class Keys {
     } else if (request.kind === 'read') {
       // Linearizable and authenticated reads are never cached.
       const isCacheable = principal === undefined && !request.read.isLinearizable;
-      const asOf = isCacheable ? this.#node.mark?.current : undefined;
+      const asOf = isCacheable ? this.#node.stateVersion?.current : undefined;
       const onReply = (reply: V2Reply): void => {
         if (reply.refusal !== undefined) this.#counts.add('gets', false);
         else if (asOf !== undefined && reply.nodeId === this.#node.nodeId && hasNoTtl(reply)) {

@@ -104,7 +104,7 @@ export async function queryAuth(
   // After a linearizable read, the local node has applied every acknowledged change.
   await node.requestLocal({ type: FrameType.MemberList, body: { serializable: false } });
   const body = { question, name };
-  return node.requestLocal({ type: FrameType.AuthAsk, body }, GATEWAY_TIMEOUT_MS, caller);
+  return node.requestLocal({ type: FrameType.AuthQuery, body }, GATEWAY_TIMEOUT_MS, caller);
 }
 
 function addStatus(methods: Methods, node: NodeClient): void {

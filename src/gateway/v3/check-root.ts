@@ -12,7 +12,7 @@ import type { Caller } from '../calls/principal.ts';
  */
 export async function checkRoot(node: NodeClient, caller: Caller): Promise<void> {
   const body = { question: AuthQueryKind.UserGet, name: ROOT };
-  const question = { type: FrameType.AuthAsk, body } as const;
+  const question = { type: FrameType.AuthQuery, body } as const;
   await node.requestLocal(question, GATEWAY_TIMEOUT_MS, caller).catch((error: KvorumError) => {
     if (error.code !== ErrorCode.UserNotFound) throw error;
   });

@@ -1,5 +1,5 @@
 /**
- * Authorizes requests (RBAC). The rules match recent etcd releases.
+ * Authorizes access to keys and leases (RBAC). The rules match recent etcd releases.
  *
  * - A request needs read permission for the keys that it compares or returns, including previous
  *   pairs, and write permission for the keys that it changes. For a transaction, both branches and
@@ -10,7 +10,6 @@
  *   which is then deleted together with the others.
  * - A v2 path is checked as the key with the same bytes. A directory also includes everything below
  *   it (checkV2Path).
- * - Cluster administration needs the root role. Other requests need an authenticated user.
  */
 
 import {
@@ -31,7 +30,7 @@ import {
   type V2WriteRequest,
   type WatchRequest,
 } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, type OwnRequest } from '../../../include/rpc.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { isSingleKey } from '../reads/key-range.ts';
 
 /** The byte value after '/'. */
@@ -39,70 +38,6 @@ const BYTE_AFTER_SLASH = 0x30;
 
 /** The smallest key. A watch with an empty key starts here. */
 const FIRST_KEY = Buffer.of(0);
-
-/**
- * Checks whether a principal may make a request, under the current auth state.
- *
- * A session write is authorized as the write that it wraps. Auth.claimSession checks who owns the
- * session.
- *
- * @returns UserEmpty, AuthOldRevision or PermissionDenied, or 0 if the request is allowed
- */
-export function authorize(auth: Auth, principal: Principal, request: OwnRequest): ErrorCode | 0 {
-  if (!auth.status().isEnabled || principal === CLUSTER) return 0;
-  switch (request.type) {
-    case FrameType.Put:
-      return (
-        checkPut(auth, principal, request.body) ||
-        checkLeases(auth, principal, [request.body.lease])
-      );
-    case FrameType.DeleteRange:
-      return checkDeleteRange(auth, principal, request.body);
-    case FrameType.Range:
-      return checkRange(auth, principal, request.body);
-    case FrameType.Txn:
-      return checkTxn(auth, principal, request.body);
-    case FrameType.Once:
-      return authorize(auth, principal, request.command);
-    case FrameType.WatchCreate:
-      return checkWatch(auth, principal, request.body);
-    case FrameType.V2Write:
-      return checkV2Write(auth, principal, request.body, false);
-    case FrameType.V2Read:
-    case FrameType.V2Wait: {
-      const { path, isRecursive } = request.body;
-      return checkV2Path(auth, principal, PermissionType.Read, path, isRecursive);
-    }
-    case FrameType.LeaseRevoke:
-      return checkLeases(auth, principal, [request.body.id]);
-    case FrameType.LeaseKeepAlive:
-      return auth.checkLease(principal, PermissionType.Write, request.body.id);
-    case FrameType.LeaseTimeToLive: {
-      const { id, keys } = request.body;
-      return keys ? auth.checkLease(principal, PermissionType.Read, id) : auth.checkUser(principal);
-    }
-    case FrameType.Auth:
-      return checkAuthRequest(auth, principal, request.body);
-    case FrameType.Login:
-    case FrameType.AuthAsk:
-      // A login comes from an unauthenticated client, and Auth.ask authorizes its own queries.
-      return 0;
-    case FrameType.LeaseGrant:
-    case FrameType.LeaseList:
-    case FrameType.SessionOpen:
-    case FrameType.SessionEnd:
-    case FrameType.Status:
-    case FrameType.Standing:
-    case FrameType.Times:
-    case FrameType.AlarmList:
-    case FrameType.MemberList:
-    case FrameType.WatchCancel:
-    case FrameType.WatchProgress:
-      return auth.checkUser(principal);
-    default:
-      return auth.checkRoot(principal);
-  }
-}
 
 /** Checks that a principal may read all keys of a watch. Returns the error code, or 0. */
 export function checkWatch(
@@ -187,18 +122,25 @@ export function filteredParts(
   return typeof parts === 'number' ? [] : parts;
 }
 
-function checkRange(auth: Auth, principal: Principal, keys: KeySpan): ErrorCode | 0 {
+/** Checks that a principal may read a range. */
+export function checkRange(auth: Auth, principal: Principal, keys: KeySpan): ErrorCode | 0 {
   const errorCode = auth.checkKeys(principal, PermissionType.Read, keys);
   if (errorCode === 0 || isSingleKey(keys)) return errorCode;
   return auth.filtersRanges(principal) ? 0 : errorCode;
 }
 
-function checkPut(auth: Auth, principal: Principal, { key, prevKv }: PutRequest): ErrorCode | 0 {
+/** Checks that a principal may put a key. */
+export function checkPut(
+  auth: Auth,
+  principal: Principal,
+  { key, prevKv }: PutRequest,
+): ErrorCode | 0 {
   const type = prevKv ? PermissionType.ReadWrite : PermissionType.Write;
   return auth.checkKeys(principal, type, { key, rangeEnd: NO_RANGE_END });
 }
 
-function checkDeleteRange(
+/** Checks that a principal may delete a range. */
+export function checkDeleteRange(
   auth: Auth,
   principal: Principal,
   request: DeleteRangeRequest,
@@ -207,7 +149,8 @@ function checkDeleteRange(
   return auth.checkKeys(principal, type, request);
 }
 
-function checkTxn(auth: Auth, principal: Principal, request: TxnRequest): ErrorCode | 0 {
+/** Checks that a principal may run both branches of a transaction. */
+export function checkTxn(auth: Auth, principal: Principal, request: TxnRequest): ErrorCode | 0 {
   // Check each lease once: many puts may name the same lease, which may have many keys.
   const leases = new Set<bigint>();
   return (
@@ -248,7 +191,12 @@ function checkOp(auth: Auth, principal: Principal, op: TxnOp, leases: Set<bigint
   }
 }
 
-function checkLeases(auth: Auth, principal: Principal, leases: Iterable<bigint>): ErrorCode | 0 {
+/** Checks that a principal may write all keys of these leases. */
+export function checkLeases(
+  auth: Auth,
+  principal: Principal,
+  leases: Iterable<bigint>,
+): ErrorCode | 0 {
   for (const lease of leases) {
     const errorCode = lease === 0n ? 0 : auth.checkLease(principal, PermissionType.Write, lease);
     if (errorCode !== 0) return errorCode;

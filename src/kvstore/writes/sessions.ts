@@ -18,9 +18,9 @@ import {
   type Session,
   type SessionEndRequest,
   type SessionEndResult,
+  type SessionHeader,
   type SessionInfo,
   type SessionListResult,
-  type SessionMark,
   type SessionOpenRequest,
   type SessionOpenResult,
 } from '../../../include/kvstore.ts';
@@ -127,17 +127,17 @@ export function startLimitingResponses(state: StoreState): void {
 /** Applies a session's write, or returns the cached response if it was already applied. */
 export function once(
   state: StoreState,
-  mark: SessionMark,
+  sessionHeader: SessionHeader,
   apply: () => WriteResponse,
 ): WriteResponse {
   state.hasOpenEffects = true;
-  const session = state.sessions.open.get(mark.session);
+  const session = state.sessions.open.get(sessionHeader.session);
   if (session === undefined) return ErrorCode.SessionExpired;
   session.lastIndex = state.applied.index + 1;
-  const changedBlocks = markChanged(state.sessions, mark.session);
-  acknowledge(state.sessions, session, mark.acknowledged, changedBlocks);
+  const changedBlocks = markChanged(state.sessions, sessionHeader.session);
+  acknowledge(state.sessions, session, sessionHeader.acknowledged, changedBlocks);
 
-  const { sequence } = mark;
+  const { sequence } = sessionHeader;
   if (sequence <= session.acknowledged) return ErrorCode.AnswerGiven;
   const known = session.responses.get(sequence);
   if (known !== undefined) return decodeResponse(known.bytes);
@@ -145,7 +145,12 @@ export function once(
 
   const response = apply();
   const isInProgress = typeof response === 'object' && 'isInProgress' in response;
-  cacheResponse(state, session, sequence, isInProgress ? linkDeletion(state, mark) : response);
+  cacheResponse(
+    state,
+    session,
+    sequence,
+    isInProgress ? linkDeletion(state, sessionHeader) : response,
+  );
   changedBlocks.add(blockOf(sequence));
   if (limitsResponses(state)) enforceResponseLimits(state);
   return response;
@@ -182,7 +187,7 @@ function enforceResponseLimits({ sessions, limits }: StoreState): void {
  */
 function linkDeletion(
   { deletions }: StoreState,
-  { session, sequence }: SessionMark,
+  { session, sequence }: SessionHeader,
 ): WriteResponse {
   const deletion = deletions.at(-1);
   assert(deletion !== undefined, 'a started deletion is in progress');
@@ -193,10 +198,12 @@ function linkDeletion(
 }
 
 /** Returns whether `once` would respond to a write without applying it. */
-export function hasCachedResponse({ sessions }: StoreState, mark: SessionMark): boolean {
-  const session = sessions.open.get(mark.session);
+export function hasCachedResponse({ sessions }: StoreState, sessionHeader: SessionHeader): boolean {
+  const session = sessions.open.get(sessionHeader.session);
   if (session === undefined) return true;
-  return mark.sequence <= session.acknowledged || session.responses.has(mark.sequence);
+  return (
+    sessionHeader.sequence <= session.acknowledged || session.responses.has(sessionHeader.sequence)
+  );
 }
 
 /**

@@ -130,8 +130,7 @@ export class Authenticator {
 
   /** Authenticates a connection and sends the response. */
   logIn(responder: ClientResponder, id: number, login: LoginRequest): void {
-    const { store, isStopped } = this.#member;
-    if (isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+    const { store } = this.#member;
     if (login.method === LoginMethod.Gateway)
       return this.#admitGateway(responder, id, login.secret);
     const { isEnabled } = store.auth.status();

@@ -13,7 +13,6 @@ import {
   FrameType,
   KvorumError,
   type OwnRequest,
-  type Request,
   sinceVersion,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
@@ -22,6 +21,7 @@ import { commandFromFrame, decodeWrite, isWriteType } from '../../rpc/codecs/com
 import { decodeCancel, decodeForward } from '../../rpc/codecs/connection.ts';
 import { openEnvelope } from '../../rpc/codecs/login.ts';
 import { decodeRequest } from '../../rpc/codecs/request.ts';
+import { REQUESTS, type RequestWith } from '../../rpc/codecs/request-table.ts';
 import { writeSnapshotChunk, writeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
 import { writeV2WaitResult } from '../../rpc/codecs/v2.ts';
 import {
@@ -37,13 +37,12 @@ import type { Member } from '../member/member.ts';
 import type { Responder } from '../respond/responder.ts';
 import type { SnapshotSink } from '../snapshots/snapshot-exports.ts';
 import { Authenticator } from './authenticator.ts';
+import { type DirectRequest, isAnonymous, rejectIfDenied, rejectIfUnavailable } from './checks.ts';
 import { ClientResponder } from './client-responder.ts';
 import type { Forwarder } from './forwarder.ts';
 import {
   handleAuthQuery,
   handleDefragment,
-  handleHashKv,
-  handleLeaseList,
   handleLogLevel,
   handleLogTail,
   handleMemberChange,
@@ -53,9 +52,6 @@ import {
   handleSessionList,
   handleStatus,
   handleWrite,
-  isAnonymous,
-  rejectIfDenied,
-  rejectWhileInstalling,
 } from './handlers.ts';
 import { handleObserve } from './observe.ts';
 import { handleStanding } from './standing.ts';
@@ -72,26 +68,48 @@ type Client = {
   readonly v2Waits: ClientV2Waits;
 };
 
-/** The requests other than writes that a follower may redirect. */
-const REDIRECTED_TYPES: ReadonlySet<number> = new Set([
-  FrameType.LeaseKeepAlive,
-  FrameType.LeaseTimeToLive,
-  FrameType.MemberList,
-  FrameType.MemberChange,
-  FrameType.MoveLeader,
-]);
+type Handler<Each> = (client: Client, responder: Responder, id: number, request: Each) => void;
 
-/** The requests other than reads that are answered from this member's own state. */
-const LOCAL_TYPES: ReadonlySet<number> = new Set([
-  FrameType.AuthAsk,
-  FrameType.WatchCreate,
-  FrameType.WatchProgress,
-  FrameType.V2Wait,
-  FrameType.LeaseList,
-  FrameType.SessionList,
-  FrameType.HashKv,
-  FrameType.SnapshotSave,
-]);
+/** The handler of each direct request. It runs once the checks in the request's row have passed. */
+const HANDLERS: { readonly [Each in DirectRequest as Each['type']]: Handler<Each> } = {
+  [FrameType.Login]: ({ authenticator, responder }, _responder, id, { body }) =>
+    authenticator.logIn(responder, id, body),
+  [FrameType.AuthQuery]: ({ member }, responder, id, { body }) =>
+    handleAuthQuery(member, responder, id, body),
+  [FrameType.WatchCreate]: ({ watches }, responder, id, request) =>
+    watches.request(responder, id, request),
+  [FrameType.WatchCancel]: ({ watches }, responder, id, request) =>
+    watches.request(responder, id, request),
+  [FrameType.WatchProgress]: ({ watches }, responder, id, request) =>
+    watches.request(responder, id, request),
+  [FrameType.V2Wait]: ({ v2Waits }, responder, id, { body }) =>
+    v2Waits.request(responder, id, body),
+  [FrameType.LeaseList]: ({ member }, responder, id) =>
+    member.readServer.serveLeaseList(responder, id),
+  [FrameType.SessionList]: ({ member }, responder, id, { body }) =>
+    handleSessionList(member, responder, id, body.from),
+  [FrameType.HashKv]: ({ member }, responder, id, { body }) =>
+    member.readServer.serveHash(responder, id, body.revision),
+  [FrameType.SnapshotSave]: ({ member, connection }, responder, id) =>
+    serveSnapshot(member, connection, responder, id),
+  [FrameType.Defragment]: ({ member }, responder, id) => handleDefragment(member, responder, id),
+  [FrameType.Status]: ({ member }, responder, id) => handleStatus(member, responder, id),
+  [FrameType.Standing]: ({ member }, responder, id) => handleStanding(member, responder, id),
+  [FrameType.Metrics]: ({ member }, responder, id) => handleMetrics(member, responder, id),
+  [FrameType.Observe]: ({ member }, responder, id) => handleObserve(member, responder, id),
+  [FrameType.LogTail]: ({ member }, responder, id) => handleLogTail(member, responder, id),
+  [FrameType.LogLevel]: ({ member }, responder, id, { body }) =>
+    handleLogLevel(member, responder, id, body.level),
+  [FrameType.MoveLeader]: ({ member }, responder, id, { body }) =>
+    handleMoveLeader(member, responder, id, body.target),
+  [FrameType.MemberChange]: ({ member }, responder, id, { body }) =>
+    handleMemberChange(member, responder, id, body),
+};
+
+type QueuedRead = RequestWith<{ admission: 'read' }>;
+
+/** Any request but a write or an envelope. */
+type UnloggedRequest = DirectRequest | QueuedRead;
 
 /** Starts serving a client connection. Without a forwarder, the client is always redirected. */
 export function serveClient(
@@ -264,10 +282,11 @@ function serveFrame(
     if (isWatch) connection.setLimits(withRequestLimit(WATCHER_LIMITS, requestBytesMax));
     // The request outlives the frame, so copy its bytes.
     const body = Buffer.from(buffer.subarray(start, end));
-    const request = decodeRequest(type, body, 0, body.length);
-    assert(request.type !== FrameType.As, 'an envelope is opened before its request is served');
+    assert(type !== FrameType.As, 'an envelope is opened before its request is served');
+    const request = decodeRequest(type, body, 0, body.length) as UnloggedRequest;
     client.responder.audit?.begin(id, request, responder.principal, responder.from);
-    const isRedirectable = REDIRECTED_TYPES.has(type) && request.type !== FrameType.Login;
+    const isRedirectable =
+      REQUESTS[request.type].servedBy !== 'any' && request.type !== FrameType.Login;
     const forwarding = isRedirectable
       ? client.responder.forwarding(responder, request, body.length)
       : responder;
@@ -276,8 +295,13 @@ function serveFrame(
 }
 
 /** Serves a request that is not a write. */
-function serveRequest(client: Client, responder: Responder, id: number, request: Request): void {
-  const { member, watches, v2Waits } = client;
+function serveRequest(
+  client: Client,
+  responder: Responder,
+  id: number,
+  request: UnloggedRequest,
+): void {
+  const { member, v2Waits } = client;
   if (member.cluster.standing.isBehind && needsCurrentState(client, request)) {
     return member.cluster.standing.hold(responder, id, () =>
       serveRequest(client, responder, id, request),
@@ -287,69 +311,26 @@ function serveRequest(client: Client, responder: Responder, id: number, request:
   if (joiner && request.type === FrameType.MemberList && isAnonymous(member, responder)) {
     return client.authenticator.listJoiner(responder, id, joiner);
   }
-  switch (request.type) {
-    case FrameType.Login:
-      return client.authenticator.logIn(client.responder, id, request.body);
-    case FrameType.Range:
-    case FrameType.LeaseKeepAlive:
-    case FrameType.LeaseTimeToLive:
-    case FrameType.Times:
-    case FrameType.AlarmList:
-    case FrameType.MemberList:
-    case FrameType.V2Read:
-      return handleRead(member, responder, id, request);
-    case FrameType.WatchCancel:
-      v2Waits.cancel(request.body.watchId);
-      if (client.responder.isGateway) return watches.request(responder, id, request);
-      break;
-    case FrameType.WatchProgress:
-      // A gateway requests progress for watches that it holds on behalf of users.
-      if (client.responder.isGateway) return watches.request(responder, id, request);
-  }
-  if (rejectIfDenied(member, responder, id, request)) return;
-  switch (request.type) {
-    case FrameType.AuthAsk:
-      return handleAuthQuery(member, responder, id, request.body);
-    case FrameType.WatchCreate:
-    case FrameType.WatchCancel:
-    case FrameType.WatchProgress:
-      return watches.request(responder, id, request);
-    case FrameType.V2Wait:
-      return v2Waits.request(responder, id, request.body);
-    case FrameType.LeaseList:
-      return handleLeaseList(member, responder, id);
-    case FrameType.SessionList:
-      return handleSessionList(member, responder, id, request.body.from);
-    case FrameType.HashKv:
-      return handleHashKv(member, responder, id, request.body.revision);
-    case FrameType.Defragment:
-      return handleDefragment(member, responder, id);
-    case FrameType.Status:
-      return handleStatus(member, responder, id);
-    case FrameType.Standing:
-      return handleStanding(member, responder, id);
-    case FrameType.SnapshotSave:
-      return serveSnapshot(member, client.connection, responder, id);
-    case FrameType.Metrics:
-      return handleMetrics(member, responder, id);
-    case FrameType.Observe:
-      return handleObserve(member, responder, id);
-    case FrameType.LogLevel:
-      return handleLogLevel(member, responder, id, request.body.level);
-    case FrameType.LogTail:
-      return handleLogTail(member, responder, id);
-    case FrameType.MoveLeader:
-      return handleMoveLeader(member, responder, id, request.body.target);
-    case FrameType.MemberChange:
-      return handleMemberChange(member, responder, id, request.body);
-    default:
-      assert(false, 'a write never reaches the read path', request.type);
-  }
+  if (isQueuedRead(request)) return handleRead(member, responder, id, request);
+  const { type } = request;
+  if (type === FrameType.WatchCancel) v2Waits.cancel(request.body.watchId);
+  // A gateway manages the watches that it holds on behalf of users.
+  const isExempt =
+    client.responder.isGateway &&
+    (type === FrameType.WatchCancel || type === FrameType.WatchProgress);
+  if (!isExempt && rejectIfDenied(member, responder, id, request)) return;
+  if (rejectIfUnavailable(member, responder, id, type)) return;
+  (HANDLERS[type] as Handler<DirectRequest>)(client, responder, id, request);
+}
+
+function isQueuedRead(request: UnloggedRequest): request is QueuedRead {
+  return REQUESTS[request.type].admission === 'read';
 }
 
 /** Returns whether a request must wait while the member is behind. */
-function needsCurrentState({ watches, v2Waits }: Client, request: Request): boolean {
-  if (request.type !== FrameType.WatchCancel) return LOCAL_TYPES.has(request.type);
+function needsCurrentState({ watches, v2Waits }: Client, request: UnloggedRequest): boolean {
+  if (request.type !== FrameType.WatchCancel)
+    return REQUESTS[request.type].admission === 'current-store';
   // The request that creates an unknown watch may be waiting, and must not be overtaken.
   const { watchId } = request.body;
   return !watches.has(watchId) && !v2Waits.has(watchId);
@@ -362,8 +343,6 @@ function serveSnapshot(
   responder: Responder,
   id: number,
 ): void {
-  if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
-  if (member.isInstalling) return rejectWhileInstalling(responder, id);
   const sink: SnapshotSink = {
     isClosed: () => responder.isGone(id),
     queuedBytes: () => connection.queuedBytes,
@@ -421,7 +400,7 @@ function serveWatches(
     events: (watchId, batch) => {
       member.metrics.watchEvents += batch.events.length;
       const version = connection.hello?.version ?? 0;
-      if (version < sinceVersion(FrameType.WatchAgain)) writeWatchEvents(writer, watchId, batch);
+      if (version < sinceVersion(FrameType.WatchRepeat)) writeWatchEvents(writer, watchId, batch);
       else sentBatchNumber = sendWatchBatch(writer, watchId, batch, sentBatchNumber);
     },
     progress: (watchId, revision) => writeWatchNote(writer, watchId, revision),

@@ -6,11 +6,9 @@ import type { Member } from '../member/member.ts';
 import * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
 import { summarizeEntry } from '../state-machine/entry-summary.ts';
-import { rejectWhileInstalling } from './handlers.ts';
 
 /** Serves an Observe request. */
 export function handleObserve(member: Member, responder: Responder, id: number): void {
-  if (member.isInstalling) return rejectWhileInstalling(responder, id);
   const body = { ...member.header(member.store.revision()), ...observe(member) };
   responder.respond(id, { type: FrameType.Observe, body });
 }

@@ -6,11 +6,9 @@ import type { Member } from '../member/member.ts';
 import * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
 import { isBlank } from '../standing/evidence.ts';
-import { rejectWhileInstalling } from './handlers.ts';
 
 /** Serves a Standing request. Only root learns the path of the data directory. */
 export function handleStanding(member: Member, responder: Responder, id: number): void {
-  if (member.isInstalling) return rejectWhileInstalling(responder, id);
   const { raft, store, options } = member;
   const { standing } = member.cluster;
   const { path, bornId = 0n } = options.directory;

@@ -8,10 +8,9 @@
 
 import type { V2Response, V2Waiter } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type V2WatchRequest } from '../../../include/rpc.ts';
-import { authorize } from '../../kvstore/auth/check-access.ts';
 import type { Member } from '../member/member.ts';
 import type { Responder } from '../respond/responder.ts';
-import { rejectWhileInstalling } from './handlers.ts';
+import { authorize } from '../state-machine/authorize.ts';
 
 /** The destination of wait results. */
 export type V2WaitSink = {
@@ -41,10 +40,8 @@ export class ClientV2Waits {
 
   /** Responds to a request, and registers a wait if it has a watch id and no result yet. */
   request(responder: Responder, id: number, request: V2WatchRequest): void {
-    const { store, isStopped, isInstalling } = this.#member;
+    const { store } = this.#member;
     const { watchId } = request;
-    if (isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
-    if (isInstalling) return rejectWhileInstalling(responder, id);
     if (this.#member.isCorrupt) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
     if (this.#waiting.has(watchId)) return responder.reject(id, ErrorCode.WatchExists, undefined);
     const waiting: Waiting = {

@@ -16,7 +16,6 @@ import { ErrorCode, FrameType, type ReplyHeader, type Request } from '../../../i
 import { checkWatch } from '../../kvstore/auth/check-access.ts';
 import type { Member } from '../member/member.ts';
 import type { Responder } from '../respond/responder.ts';
-import { rejectWhileInstalling } from './handlers.ts';
 
 /** A request about watches. */
 export type WatchOperation = Extract<
@@ -55,8 +54,6 @@ export class ClientWatches {
   /** Serves a watch request. Retains its key and range end. */
   request(responder: Responder, id: number, operation: WatchOperation): void {
     const member = this.#member;
-    if (member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
-    if (member.isInstalling) return rejectWhileInstalling(responder, id);
     if (operation.type === FrameType.WatchCreate && member.isCorrupt) {
       return responder.reject(id, ErrorCode.CorruptCluster, undefined);
     }

@@ -12,7 +12,8 @@ import {
   type TxnRequest,
   V2Method,
 } from '../../../include/kvstore.ts';
-import { type Command, FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
+import { FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
+import { REQUEST_TYPES, REQUESTS } from '../../rpc/codecs/request-table.ts';
 import type { AuditBuffer } from './audit-buffer.ts';
 
 /** Appends the fields of a request. @param reply shows which branch a transaction took */
@@ -24,24 +25,22 @@ export function describeRequest(
   switch (request.type) {
     case FrameType.Once:
       return describeRequest(out, request.command, reply);
-    case FrameType.Put: {
-      const { key, lease } = request.body;
-      out.ascii(',"method":"put"');
-      out.key('key', key);
-      if (lease !== 0n) addLease(out, lease);
-      return;
-    }
-    case FrameType.Txn:
-      out.ascii(',"method":"txn"');
-      return addBranches(out, request.body, reply);
     case FrameType.Auth:
       return describeChange(out, request.body);
     case FrameType.V2Write:
       out.ascii(`,"method":"${V2_NAMES[request.body.method]}"`);
       return out.member('path', request.body.path);
   }
-  out.ascii(`,"method":"${NAMES[request.type]}"`);
+  out.ascii(METHODS.get(request.type)!);
   switch (request.type) {
+    case FrameType.Put: {
+      const { key, lease } = request.body;
+      out.key('key', key);
+      if (lease !== 0n) addLease(out, lease);
+      return;
+    }
+    case FrameType.Txn:
+      return addBranches(out, request.body, reply);
     case FrameType.Range:
     case FrameType.DeleteRange:
     case FrameType.WatchCreate:
@@ -53,7 +52,7 @@ export function describeRequest(
     case FrameType.LeaseKeepAlive:
     case FrameType.LeaseTimeToLive:
       return addLease(out, reply?.type === FrameType.LeaseGrant ? reply.body.id : request.body.id);
-    case FrameType.AuthAsk:
+    case FrameType.AuthQuery:
       return out.member('name', request.body.name);
     case FrameType.V2Read:
     case FrameType.V2Wait:
@@ -65,43 +64,10 @@ export function describeRequest(
   }
 }
 
-/** Method names. They match the etcdctl and kvorum subcommands where those exist. */
-const NAMES = {
-  [FrameType.Range]: 'get',
-  [FrameType.DeleteRange]: 'del',
-  [FrameType.Compact]: 'compaction',
-  [FrameType.WatchCreate]: 'watch',
-  [FrameType.WatchCancel]: 'watch-cancel',
-  [FrameType.WatchProgress]: 'watch-progress',
-  [FrameType.LeaseGrant]: 'lease-grant',
-  [FrameType.LeaseRevoke]: 'lease-revoke',
-  [FrameType.LeaseKeepAlive]: 'lease-keep-alive',
-  [FrameType.LeaseTimeToLive]: 'lease-timetolive',
-  [FrameType.LeaseList]: 'lease-list',
-  [FrameType.SessionOpen]: 'session-open',
-  [FrameType.SessionEnd]: 'session-end',
-  [FrameType.SessionList]: 'session-list',
-  [FrameType.AlarmList]: 'alarm-list',
-  [FrameType.AlarmSet]: 'alarm-set',
-  [FrameType.Downgrade]: 'downgrade',
-  [FrameType.SnapshotSave]: 'snapshot-save',
-  [FrameType.HashKv]: 'endpoint-hashkv',
-  [FrameType.MemberList]: 'member-list',
-  [FrameType.MemberChange]: 'member-change',
-  [FrameType.Metrics]: 'metrics',
-  [FrameType.Observe]: 'observe',
-  [FrameType.Times]: 'times',
-  [FrameType.Standing]: 'standing',
-  [FrameType.Status]: 'endpoint-status',
-  [FrameType.MoveLeader]: 'move-leader',
-  [FrameType.LogLevel]: 'log-level',
-  [FrameType.LogTail]: 'log-tail',
-  [FrameType.Defragment]: 'defrag',
-  [FrameType.AuthAsk]: 'auth-ask',
-  [FrameType.Login]: 'login',
-  [FrameType.V2Read]: 'v2-get',
-  [FrameType.V2Wait]: 'v2-wait',
-} as const;
+/** The `method` member of each request, formatted once. */
+const METHODS: ReadonlyMap<number, string> = new Map(
+  REQUEST_TYPES.map((type) => [type, `,"method":"${REQUESTS[type].audit.name}"`]),
+);
 
 /** Method names of v2 writes. */
 const V2_NAMES: Readonly<Record<V2Method, string>> = {
@@ -182,22 +148,10 @@ export function isChange(request: OwnRequest, reply: Reply): boolean {
       return isChange(request.command, reply);
     case FrameType.Txn:
       return reply.type === FrameType.Txn && hasWrites(request.body, reply.body.succeeded);
-    case FrameType.Login:
-    case FrameType.MemberChange:
-    case FrameType.MoveLeader:
-    case FrameType.LogLevel:
-      return true;
     default:
-      return COMMANDS.has(request.type);
+      return REQUESTS[request.type].audit.isChange;
   }
 }
-
-/** Commands that count as changes. SessionOpen does not, because clients send it automatically. */
-const COMMANDS: ReadonlySet<number> = new Set<Command['type']>([
-  ...[FrameType.Put, FrameType.DeleteRange, FrameType.Compact, FrameType.LeaseGrant],
-  ...[FrameType.LeaseRevoke, FrameType.SessionEnd, FrameType.AlarmSet, FrameType.Auth],
-  ...[FrameType.V2Write, FrameType.Downgrade],
-]);
 
 function hasWrites({ success, failure }: TxnRequest, succeeded: boolean): boolean {
   return (succeeded ? success : failure).some(

@@ -58,7 +58,7 @@ export function createApplying(
     compactStep: () => remove(() => replies.compactStep()),
     onStep: schedulePump,
   });
-  const caches = new CacheInvalidator(options.mark);
+  const caches = new CacheInvalidator(options.stateVersion);
   const invalidateCaches = (): void =>
     caches.update(store.applied().index, raft.term, maintenance.isCorrupt);
   const installer = new SnapshotInstaller({

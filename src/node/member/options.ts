@@ -51,7 +51,7 @@ export type MemberOptions = {
   readonly space: DiskSpace;
   readonly maintenance: MaintenanceSettings;
   /** Signals state changes to threads that cache responses. */
-  readonly mark: StateVersion;
+  readonly stateVersion: StateVersion;
   readonly limits: Limits;
   /** How much of the log is kept for lagging followers. */
   readonly logKept: LogRetention;

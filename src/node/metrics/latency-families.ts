@@ -11,18 +11,10 @@ import {
 import { FrameType } from '../../../include/rpc.ts';
 import { counter, gauge, histogram } from '../../base/metrics.ts';
 import type { Store } from '../../kvstore/store.ts';
-import type { NodeMetrics } from './node-metrics.ts';
+import { ETCD_NAMES, type NodeMetrics } from './node-metrics.ts';
 
 /** The sources of these metrics. */
 export type LatencySources = { readonly metrics: NodeMetrics; readonly store: Store };
-
-/** The name of each request type in etcd's labels. Three differ from kvorum's names. */
-const ETCD_NAMES: ReadonlyMap<FrameType, string> = new Map<FrameType, string>([
-  ...Object.entries(FrameType).map(([name, type]) => [type, name] as const),
-  [FrameType.Compact, 'Compaction'],
-  [FrameType.AlarmSet, 'Alarm'],
-  [FrameType.ClusterVersion, 'ClusterVersionSet'],
-]);
 
 /** Types that belong to etcd's v2 API. */
 const V2_TYPES: readonly FrameType[] = [FrameType.V2Write, FrameType.V2Expire];

@@ -1,7 +1,7 @@
 /**
  * A member's counters and histograms. Everything is preallocated: a count costs an addition, and a
  * timing a few more comparisons. Names and labels are added only on request, by
- * metrics-export/member-families.ts.
+ * member-families.ts.
  */
 
 import {
@@ -14,6 +14,8 @@ import {
 import { Role, TICK_MS } from '../../../include/node.ts';
 import { type ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { Histogram } from '../../base/metrics.ts';
+import { INTERNAL_COMMANDS, isWriteType } from '../../rpc/codecs/command.ts';
+import { REQUEST_TYPES, REQUESTS } from '../../rpc/codecs/request-table.ts';
 import type { Raft } from '../raft/raft.ts';
 import { AppliedWrites } from './applied-writes.ts';
 import { LatencyByType } from './latency-by-type.ts';
@@ -45,28 +47,28 @@ class CompactionTimes {
 }
 
 /** The request types whose latency is measured, with their label values. */
-export const REQUEST_NAMES: readonly (readonly [type: FrameType, name: string])[] = [
-  [FrameType.Put, 'put'],
-  [FrameType.Range, 'range'],
-  [FrameType.DeleteRange, 'delete_range'],
-  [FrameType.Compact, 'compact'],
-  [FrameType.Txn, 'txn'],
-  [FrameType.LeaseGrant, 'lease_grant'],
-  [FrameType.LeaseRevoke, 'lease_revoke'],
-  [FrameType.LeaseKeepAlive, 'lease_keep_alive'],
-  [FrameType.LeaseTimeToLive, 'lease_time_to_live'],
-  [FrameType.SessionOpen, 'session_open'],
-  [FrameType.SessionEnd, 'session_end'],
-  [FrameType.MemberList, 'member_list'],
-];
+export const REQUEST_NAMES: readonly (readonly [type: FrameType, name: string])[] =
+  REQUEST_TYPES.flatMap((type) => {
+    const name = REQUESTS[type].metrics?.name;
+    return name === undefined ? [] : [[type, name] as const];
+  });
+
+/** The label values in etcd's metrics, of requests and of the entries that the leader proposes. */
+export const ETCD_NAMES: ReadonlyMap<FrameType, string> = new Map<FrameType, string>([
+  ...REQUEST_TYPES.flatMap((type) => {
+    const name = REQUESTS[type].metrics?.etcdName;
+    return name === undefined ? [] : [[type, name] as const];
+  }),
+  [FrameType.LeaseCheckpoint, 'LeaseCheckpoint'],
+  [FrameType.Expire, 'Expire'],
+  [FrameType.ClusterVersion, 'ClusterVersionSet'],
+  [FrameType.V2Expire, 'V2Expire'],
+]);
 
 /** The entry types whose apply time is measured. */
-const APPLIED_TYPES: readonly FrameType[] = [
-  ...[FrameType.Put, FrameType.DeleteRange, FrameType.Txn, FrameType.Compact],
-  ...[FrameType.LeaseGrant, FrameType.LeaseRevoke, FrameType.LeaseCheckpoint, FrameType.Expire],
-  ...[FrameType.AlarmSet, FrameType.Auth, FrameType.SessionOpen, FrameType.SessionEnd],
-  ...[FrameType.ClusterVersion, FrameType.V2Write, FrameType.V2Expire],
-];
+const APPLIED_TYPES: readonly FrameType[] = [...ETCD_NAMES.keys()].filter(
+  (type) => isWriteType(type) || type in INTERNAL_COMMANDS,
+);
 
 /** The counters of one member, since it started. */
 export class NodeMetrics {

@@ -17,27 +17,15 @@ import {
   type ReadGrant,
   type Term,
 } from '../../../include/node.ts';
-import { ErrorCode, FrameType, type Request } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, type Requests } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
+import type { RequestWith } from '../../rpc/codecs/request-table.ts';
 import type { Responder } from '../respond/responder.ts';
 
 /** A request that is served from the store, after a ReadIndex round or immediately. */
-export type ReadRequest = Extract<
-  Request,
-  {
-    readonly type:
-      | typeof FrameType.Range
-      | typeof FrameType.Txn
-      | typeof FrameType.LeaseKeepAlive
-      | typeof FrameType.LeaseTimeToLive
-      | typeof FrameType.Times
-      | typeof FrameType.AlarmList
-      | typeof FrameType.MemberList
-      | typeof FrameType.V2Read;
-  }
->;
+export type ReadRequest = RequestWith<{ admission: 'read' }> | Requests[typeof FrameType.Txn];
 
 /** The `receivedMs` of a read that is not timed. */
 export const UNTIMED = -1;

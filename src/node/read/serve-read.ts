@@ -25,7 +25,7 @@ import {
   type ReplyHeader,
 } from '../../../include/rpc.ts';
 import { reportAlarms } from '../../base/alarms.ts';
-import { authorize, checkV2Path, filteredParts } from '../../kvstore/auth/check-access.ts';
+import { checkV2Path, filteredParts } from '../../kvstore/auth/check-access.ts';
 import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
 import { PAIR_BYTES } from '../../kvstore/reads/pair-list.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -33,6 +33,7 @@ import type { Lessor } from '../leases/lessor.ts';
 import type { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
 import type { V2Clock } from '../leases/v2-clock.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
+import { authorize } from '../state-machine/authorize.ts';
 import type { LongReads } from './long-reads.ts';
 import type { Read, ReadRequest, Round } from './read-index-queue.ts';
 
@@ -98,6 +99,8 @@ export function serveRead(member: ReadContext, read: Read, round: Round | undefi
       if (member.lessor.term !== read.term) return member.redirect(responder, id);
       rejectOnCorruption(responder, id, () => serveLease(member, responder, id, request));
       return member.onResponded(read, round, false);
+    default:
+      request satisfies never;
   }
 }
 

@@ -8,9 +8,10 @@ import {
   type InternalCommand,
   type LoggedCommand,
 } from '../../../include/rpc.ts';
-import { authorize, checkV2Write } from '../../kvstore/auth/check-access.ts';
+import { checkV2Write } from '../../kvstore/auth/check-access.ts';
 import { hasKeyRange } from '../../kvstore/reads/key-range.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { authorize } from './authorize.ts';
 import { growsStore, hasNoSpaceAlarm } from './no-space.ts';
 import { unwrapCommand } from './unwrap-command.ts';
 
@@ -26,12 +27,14 @@ export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
   const command = logged.type === FrameType.As ? logged.command : logged;
   switch (command.type) {
     case FrameType.Once: {
-      const { mark, command: inner } = command;
+      const { sessionHeader, command: inner } = command;
       const { auth } = store;
-      const rejection = auth.status().isEnabled ? auth.claimSession(principal, mark.session) : 0;
+      const rejection = auth.status().isEnabled
+        ? auth.claimSession(principal, sessionHeader.session)
+        : 0;
       return rejection !== 0
         ? rejection
-        : store.once(mark, () => applyWrite(store, inner, principal));
+        : store.once(sessionHeader, () => applyWrite(store, inner, principal));
     }
     case FrameType.Expire:
     case FrameType.LeaseCheckpoint:
@@ -53,7 +56,7 @@ export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
   if (write.type !== FrameType.Txn || !hasKeyRange(write.body)) return true;
   const principal = logged.type === FrameType.As ? logged.principal : undefined;
   const command = logged.type === FrameType.As ? logged.command : logged;
-  if (command.type === FrameType.Once && store.deletions.hasCachedResponse(command.mark))
+  if (command.type === FrameType.Once && store.deletions.hasCachedResponse(command.sessionHeader))
     return true;
   return rejectionOf(store, write, principal) !== 0 || store.prepareTxn(write.body);
 }

@@ -23,7 +23,9 @@ export function isBlockedByDeletion(store: Store, logged: LoggedCommand): boolea
     case FrameType.As:
       return isBlockedByDeletion(store, logged.command);
     case FrameType.Once:
-      return !deletions.hasCachedResponse(logged.mark) && isWriteBlocked(store, logged.command);
+      return (
+        !deletions.hasCachedResponse(logged.sessionHeader) && isWriteBlocked(store, logged.command)
+      );
     case FrameType.Expire:
       return (
         deletions.count() >= DELETIONS_MAX ||

@@ -28,7 +28,14 @@ export function growsStore(command: Command): boolean {
       return hasPut(command.body);
     case FrameType.V2Write:
       return growsV2Store(command.body);
-    default:
+    case FrameType.DeleteRange:
+    case FrameType.Compact:
+    case FrameType.LeaseRevoke:
+    case FrameType.SessionOpen:
+    case FrameType.SessionEnd:
+    case FrameType.AlarmSet:
+    case FrameType.Downgrade:
+    case FrameType.Auth:
       return false;
   }
 }

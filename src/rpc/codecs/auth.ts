@@ -1,14 +1,7 @@
-/**
- * Codecs for RBAC changes, queries and their replies.
- * Byte tables: docs/internals/protocol.md#requests, #replies.
- *
- * Names have a u32 length prefix, so that an overlong name can be decoded and rejected with a
- * specific error. Decoded byte fields are views of the frame.
- */
+/** The messages that change and query users and roles (RBAC). */
 
 import {
   AuthAction,
-  type AuthQuery,
   AuthQueryKind,
   type AuthQueryResult,
   type AuthRequest,
@@ -17,203 +10,81 @@ import {
   PermissionType,
   TOKEN_DIGEST_BYTES,
 } from '../../../include/kvstore.ts';
-import type { AuthQueryReply, ReplyHeader, TokenUses } from '../../../include/rpc.ts';
-import { type BodyReader, malformed } from '../frames/body-reader.ts';
-import type { FrameWriter } from '../frames/writer.ts';
+import * as f from './fields.ts';
 
-/** Bytes of the shortest permission: type, flag, two lengths. */
-const PERMISSION_BYTES_MIN = 10;
+const user = f.longText('user');
+const role = f.longText('role');
+const passwordHash = f.longText('password hash', 'bcrypt; empty for a user without a password');
+const authRevision = f.u64('auth revision');
+const keys = { key: f.sized('key'), rangeEnd: f.sized('range end') };
+const filtersRanges = f.flag(
+  'filters ranges',
+  'For a role: a partly readable range returns its readable keys',
+);
+const digest = f.bytes('digest', TOKEN_DIGEST_BYTES, "The token's SHA-256");
+const digests = f.list('digests', digest);
+const secret = f.bytes(
+  'secret',
+  CLUSTER_SECRET_BYTES,
+  'Random. Unless one exists, it becomes the cluster secret, with which gateways log in.',
+);
 
-/** Bytes of the shortest name: its length. */
-const NAME_BYTES_MIN = 4;
+// This conversion and the one in AUTH_QUERY_REPLY set the order in which users see the properties.
+const permission = f.convert(
+  f.record({
+    type: f.choice<PermissionType>(
+      'type of permission',
+      PermissionType.ReadWrite,
+      '0 read, 1 write, 2 both',
+    ),
+    isDenial: f.flag('is denial', 'A deny rule'),
+    ...keys,
+  }),
+  ({ isDenial, ...rest }): Permission => ({ ...rest, isDenial }),
+  (value) => value,
+);
 
-const TYPE_MAX: number = PermissionType.ReadWrite;
-const QUERY_KIND_MAX: number = AuthQueryKind.RoleList;
+export const AUTH = f.variant<AuthRequest, 'action'>('action', {
+  [AuthAction.Enable]: ['Enable authentication', { secret }],
+  [AuthAction.Disable]: ['Disable authentication', {}],
+  [AuthAction.UserAdd]: ['Add a user', { user, passwordHash }],
+  [AuthAction.UserDelete]: ['Delete a user', { user }],
+  [AuthAction.UserPassword]: ['Change a password', { user, passwordHash }],
+  [AuthAction.UserGrantRole]: ['Grant a role', { user, role }],
+  [AuthAction.UserRevokeRole]: ['Revoke a role', { user, role }],
+  [AuthAction.RoleAdd]: ['Add a role', { role }],
+  [AuthAction.RoleDelete]: ['Delete a role', { role }],
+  [AuthAction.RoleGrantPermission]: ['Grant a permission', { role, permission }],
+  [AuthAction.RoleRevokePermission]: ['Revoke a permission', { role, ...keys }],
+  [AuthAction.RoleFilterRanges]: ['Filter ranges', { role, filtersRanges }],
+  [AuthAction.TokenGrant]: ['Grant a token (cluster only)', { user, authRevision, digest }],
+  [AuthAction.TokenEnd]: ['End tokens (cluster only)', { digests }],
+});
 
-// ---- changes ----
+export const TOKEN_USES = f.record({ digests });
 
-/** Encodes the body of an AUTH. */
-export function putAuthRequest(writer: FrameWriter, request: AuthRequest): void {
-  writer.u8(request.action);
-  switch (request.action) {
-    case AuthAction.Enable:
-      return writer.bytes(request.secret);
-    case AuthAction.Disable:
-      return;
-    case AuthAction.UserAdd:
-    case AuthAction.UserPassword:
-      putName(writer, request.user);
-      return putName(writer, request.passwordHash);
-    case AuthAction.UserDelete:
-      return putName(writer, request.user);
-    case AuthAction.UserGrantRole:
-    case AuthAction.UserRevokeRole:
-      putName(writer, request.user);
-      return putName(writer, request.role);
-    case AuthAction.RoleAdd:
-    case AuthAction.RoleDelete:
-      return putName(writer, request.role);
-    case AuthAction.RoleGrantPermission:
-      putName(writer, request.role);
-      return putPermission(writer, request.permission);
-    case AuthAction.RoleRevokePermission:
-      putName(writer, request.role);
-      writer.sized(request.key);
-      return writer.sized(request.rangeEnd);
-    case AuthAction.RoleFilterRanges:
-      putName(writer, request.role);
-      return writer.flag(request.filtersRanges);
-    case AuthAction.TokenGrant:
-      putName(writer, request.user);
-      writer.u64(request.authRevision);
-      return writer.bytes(request.digest);
-    case AuthAction.TokenEnd:
-      return putDigests(writer, request.digests);
-  }
-}
+export const AUTH_QUERY = f.record({
+  question: f.checked(
+    f.choice<AuthQueryKind>(
+      'question',
+      AuthQueryKind.RoleList,
+      '1 auth status, 2 one user, 3 all users, 4 one role, 5 all roles',
+    ),
+    (question) => question < 1 && '0 is unknown',
+  ),
+  name: f.longText('name', 'The user or role; otherwise empty'),
+});
 
-/** Reads the body of an AUTH. @throws KvorumError FrameMalformed */
-export function readAuthRequest(body: BodyReader): AuthRequest {
-  const action = body.u8('action') as AuthAction;
-  switch (action) {
-    case AuthAction.Enable:
-      return { action, secret: body.bytes('secret', CLUSTER_SECRET_BYTES) };
-    case AuthAction.Disable:
-      return { action };
-    case AuthAction.UserAdd:
-    case AuthAction.UserPassword: {
-      const user = readName(body, 'user');
-      return { action, user, passwordHash: readName(body, 'password hash') };
-    }
-    case AuthAction.UserDelete:
-      return { action, user: readName(body, 'user') };
-    case AuthAction.UserGrantRole:
-    case AuthAction.UserRevokeRole: {
-      const user = readName(body, 'user');
-      return { action, user, role: readName(body, 'role') };
-    }
-    case AuthAction.RoleAdd:
-    case AuthAction.RoleDelete:
-      return { action, role: readName(body, 'role') };
-    case AuthAction.TokenGrant:
-      return readTokenGrant(body);
-    case AuthAction.TokenEnd:
-      return { action, ...readDigests(body) };
-    case AuthAction.RoleGrantPermission:
-    case AuthAction.RoleRevokePermission:
-    case AuthAction.RoleFilterRanges:
-      return readRoleChange(body, action);
-    default:
-      throw malformed('action', `${action} is unknown`);
-  }
-}
-
-type RoleChange = Extract<
-  AuthRequest,
-  {
-    readonly action:
-      | typeof AuthAction.RoleGrantPermission
-      | typeof AuthAction.RoleRevokePermission
-      | typeof AuthAction.RoleFilterRanges;
-  }
->;
-
-function readRoleChange(body: BodyReader, action: RoleChange['action']): RoleChange {
-  const role = readName(body, 'role');
-  switch (action) {
-    case AuthAction.RoleGrantPermission:
-      return { action, role, permission: readPermission(body) };
-    case AuthAction.RoleRevokePermission: {
-      const key = body.sized('key');
-      return { action, role, key, rangeEnd: body.sized('range end') };
-    }
-    case AuthAction.RoleFilterRanges:
-      return { action, role, filtersRanges: body.flag('filters ranges') };
-  }
-}
-
-function readTokenGrant(body: BodyReader): AuthRequest {
-  const user = readName(body, 'user');
-  const authRevision = body.u64('auth revision');
-  const digest = body.bytes('digest', TOKEN_DIGEST_BYTES);
-  return { action: AuthAction.TokenGrant, user, authRevision, digest };
-}
-
-/** Encodes the body of a TOKEN_USES, or the fields after the action of a TokenEnd. */
-export function putDigests(writer: FrameWriter, digests: readonly Buffer[]): void {
-  writer.u32(digests.length);
-  for (let slot = 0; slot < digests.length; slot += 1) writer.bytes(digests[slot]!);
-}
-
-/** Reads what putDigests wrote. @throws KvorumError FrameMalformed */
-export function readDigests(body: BodyReader): TokenUses {
-  const count = body.count('digests', TOKEN_DIGEST_BYTES);
-  const digests: Buffer[] = [];
-  for (let slot = 0; slot < count; slot += 1)
-    digests.push(body.bytes('digest', TOKEN_DIGEST_BYTES));
-  return { digests };
-}
-
-// ---- queries and replies ----
-
-/** Encodes the body of an AUTH_ASK. */
-export function putAuthQuery(writer: FrameWriter, query: AuthQuery): void {
-  writer.u8(query.question);
-  putName(writer, query.name);
-}
-
-/** Reads the body of an AUTH_ASK. @throws KvorumError FrameMalformed */
-export function readAuthQuery(body: BodyReader): AuthQuery {
-  const question = body.choice('question', QUERY_KIND_MAX);
-  if (question === 0) throw malformed('question', '0 is unknown');
-  return { question: question as AuthQueryKind, name: readName(body, 'name') };
-}
-
-/** Encodes the reply to an AUTH_ASK after its header. */
-export function putAuthQueryResult(writer: FrameWriter, result: AuthQueryResult): void {
-  const { status, names, permissions, filtersRanges } = result;
-  writer.flag(status.isEnabled);
-  writer.u64(status.revision);
-  writer.flag(filtersRanges);
-  writer.u32(names.length);
-  for (const name of names) putName(writer, name);
-  writer.u32(permissions.length);
-  for (const permission of permissions) putPermission(writer, permission);
-}
-
-/** Reads the reply to an AUTH_ASK after its header. @throws KvorumError FrameMalformed */
-export function readAuthQueryReply(body: BodyReader, header: ReplyHeader): AuthQueryReply {
-  const isEnabled = body.flag('is enabled');
-  const status = { isEnabled, revision: body.u64('auth revision') };
-  const filtersRanges = body.flag('filters ranges');
-  const nameCount = body.count('names', NAME_BYTES_MIN);
-  const names = Array.from({ length: nameCount }, () => readName(body, 'name'));
-  const count = body.count('permissions', PERMISSION_BYTES_MIN);
-  const permissions = Array.from({ length: count }, () => readPermission(body));
-  return { ...header, status, names, permissions, filtersRanges };
-}
-
-function putPermission(writer: FrameWriter, permission: Permission): void {
-  writer.u8(permission.type);
-  writer.flag(permission.isDenial);
-  writer.sized(permission.key);
-  writer.sized(permission.rangeEnd);
-}
-
-function readPermission(body: BodyReader): Permission {
-  const type = body.choice('type of permission', TYPE_MAX) as PermissionType;
-  const isDenial = body.flag('is denial');
-  const key = body.sized('key');
-  const rangeEnd = body.sized('range end');
-  return { type, key, rangeEnd, isDenial };
-}
-
-/** Encodes a string as UTF-8, prefixed by its u32 length. */
-export function putName(writer: FrameWriter, name: string): void {
-  writer.sized(Buffer.from(name, 'utf8'));
-}
-
-/** Reads what putName wrote. @throws KvorumError FrameMalformed */
-export function readName(body: BodyReader, field: string): string {
-  return body.textOf(field, body.u32(field));
-}
+export const AUTH_QUERY_REPLY = f.convert(
+  f.record({
+    status: f.record({
+      isEnabled: f.flag('is enabled', 'Authentication is enabled'),
+      revision: authRevision,
+    }),
+    filtersRanges,
+    names: f.list('names', f.longText('name'), "The users, the roles, or one user's roles"),
+    permissions: f.list('permissions', permission),
+  }),
+  ({ filtersRanges, ...rest }): AuthQueryResult => ({ ...rest, filtersRanges }),
+  (result) => result,
+);

@@ -1,6 +1,7 @@
 /**
  * Codecs for writes, on the wire and in the log. An entry's data is the type byte and the unchanged
- * body of the request frame. Byte tables: docs/internals/protocol.md#requests, #log-entries.
+ * body of the request frame.
+ * Byte tables: docs/internals/protocol.md#requests, peer-protocol.md#log-entries.
  *
  * Only the leader proposes `Expire`, `LeaseCheckpoint`, `ClusterVersion`, `HashCheck` and
  * `V2Expire`. They are rejected from clients, whether alone or inside a ONCE. An AS envelope names
@@ -13,6 +14,7 @@ import {
   type Command,
   ErrorCode,
   FrameType,
+  type InternalCommand,
   KvorumError,
   type LoggedCommand,
   type OnceCommand,
@@ -21,66 +23,34 @@ import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
 import { allocateEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
-import { putAlarmRequest, readAlarmRequest } from './alarm.ts';
-import { putAuthRequest, readAuthRequest } from './auth.ts';
-import {
-  putCompactRequest,
-  putDeleteRangeRequest,
-  putPutRequest,
-  readCompactRequest,
-  readDeleteRangeRequest,
-  readPutRequest,
-} from './key-value.ts';
-import {
-  putCheckpointRequest,
-  putExpireRequest,
-  putLeaseGrantRequest,
-  putLeaseId,
-  readCheckpointRequest,
-  readExpireRequest,
-  readLeaseGrantRequest,
-  readLeaseId,
-} from './lease.ts';
+import type { Codec } from './fields.ts';
+import { EXPIRE, LEASE_CHECKPOINT } from './lease.ts';
 import { putPrincipal, readLoggedPrincipal } from './login.ts';
-import {
-  putSessionEndRequest,
-  putSessionMark,
-  putSessionOpenRequest,
-  readSessionEndRequest,
-  readSessionMark,
-  readSessionOpenRequest,
-} from './session.ts';
-import { putTxnRequest, readTxnRequest } from './txn.ts';
-import { putV2Expire, putV2Write, readV2Expire, readV2Write } from './v2.ts';
-import {
-  putClusterVersion,
-  putDowngradeRequest,
-  readClusterVersion,
-  readDowngradeRequest,
-} from './version.ts';
+import { CLUSTER_VERSION } from './maintenance.ts';
+import { type BodyCodec, REQUESTS, rowOf } from './request-table.ts';
+import { putSessionHeader, readSessionHeader } from './session.ts';
+import { V2_EXPIRE } from './v2.ts';
 
 const body = new BodyReader();
 
+/** The fields of each command that only the leader proposes. */
+export const INTERNAL_COMMANDS: {
+  readonly [Each in InternalCommand as Each['type']]: BodyCodec<Each>;
+} = {
+  [FrameType.Expire]: EXPIRE,
+  [FrameType.LeaseCheckpoint]: LEASE_CHECKPOINT,
+  [FrameType.ClusterVersion]: CLUSTER_VERSION,
+  [FrameType.V2Expire]: V2_EXPIRE,
+  [FrameType.HashCheck]: undefined,
+};
+
+function isInternalType(type: number): type is InternalCommand['type'] {
+  return type in INTERNAL_COMMANDS;
+}
+
 /** Returns whether this frame type is a client write. A Txn counts even if it only reads. */
 export function isWriteType(type: number): boolean {
-  switch (type) {
-    case FrameType.Put:
-    case FrameType.DeleteRange:
-    case FrameType.Compact:
-    case FrameType.Txn:
-    case FrameType.LeaseGrant:
-    case FrameType.LeaseRevoke:
-    case FrameType.SessionOpen:
-    case FrameType.SessionEnd:
-    case FrameType.AlarmSet:
-    case FrameType.Downgrade:
-    case FrameType.Auth:
-    case FrameType.V2Write:
-    case FrameType.Once:
-      return true;
-    default:
-      return false;
-  }
+  return type === FrameType.Once || rowOf(type)?.admission === 'write';
 }
 
 /**
@@ -134,48 +104,19 @@ export function encodeCommand(command: LoggedCommand): Buffer {
 /** Encodes the body of a write into the open frame. */
 export function putCommand(writer: FrameWriter, command: LoggedCommand): void {
   switch (command.type) {
-    case FrameType.Put:
-      return putPutRequest(writer, command.body);
-    case FrameType.DeleteRange:
-      return putDeleteRangeRequest(writer, command.body);
-    case FrameType.Compact:
-      return putCompactRequest(writer, command.body);
-    case FrameType.Txn:
-      return putTxnRequest(writer, command.body);
-    case FrameType.LeaseGrant:
-      return putLeaseGrantRequest(writer, command.body);
-    case FrameType.LeaseRevoke:
-      return putLeaseId(writer, command.body);
-    case FrameType.SessionOpen:
-      return putSessionOpenRequest(writer, command.body);
-    case FrameType.SessionEnd:
-      return putSessionEndRequest(writer, command.body);
-    case FrameType.AlarmSet:
-      return putAlarmRequest(writer, command.body);
-    case FrameType.Downgrade:
-      return putDowngradeRequest(writer, command.body);
-    case FrameType.Auth:
-      return putAuthRequest(writer, command.body);
-    case FrameType.V2Write:
-      return putV2Write(writer, command.body);
     case FrameType.Once:
-      putSessionMark(writer, command.mark);
+      putSessionHeader(writer, command.sessionHeader);
       writer.u8(command.command.type);
       return putCommand(writer, command.command);
     case FrameType.As:
       putPrincipal(writer, command.principal);
       writer.u8(command.command.type);
       return putCommand(writer, command.command);
-    case FrameType.Expire:
-      return putExpireRequest(writer, command.body);
-    case FrameType.LeaseCheckpoint:
-      return putCheckpointRequest(writer, command.body);
-    case FrameType.ClusterVersion:
-      return putClusterVersion(writer, command.body);
-    case FrameType.V2Expire:
-      return putV2Expire(writer, command.body);
-    case FrameType.HashCheck:
-      return;
+    default: {
+      const { type } = command;
+      const codec = isInternalType(type) ? INTERNAL_COMMANDS[type] : REQUESTS[type].request;
+      if ('body' in command) (codec as Codec<unknown> | undefined)?.put(writer, command.body);
+    }
   }
 }
 
@@ -186,19 +127,10 @@ export function putCommand(writer: FrameWriter, command: LoggedCommand): void {
  */
 export function readWrite(body: BodyReader, type: number): Command | OnceCommand {
   if (type !== FrameType.Once) return readCommand(body, type);
-  const mark = readSessionMark(body);
+  const sessionHeader = readSessionHeader(body);
   const inner = body.u8('type of write');
-  if (!isAllowedInSession(inner)) throw notAWriteError(inner);
-  return { type, mark, command: readCommand(body, inner) };
-}
-
-/**
- * Returns whether a write may be wrapped in a ONCE. Opening or ending a session cannot be part of a
- * session, and idempotent writes need no sequence number.
- */
-function isAllowedInSession(type: number): boolean {
-  const isOfSessions = type === FrameType.SessionOpen || type === FrameType.SessionEnd;
-  return !isOfSessions && type !== FrameType.AlarmSet && type !== FrameType.Downgrade;
+  if (rowOf(inner)?.retry !== 'session') throw notAWriteError(inner);
+  return { type, sessionHeader, command: readCommand(body, inner) };
 }
 
 function readType(): number {
@@ -207,55 +139,19 @@ function readType(): number {
 }
 
 function readLoggedCommand(type: number): LoggedCommand {
-  switch (type) {
-    case FrameType.Expire:
-      return { type, body: readExpireRequest(body) };
-    case FrameType.LeaseCheckpoint:
-      return { type, body: readCheckpointRequest(body) };
-    case FrameType.ClusterVersion:
-      return { type, body: readClusterVersion(body) };
-    case FrameType.V2Expire:
-      return { type, body: readV2Expire(body) };
-    case FrameType.HashCheck:
-      return { type };
-    case FrameType.As: {
-      const principal = readLoggedPrincipal(body);
-      return { type, principal, command: readWrite(body, body.u8('type of write')) };
-    }
-    default:
-      return readWrite(body, type);
+  if (type === FrameType.As) {
+    const principal = readLoggedPrincipal(body);
+    return { type, principal, command: readWrite(body, body.u8('type of write')) };
   }
+  if (!isInternalType(type)) return readWrite(body, type);
+  const codec = INTERNAL_COMMANDS[type];
+  return (codec === undefined ? { type } : { type, body: codec.read(body) }) as InternalCommand;
 }
 
 function readCommand(body: BodyReader, type: number): Command {
-  switch (type) {
-    case FrameType.Put:
-      return { type, body: readPutRequest(body) };
-    case FrameType.DeleteRange:
-      return { type, body: readDeleteRangeRequest(body) };
-    case FrameType.Compact:
-      return { type, body: readCompactRequest(body) };
-    case FrameType.Txn:
-      return { type, body: readTxnRequest(body) };
-    case FrameType.LeaseGrant:
-      return { type, body: readLeaseGrantRequest(body) };
-    case FrameType.LeaseRevoke:
-      return { type, body: readLeaseId(body) };
-    case FrameType.SessionOpen:
-      return { type, body: readSessionOpenRequest(body) };
-    case FrameType.SessionEnd:
-      return { type, body: readSessionEndRequest(body) };
-    case FrameType.AlarmSet:
-      return { type, body: readAlarmRequest(body) };
-    case FrameType.Downgrade:
-      return { type, body: readDowngradeRequest(body) };
-    case FrameType.Auth:
-      return { type, body: readAuthRequest(body) };
-    case FrameType.V2Write:
-      return { type, body: readV2Write(body) };
-    default:
-      throw notAWriteError(type);
-  }
+  const row = rowOf(type);
+  if (row?.admission !== 'write') throw notAWriteError(type);
+  return { type, body: row.request.read(body) } as Command;
 }
 
 function notAWriteError(type: number): KvorumError {

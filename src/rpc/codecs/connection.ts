@@ -26,11 +26,27 @@ import {
 import { assert } from '../../base/assert.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
+import * as f from './fields.ts';
 import { putIntroduction, readIntroduction } from './introduction.ts';
 
 const body = new BodyReader();
 
 const ROLE_MAX: number = ConnectionRole.Member;
+
+const LINEAGE = f.record<Lineage>({
+  history: f.u64('history'),
+  isUpgraded: f.flag('is upgraded'),
+  ancestors: f.repeat(f.checked(f.u32('ancestors'), f.atMost(ANCESTORS_MAX)), f.u64('ancestor')),
+});
+
+export const REDIRECT = f.record<Redirect>({
+  leaderId: f.node('leader id'),
+  port: f.checked(f.u16('port', '1 to 65535'), (port) => port === 0 && '0 is not a valid port'),
+  address: f.checked(
+    f.text('address', 'Host name or IP address; not empty'),
+    (address) => address === '' && 'empty',
+  ),
+});
 
 /** Writes a HELLO frame. */
 export function writeHello(writer: FrameWriter, hello: Hello): void {
@@ -42,7 +58,7 @@ export function writeHello(writer: FrameWriter, hello: Hello): void {
   writer.node(hello.nodeId);
   writer.node(hello.targetId);
   if (hello.introduction !== undefined) putIntroduction(writer, hello.introduction);
-  if (hello.lineage !== undefined) putLineage(writer, hello.lineage);
+  if (hello.lineage !== undefined) LINEAGE.put(writer, hello.lineage);
   writer.end();
 }
 
@@ -75,24 +91,9 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
   const introduction = mayIntroduce && body.leftBytes > 0 ? readIntroduction(body) : undefined;
   const isToClient = role === ConnectionRole.Client && nodeId !== NO_NODE;
   const hasLineage = isToClient && version >= STANDING_VERSION && body.leftBytes > 0;
-  const lineage = hasLineage ? readLineage() : undefined;
+  const lineage = hasLineage ? LINEAGE.read(body) : undefined;
   body.close();
   return { ...hello, ...(introduction && { introduction }), ...(lineage && { lineage }) };
-}
-
-function putLineage(writer: FrameWriter, { history, isUpgraded, ancestors }: Lineage): void {
-  writer.u64(history);
-  writer.flag(isUpgraded);
-  writer.u32(ancestors.length);
-  for (const ancestor of ancestors) writer.u64(ancestor);
-}
-
-function readLineage(): Lineage {
-  const history = body.u64('history');
-  const isUpgraded = body.flag('is upgraded');
-  const length = body.u32('ancestors');
-  if (length > ANCESTORS_MAX) throw malformed('ancestors', `${length} exceeds ${ANCESTORS_MAX}`);
-  return { history, isUpgraded, ancestors: Array.from({ length }, () => body.u64('ancestor')) };
 }
 
 /**
@@ -134,20 +135,14 @@ export function decodeCancel(buffer: Buffer, start: number, end: number): void {
 export function writeRedirect(writer: FrameWriter, id: number, redirect: Redirect): void {
   assert(redirect.port > 0, "the leader's port is valid", redirect.port);
   writer.begin(FrameType.Redirect, id);
-  writer.node(redirect.leaderId);
-  writer.u16(redirect.port);
-  writer.text(redirect.address);
+  REDIRECT.put(writer, redirect);
   writer.end();
 }
 
 /** Reads the body of a REDIRECT frame. @throws KvorumError FrameMalformed */
 export function decodeRedirect(buffer: Buffer, start: number, end: number): Redirect {
   body.open(buffer, start, end);
-  const leaderId = body.node('leader id');
-  const port = body.u16('port');
-  if (port === 0) throw malformed('port', '0 is not a valid port');
-  const address = body.text('address');
-  if (address.length === 0) throw malformed('address', 'empty');
+  const { leaderId, address, port } = REDIRECT.read(body);
   body.close();
   return { leaderId, address, port };
 }

@@ -1,6 +1,6 @@
 /**
  * Codec for a member's introduction, in an INTRODUCE or HELLO frame.
- * See docs/internals/protocol.md#control-frames.
+ * See docs/internals/peer-protocol.md#introduce.
  */
 
 import {
@@ -13,13 +13,61 @@ import {
   STANDING_VERSION,
 } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { BodyReader, malformed } from '../frames/body-reader.ts';
+import { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
+import * as f from './fields.ts';
 
 const frameBody = new BodyReader();
 
-/** Bytes of an encoded ancestor. */
-const ANCESTOR_BYTES = 16;
+function incarnation(name: string, note: string): f.Field<Incarnation> {
+  return f.checked(f.u64(name, `${note}. Below 2^48.`), f.atMost(INCARNATION_MAX));
+}
+
+export const INTRODUCTION = f.record({
+  incarnation: incarnation('incarnation', "Identifies the sender's data directory"),
+  cluster: incarnation('cluster incarnation', "The number of the sender's history; 0 for none"),
+  recorded: incarnation(
+    'recorded incarnation',
+    "The receiver's incarnation in the sender's committed configuration; 0 for none",
+  ),
+  isRejoining: f.flag('rejoining', 'The directory replaces another one and is not admitted yet'),
+  isUpgraded: f.flag(
+    'upgraded',
+    'The cluster (or, without one, the directory) began under a release without incarnations',
+  ),
+});
+
+const ANCESTOR = f.record({
+  history: incarnation('ancestor', 'Its history'),
+  index: f.u64('ancestor index', 'The last entry taken over from it'),
+});
+
+export const EVIDENCE = f.record<Evidence>({
+  commitIndex: f.u64('commit index', "The sender's last committed entry"),
+  commitTerm: f.u64('commit term', 'The term of that entry'),
+  generation: f.u64(
+    'generation',
+    'Of the committed configuration: 1 per learner, 2 per voter, 3 per other id below the next id',
+  ),
+  relation: f.choice<Relation>(
+    'relation',
+    Relation.Removed,
+    'The receiver is 0 unknown to the sender, 1 listed or 2 removed',
+  ),
+  hasMajority: f.flag('has majority', 'The sender has a leader, and reaches a majority of voters'),
+  isBlank: f.flag('blank', 'No client has written a key, a v2 key, a user or a role'),
+  isStopped: f.flag('stopped', 'The sender has a conflict'),
+  rival: incarnation(
+    'rival',
+    'A rival history that the sender has met itself since it started; 0 for none',
+  ),
+  ancestors: f.list(
+    'ancestors',
+    ANCESTOR,
+    `At most ${ANCESTORS_MAX}, oldest first`,
+    f.atMost(ANCESTORS_MAX),
+  ),
+});
 
 /** Returns an introduction in the form that a peer of this protocol version can decode. */
 export function introductionFor(version: number, introduction: Introduction): Introduction {
@@ -44,67 +92,12 @@ export function decodeIntroduction(buffer: Buffer, start: number, end: number): 
 
 /** Encodes an introduction into the open frame. */
 export function putIntroduction(writer: FrameWriter, introduction: Introduction): void {
-  writer.u64(introduction.incarnation);
-  writer.u64(introduction.cluster);
-  writer.u64(introduction.recorded);
-  writer.flag(introduction.isRejoining);
-  writer.flag(introduction.isUpgraded);
-  if (introduction.evidence !== undefined) putEvidence(writer, introduction.evidence);
-}
-
-function putEvidence(writer: FrameWriter, evidence: Evidence): void {
-  writer.u64(evidence.commitIndex);
-  writer.u64(evidence.commitTerm);
-  writer.u64(evidence.generation);
-  writer.u8(evidence.relation);
-  writer.flag(evidence.hasMajority);
-  writer.flag(evidence.isBlank);
-  writer.flag(evidence.isStopped);
-  writer.u64(evidence.rival);
-  writer.u32(evidence.ancestors.length);
-  for (const { history, index } of evidence.ancestors) {
-    writer.u64(history);
-    writer.u64(index);
-  }
+  INTRODUCTION.put(writer, introduction);
+  if (introduction.evidence !== undefined) EVIDENCE.put(writer, introduction.evidence);
 }
 
 /** Reads the rest of an open body as an introduction. @throws KvorumError FrameMalformed */
 export function readIntroduction(body: BodyReader): Introduction {
-  const introduction = {
-    incarnation: readIncarnation(body, 'incarnation'),
-    cluster: readIncarnation(body, 'cluster incarnation'),
-    recorded: readIncarnation(body, 'recorded incarnation'),
-    isRejoining: body.flag('rejoining'),
-    isUpgraded: body.flag('upgraded'),
-  };
-  return body.leftBytes > 0 ? { ...introduction, evidence: readEvidence(body) } : introduction;
-}
-
-function readEvidence(body: BodyReader): Evidence {
-  return {
-    commitIndex: body.u64('commit index'),
-    commitTerm: body.u64('commit term'),
-    generation: body.u64('generation'),
-    relation: body.choice('relation', Relation.Removed) as Relation,
-    hasMajority: body.flag('has majority'),
-    isBlank: body.flag('blank'),
-    isStopped: body.flag('stopped'),
-    rival: readIncarnation(body, 'rival'),
-    ancestors: readAncestors(body),
-  };
-}
-
-function readAncestors(body: BodyReader): Evidence['ancestors'] {
-  const length = body.count('ancestors', ANCESTOR_BYTES);
-  if (length > ANCESTORS_MAX) throw malformed('ancestors', `${length} exceeds ${ANCESTORS_MAX}`);
-  return Array.from({ length }, () => ({
-    history: readIncarnation(body, 'ancestor'),
-    index: body.u64('ancestor index'),
-  }));
-}
-
-function readIncarnation(body: BodyReader, field: string): Incarnation {
-  const value = body.u64(field);
-  if (value > INCARNATION_MAX) throw malformed(field, `${value} exceeds ${INCARNATION_MAX}`);
-  return value;
+  const introduction = INTRODUCTION.read(body);
+  return body.leftBytes > 0 ? { ...introduction, evidence: EVIDENCE.read(body) } : introduction;
 }

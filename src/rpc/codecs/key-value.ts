@@ -1,12 +1,9 @@
 /**
- * Codecs for key-value requests and their results: the bodies of PUT, RANGE, DELETE_RANGE and
- * COMPACT. Transactions reuse the first three. See docs/internals/protocol.md#requests, #replies.
- *
- * Decoded byte fields are views of the frame.
+ * Hand-written codecs for PUT, RANGE and DELETE_RANGE, which transactions reuse.
+ * See docs/internals/protocol.md#requests.
  */
 
 import type {
-  CompactRequest,
   DeleteRangeRequest,
   DeleteRangeResult,
   KeyValue,
@@ -168,19 +165,6 @@ export function readDeleteRangeRequest(body: BodyReader): DeleteRangeRequest {
   const key = body.sized('key');
   const rangeEnd = body.rest();
   return { key, rangeEnd, prevKv };
-}
-
-/** Encodes the body of a COMPACT. */
-export function putCompactRequest(writer: FrameWriter, compact: CompactRequest): void {
-  writer.flag(compact.physical);
-  writer.i64(compact.revision);
-}
-
-/** Reads the body of a COMPACT. @throws KvorumError FrameMalformed */
-export function readCompactRequest(body: BodyReader): CompactRequest {
-  const physical = body.flag('physical');
-  const revision = body.i64('revision');
-  return { revision, physical };
 }
 
 // ---- results; their revision precedes them, in the header of the reply or operation ----

@@ -1,197 +1,60 @@
-/**
- * Codecs for lease requests and replies, and for the entries that the leader itself proposes about
- * leases and sessions. Byte tables: docs/internals/protocol.md#requests, #replies, #log-entries.
- */
+/** The messages of leases, and the entries that the leader proposes about leases and sessions. */
 
-import type {
-  ExpireRequest,
-  LeaseCheckpoint,
-  LeaseCheckpointRequest,
-  LeaseGrantRequest,
-  LeaseRevokeRequest,
-} from '../../../include/kvstore.ts';
-import type {
-  LeaseGrantReply,
-  LeaseKeepAliveReply,
-  LeaseKeepAliveRequest,
-  LeaseListReply,
-  LeaseTimeToLiveReply,
-  LeaseTimeToLiveRequest,
-  ReplyHeader,
-} from '../../../include/rpc.ts';
-import type { BodyReader } from '../frames/body-reader.ts';
-import type { FrameWriter } from '../frames/writer.ts';
+import * as f from './fields.ts';
 
-const LEASE_ID_BYTES = 8;
-
-/** Minimum bytes of an encoded key: its length prefix. */
-const SIZED_BYTES_MIN = 4;
-
-/** Bytes of one expired item: a lease or session id, and a log index. */
-const EXPIRED_BYTES = 16;
-
-/** Bytes of one checkpoint: a lease id and its remaining TTL. */
-const CHECKPOINT_BYTES = 16;
-
-// ---- requests ----
-
-/** Encodes the body of a LEASE_GRANT. A negative TTL is sent as 0; both mean the minimum TTL. */
-export function putLeaseGrantRequest(writer: FrameWriter, grant: LeaseGrantRequest): void {
-  writer.lease(grant.id);
-  writer.u64(Math.max(grant.ttlSeconds, 0));
+/** A requested TTL. A negative one is sent as 0; both mean the minimum. */
+export function requestedTtl(note: string): f.Field<number> {
+  return f.convert(
+    f.u64('seconds', note),
+    (seconds) => seconds,
+    (seconds) => Math.max(seconds, 0),
+  );
 }
 
-/** Reads the body of a LEASE_GRANT. @throws KvorumError FrameMalformed */
-export function readLeaseGrantRequest(body: BodyReader): LeaseGrantRequest {
-  const id = body.lease('lease');
-  const ttlSeconds = body.u64('seconds');
-  return { id, ttlSeconds };
-}
+const ID = f.lease('lease');
 
-/** Encodes the body of a LEASE_REVOKE or LEASE_KEEP_ALIVE: the lease id. */
-export function putLeaseId(
-  writer: FrameWriter,
-  request: LeaseRevokeRequest | LeaseKeepAliveRequest,
-): void {
-  writer.lease(request.id);
-}
+export const LEASE_ID = f.record({ id: ID });
 
-/** Reads the body of a LEASE_REVOKE or LEASE_KEEP_ALIVE. @throws KvorumError FrameMalformed */
-export function readLeaseId(body: BodyReader): LeaseRevokeRequest & LeaseKeepAliveRequest {
-  return { id: body.lease('lease') };
-}
+export const LEASE_GRANT = f.record({
+  id: f.lease('lease', 'The requested id; 0 lets the leader choose'),
+  ttlSeconds: requestedTtl("The TTL; raised to the node's minimum"),
+});
 
-/** Encodes the body of a LEASE_TIME_TO_LIVE. */
-export function putTimeToLiveRequest(writer: FrameWriter, request: LeaseTimeToLiveRequest): void {
-  writer.lease(request.id);
-  writer.flag(request.keys);
-}
+export const LEASE_GRANT_REPLY = f.record({ id: ID, ttlSeconds: f.u64('seconds', 'The TTL') });
 
-/** Reads the body of a LEASE_TIME_TO_LIVE. @throws KvorumError FrameMalformed */
-export function readTimeToLiveRequest(body: BodyReader): LeaseTimeToLiveRequest {
-  const id = body.lease('lease');
-  const keys = body.flag('keys');
-  return { id, keys };
-}
+export const LEASE_KEEP_ALIVE_REPLY = f.record({
+  id: ID,
+  ttlSeconds: f.u64('seconds', 'The TTL; 0 if the lease no longer exists'),
+});
 
-// ---- entries that the leader proposes ----
+export const LEASE_TIME_TO_LIVE = f.record({
+  id: ID,
+  keys: f.flag('keys', 'Return the attached keys'),
+});
 
-/** Encodes the data of an Expire entry after its type. */
-export function putExpireRequest(writer: FrameWriter, expire: ExpireRequest): void {
-  writer.u32(expire.leases.length);
-  for (const { id, grantIndex } of expire.leases) {
-    writer.lease(id);
-    writer.u64(grantIndex);
-  }
-  writer.u32(expire.sessions.length);
-  for (const { session, lastIndex } of expire.sessions) {
-    writer.u64(session);
-    writer.u64(lastIndex);
-  }
-}
+export const LEASE_TIME_TO_LIVE_REPLY = f.record({
+  id: ID,
+  ttlSeconds: f.i64('seconds left', 'Whole seconds; -1 if the lease does not exist'),
+  grantedTtlSeconds: f.u64('seconds granted', '0 if the lease does not exist'),
+  keys: f.list('keys', f.sized('key'), 'None unless requested'),
+});
 
-/** Reads the data of an Expire entry after its type. @throws KvorumError FrameMalformed */
-export function readExpireRequest(body: BodyReader): ExpireRequest {
-  const leases = readMany(body, 'leases', EXPIRED_BYTES, () => {
-    const id = body.lease('lease');
-    const grantIndex = body.u64('grant index');
-    return { id, grantIndex };
-  });
-  const sessions = readMany(body, 'sessions', EXPIRED_BYTES, () => {
-    const session = body.u64('session');
-    const lastIndex = body.u64('last index');
-    return { session, lastIndex };
-  });
-  return { leases, sessions };
-}
+export const LEASE_LIST_REPLY = f.record({ ids: f.list('leases', ID, 'In ascending order') });
 
-/** Encodes the data of a LeaseCheckpoint entry after its type. */
-export function putCheckpointRequest(writer: FrameWriter, request: LeaseCheckpointRequest): void {
-  writer.u32(request.checkpoints.length);
-  for (const { id, remainingSeconds } of request.checkpoints) {
-    writer.lease(id);
-    writer.u64(remainingSeconds);
-  }
-}
+export const EXPIRE = f.record({
+  leases: f.list(
+    'leases',
+    f.record({ id: ID, grantIndex: f.u64('grant index', 'The entry that granted it') }),
+  ),
+  sessions: f.list(
+    'sessions',
+    f.record({
+      session: f.u64('session'),
+      lastIndex: f.u64('last index', 'The last entry that used it'),
+    }),
+  ),
+});
 
-/**
- * Reads the data of a LeaseCheckpoint entry after its type.
- *
- * @throws KvorumError FrameMalformed
- */
-export function readCheckpointRequest(body: BodyReader): LeaseCheckpointRequest {
-  const checkpoints = readMany(body, 'checkpoints', CHECKPOINT_BYTES, (): LeaseCheckpoint => {
-    const id = body.lease('lease');
-    const remainingSeconds = body.u64('seconds left');
-    return { id, remainingSeconds };
-  });
-  return { checkpoints };
-}
-
-// ---- replies, after their header ----
-
-/** Encodes the reply to a LEASE_GRANT. */
-export function putLeaseGrantReply(writer: FrameWriter, reply: LeaseGrantReply): void {
-  writer.lease(reply.id);
-  writer.u64(reply.ttlSeconds);
-}
-
-/** Reads the reply to a LEASE_GRANT. @throws KvorumError FrameMalformed */
-export function readLeaseGrantReply(body: BodyReader, header: ReplyHeader): LeaseGrantReply {
-  const id = body.lease('lease');
-  const ttlSeconds = body.u64('seconds');
-  return { ...header, id, ttlSeconds };
-}
-
-/** Encodes the reply to a LEASE_KEEP_ALIVE. */
-export function putKeepAliveReply(writer: FrameWriter, reply: LeaseKeepAliveReply): void {
-  writer.lease(reply.id);
-  writer.u64(reply.ttlSeconds);
-}
-
-/** Reads the reply to a LEASE_KEEP_ALIVE. @throws KvorumError FrameMalformed */
-export function readKeepAliveReply(body: BodyReader, header: ReplyHeader): LeaseKeepAliveReply {
-  return readLeaseGrantReply(body, header);
-}
-
-/** Encodes the reply to a LEASE_TIME_TO_LIVE. */
-export function putTimeToLiveReply(writer: FrameWriter, reply: LeaseTimeToLiveReply): void {
-  writer.lease(reply.id);
-  writer.i64(reply.ttlSeconds);
-  writer.u64(reply.grantedTtlSeconds);
-  writer.u32(reply.keys.length);
-  for (let slot = 0; slot < reply.keys.length; slot += 1) writer.sized(reply.keys[slot]!);
-}
-
-/**
- * Reads the reply to a LEASE_TIME_TO_LIVE. The keys share the frame's buffer and are not copied.
- *
- * @throws KvorumError FrameMalformed
- */
-export function readTimeToLiveReply(body: BodyReader, header: ReplyHeader): LeaseTimeToLiveReply {
-  const id = body.lease('lease');
-  const ttlSeconds = body.i64('seconds left');
-  const grantedTtlSeconds = body.u64('seconds granted');
-  const keys = readMany(body, 'keys', SIZED_BYTES_MIN, () => body.sized('key'));
-  return { ...header, id, ttlSeconds, grantedTtlSeconds, keys };
-}
-
-/** Encodes the reply to a LEASE_LIST. */
-export function putLeaseListReply(writer: FrameWriter, reply: LeaseListReply): void {
-  writer.u32(reply.ids.length);
-  for (let slot = 0; slot < reply.ids.length; slot += 1) writer.lease(reply.ids[slot]!);
-}
-
-/** Reads the reply to a LEASE_LIST. @throws KvorumError FrameMalformed */
-export function readLeaseListReply(body: BodyReader, header: ReplyHeader): LeaseListReply {
-  const ids = readMany(body, 'leases', LEASE_ID_BYTES, () => body.lease('lease'));
-  return { ...header, ids };
-}
-
-/** Reads a count and that many elements, each of which takes at least `bytesMin` bytes. */
-function readMany<T>(body: BodyReader, field: string, bytesMin: number, read: () => T): T[] {
-  const count = body.count(field, bytesMin);
-  const elements: T[] = [];
-  for (let slot = 0; slot < count; slot += 1) elements.push(read());
-  return elements;
-}
+export const LEASE_CHECKPOINT = f.record({
+  checkpoints: f.list('checkpoints', f.record({ id: ID, remainingSeconds: f.u64('seconds left') })),
+});

@@ -1,6 +1,6 @@
 /**
  * Codecs for logins and for the AS envelope.
- * Byte tables: docs/internals/protocol.md#requests, #replies, #log-entries.
+ * Byte tables: docs/internals/protocol.md#requests, peer-protocol.md#log-entries.
  *
  * The envelope precedes a request and names its principal, in a gateway's frames and in the log.
  */
@@ -11,77 +11,56 @@ import {
   type ForwardedPrincipal,
   FrameType,
   LoginMethod,
-  type LoginReply,
   type LoginRequest,
-  type LoginResult,
-  type ReplyHeader,
 } from '../../../include/rpc.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
 import { allocateEntryMemory } from '../frames/entry-memory.ts';
 import type { FrameWriter } from '../frames/writer.ts';
-import { putName, readName } from './auth.ts';
+import * as f from './fields.ts';
 
 /** How an envelope identifies the principal. */
 const PrincipalKind = { Cluster: 0, User: 1, VouchedFor: 2, TokenBearer: 3, From: 4 } as const;
 
 // ---- logins ----
 
-/** Encodes the body of a LOGIN. */
-export function putLoginRequest(writer: FrameWriter, login: LoginRequest): void {
-  writer.u8(login.method);
-  switch (login.method) {
-    case LoginMethod.Password:
-      writer.flag(login.wantsToken);
-      putName(writer, login.user);
-      putName(writer, login.password);
-      return putName(writer, login.origin);
-    case LoginMethod.Token:
-      return putName(writer, login.token);
-    case LoginMethod.Gateway:
-      return writer.sized(login.secret);
-    case LoginMethod.Joiner:
-      putName(writer, login.address);
-      return writer.u16(login.port);
-  }
-}
+const USER = f.longText('user');
+const TOKEN = f.longText('token');
+const ORIGIN = f.longText(
+  'origin',
+  "From a gateway, its client's address, so that failed logins throttle only that client",
+);
 
-/** Reads the body of a LOGIN. @throws KvorumError FrameMalformed */
-export function readLoginRequest(body: BodyReader): LoginRequest {
-  const method = body.u8('method') as LoginMethod;
-  switch (method) {
-    case LoginMethod.Password: {
-      const wantsToken = body.flag('wants a token');
-      const user = readName(body, 'user');
-      const password = readName(body, 'password');
-      return { method, user, password, origin: readName(body, 'origin'), wantsToken };
-    }
-    case LoginMethod.Token:
-      return { method, token: readName(body, 'token') };
-    case LoginMethod.Gateway:
-      return { method, secret: body.sized('secret') };
-    case LoginMethod.Joiner:
-      return { method, address: readName(body, 'address'), port: body.u16('port') };
-    default:
-      throw malformed('method', `${method} is unknown`);
-  }
-}
+export const LOGIN = f.variant<LoginRequest, 'method'>('method', {
+  [LoginMethod.Password]: [
+    'Password',
+    {
+      wantsToken: f.flag('wants a token', "Return one, and keep the connection's principal"),
+      user: USER,
+      password: f.longText('password', 'At most 72 bytes. No other frame carries it unhashed.'),
+      origin: ORIGIN,
+    },
+  ],
+  [LoginMethod.Token]: ['Token', { token: TOKEN }],
+  [LoginMethod.Gateway]: [
+    'Gateway',
+    { secret: f.sized('secret', "A node's secret for its own gateways, or the cluster secret") },
+  ],
+  [LoginMethod.Joiner]: [
+    'Joining server',
+    { address: f.longText('address', 'The host of its peer address'), port: f.u16('port') },
+  ],
+});
 
-/** Encodes the reply to a LOGIN after its header. */
-export function putLoginResult(writer: FrameWriter, result: LoginResult): void {
-  writer.u64(result.authRevision);
-  putName(writer, result.user);
-  putName(writer, result.token);
-  writer.sized(result.secret);
-}
-
-/** Reads the reply to a LOGIN after its header. @throws KvorumError FrameMalformed */
-export function readLoginReply(body: BodyReader, header: ReplyHeader): LoginReply {
-  const authRevision = body.u64('auth revision');
-  const user = readName(body, 'user');
-  const token = readName(body, 'token');
-  return { ...header, authRevision, user, token, secret: body.sized('secret') };
-}
+export const LOGIN_REPLY = f.record({
+  authRevision: f.u64('auth revision', 'The revision at which the credentials were verified'),
+  user: f.longText('user', 'Empty for a gateway'),
+  token: f.longText('token', 'Empty unless requested'),
+  secret: f.sized(
+    'secret',
+    "The cluster secret, for a gateway that logged in with the node's secret; otherwise empty",
+  ),
+});
 
 // ---- the envelope ----
 
@@ -93,11 +72,11 @@ export function putPrincipal(writer: FrameWriter, principal: ForwardedPrincipal)
   if (principal === CLUSTER) return writer.u8(PrincipalKind.Cluster);
   if ('token' in principal) {
     writer.u8(PrincipalKind.TokenBearer);
-    return putName(writer, principal.token);
+    return TOKEN.put(writer, principal.token);
   }
   writer.u8(principal.isVouchedFor ? PrincipalKind.VouchedFor : PrincipalKind.User);
   writer.u64(principal.authRevision);
-  putName(writer, principal.user);
+  USER.put(writer, principal.user);
 }
 
 /** Encodes a request's origin, if it has one, and then its principal. */
@@ -107,7 +86,7 @@ export function putEnvelopeHeader(
 ): void {
   if (origin !== undefined) {
     writer.u8(PrincipalKind.From);
-    putName(writer, origin);
+    ORIGIN.put(writer, origin);
   }
   putPrincipal(writer, principal);
 }
@@ -116,7 +95,7 @@ export function putEnvelopeHeader(
 export function readEnvelopeHeader(body: BodyReader): EnvelopeHeader {
   const kind = body.choice('principal', PrincipalKind.From);
   if (kind !== PrincipalKind.From) return { principal: readPrincipalOfKind(body, kind) };
-  const origin = readName(body, 'origin');
+  const origin = ORIGIN.read(body);
   return { origin, principal: readForwardedPrincipal(body) };
 }
 
@@ -126,9 +105,9 @@ function readForwardedPrincipal(body: BodyReader): ForwardedPrincipal {
 
 function readPrincipalOfKind(body: BodyReader, kind: number): ForwardedPrincipal {
   if (kind === PrincipalKind.Cluster) return CLUSTER;
-  if (kind === PrincipalKind.TokenBearer) return { token: readName(body, 'token') };
+  if (kind === PrincipalKind.TokenBearer) return { token: TOKEN.read(body) };
   const authRevision = body.u64('auth revision');
-  const user = readName(body, 'user');
+  const user = USER.read(body);
   return { user, authRevision, isVouchedFor: kind === PrincipalKind.VouchedFor };
 }
 

@@ -1,4 +1,7 @@
-/** Codec for the reply to METRICS. Byte table: docs/internals/protocol.md#replies. */
+/**
+ * Codec for the reply to METRICS. It is hand-written because a sample's layout depends on its
+ * family's bounds. Byte table: docs/internals/protocol.md#reply-to-metrics.
+ */
 
 import {
   type HistogramSample,

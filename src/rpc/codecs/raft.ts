@@ -1,6 +1,6 @@
 /**
  * Codec for Raft messages, which all share one layout.
- * Byte table: docs/internals/protocol.md#peer-messages.
+ * Byte table: docs/internals/peer-protocol.md#peer-messages.
  *
  * The entries of an Append are copied out of the frame together, once. Each entry's data is a view
  * of that copy, which is never modified.

@@ -1,39 +1,44 @@
 /**
  * Codecs for a snapshot stream: begin, chunks, end and the reply.
- * See docs/internals/protocol.md#snapshots.
+ * See docs/internals/peer-protocol.md#snapshots.
  */
 
 import type { TableSize } from '../../../include/kvstore.ts';
 import type { SnapshotMeta } from '../../../include/node.ts';
-import {
-  FrameType,
-  type ReplyHeader,
-  type SnapshotSaveReply,
-  type SnapshotTotals,
-} from '../../../include/rpc.ts';
+import { FrameType, type SnapshotTotals } from '../../../include/rpc.ts';
 import { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
-import { putConfiguration, readConfiguration } from './configuration.ts';
+import * as f from './fields.ts';
+import { configuration } from './member.ts';
 
 const body = new BodyReader();
+
+export const SNAPSHOT_BEGIN = f.record({
+  index: f.u64('index', "Of the snapshot's last entry"),
+  term: f.u64('term', 'Of that entry'),
+  configuration: configuration('At that index'),
+});
+
+export const SNAPSHOT_TOTALS = f.record({
+  bytes: f.u64('bytes', 'The total size of all chunks'),
+  crc32: f.u32('crc32', 'Their CRC-32, as in zlib'),
+});
+
+const TABLE_SIZE = f.record({ pairCount: f.u64('pairs'), sizeBytes: f.u64('size') });
 
 /** Writes the first frame of a snapshot stream. */
 export function writeSnapshotBegin(writer: FrameWriter, id: number, meta: SnapshotMeta): void {
   writer.begin(FrameType.SnapshotBegin, id);
-  writer.u64(meta.index);
-  writer.u64(meta.term);
-  putConfiguration(writer, meta.configuration);
+  SNAPSHOT_BEGIN.put(writer, meta);
   writer.end();
 }
 
 /** Reads the first frame of a snapshot stream. @throws KvorumError FrameMalformed */
 export function decodeSnapshotBegin(buffer: Buffer, start: number, end: number): SnapshotMeta {
   body.open(buffer, start, end);
-  const index = body.u64('index');
-  const term = body.u64('term');
-  const configuration = readConfiguration(body);
+  const meta = SNAPSHOT_BEGIN.read(body);
   body.close();
-  return { index, term, configuration };
+  return meta;
 }
 
 /** Writes a frame with the pair count and size of each table in a snapshot. */
@@ -43,10 +48,7 @@ export function writeSnapshotSizes(
   sizes: readonly TableSize[],
 ): void {
   writer.begin(FrameType.SnapshotSizes, id);
-  for (const { pairCount, sizeBytes } of sizes) {
-    writer.u64(pairCount);
-    writer.u64(sizeBytes);
-  }
+  for (const size of sizes) TABLE_SIZE.put(writer, size);
   writer.end();
 }
 
@@ -54,10 +56,7 @@ export function writeSnapshotSizes(
 export function decodeSnapshotSizes(buffer: Buffer, start: number, end: number): TableSize[] {
   body.open(buffer, start, end);
   const sizes: TableSize[] = [];
-  while (body.leftBytes > 0) {
-    const pairCount = body.u64('pairs');
-    sizes.push({ pairCount, sizeBytes: body.u64('size') });
-  }
+  while (body.leftBytes > 0) sizes.push(TABLE_SIZE.read(body));
   body.close();
   return sizes;
 }
@@ -72,33 +71,16 @@ export function writeSnapshotChunk(writer: FrameWriter, id: number, chunk: Buffe
 /** Writes the last frame of a snapshot stream. */
 export function writeSnapshotEnd(writer: FrameWriter, id: number, totals: SnapshotTotals): void {
   writer.begin(FrameType.SnapshotEnd, id);
-  putTotals(writer, totals);
+  SNAPSHOT_TOTALS.put(writer, totals);
   writer.end();
 }
 
 /** Reads the last frame of a snapshot stream. @throws KvorumError FrameMalformed */
 export function decodeSnapshotEnd(buffer: Buffer, start: number, end: number): SnapshotTotals {
   body.open(buffer, start, end);
-  const totals = readTotals(body);
+  const totals = SNAPSHOT_TOTALS.read(body);
   body.close();
   return totals;
-}
-
-/** Encodes a snapshot's size and checksum into the open frame. */
-export function putTotals(writer: FrameWriter, { bytes, crc32 }: SnapshotTotals): void {
-  writer.u64(bytes);
-  writer.u32(crc32);
-}
-
-/** Reads the reply to a SNAPSHOT_SAVE after its header. */
-export function readSnapshotSaveReply(from: BodyReader, header: ReplyHeader): SnapshotSaveReply {
-  return { ...header, ...readTotals(from) };
-}
-
-function readTotals(from: BodyReader): SnapshotTotals {
-  const bytes = from.u64('bytes');
-  const crc32 = from.u32('crc32');
-  return { bytes, crc32 };
 }
 
 /** Writes the receiver's reply, which confirms that the snapshot is in place. */

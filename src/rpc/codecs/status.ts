@@ -1,103 +1,159 @@
-/** Codec for the reply to a status request. Byte table: docs/internals/protocol.md#replies. */
+/** The replies in which a member describes itself: STATUS, OBSERVE and STANDING. */
 
-import type { NodeStatus, PeerStatus, Role } from '../../../include/node.ts';
-import type { BodyReader } from '../frames/body-reader.ts';
-import type { FrameWriter } from '../frames/writer.ts';
-import { putAlarms, readAlarms } from './alarm.ts';
+import {
+  type Conflict,
+  ConflictKind,
+  MessageType,
+  type PeerStatus,
+  Role,
+} from '../../../include/node.ts';
+import type { ObservedEntry } from '../../../include/rpc.ts';
+import * as f from './fields.ts';
+import { ALARMS } from './maintenance.ts';
+import { configuration } from './member.ts';
 
-/** Bytes of a peer in a status besides its address: id, flags, port, four numbers, length. */
-const PEER_BYTES_MIN = 41;
+const ROLE = f.choice<Role>(
+  'role',
+  Role.Leader,
+  '0 follower, 1 pre-candidate, 2 candidate, 3 leader',
+);
+const LEADER = f.nodeOrNone('leader', 'None if unknown');
+const PROGRESS = { commitIndex: f.u64('commit index'), appliedIndex: f.u64('applied index') };
 
-const ROLE_MAX = 3;
-const PEER_ONLINE = 1;
-const PEER_LEARNER = 2;
-const PEER_BITS = 3;
+const PEER = f.convert(
+  f.record({
+    id: f.node('peer id'),
+    flags: f.bits('peer flags', { isOnline: 'online', isLearner: 'learner' }),
+    port: f.u16('peer port'),
+    roundTripMicros: f.u64(
+      'peer round trip',
+      'Of the last PING, in microseconds; 0 before the first',
+    ),
+    matchIndex: f.u64(
+      'peer match index',
+      "On a leader, the highest index known to be on the peer's disk; otherwise 0",
+    ),
+    snapshotSentBytes: f.u64('snapshot sent', 'Bytes sent of a snapshot in progress; 0 for none'),
+    snapshotSizeBytes: f.u64('snapshot size', 'Its estimated size; 0 for none'),
+    address: f.text('peer address'),
+  }),
+  ({ id, address, port, flags, ...rest }): PeerStatus => ({ id, address, port, ...flags, ...rest }),
+  (peer) => ({ ...peer, flags: peer, roundTripMicros: Math.round(peer.roundTripMicros) }),
+);
 
-/** Encodes a status into the open frame. */
-export function putStatus(writer: FrameWriter, status: NodeStatus): void {
-  writer.id64(status.clusterId);
-  writer.node(status.nodeId);
-  writer.text(status.version);
-  writer.u16(status.protocolVersion);
-  writer.u16(status.clusterVersion);
-  writer.u8(status.role);
-  writer.flag(status.isLearner);
-  writer.node(status.leader);
-  writer.u64(status.term);
-  writer.u64(status.lastIndex);
-  writer.u64(status.commitIndex);
-  writer.u64(status.appliedIndex);
-  writer.u64(status.revision);
-  writer.u64(status.compactRevision);
-  writer.u64(status.dbSizeBytes);
-  writer.u64(status.dbSizeInUseBytes);
-  writer.u64(status.quotaBytes);
-  putAlarms(writer, status);
-  writer.u32(status.peers.length);
-  for (const peer of status.peers) putPeer(writer, peer);
-}
+export const STATUS_REPLY = f.join(
+  f.record({
+    clusterId: f.id64('cluster id'),
+    nodeId: f.node('node id'),
+    version: f.text('version', 'The kvorum release'),
+    protocolVersion: f.u16('protocol version', 'The newest that the node supports'),
+    clusterVersion: f.u16('cluster version', 'As the node has applied it'),
+    role: ROLE,
+    isLearner: f.flag('is learner'),
+    leader: LEADER,
+    term: f.u64('term'),
+    lastIndex: f.u64('last index', 'The last index of the log'),
+    ...PROGRESS,
+    revision: f.u64('revision', "The store's revision"),
+    compactRevision: f.u64('compact revision'),
+    dbSizeBytes: f.u64('database size', 'In bytes'),
+    dbSizeInUseBytes: f.u64('database size in use', 'In bytes'),
+    quotaBytes: f.u64('quota', 'The limit on bytes in use'),
+  }),
+  f.join(ALARMS, f.record({ peers: f.list('peers', PEER) })),
+);
 
-/** Reads a status. @throws KvorumError FrameMalformed */
-export function readStatus(body: BodyReader): NodeStatus {
-  return {
-    clusterId: body.id64('cluster id'),
-    nodeId: body.node('node id'),
-    version: body.text('version'),
-    protocolVersion: body.u16('protocol version'),
-    clusterVersion: body.u16('cluster version'),
-    role: body.choice('role', ROLE_MAX) as Role,
-    isLearner: body.flag('is learner'),
-    leader: body.nodeOrNone('leader'),
-    term: body.u64('term'),
-    lastIndex: body.u64('last index'),
-    commitIndex: body.u64('commit index'),
-    appliedIndex: body.u64('applied index'),
-    revision: body.u64('revision'),
-    compactRevision: body.u64('compact revision'),
-    dbSizeBytes: body.u64('database size'),
-    dbSizeInUseBytes: body.u64('database size in use'),
-    quotaBytes: body.u64('quota'),
-    ...readAlarms(body),
-    peers: readPeers(body),
-  };
-}
+const ENTRY = f.record({
+  term: f.u64('entry term'),
+  text: f.text('entry text', 'The first key written, or a description'),
+});
 
-function putPeer(writer: FrameWriter, peer: PeerStatus): void {
-  writer.node(peer.id);
-  writer.u8((peer.isOnline ? PEER_ONLINE : 0) | (peer.isLearner ? PEER_LEARNER : 0));
-  writer.u16(peer.port);
-  writer.u64(Math.round(peer.roundTripMicros));
-  writer.u64(peer.matchIndex);
-  writer.u64(peer.snapshotSentBytes);
-  writer.u64(peer.snapshotSizeBytes);
-  writer.text(peer.address);
-}
+const ENTRIES = f.convert(
+  f.record({
+    first: f.u64('first index', 'The index of the first entry below'),
+    entries: f.list('entries', ENTRY, "The log's last entries, at most 16"),
+  }),
+  ({ first, entries }): readonly ObservedEntry[] =>
+    entries.map((entry, slot) => ({ index: first + slot, ...entry })),
+  (entries) => ({ first: entries[0]?.index ?? 0, entries }),
+);
 
-function readPeers(body: BodyReader): readonly PeerStatus[] {
-  const count = body.count('peers', PEER_BYTES_MIN);
-  const peers: PeerStatus[] = [];
-  for (let slot = 0; slot < count; slot += 1) {
-    const id = body.node('peer id');
-    const bits = body.bits('peer flags', PEER_BITS);
-    const port = body.u16('peer port');
-    const roundTripMicros = body.u64('peer round trip');
-    const matchIndex = body.u64('peer match index');
-    const snapshotSentBytes = body.u64('snapshot sent');
-    const snapshotSizeBytes = body.u64('snapshot size');
-    const address = body.text('peer address');
-    const isOnline = (bits & PEER_ONLINE) !== 0;
-    const isLearner = (bits & PEER_LEARNER) !== 0;
-    peers.push({
-      id,
-      address,
-      port,
-      isOnline,
-      isLearner,
-      roundTripMicros,
-      matchIndex,
-      snapshotSentBytes,
-      snapshotSizeBytes,
-    });
-  }
-  return peers;
-}
+const SNAPSHOT = f.record({
+  to: f.node('snapshot to'),
+  sentBytes: f.u64('snapshot sent', 'In bytes'),
+  sizeBytes: f.u64('snapshot size', 'An estimate'),
+});
+
+const TRAFFIC = f.record({
+  peer: f.node('peer'),
+  type: f.oneOf('message type', Object.values(MessageType)),
+  isRefusal: f.flag('is rejection'),
+  sentCount: f.u64('messages sent'),
+  receivedCount: f.u64('messages received'),
+});
+
+export const OBSERVE_REPLY = f.record({
+  role: ROLE,
+  leader: LEADER,
+  vote: f.nodeOrNone('vote', "The node's vote in its current term, or none"),
+  electionLeftMs: f.u32('election left', 'Milliseconds until it campaigns; 0 if it never will'),
+  electionTimeoutMs: f.u32('election timeout', 'The full timeout in milliseconds'),
+  ...PROGRESS,
+  readRounds: f.u64('read rounds', 'The number of ReadIndex rounds so far'),
+  entries: ENTRIES,
+  voters: f.list('voters', f.node('voters')),
+  outgoing: f.list('outgoing', f.node('outgoing'), 'Outgoing voters'),
+  learners: f.list('learners', f.node('learners')),
+  unreached: f.list('unreached', f.node('unreached'), 'Unreachable members'),
+  snapshots: f.list('snapshots', SNAPSHOT, 'Those being sent'),
+  traffic: f.list('traffic', TRAFFIC),
+});
+
+const CONFLICT_KIND = f.indexIn('conflict', [
+  undefined,
+  ConflictKind.Rival,
+  ConflictKind.Superseded,
+  ConflictKind.RolledBack,
+  ConflictKind.Diverged,
+]);
+
+const CONFLICT_SOURCE = f.record({
+  peer: f.node('conflict peer', 'Only with a conflict'),
+  history: f.u64('conflict history', 'Only with a conflict: the other history'),
+});
+
+const CONFLICT: f.Field<Conflict | undefined> = {
+  put: (writer, conflict) => {
+    CONFLICT_KIND.put(writer, conflict?.kind);
+    if (conflict !== undefined) CONFLICT_SOURCE.put(writer, conflict);
+  },
+  read: (body) => {
+    const kind = CONFLICT_KIND.read(body);
+    return kind && { kind, ...CONFLICT_SOURCE.read(body) };
+  },
+  bytesMin: CONFLICT_KIND.bytesMin,
+  rows: [...CONFLICT_KIND.rows, ...f.nested(CONFLICT_SOURCE.rows)],
+};
+
+const ANCESTOR = f.record({
+  history: f.u64('ancestor', 'Its history'),
+  index: f.u64('ancestor index', 'The last entry taken over from it'),
+});
+
+export const STANDING_REPLY = f.record({
+  bornId: f.id64('born id', 'For a restored cluster, the id that its member list implies; else 0'),
+  history: f.u64('history', 'The number of the history that the configuration names; 0 for none'),
+  incarnation: f.u64('incarnation', "Of the node's data directory"),
+  isRejoining: f.flag('is rejoining', 'The directory replaces another, and is not admitted yet'),
+  isBlank: f.flag('is blank', 'No client has stored anything in the log or the store'),
+  lastIndex: f.u64('last index'),
+  lastTerm: f.u64('last term', 'The term of the last entry'),
+  ...PROGRESS,
+  conflict: CONFLICT,
+  ancestors: f.list('ancestors', ANCESTOR, 'Oldest first'),
+  dataDir: f.text(
+    'data directory',
+    'Empty unless the caller has the root role, or authentication is disabled',
+  ),
+  configuration: configuration('The latest one in the log, committed or not'),
+});

@@ -1,5 +1,5 @@
 /**
- * Codecs for transactions and their results. See docs/internals/protocol.md#requests, #replies.
+ * Codecs for transactions and their results. See docs/internals/protocol.md#requests.
  *
  * An operation is encoded as its kind, its length and the body of the equivalent request. Nesting
  * depth and the total count are limited here before anything is allocated, because a 2 MiB frame

@@ -1,6 +1,6 @@
 /**
  * Codecs for the requests and replies of etcd's v2 API.
- * Byte tables: docs/internals/protocol.md#requests, #replies, #log-entries.
+ * Byte tables: docs/internals/protocol.md#requests, peer-protocol.md#log-entries.
  *
  * A path that is too long or too deep can be encoded, and the decoder rejects it with KeyTooLong.
  * Decoded values are views of the frame.
@@ -13,9 +13,7 @@ import {
   V2_WAIT_EVENTS_MAX,
   V2ErrorCode,
   type V2Event,
-  type V2ExpireRequest,
   type V2Method,
-  type V2ReadRequest,
   type V2Rejection,
   type V2Response,
   type V2Time,
@@ -27,11 +25,11 @@ import {
   KvorumError,
   type ReplyHeader,
   type V2Reply,
-  type V2WatchRequest,
 } from '../../../include/rpc.ts';
 import { decodeV2Event, encodeV2Event } from '../../base/v2-events.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
+import * as f from './fields.ts';
 
 const frameBody = new BodyReader();
 
@@ -74,10 +72,10 @@ export function putV2Write(writer: FrameWriter, request: V2WriteRequest): void {
   );
   writer.u64(request.prevIndex);
   writer.u64(ttlSeconds ?? 0);
-  putPath(writer, request.path);
+  PATH.put(writer, request.path);
   writer.sized(request.prevValue);
   writer.sized(request.value);
-  putTime(writer, request.time);
+  TIME.put(writer, request.time);
 }
 
 /** Reads the body of a V2_WRITE. @throws KvorumError FrameMalformed, KeyTooLong */
@@ -103,7 +101,7 @@ export function readV2Write(body: BodyReader): V2WriteRequest {
     prevValue,
     prevIndex,
     ttlSeconds: has(WriteFlag.hasTtl) ? ttlSeconds : undefined,
-    time: readTime(body),
+    time: TIME.read(body),
   };
 }
 
@@ -118,61 +116,35 @@ function stamp(data: Buffer, offset: number, timeMs: number): void {
   data.writeUInt32BE(timeMs >>> 0, offset + 4);
 }
 
-/** Encodes the body of a V2_READ. */
-export function putV2Read(writer: FrameWriter, request: V2ReadRequest): void {
-  writer.flag(request.isRecursive);
-  writer.flag(request.isLinearizable);
-  putPath(writer, request.path);
-}
+const PATH: f.Field<string> = { ...f.longText('path'), read: readPath };
 
-/** Reads the body of a V2_READ. @throws KvorumError FrameMalformed, KeyTooLong */
-export function readV2Read(body: BodyReader): V2ReadRequest {
-  const isRecursive = body.flag('recursive');
-  const isLinearizable = body.flag('linearizable');
-  return { path: readPath(body), isRecursive, isLinearizable };
-}
+const TIME = f.record<V2Time>({
+  clockMs: f.u64('clock', 'As in V2_WRITE'),
+  wallMs: f.u64('wall clock', 'As in V2_WRITE'),
+});
 
-/** Encodes the body of a V2_WAIT. */
-export function putV2Wait(writer: FrameWriter, request: V2WatchRequest): void {
-  writer.u32(request.watchId);
-  writer.flag(request.isRecursive);
-  writer.u8(request.eventsMax);
-  writer.u64(request.fromIndex);
-  putPath(writer, request.path);
-}
+export const V2_READ = f.record({
+  isRecursive: f.flag('recursive', "Include all descendants, not just a directory's children"),
+  isLinearizable: f.flag('linearizable', 'Otherwise the node reads its local state immediately'),
+  path: PATH,
+});
 
-/** Reads the body of a V2_WAIT. @throws KvorumError FrameMalformed, KeyTooLong */
-export function readV2Wait(body: BodyReader): V2WatchRequest {
-  const watchId = body.u32('watch id');
-  const isRecursive = body.flag('recursive');
-  const eventsMax = body.choice('events', V2_WAIT_EVENTS_MAX);
-  if (eventsMax === 0) throw malformed('events', 'none');
-  const fromIndex = body.u64('index');
-  return { watchId, path: readPath(body), isRecursive, fromIndex, eventsMax };
-}
+export const V2_WAIT = f.record({
+  watchId: f.u32('watch id', "Unique among the connection's watches; 0 to reply without waiting"),
+  isRecursive: f.flag('recursive', 'Include events on descendants, except hidden ones'),
+  eventsMax: f.checked(
+    f.choice<number>(
+      'events',
+      V2_WAIT_EVENTS_MAX,
+      `The most to return, 1 to ${V2_WAIT_EVENTS_MAX}`,
+    ),
+    (count) => count === 0 && 'none',
+  ),
+  fromIndex: f.u64('index', 'The lowest index to match; 0 for the next one'),
+  path: PATH,
+});
 
-/** Encodes the data of a V2Expire entry after its type. */
-export function putV2Expire(writer: FrameWriter, { time }: V2ExpireRequest): void {
-  putTime(writer, time);
-}
-
-/** Reads the data of a V2Expire entry after its type. @throws KvorumError FrameMalformed */
-export function readV2Expire(body: BodyReader): V2ExpireRequest {
-  return { time: readTime(body) };
-}
-
-function putTime(writer: FrameWriter, { clockMs, wallMs }: V2Time): void {
-  writer.u64(clockMs);
-  writer.u64(wallMs);
-}
-
-function readTime(body: BodyReader): V2Time {
-  return { clockMs: body.u64('clock'), wallMs: body.u64('wall clock') };
-}
-
-function putPath(writer: FrameWriter, path: string): void {
-  writer.sized(Buffer.from(path));
-}
+export const V2_EXPIRE = f.record({ time: TIME });
 
 function readPath(body: BodyReader): string {
   const sizeBytes = body.u32('path');
@@ -214,18 +186,18 @@ export function readV2Reply(body: BodyReader, header: ReplyHeader): V2Reply {
   return { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
 }
 
-/** Writes a V2_TOLD frame. @throws KvorumError ReplyTooLarge: nothing was written */
+/** Writes a V2_WAIT_RESULT frame. @throws KvorumError ReplyTooLarge: nothing was written */
 export function writeV2WaitResult(
   writer: FrameWriter,
   watchId: number,
   response: V2Response,
 ): void {
-  writer.begin(FrameType.V2Told, watchId);
+  writer.begin(FrameType.V2WaitResult, watchId);
   putV2Response(writer, response);
   writer.end();
 }
 
-/** Reads the body of a V2_TOLD frame. @throws KvorumError FrameMalformed */
+/** Reads the body of a V2_WAIT_RESULT frame. @throws KvorumError FrameMalformed */
 export function decodeV2WaitResult(buffer: Buffer, start: number, end: number): V2Response {
   frameBody.open(buffer, start, end);
   const response = readV2Response(frameBody);

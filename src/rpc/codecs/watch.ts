@@ -11,22 +11,16 @@ import {
   type ErrorCode,
   FrameType,
   type WatchCancellation,
-  type WatchCancelRequest,
   type WatchCreateRequest,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
 import type { FrameWriter } from '../frames/writer.ts';
+import * as f from './fields.ts';
 import { putPair, readPair } from './pair.ts';
 
 const body = new BodyReader();
-
-const WATCH_PREV_KV = 1;
-const WATCH_NO_PUT = 2;
-const WATCH_NO_DELETE = 4;
-const WATCH_PROGRESS_NOTIFY = 8;
-const WATCH_BITS = 15;
 
 const EVENT_DELETE = 1;
 /** The previous key-value pair follows. */
@@ -40,54 +34,47 @@ const WATCH_ID_MAX = 0xffff_ffff;
 
 // ---- requests ----
 
-/** Encodes the body of a WATCH_CREATE. */
-export function putWatchCreateRequest(writer: FrameWriter, watch: WatchCreateRequest): void {
-  const bits =
-    (watch.prevKv ? WATCH_PREV_KV : 0) |
-    (watch.noPut ? WATCH_NO_PUT : 0) |
-    (watch.noDelete ? WATCH_NO_DELETE : 0) |
-    (watch.progressNotify ? WATCH_PROGRESS_NOTIFY : 0);
-  putWatchId(writer, watch);
-  writer.u8(bits);
-  writer.i64(watch.startRevision);
-  writer.sized(watch.key);
-  writer.bytes(watch.rangeEnd);
-}
+const WATCH_ID = f.convert(
+  f.checked(
+    f.u32('watch id', "Chosen by the client, from 1; unique among the connection's watches"),
+    (watchId) => watchId === 0 && 'watches are numbered from 1',
+  ),
+  (watchId) => watchId,
+  (watchId) => {
+    assert(Number.isInteger(watchId), 'a watch id is an integer', watchId);
+    assert(watchId >= 1, 'watches are numbered from 1', watchId);
+    assert(watchId <= WATCH_ID_MAX, 'a watch id fits in a frame id', watchId);
+    return watchId;
+  },
+);
 
-/** Reads the body of a WATCH_CREATE to its end. @throws KvorumError FrameMalformed */
-export function readWatchCreateRequest(body: BodyReader): WatchCreateRequest {
-  const { watchId } = readWatchId(body);
-  const bits = body.bits('flags', WATCH_BITS);
-  const startRevision = body.i64('start revision');
-  const key = body.sized('key');
-  const rangeEnd = body.rest();
-  return {
-    watchId,
-    key,
-    rangeEnd,
-    startRevision,
-    prevKv: (bits & WATCH_PREV_KV) !== 0,
-    noPut: (bits & WATCH_NO_PUT) !== 0,
-    noDelete: (bits & WATCH_NO_DELETE) !== 0,
-    progressNotify: (bits & WATCH_PROGRESS_NOTIFY) !== 0,
-  };
-}
+export const WATCH_CREATE = f.convert(
+  f.record({
+    watchId: WATCH_ID,
+    flags: f.bits('flags', {
+      prevKv: 'include previous pairs',
+      noPut: 'omit puts',
+      noDelete: 'omit deletions',
+      progressNotify: 'send progress notifications',
+    }),
+    startRevision: f.i64(
+      'start revision',
+      'The first revision to deliver, possibly a future one; 0 for the one after the current one',
+    ),
+    key: f.sized('key', 'Empty means the smallest key, a single zero byte'),
+    rangeEnd: f.rest('range end', 'As in RANGE'),
+  }),
+  ({ watchId, key, rangeEnd, startRevision, flags }): WatchCreateRequest => {
+    const { prevKv, noPut, noDelete, progressNotify } = flags;
+    return { watchId, key, rangeEnd, startRevision, prevKv, noPut, noDelete, progressNotify };
+  },
+  (watch) => {
+    const { watchId, key, rangeEnd, startRevision } = watch;
+    return { watchId, key, rangeEnd, startRevision, flags: watch };
+  },
+);
 
-/** Encodes the body of a WATCH_CANCEL. */
-export function putWatchId(writer: FrameWriter, request: WatchCancelRequest): void {
-  const { watchId } = request;
-  assert(Number.isInteger(watchId), 'a watch id is an integer', watchId);
-  assert(watchId >= 1, 'watches are numbered from 1', watchId);
-  assert(watchId <= WATCH_ID_MAX, 'a watch id fits in a frame id', watchId);
-  writer.u32(watchId);
-}
-
-/** Reads the body of a WATCH_CANCEL. @throws KvorumError FrameMalformed */
-export function readWatchId(body: BodyReader): WatchCancelRequest {
-  const watchId = body.u32('watch id');
-  if (watchId === 0) throw malformed('watch id', 'watches are numbered from 1');
-  return { watchId };
-}
+export const WATCH_CANCEL = f.record({ watchId: WATCH_ID });
 
 // ---- notifications ----
 
@@ -119,7 +106,7 @@ export function writeWatchEvents(writer: FrameWriter, watchId: number, batch: Wa
 }
 
 /**
- * Sends a batch to a watch, as a WATCH_AGAIN frame if it is the last batch sent on this connection.
+ * Sends a batch to a watch, as WATCH_REPEAT if it is the last batch sent on this connection.
  *
  * @param number the number of the batch in the connection's last WATCH_EVENTS; 0 if none
  * @returns the value to pass as `number` in the next call for this connection
@@ -136,9 +123,9 @@ export function sendWatchBatch(
   return lastNumber;
 }
 
-/** Writes a WATCH_AGAIN frame, which repeats the last WATCH_EVENTS batch for another watch. */
+/** Writes a WATCH_REPEAT frame, which repeats the last WATCH_EVENTS batch for another watch. */
 export function writeWatchAgain(writer: FrameWriter, watchId: number): void {
-  writer.begin(FrameType.WatchAgain, watchId);
+  writer.begin(FrameType.WatchRepeat, watchId);
   writer.end();
 }
 
@@ -155,7 +142,7 @@ export function decodeWatchEvents(buffer: Buffer, start: number, end: number): W
 }
 
 /**
- * Checks that a WATCH_AGAIN frame is empty, and returns the batch that it repeats.
+ * Checks that a WATCH_REPEAT frame is empty, and returns the batch that it repeats.
  *
  * @param last the batch of the connection's last WATCH_EVENTS
  * @throws KvorumError FrameMalformed

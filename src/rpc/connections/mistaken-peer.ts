@@ -1,7 +1,7 @@
 /**
  * Exchanges introductions with a peer before it is refused for its node id or for the id that it
  * dialled. Two histories can give one id to different machines, so such a refusal may be the only
- * contact between them (docs/internals/protocol.md#introduce).
+ * contact between them (docs/internals/peer-protocol.md#introduce).
  */
 
 import { NO_NODE } from '../../../include/node.ts';

@@ -29,11 +29,7 @@ import {
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { openMemberTransport } from '../../client/routing/member-transport.ts';
 import { Router } from '../../client/routing/router.ts';
-import {
-  createSendRequest,
-  pickStatus,
-  type SendRequest,
-} from '../../client/routing/send-request.ts';
+import { createSendRequest } from '../../client/routing/send-request.ts';
 import type { MemberAddress } from '../../node/node.ts';
 
 /** Milliseconds that the cluster has to respond: a change may wait for another to end. */
@@ -147,11 +143,11 @@ function connectWith(
     isLocal: openOwn !== undefined,
     onEvent: () => {},
   });
-  const sendUnwrapped = createSendRequest(router, MEMBER_REQUEST_TIMEOUT_MS);
-  const send: SendRequest = (how, shape, pick) =>
-    sendUnwrapped(how, () => internalRequest(credentials, shape() as AsRequest['request']), pick);
+  const send = createSendRequest(router, MEMBER_REQUEST_TIMEOUT_MS, (request) =>
+    internalRequest(credentials, request as AsRequest['request']),
+  );
   const clusterVersion = async (): Promise<number> =>
-    (await send({}, () => ({ type: FrameType.Status }), pickStatus)).clusterVersion;
+    (await send({}, () => ({ type: FrameType.Status }))).clusterVersion;
   const close = async (): Promise<void> => {
     router.close();
     dialer.close();

@@ -12,11 +12,11 @@ import { type Command, ERRORS, ErrorCode, FrameType } from '../../../include/rpc
 import { Passwords } from '../../base/passwords/passwords.ts';
 import { corruptFileError } from '../../etcd/corruption.ts';
 import type { EtcdLog, LoggedEntry } from '../../etcd/wal/read-log.ts';
-import { authorize } from '../../kvstore/auth/check-access.ts';
 import { locationOfMap } from '../../kvstore/snapshots/restore.ts';
 import { openStore, type Store } from '../../kvstore/store.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import { applyCommand } from '../../node/state-machine/apply-command.ts';
+import { authorize } from '../../node/state-machine/authorize.ts';
 import { growsStore } from '../../node/state-machine/no-space.ts';
 import {
   alarmChangeOf,

@@ -26,7 +26,7 @@ export type FrontendNode = {
   readonly log: Log;
   readonly connect: ConnectToNode;
   /** The node's state version counter. Without it, the gateway caches no responses. */
-  readonly mark?: StateVersionMemory;
+  readonly stateVersion?: StateVersionMemory;
   readonly isEmbedded: boolean;
   /** Whether the web UI can inject faults into the cluster. */
   readonly canBreak?: boolean;
@@ -84,7 +84,7 @@ async function createGateway(
     kind: 'gateway',
     listens,
     advertised: advertisedBy(config),
-    mark: node.mark,
+    stateVersion: node.stateVersion,
     electionMs: config.electionMs,
     limits: config.limits,
     bcryptCost: config.auth.bcryptCost,

@@ -39,7 +39,7 @@ export type GatewayWorkerData = FrontendData & {
   /** This thread's position among the gateway threads. Omitted if it is the only one. */
   readonly place?: ThreadSlot;
   /** Shared memory in which the node signals state changes, if available. */
-  readonly mark?: StateVersionMemory | undefined;
+  readonly stateVersion?: StateVersionMemory | undefined;
   /** Connection limits. The defaults apply if omitted. */
   readonly connectionsMax?: ConnectionsMax;
   readonly electionMs?: number;

@@ -17,7 +17,7 @@ t.test('a user is added with a bcrypt password hash, in a deduplicated write', a
   t.match(passwordHash, /^\$2a\$04\$/);
   await client.changeAuth({ action: AuthAction.UserAdd, user: 'ann', passwordHash });
   t.match(node.requests, [{ type: FrameType.Auth, body: { user: 'ann', passwordHash } }]);
-  t.equal(node.marks.length, 1, 'it takes effect once, however often it is sent');
+  t.equal(node.sessionHeaders.length, 1, 'it takes effect once, however often it is sent');
   await t.rejects(client.hashPassword('x'.repeat(73)), { code: ErrorCode.PasswordTooLong });
 });
 
@@ -29,7 +29,7 @@ t.test('an auth query returns the response of the node', async (t) => {
     filtersRanges: false,
   };
   const node = await startFakeNode(0, ({ reply }) =>
-    reply({ type: FrameType.AuthAsk, body: { ...headerOf(0), ...answer } }),
+    reply({ type: FrameType.AuthQuery, body: { ...headerOf(0), ...answer } }),
   );
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));

@@ -165,7 +165,7 @@ t.test('a failed compare-and-swap returns the current key-value pair', async (t)
 t.test('a read-only transaction goes to the pinned endpoint, not the leader', async (t) => {
   const leader = await startFakeNode(0, serve(0));
   const follower = await startFakeNode(1, (asked) => {
-    if (asked.mark === undefined) serve(1)(asked);
+    if (asked.sessionHeader === undefined) serve(1)(asked);
     else asked.redirect(redirectTo(leader));
   });
   const client = connect({ endpoints: [follower.endpoint] });

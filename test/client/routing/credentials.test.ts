@@ -122,7 +122,7 @@ for (const code of outdated) {
     t.strictSame(typesOf(node), [Login, Put, Login, Put, Login, Put]);
     // The second error may be cached under its sequence number, so the retry needs a new one.
     t.strictSame(
-      node.marks.map(({ sequence }) => sequence),
+      node.sessionHeaders.map(({ sequence }) => sequence),
       [1, 1, 2],
     );
   });

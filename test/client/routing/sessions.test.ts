@@ -17,10 +17,10 @@ t.test('the first write opens one session, and reads open none', async (t) => {
   await client.put('c', '3');
   t.equal(node.sessionCount(), 1);
   t.strictSame(
-    node.marks.map(({ session, sequence }) => [session, sequence]),
+    node.sessionHeaders.map(({ session, sequence }) => [session, sequence]),
     [1, 2, 3, 4].map((sequence) => [1, sequence]),
   );
-  t.equal(node.marks.at(-1)?.acknowledged, 3);
+  t.equal(node.sessionHeaders.at(-1)?.acknowledged, 3);
 });
 
 t.test('closing a client ends its session without waiting for a response', async (t) => {
@@ -39,7 +39,7 @@ t.test('closing a client ends its session without waiting for a response', async
 t.test('writes get a sequence number, and other requests do not', async (t) => {
   const numbered = new Map<number, boolean>();
   const node = await startFakeNode(0, (asked) => {
-    numbered.set(asked.request.type, asked.mark !== undefined);
+    numbered.set(asked.request.type, asked.sessionHeader !== undefined);
     serve(0)(asked);
   });
   const client = connect({ endpoints: [node.endpoint] });
@@ -76,7 +76,7 @@ t.test('without sessions, writes get no sequence number', async (t) => {
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await client.put('a', '1');
   t.equal(node.sessionCount(), 0);
-  t.strictSame(node.marks, []);
+  t.strictSame(node.sessionHeaders, []);
 });
 
 t.test('a write is resent with the same sequence number when its connection breaks', async (t) => {
@@ -91,7 +91,7 @@ t.test('a write is resent with the same sequence number when its connection brea
     replies.map(({ nodeId }) => nodeId),
     [1, 1],
   );
-  t.strictSame(second.marks, [
+  t.strictSame(second.sessionHeaders, [
     { session: 1, sequence: 1, acknowledged: 0 },
     { session: 1, sequence: 2, acknowledged: 0 },
   ]);
@@ -114,7 +114,7 @@ for (const [name, code] of [
     t.teardown(() => Promise.all([client.close(), node.close()]));
     await client.put('a', '1');
     t.strictSame(
-      node.marks.map(({ sequence }) => sequence),
+      node.sessionHeaders.map(({ sequence }) => sequence),
       [1, 1, 1],
     );
   });
@@ -126,13 +126,13 @@ t.test('a write in an expired session is retried in a new session', async (t) =>
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await client.put('a', '1');
   node.script = (asked) => {
-    if (asked.mark?.session === 1) asked.reject(ErrorCode.SessionExpired);
+    if (asked.sessionHeader?.session === 1) asked.reject(ErrorCode.SessionExpired);
     else serve(0)(asked);
   };
   await Promise.all([client.put('a', '2'), client.put('b', '3')]);
   t.equal(node.sessionCount(), 2, 'one session for both');
   t.strictSame(
-    node.marks.slice(-2).map(({ session, sequence }) => [session, sequence]),
+    node.sessionHeaders.slice(-2).map(({ session, sequence }) => [session, sequence]),
     [
       [2, 1],
       [2, 2],
@@ -154,7 +154,11 @@ t.test('a write of unknown outcome fails when its session has expired', async (t
   });
   second.script = serve(1);
   await client.put('a', '2');
-  t.match(second.marks.at(-1), { session: 1, sequence: 1 }, "the second node's first session");
+  t.match(
+    second.sessionHeaders.at(-1),
+    { session: 1, sequence: 1 },
+    "the second node's first session",
+  );
 });
 
 t.test('a write is retried after NoSpace only if its outcome is unknown', async (t) => {
@@ -167,7 +171,7 @@ t.test('a write is retried after NoSpace only if its outcome is unknown', async 
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await client.put('a', '1');
   t.strictSame(
-    node.marks.map(({ sequence }) => sequence),
+    node.sessionHeaders.map(({ sequence }) => sequence),
     [1, 1, 1],
   );
   node.script = ({ reject }) => reject(ErrorCode.NoSpace);
@@ -183,7 +187,7 @@ t.test('a write that had no effect is retried when its session expires', async (
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await client.put('a', '1');
-  t.match(node.marks.at(-1), { session: 2, sequence: 1 });
+  t.match(node.sessionHeaders.at(-1), { session: 2, sequence: 1 });
 });
 
 t.test('the client backs off if every new session expires immediately', async (t) => {
@@ -199,13 +203,13 @@ t.test('the client backs off if every new session expires immediately', async (t
 
 t.test('a full session is replaced by a new one', async (t) => {
   const node = await startFakeNode(0, (asked) => {
-    if (asked.mark?.session === 1) asked.reject(ErrorCode.SessionFull);
+    if (asked.sessionHeader?.session === 1) asked.reject(ErrorCode.SessionFull);
     else serve(0)(asked);
   });
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => Promise.all([client.close(), node.close()]));
   await client.put('a', '1');
-  t.match(node.marks.at(-1), { session: 2, sequence: 1 });
+  t.match(node.sessionHeaders.at(-1), { session: 2, sequence: 1 });
 });
 
 t.test('a timed-out write is acknowledged, so its cached response can be dropped', async (t) => {
@@ -219,7 +223,7 @@ t.test('a timed-out write is acknowledged, so its cached response can be dropped
     message: /the write may or may not have taken effect$/,
   });
   await client.put('a', '2');
-  t.match(node.marks.at(-1), { sequence: 2, acknowledged: 1 });
+  t.match(node.sessionHeaders.at(-1), { sequence: 2, acknowledged: 1 });
 });
 
 t.test('a write rejected before it is sent leaves no unacknowledged gap', async (t) => {
@@ -230,7 +234,7 @@ t.test('a write rejected before it is sent leaves no unacknowledged gap', async 
   const tooLarge = client.put('a', Buffer.alloc(3 * 1024 * 1024));
   await t.rejects(tooLarge, { code: ErrorCode.RequestTooLarge });
   await client.put('a', '1');
-  t.match(node.marks, [{ sequence: 2, acknowledged: 1 }]);
+  t.match(node.sessionHeaders, [{ sequence: 2, acknowledged: 1 }]);
 });
 
 t.test('a session is opened at the leader', async (t) => {

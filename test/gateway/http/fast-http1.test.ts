@@ -120,14 +120,14 @@ t.test('a stream is sent in chunks and ends when the server stops', async (t) =>
 });
 
 t.test('an identical request gets the cached response until the state changes', async (t) => {
-  const mark = new StateVersion();
+  const stateVersion = new StateVersion();
   let askedCount = 0;
   const answerAndKeep = (exchange: Exchange): void => {
     askedCount += 1;
-    exchange.cacheResponse?.(mark.current, () => {});
+    exchange.cacheResponse?.(stateVersion.current, () => {});
     respondWith(exchange, 200, {}, `<${askedCount} é>`);
   };
-  const { socket, until } = await open(t, answerAndKeep, new ResponseCache(mark));
+  const { socket, until } = await open(t, answerAndKeep, new ResponseCache(stateVersion));
   const get = 'GET /mine HTTP/1.1\r\nHost: a\r\n\r\n';
   socket.write(get.repeat(3));
   // A different header, a body or a state change bypasses the cached response.
@@ -138,7 +138,7 @@ t.test('an identical request gets the cached response until the state changes', 
     socket.write('GET /mine HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\n1');
     await until(`<${count} é>`);
   }
-  mark.increment();
+  stateVersion.increment();
   socket.write(get);
   await until('<5 é>');
   t.equal(askedCount, 5);

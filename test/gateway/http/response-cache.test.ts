@@ -9,9 +9,12 @@ import {
 } from '../../../src/rpc/connections/state-version.ts';
 
 /** Creates a cache, and the node's side of its state version. */
-function create(): { readonly kept: ResponseCache; readonly mark: StateVersion } {
+function create(): { readonly kept: ResponseCache; readonly stateVersion: StateVersion } {
   const memory = createStateVersionMemory();
-  return { kept: new ResponseCache(new StateVersion(memory)), mark: new StateVersion(memory) };
+  return {
+    kept: new ResponseCache(new StateVersion(memory)),
+    stateVersion: new StateVersion(memory),
+  };
 }
 
 function answer(after: string, onHit = (): void => {}) {
@@ -19,42 +22,42 @@ function answer(after: string, onHit = (): void => {}) {
 }
 
 t.test('a cached response is served with the current date until the state changes', (t) => {
-  const { kept, mark } = create();
+  const { kept, stateVersion } = create();
   let againCount = 0;
   const count = (): void => {
     againCount += 1;
   };
-  kept.add('a', mark.current, answer(' after', count));
+  kept.add('a', stateVersion.current, answer(' after', count));
   t.equal(kept.find('a', 'Monday'), 'before Monday after');
   t.equal(kept.find('a', 'Tuesday'), 'before Tuesday after');
   t.equal(kept.find('b', 'Tuesday'), undefined);
   t.equal(againCount, 2);
-  mark.increment();
+  stateVersion.increment();
   t.equal(kept.find('a', 'Tuesday'), undefined);
   t.end();
 });
 
 t.test('a response requested before a state change is not cached', (t) => {
-  const { kept, mark } = create();
-  const asOf = mark.current;
-  mark.increment();
+  const { kept, stateVersion } = create();
+  const asOf = stateVersion.current;
+  stateVersion.increment();
   kept.add('a', asOf, answer(''));
   t.equal(kept.find('a', ''), undefined);
-  kept.add('a', mark.current, answer(''));
-  kept.add('a', mark.current, answer('again'));
+  kept.add('a', stateVersion.current, answer(''));
+  kept.add('a', stateVersion.current, answer('again'));
   t.equal(kept.find('a', ''), 'before ');
   t.end();
 });
 
 t.test('an overflow evicts all entries, and an oversized response is not cached', (t) => {
-  const { kept, mark } = create();
+  const { kept, stateVersion } = create();
   const third = answer('x'.repeat(RESPONSE_CACHE_BYTES_MAX / 6));
-  for (const head of ['a', 'b']) kept.add(head, mark.current, third);
+  for (const head of ['a', 'b']) kept.add(head, stateVersion.current, third);
   t.ok(kept.find('a', ''));
-  kept.add('c', mark.current, third);
+  kept.add('c', stateVersion.current, third);
   t.equal(kept.find('a', ''), undefined);
   t.ok(kept.find('c', ''));
-  kept.add('d', mark.current, answer('x'.repeat(RESPONSE_CACHE_BYTES_MAX)));
+  kept.add('d', stateVersion.current, answer('x'.repeat(RESPONSE_CACHE_BYTES_MAX)));
   t.equal(kept.find('d', ''), undefined);
   t.end();
 });

@@ -35,9 +35,9 @@ function timeless({ status, headers, text }: V2Answer): V2Answer {
 }
 
 t.test('cached responses equal uncached ones after any change', async (t) => {
-  const mark = createStateVersionMemory();
-  const { endpoint, member } = await LoneMember.start(t, { mark });
-  const open = async (more: { readonly mark?: StateVersionMemory }): Promise<V2Gateway> => {
+  const stateVersion = createStateVersionMemory();
+  const { endpoint, member } = await LoneMember.start(t, { stateVersion });
+  const open = async (more: { readonly stateVersion?: StateVersionMemory }): Promise<V2Gateway> => {
     const gateway = await startGateway({
       ...{ endpoint, clusterId: member.options.clusterId, nodeId: 0, log: NO_LOG, hasV2: true },
       ...{ clock: createSystemClock(), random: createRandom(1), ...more },
@@ -46,7 +46,7 @@ t.test('cached responses equal uncached ones after any change', async (t) => {
     t.teardown(() => gateway.stop());
     return v2At(t, gateway.ports[0]!);
   };
-  const [keeping, asking] = [await open({ mark }), await open({})];
+  const [keeping, asking] = [await open({ stateVersion }), await open({})];
   const seed = generateSeed();
   t.comment(`seed ${seed}`);
   const random = createRandom(seed);

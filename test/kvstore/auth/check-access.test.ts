@@ -9,7 +9,8 @@ import {
   type TxnRequest,
 } from '../../../include/kvstore.ts';
 import { FrameType, type OwnRequest } from '../../../include/rpc.ts';
-import { authorize, checkAuthRequest } from '../../../src/kvstore/auth/check-access.ts';
+import { checkAuthRequest } from '../../../src/kvstore/auth/check-access.ts';
+import { authorize } from '../../../src/node/state-machine/authorize.ts';
 import { deleteOf, delOp, putOf, putOp, rangeOf, rangeOp } from '../store-requests.ts';
 import { addUser, change, entry, guardedStore, nameOf, userNow } from './auth-requests.ts';
 

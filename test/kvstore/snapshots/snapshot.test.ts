@@ -46,8 +46,10 @@ function fill(store: Store): void {
     }
     const lease = BigInt(count - (count % 100) + 1);
     const key = count === 7 ? 'l'.repeat(LONG_KEY_BYTES) : `k${random.below(400)}`;
-    const mark = { session, sequence: count, acknowledged: Math.max(0, count - 300) };
-    store.once(mark, () => store.put(putOf(key, 'v'.repeat(400), { lease, prevKv: true })));
+    const sessionHeader = { session, sequence: count, acknowledged: Math.max(0, count - 300) };
+    store.once(sessionHeader, () =>
+      store.put(putOf(key, 'v'.repeat(400), { lease, prevKv: true })),
+    );
     account(store);
   }
   store.compact({ revision: 900, physical: false });

@@ -273,10 +273,10 @@ t.test('a lease TTL is limited, and a session write is validated like the write 
   t.equal(show(grant(LEASE_TTL_SECONDS_MAX)), 'fine');
   t.equal(show(grant(LEASE_TTL_SECONDS_MAX + 1)), 'LeaseTtlTooLarge');
   t.equal(show(grant(-5)), 'fine', 'a low TTL is raised when the grant is proposed');
-  const mark = { session: 1, sequence: 1, acknowledged: 0 };
+  const sessionHeader = { session: 1, sequence: 1, acknowledged: 0 };
   const put = (key: string): Request => ({
     type: FrameType.Once,
-    mark,
+    sessionHeader,
     command: { type: FrameType.Put, body: putOf(key, 'v') },
   });
   t.equal(show(put('k')), 'fine');

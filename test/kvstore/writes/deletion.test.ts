@@ -236,8 +236,10 @@ t.test('a session caches a deletion as in progress, and then caches its result',
   store.sessionOpen({ ttlSeconds: 60 });
   account(store);
   const send = (sequence: number, acknowledged: number, hasPrevKvs: boolean): unknown => {
-    const mark = { session: 1, sequence, acknowledged };
-    const answer = store.once(mark, () => store.deleteRange(deleteOf('a', 'd', hasPrevKvs)));
+    const sessionHeader = { session: 1, sequence, acknowledged };
+    const answer = store.once(sessionHeader, () =>
+      store.deleteRange(deleteOf('a', 'd', hasPrevKvs)),
+    );
     account(store);
     return answer;
   };

@@ -196,8 +196,8 @@ t.test('a write that is retried after a downgrade gets its original response', a
   apply(store, () => store.sessionOpen({ ttlSeconds: 60 }));
   const session = store.applied().index;
   const write = (from: Store, sequence: number): string => {
-    const mark = { session, sequence, acknowledged: 0 };
-    return showAnswer(apply(from, () => from.once(mark, () => from.put(putOf('a', '1')))));
+    const sessionHeader = { session, sequence, acknowledged: 0 };
+    return showAnswer(apply(from, () => from.once(sessionHeader, () => from.put(putOf('a', '1')))));
   };
   const first = write(store, 1);
   ask(store, DowngradeAction.Enable);

@@ -148,8 +148,8 @@ t.test('members with different response limits cache the same session responses'
   ];
   for (const [slot, { op, fits }] of operations.entries()) {
     const [ofSmall, ofLarge] = [small, large].map((store, member) => {
-      const mark = { session: sessions[member]!, sequence: slot + 1, acknowledged: 0 };
-      const answer = store.once(mark, () => store.txn(txnOf([], [putOp('a'), op])));
+      const sessionHeader = { session: sessions[member]!, sequence: slot + 1, acknowledged: 0 };
+      const answer = store.once(sessionHeader, () => store.txn(txnOf([], [putOp('a'), op])));
       account(store);
       return showAnswer(answer);
     });

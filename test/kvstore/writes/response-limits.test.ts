@@ -44,9 +44,9 @@ function open(store: Store): number {
 
 /** Applies a write in a session. Its response takes ANSWER_BYTES. */
 function write(store: Store, session: number, sequence: number, acknowledged = 0): string {
-  const mark = { session, sequence, acknowledged };
+  const sessionHeader = { session, sequence, acknowledged };
   const put = () => store.put(putOf('a', 'v'.repeat(VALUE_BYTES), { prevKv: true }));
-  return apply(store, () => store.once(mark, put));
+  return apply(store, () => store.once(sessionHeader, put));
 }
 
 function raise(store: Store): void {

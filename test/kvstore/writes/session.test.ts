@@ -42,8 +42,8 @@ function put(
   value = `${sequence}`,
   more: object = {},
 ): string {
-  const mark = { session, sequence, acknowledged };
-  return apply(store, () => store.once(mark, () => store.put(putOf('a', value, more))));
+  const sessionHeader = { session, sequence, acknowledged };
+  return apply(store, () => store.once(sessionHeader, () => store.put(putOf('a', value, more))));
 }
 
 function sessionsOf(store: Store): Session[] {

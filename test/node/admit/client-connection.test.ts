@@ -75,12 +75,12 @@ t.test('a client cannot send an internal command, even in a session', async (t) 
   const { port } = await startServer(t, { onClient: (each) => serveClient(lone.member, each) });
   const expire = { type: FrameType.Expire, body: { leases: [], sessions: [] } } as const;
   const data = encodeCommand(expire);
-  const mark = Buffer.alloc(24);
-  mark.writeBigUInt64BE(4n, 0);
-  mark.writeBigUInt64BE(1n, 8);
+  const sessionHeader = Buffer.alloc(24);
+  sessionHeader.writeBigUInt64BE(4n, 0);
+  sessionHeader.writeBigUInt64BE(1n, 8);
   const bodies = [
     [FrameType.Expire, data.subarray(1)],
-    [FrameType.Once, Buffer.concat([mark, data])],
+    [FrameType.Once, Buffer.concat([sessionHeader, data])],
   ] as const;
   for (const [type, body] of bodies) {
     const client = await RawClient.greet(port);
@@ -154,7 +154,7 @@ t.test('watches on a connection share one event frame and end when it closes', a
   const count = (wanted: number): number =>
     client.frames.filter(({ type }) => type === wanted).length;
   t.equal(count(FrameType.WatchEvents), 1, 'the event is sent once');
-  t.equal(count(FrameType.WatchAgain), 999, 'the other watches get a short reference to it');
+  t.equal(count(FrameType.WatchRepeat), 999, 'the other watches get a short reference to it');
   await client.close();
   await lone.write(put('a', Buffer.from('2')));
   t.equal(client.frames.length, 2_001);

@@ -229,7 +229,7 @@ t.test('a deletion retried while in progress gets the result of the first', asyn
   applier.run();
   const session = store.applied().index;
   const command = deletion('big/', 'big0');
-  const once = { mark: { session, sequence: 1, acknowledged: 0 }, command };
+  const once = { sessionHeader: { session, sequence: 1, acknowledged: 0 }, command };
   commit({ type: FrameType.Once, ...once }, 1);
   commit({ type: FrameType.Once, ...once }, 2);
   commit(put('other'), 3);
@@ -330,9 +330,9 @@ t.test('a deletion in progress blocks only the commands that depend on its keys'
   for (const [name, command, expected] of held) {
     t.equal(isBlockedByDeletion(store, command), expected, name);
     if (!isWrite(command)) continue;
-    const mark = { session, sequence: 1, acknowledged: 0 };
+    const sessionHeader = { session, sequence: 1, acknowledged: 0 };
     t.equal(
-      isBlockedByDeletion(store, { type: FrameType.Once, mark, command }),
+      isBlockedByDeletion(store, { type: FrameType.Once, sessionHeader, command }),
       expected,
       `once: ${name}`,
     );

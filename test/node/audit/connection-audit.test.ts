@@ -76,7 +76,7 @@ const cases: readonly (readonly [string, OwnRequest, object])[] = [
     'a session write',
     {
       type: FrameType.Once,
-      mark: { session: 1, sequence: 1, acknowledged: 0 },
+      sessionHeader: { session: 1, sequence: 1, acknowledged: 0 },
       command: { type: FrameType.Put, body: putRequest('a', 'SECRET', {}) },
     },
     { method: 'put', key: 'a' },

@@ -185,8 +185,8 @@ t.test('a command needs the version of its type, also within a session', async (
   const body = { nodeId: 0, kind: AlarmKind.NoSpace, action: AlarmAction.Raise } as const;
   t.equal(versionOfCommand({ type: FrameType.AlarmSet, body }), 2);
   const command = { type: FrameType.LeaseRevoke, body: { id: 1n } } as const;
-  const mark = { session: 1, sequence: 1, acknowledged: 0 };
-  const once = { type: FrameType.Once, mark, command } as const;
+  const sessionHeader = { session: 1, sequence: 1, acknowledged: 0 };
+  const once = { type: FrameType.Once, sessionHeader, command } as const;
   t.equal(versionOfCommand(once), 1);
   t.equal(versionOfCommand({ type: FrameType.As, principal: CLUSTER, command: once }), 4);
   for (const type of Object.values(FrameType)) {

@@ -29,7 +29,11 @@ const put = (key: string, prevKv = false) => {
   return { type: FrameType.Put, body: putOf(key, `by ${key}`, { prevKv }) } as const;
 };
 const once = (session: number, sequence: number, command: ReturnType<typeof put>) => {
-  return { type: FrameType.Once, mark: { session, sequence, acknowledged: 0 }, command } as const;
+  return {
+    type: FrameType.Once,
+    sessionHeader: { session, sequence, acknowledged: 0 },
+    command,
+  } as const;
 };
 const v2 = (body: V2WriteRequest) => ({ type: FrameType.V2Write, body }) as const;
 const apply = (store: Store, command: Command | OnceCommand, principal: Principal) => {

@@ -22,9 +22,9 @@ import {
   drawCheckpoint,
   drawCommand,
   drawExpire,
-  drawMark,
   drawOnce,
   drawPut,
+  drawSessionHeader,
 } from './generate-requests.ts';
 
 const random = createRandom(5);
@@ -50,9 +50,9 @@ const internals: readonly InternalCommand[] = [
 
 /** The data of a ONCE around so much data of an entry. */
 function onceAround(data: Buffer): Buffer {
-  const mark = Buffer.alloc(24);
-  mark[15] = 1;
-  return Buffer.concat([Buffer.from([FrameType.Once]), mark, data]);
+  const sessionHeader = Buffer.alloc(24);
+  sessionHeader[15] = 1;
+  return Buffer.concat([Buffer.from([FrameType.Once]), sessionHeader, data]);
 }
 
 t.test('every write is stored as its type byte and its body', async (t) => {
@@ -81,7 +81,11 @@ t.test('a write is copied out of its frame', async (t) => {
 t.test('a put in a session is decoded without a copy', async (t) => {
   const body = { ...drawPut(random), value: Buffer.from('a value') };
   const command = { type: FrameType.Put, body } as const;
-  const data = encodeCommand({ type: FrameType.Once, mark: drawMark(random), command });
+  const data = encodeCommand({
+    type: FrameType.Once,
+    sessionHeader: drawSessionHeader(random),
+    command,
+  });
   const read = decodeCommand(data) as { command: typeof command };
   t.equal(read.command.body.value.buffer, data.buffer);
   t.equal(read.command.body.value.toString(), 'a value');
@@ -126,8 +130,8 @@ t.test('a ONCE rejects reads, session requests and another ONCE', async (t) => {
 });
 
 t.test('writes of a session are numbered from 1', async (t) => {
-  const { type, mark, command } = drawOnce(random);
-  const data = encodeCommand({ type, mark: { ...mark, sequence: 0 }, command });
+  const { type, sessionHeader, command } = drawOnce(random);
+  const data = encodeCommand({ type, sessionHeader: { ...sessionHeader, sequence: 0 }, command });
   t.throws(() => decodeCommand(data), { code: ErrorCode.FrameMalformed });
 });
 

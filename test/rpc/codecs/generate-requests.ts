@@ -12,7 +12,7 @@ import {
   OpKind,
   type PutRequest,
   type RangeRequest,
-  type SessionMark,
+  type SessionHeader,
   type SortOrder,
   type SortTarget,
   type TxnOp,
@@ -139,13 +139,17 @@ export function drawCommand(random: Random): Command {
   return drawn[random.below(drawn.length)]!;
 }
 
-export function drawMark(random: Random): SessionMark {
+export function drawSessionHeader(random: Random): SessionHeader {
   const sequence = Math.max(drawCounter(random), 1);
   return { session: drawCounter(random), sequence, acknowledged: drawCounter(random) };
 }
 
 export function drawOnce(random: Random): OnceCommand {
-  return { type: FrameType.Once, mark: drawMark(random), command: drawCommand(random) };
+  return {
+    type: FrameType.Once,
+    sessionHeader: drawSessionHeader(random),
+    command: drawCommand(random),
+  };
 }
 
 export function drawWatchCreate(random: Random): WatchCreateRequest {

@@ -84,7 +84,7 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
   })),
   reply('HASH_KV', FrameType.HashKv, drawHashKvReply),
   reply('AUTH', FrameType.Auth, drawHeader),
-  reply('AUTH_ASK', FrameType.AuthAsk, (random) => ({
+  reply('AUTH_QUERY', FrameType.AuthQuery, (random) => ({
     ...drawHeader(random),
     ...drawAuthAnswer(random),
   })),

@@ -28,8 +28,8 @@ export const WATCH_SAMPLES: readonly Sample<unknown>[] = [
     isCutRefused: true,
   }),
   sample<undefined>({
-    name: 'WATCH_AGAIN',
-    type: FrameType.WatchAgain,
+    name: 'WATCH_REPEAT',
+    type: FrameType.WatchRepeat,
     draw: () => undefined,
     write: writeWatchAgain,
     decode: (buffer, start, end) => {
@@ -54,8 +54,8 @@ export const WATCH_SAMPLES: readonly Sample<unknown>[] = [
     isCutRefused: true,
   }),
   sample({
-    name: 'V2_TOLD',
-    type: FrameType.V2Told,
+    name: 'V2_WAIT_RESULT',
+    type: FrameType.V2WaitResult,
     draw: drawV2Answer,
     write: writeV2WaitResult,
     decode: decodeV2WaitResult,

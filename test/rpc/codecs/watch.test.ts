@@ -49,7 +49,7 @@ t.test('interleaved batches never get a stale cached encoding', async (t) => {
   }
 });
 
-t.test('a batch is sent once per connection, then repeated by WATCH_AGAIN', async (t) => {
+t.test('a batch is sent once per connection, then repeated by WATCH_REPEAT', async (t) => {
   const writers = [createWriter(), createWriter(), createWriter()];
   const batches = Array.from({ length: 3 }, () => drawBatch(random));
   const numbers = writers.map(() => 0);
@@ -65,7 +65,7 @@ t.test('a batch is sent once per connection, then repeated by WATCH_AGAIN', asyn
     let last: WatchBatch | undefined;
     let againCount = 0;
     const heard = framesOf(takeBytes(writer)).map(({ type, body }) => {
-      if (type === FrameType.WatchAgain) {
+      if (type === FrameType.WatchRepeat) {
         againCount += 1;
         return decodeWatchAgain(body, 0, body.length, last);
       }

@@ -8,6 +8,7 @@ import { type MemberStep, MemberStepKind } from '../../../include/members.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
 import { FrameType, type Reply } from '../../../include/rpc.ts';
 import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
+import { rejectIfUnavailable } from '../../../src/node/admit/checks.ts';
 import { handleMemberChange, handleRead, handleWrite } from '../../../src/node/admit/handlers.ts';
 import type { Member } from '../../../src/node/member/member.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
@@ -60,13 +61,10 @@ export function changeMembers(
 ): void {
   const request = { steps: steps.map((step) => ({ ...NO_STEP, ...step })), force: false };
   run.soon(() => {
-    if (run.member !== undefined)
-      handleMemberChange(
-        run.member,
-        responderOf(run, () => {}),
-        3,
-        request,
-      );
+    const { member } = run;
+    const responder = responderOf(run, () => {});
+    if (!member || rejectIfUnavailable(member, responder, 3, FrameType.MemberChange)) return;
+    handleMemberChange(member, responder, 3, request);
   });
 }
 

@@ -1,0 +1,163 @@
+/**
+ * The admission checks, which reject a request before it costs anything. Their order decides which
+ * error a client sees. A write's permissions are checked when it is applied, and a read's when it
+ * is served, because they may change while it waits.
+ */
+
+import { CLUSTER } from '../../../include/kvstore.ts';
+import { LARGER_REQUESTS_VERSION, LIMITS } from '../../../include/limits.ts';
+import {
+  APPLY_BACKLOG_MAX,
+  READS_WAITING_MAX,
+  Role,
+  WRITES_WAITING_MAX,
+} from '../../../include/node.ts';
+import {
+  type Command,
+  ErrorCode,
+  FrameType,
+  type OnceCommand,
+  type Request,
+  type Requests,
+  type RequestType,
+} from '../../../include/rpc.ts';
+import { checkRequest } from '../../kvstore/writes/check-request.ts';
+import { REQUESTS } from '../../rpc/codecs/request-table.ts';
+import type { Member } from '../member/member.ts';
+import type { ReadRequest } from '../read/read-index-queue.ts';
+import type { Responder } from '../respond/responder.ts';
+import { authorize } from '../state-machine/authorize.ts';
+
+/** An error, a redirect to the leader, or 0 to admit the request. */
+type Verdict = ErrorCode | 'redirect' | 0;
+
+/** Responds to a request that was not admitted. */
+export function turnAway(
+  member: Member,
+  responder: Responder,
+  id: number,
+  verdict: Exclude<Verdict, 0>,
+): void {
+  if (verdict === 'redirect') member.redirect(responder, id);
+  else responder.reject(id, verdict, undefined);
+}
+
+/** Decides whether a write may join the write queue. */
+export function checkWrite(
+  member: Member,
+  responder: Responder,
+  command: Command | OnceCommand,
+): Verdict {
+  const rejection = checkCommon(member, responder, command) || member.checkIntact(command);
+  if (rejection !== 0) return rejection;
+  if (member.raft.role !== Role.Leader) return 'redirect';
+  // Checking the user here keeps invalid users from filling the log.
+  const denial = checkVersion(member, command) || member.store.auth.checkUser(responder.principal);
+  if (denial !== 0 || !isOverloaded(member)) return denial;
+  // A full disk causes overload, and its error names the remedy.
+  return member.background.fitness.admit(command, 0) || ErrorCode.TooManyRequests;
+}
+
+/** Decides whether a read may be served, or wait for a ReadIndex round. */
+export function checkRead(
+  member: Member,
+  responder: Responder,
+  request: ReadRequest,
+  isLinearizable: boolean,
+): Verdict {
+  const rejection = checkCommon(member, responder, request);
+  if (rejection !== 0) return rejection;
+  const { raft } = member;
+  // The row of Txn describes a transaction that writes.
+  const needsLeader =
+    request.type !== FrameType.Txn && REQUESTS[request.type].servedBy === 'leader';
+  if (needsLeader && raft.role !== Role.Leader) return 'redirect';
+  if (!isLinearizable) return 0;
+  // This member accepts no more entries, so it would never reach the read index.
+  if (raft.isContradicted) return ErrorCode.CorruptCluster;
+  return member.reads.count >= READS_WAITING_MAX ? ErrorCode.TooManyRequests : 0;
+}
+
+function checkCommon(member: Member, responder: Responder, request: Request): ErrorCode | 0 {
+  if (member.isStopped) return ErrorCode.Stopped;
+  return (
+    checkRequest(request, member.options.limits) ||
+    (isAnonymous(member, responder) ? ErrorCode.UserEmpty : 0)
+  );
+}
+
+/** Checks a write against what the oldest member supports. */
+function checkVersion(
+  { options, writes: { versions } }: Member,
+  command: Command | OnceCommand,
+): ErrorCode | 0 {
+  if (options.limits !== LIMITS && !versions.admitsVersion(LARGER_REQUESTS_VERSION)) {
+    const rejection = checkRequest(command);
+    if (rejection !== 0) return rejection;
+  }
+  return command.type === FrameType.Downgrade ? versions.checkDowngrade(command.body) : 0;
+}
+
+/** A request that goes straight to its handler, without the log or a ReadIndex round. */
+export type DirectRequest = Exclude<Requests[RequestType], Command | ReadRequest>;
+
+/** Rejects a request if the member lacks the state that its row names. Returns whether it did. */
+export function rejectIfUnavailable(
+  member: Member,
+  responder: Responder,
+  id: number,
+  type: DirectRequest['type'],
+): boolean {
+  const { admission } = REQUESTS[type];
+  if (admission === 'always') return false;
+  if (member.isStopped && admission !== 'store') responder.reject(id, ErrorCode.Stopped, undefined);
+  else if (member.isInstalling && admission !== 'running') rejectWhileInstalling(responder, id);
+  else return false;
+  return true;
+}
+
+/** Rejects a request because the store is unavailable while a snapshot is being installed. */
+export function rejectWhileInstalling(responder: Responder, id: number): void {
+  responder.reject(
+    id,
+    ErrorCode.TooManyRequests,
+    'kvorum: a snapshot is being installed; retry the request',
+  );
+}
+
+/**
+ * Returns true if authentication is enabled and the caller is anonymous or an unknown user. Such a
+ * caller learns nothing, not even the leader. A user that a gateway vouches for is exempt, because
+ * another member may already know that user.
+ */
+export function isAnonymous({ store: { auth } }: Member, { principal }: Responder): boolean {
+  if (!auth.status().isEnabled || principal === CLUSTER) return false;
+  return (
+    principal === undefined || (!principal.isVouchedFor && auth.user(principal.user) === undefined)
+  );
+}
+
+/** Rejects a request that the locally known permissions deny. Returns whether it did. */
+export function rejectIfDenied(
+  member: Member,
+  responder: Responder,
+  id: number,
+  request: DirectRequest,
+): boolean {
+  const { auth } = member.store;
+  if (!auth.status().isEnabled || REQUESTS[request.type].permission === 'none') return false;
+  const rejection = isAnonymous(member, responder)
+    ? ErrorCode.UserEmpty
+    : authorize(auth, responder.principal, request);
+  if (rejection !== 0) responder.reject(id, rejection, undefined);
+  return rejection !== 0;
+}
+
+/** Returns whether the member is so overloaded that another write would only time out. */
+function isOverloaded({ applying, writes, isWriteOverdue }: Member): boolean {
+  return (
+    isWriteOverdue ||
+    writes.proposals.count >= WRITES_WAITING_MAX ||
+    applying.applier.backlog >= APPLY_BACKLOG_MAX
+  );
+}

@@ -1,0 +1,498 @@
+/**
+ * The table of native requests. Every request has a row and every property is required, so an
+ * omission is a compile error. Clients load this file, so it must not import server code.
+ *
+ * ONCE and AS have no rows: they are envelopes, and the row of the wrapped request applies.
+ * docs/internals/node.md lists the steps to add a request.
+ */
+
+import {
+  type Command,
+  FrameType,
+  type Replies,
+  type Requests,
+  type RequestType,
+} from '../../../include/rpc.ts';
+import { AUTH, AUTH_QUERY, AUTH_QUERY_REPLY } from './auth.ts';
+import type { Codec } from './fields.ts';
+import {
+  putDeleteRangeRequest,
+  putPutRequest,
+  putRangeRequest,
+  readDeleteRangeRequest,
+  readPutRequest,
+  readStandaloneRange,
+} from './key-value.ts';
+import * as lease from './lease.ts';
+import { LOGIN, LOGIN_REPLY } from './login.ts';
+import * as maintenance from './maintenance.ts';
+import * as member from './member.ts';
+import {
+  DELETE_RANGE_REPLY,
+  HEADER,
+  METRICS_REPLY,
+  PUT_REPLY,
+  RANGE_REPLY,
+  TXN_REPLY,
+  V2_REPLY,
+  withHeader,
+} from './reply-bodies.ts';
+import * as session from './session.ts';
+import { SNAPSHOT_TOTALS } from './snapshot.ts';
+import { OBSERVE_REPLY, STANDING_REPLY, STATUS_REPLY } from './status.ts';
+import { putTxnRequest, readTxnRequest } from './txn.ts';
+import { putV2Write, readV2Write, V2_READ, V2_WAIT } from './v2.ts';
+import { WATCH_CANCEL, WATCH_CREATE } from './watch.ts';
+
+/** The codec of a message's body, or undefined if it has no body. */
+export type BodyCodec<Message> = Message extends { readonly body: infer Body }
+  ? Codec<Body>
+  : undefined;
+
+/** Keeps a write from being declared as a read, and the reverse. */
+type IfWrite<Type, Then, Else> = Type extends Command['type'] ? Then : Else;
+
+type Row<Type extends RequestType> = {
+  readonly request: BodyCodec<Requests[Type]>;
+  readonly reply: Codec<Replies[Type]>;
+  /**
+   * How a client retries it when its outcome is unknown.
+   *
+   * - read: on any node.
+   * - idempotent: on the leader.
+   * - session: only with a session's sequence number. A Txn that only reads counts as a read.
+   * - never: the caller gets the error.
+   */
+  readonly retry: 'idempotent' | 'never' | IfWrite<Type, 'session', 'read'>;
+  /** Whether a follower redirects or forwards it: always, never, or if it cannot serve it. */
+  readonly servedBy: 'leader' | IfWrite<Type, never, 'any' | 'any-or-leader'>;
+  /**
+   * Its path through the member, or the state that its handler needs (node/admit/checks.ts).
+   *
+   * - write: it becomes a log entry.
+   * - read: it waits for a ReadIndex round, unless it is serializable.
+   * - always: nothing.
+   * - running: the member has not stopped.
+   * - store: no snapshot is being installed.
+   * - running-store: both.
+   * - current-store: both, and it waits while the member is known to be behind.
+   */
+  readonly admission: IfWrite<
+    Type,
+    'write',
+    'read' | 'always' | 'running' | 'store' | 'running-store' | 'current-store'
+  >;
+  /** With authentication enabled: no login, any user, the root role, or a check of its body. */
+  readonly permission: 'none' | 'user' | 'root' | 'body';
+  readonly audit: {
+    /** The audit log's `method`. Two requests are named after the action in their body instead. */
+    readonly name: Type extends typeof FrameType.Auth | typeof FrameType.V2Write
+      ? undefined
+      : string;
+    /** Whether the audit level `writes` includes it. */
+    readonly isChange: boolean;
+  };
+  /**
+   * Its label in kvorum's and etcd's latency metrics, or undefined if it is not measured. A write
+   * without a `name` has only its apply time measured.
+   */
+  readonly metrics: { readonly name: string | undefined; readonly etcdName: string } | undefined;
+};
+
+/** The properties of each request. */
+export const REQUESTS = {
+  [FrameType.Put]: {
+    request: { put: putPutRequest, read: readPutRequest },
+    reply: PUT_REPLY,
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'body',
+    audit: { name: 'put', isChange: true },
+    metrics: { name: 'put', etcdName: 'Put' },
+  },
+  [FrameType.Range]: {
+    request: { put: putRangeRequest, read: readStandaloneRange },
+    reply: RANGE_REPLY,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'read',
+    permission: 'body',
+    audit: { name: 'get', isChange: false },
+    metrics: { name: 'range', etcdName: 'Range' },
+  },
+  [FrameType.DeleteRange]: {
+    request: { put: putDeleteRangeRequest, read: readDeleteRangeRequest },
+    reply: DELETE_RANGE_REPLY,
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'body',
+    audit: { name: 'del', isChange: true },
+    metrics: { name: 'delete_range', etcdName: 'DeleteRange' },
+  },
+  [FrameType.Txn]: {
+    request: { put: putTxnRequest, read: readTxnRequest },
+    reply: TXN_REPLY,
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'body',
+    audit: { name: 'txn', isChange: true },
+    metrics: { name: 'txn', etcdName: 'Txn' },
+  },
+  [FrameType.Compact]: {
+    request: maintenance.COMPACT,
+    reply: HEADER,
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'root',
+    audit: { name: 'compaction', isChange: true },
+    metrics: { name: 'compact', etcdName: 'Compaction' },
+  },
+  [FrameType.Times]: {
+    request: maintenance.TIMES,
+    reply: withHeader(maintenance.TIMES_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'read',
+    permission: 'user',
+    audit: { name: 'times', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.WatchCreate]: {
+    request: WATCH_CREATE,
+    reply: HEADER,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'current-store',
+    permission: 'body',
+    audit: { name: 'watch', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.WatchCancel]: {
+    request: WATCH_CANCEL,
+    reply: HEADER,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'running-store',
+    permission: 'user',
+    audit: { name: 'watch-cancel', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.WatchProgress]: {
+    request: undefined,
+    reply: HEADER,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'current-store',
+    permission: 'user',
+    audit: { name: 'watch-progress', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.LeaseGrant]: {
+    request: lease.LEASE_GRANT,
+    reply: withHeader(lease.LEASE_GRANT_REPLY),
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'user',
+    audit: { name: 'lease-grant', isChange: true },
+    metrics: { name: 'lease_grant', etcdName: 'LeaseGrant' },
+  },
+  [FrameType.LeaseRevoke]: {
+    request: lease.LEASE_ID,
+    reply: HEADER,
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'body',
+    audit: { name: 'lease-revoke', isChange: true },
+    metrics: { name: 'lease_revoke', etcdName: 'LeaseRevoke' },
+  },
+  [FrameType.LeaseKeepAlive]: {
+    request: lease.LEASE_ID,
+    reply: withHeader(lease.LEASE_KEEP_ALIVE_REPLY),
+    retry: 'idempotent',
+    servedBy: 'leader',
+    admission: 'read',
+    permission: 'body',
+    audit: { name: 'lease-keep-alive', isChange: false },
+    metrics: { name: 'lease_keep_alive', etcdName: 'LeaseKeepAlive' },
+  },
+  [FrameType.LeaseTimeToLive]: {
+    request: lease.LEASE_TIME_TO_LIVE,
+    reply: withHeader(lease.LEASE_TIME_TO_LIVE_REPLY),
+    retry: 'idempotent',
+    servedBy: 'leader',
+    admission: 'read',
+    permission: 'body',
+    audit: { name: 'lease-timetolive', isChange: false },
+    metrics: { name: 'lease_time_to_live', etcdName: 'LeaseTimeToLive' },
+  },
+  [FrameType.LeaseList]: {
+    request: undefined,
+    reply: withHeader(lease.LEASE_LIST_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'current-store',
+    permission: 'user',
+    audit: { name: 'lease-list', isChange: false },
+    metrics: undefined,
+  },
+  // Clients send it automatically, and a session that was opened twice expires unused.
+  [FrameType.SessionOpen]: {
+    request: session.SESSION_OPEN,
+    reply: withHeader(session.SESSION_OPEN_REPLY),
+    retry: 'idempotent',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'user',
+    audit: { name: 'session-open', isChange: false },
+    metrics: { name: 'session_open', etcdName: 'SessionOpen' },
+  },
+  [FrameType.SessionEnd]: {
+    request: session.SESSION_END,
+    reply: withHeader(session.SESSION_END_REPLY),
+    retry: 'idempotent',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'user',
+    audit: { name: 'session-end', isChange: true },
+    metrics: { name: 'session_end', etcdName: 'SessionEnd' },
+  },
+  [FrameType.SessionList]: {
+    request: session.SESSION_LIST,
+    reply: withHeader(session.SESSION_LIST_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'current-store',
+    permission: 'root',
+    audit: { name: 'session-list', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.Login]: {
+    request: LOGIN,
+    reply: withHeader(LOGIN_REPLY),
+    retry: 'idempotent',
+    servedBy: 'any',
+    admission: 'running',
+    permission: 'none',
+    audit: { name: 'login', isChange: true },
+    metrics: undefined,
+  },
+  [FrameType.Auth]: {
+    request: AUTH,
+    reply: HEADER,
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'body',
+    audit: { name: undefined, isChange: true },
+    metrics: { name: undefined, etcdName: 'Auth' },
+  },
+  [FrameType.AuthQuery]: {
+    request: AUTH_QUERY,
+    reply: withHeader(AUTH_QUERY_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'current-store',
+    permission: 'body',
+    audit: { name: 'auth-ask', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.MemberList]: {
+    request: member.MEMBER_LIST,
+    reply: withHeader(member.MEMBER_LIST_REPLY),
+    retry: 'read',
+    servedBy: 'any-or-leader',
+    admission: 'read',
+    permission: 'user',
+    audit: { name: 'member-list', isChange: false },
+    metrics: { name: 'member_list', etcdName: 'MemberList' },
+  },
+  [FrameType.MemberChange]: {
+    request: member.MEMBER_CHANGE,
+    reply: withHeader(member.MEMBER_CHANGE_REPLY),
+    retry: 'never',
+    servedBy: 'leader',
+    admission: 'running',
+    permission: 'root',
+    audit: { name: 'member-change', isChange: true },
+    metrics: undefined,
+  },
+  [FrameType.MoveLeader]: {
+    request: member.MOVE_LEADER,
+    reply: HEADER,
+    retry: 'never',
+    servedBy: 'leader',
+    admission: 'running',
+    permission: 'root',
+    audit: { name: 'move-leader', isChange: true },
+    metrics: undefined,
+  },
+  [FrameType.AlarmList]: {
+    request: undefined,
+    reply: withHeader(maintenance.ALARMS),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'read',
+    permission: 'user',
+    audit: { name: 'alarm-list', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.AlarmSet]: {
+    request: maintenance.ALARM_SET,
+    reply: withHeader(maintenance.ALARMS),
+    retry: 'idempotent',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'root',
+    audit: { name: 'alarm-set', isChange: true },
+    metrics: { name: undefined, etcdName: 'Alarm' },
+  },
+  [FrameType.Downgrade]: {
+    request: maintenance.DOWNGRADE,
+    reply: withHeader(maintenance.DOWNGRADE_REPLY),
+    retry: 'idempotent',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'root',
+    audit: { name: 'downgrade', isChange: true },
+    metrics: undefined,
+  },
+  [FrameType.HashKv]: {
+    request: maintenance.HASH_KV,
+    reply: withHeader(maintenance.HASH_KV_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'current-store',
+    permission: 'root',
+    audit: { name: 'endpoint-hashkv', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.Defragment]: {
+    request: undefined,
+    reply: withHeader(maintenance.DEFRAGMENT_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'running-store',
+    permission: 'root',
+    audit: { name: 'defrag', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.SnapshotSave]: {
+    request: undefined,
+    reply: withHeader(SNAPSHOT_TOTALS),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'current-store',
+    permission: 'root',
+    audit: { name: 'snapshot-save', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.Status]: {
+    request: undefined,
+    reply: STATUS_REPLY,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'store',
+    permission: 'user',
+    audit: { name: 'endpoint-status', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.Standing]: {
+    request: undefined,
+    reply: withHeader(STANDING_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'store',
+    permission: 'user',
+    audit: { name: 'standing', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.Observe]: {
+    request: undefined,
+    reply: withHeader(OBSERVE_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'store',
+    permission: 'root',
+    audit: { name: 'observe', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.Metrics]: {
+    request: undefined,
+    reply: METRICS_REPLY,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'store',
+    permission: 'root',
+    audit: { name: 'metrics', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.LogLevel]: {
+    request: maintenance.LOG_LEVEL,
+    reply: HEADER,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'always',
+    permission: 'root',
+    audit: { name: 'log-level', isChange: true },
+    metrics: undefined,
+  },
+  [FrameType.LogTail]: {
+    request: undefined,
+    reply: withHeader(maintenance.LOG_TAIL_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'always',
+    permission: 'root',
+    audit: { name: 'log-tail', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.V2Write]: {
+    request: { put: putV2Write, read: readV2Write },
+    reply: V2_REPLY,
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'body',
+    audit: { name: undefined, isChange: true },
+    metrics: { name: undefined, etcdName: 'V2Write' },
+  },
+  [FrameType.V2Read]: {
+    request: V2_READ,
+    reply: V2_REPLY,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'read',
+    permission: 'body',
+    audit: { name: 'v2-get', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.V2Wait]: {
+    request: V2_WAIT,
+    reply: V2_REPLY,
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'current-store',
+    permission: 'body',
+    audit: { name: 'v2-wait', isChange: false },
+    metrics: undefined,
+  },
+} satisfies { readonly [Type in RequestType]: Row<Type> };
+
+/** The requests whose row has these properties. */
+export type RequestWith<Properties> = {
+  [Type in RequestType]: (typeof REQUESTS)[Type] extends Properties ? Requests[Type] : never;
+}[RequestType];
+
+/** All request types, in ascending order. */
+export const REQUEST_TYPES = Object.keys(REQUESTS).map(Number) as readonly RequestType[];
+
+/** Returns the row of any frame type, or undefined if it has none. */
+export function rowOf(type: number): (typeof REQUESTS)[RequestType] | undefined {
+  return REQUESTS[type as RequestType];
+}
