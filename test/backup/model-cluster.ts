@@ -116,8 +116,8 @@ export class ModelCluster {
       clock: this.#clock,
       protocolVersion: PROTOCOL_VERSION,
     });
-    const logTrim = { holdAfter: () => {} };
-    const member = { raft, logTrim, store: this.#store, options: { clock: this.#clock } };
+    const background = { logTrim: { holdAfter: () => {} } };
+    const member = { raft, background, store: this.#store, options: { clock: this.#clock } };
     this.#feed = new ChangeFeed(member as unknown as Member);
   }
 
