@@ -84,6 +84,9 @@ export const ErrorCode = {
   CorruptCluster: 84,
   DataLoss: 85,
   DefragmentFailed: 86,
+  // Restrictions that an operator has put on clients.
+  RateLimited: 92,
+  ClientBlocked: 93,
   // Raised by the client library only, never sent.
   Unreachable: 96,
   ConnectionLost: 97,

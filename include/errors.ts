@@ -364,6 +364,18 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
     { name: 'DefragmentFailed', retry: Retry.Never, text: 'kvorum: defragmentation failed' },
   ],
   [
+    ErrorCode.RateLimited,
+    { name: 'RateLimited', retry: Retry.Safe, text: 'kvorum: rate limit exceeded' },
+  ],
+  [
+    ErrorCode.ClientBlocked,
+    {
+      name: 'ClientBlocked',
+      retry: Retry.Never,
+      text: 'kvorum: an operator has blocked this client',
+    },
+  ],
+  [
     ErrorCode.Unreachable,
     { name: 'Unreachable', retry: Retry.Safe, text: 'no endpoint could be reached' },
   ],

@@ -270,6 +270,8 @@ export const GRPC_CODES: ReadonlyMap<ErrorCode, GrpcCode> = new Map<ErrorCode, G
   [ErrorCode.CorruptCluster, GrpcCode.DataLoss],
   [ErrorCode.DataLoss, GrpcCode.DataLoss],
   [ErrorCode.DefragmentFailed, GrpcCode.FailedPrecondition],
+  [ErrorCode.RateLimited, GrpcCode.ResourceExhausted],
+  [ErrorCode.ClientBlocked, GrpcCode.PermissionDenied],
   [ErrorCode.Unreachable, GrpcCode.Unavailable],
   [ErrorCode.ConnectionLost, GrpcCode.Unavailable],
   [ErrorCode.DeadlineExceeded, GrpcCode.Unavailable],

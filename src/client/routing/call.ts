@@ -36,6 +36,12 @@ const PROBE_PART = 0.2;
 /** Maximum number of retries after a new login. Permissions may keep changing between them. */
 const LOGINS_MAX = 8;
 
+const PRECEDE_DEDUPLICATION: readonly ErrorCode[] = [
+  ErrorCode.NoSpace,
+  ErrorCode.RateLimited,
+  ErrorCode.ClientBlocked,
+];
+
 /** The state of a call. */
 export const CallState = { Parked: 0, Queued: 1, Sent: 2, Done: 3, Waiting: 4 } as const;
 /** One of the values of CallState. */
@@ -187,8 +193,10 @@ export function isRepeatable<LinkType>(call: Call<LinkType>): boolean {
 
 /** Returns true if a rejected call may be retried. */
 export function mayRetry<LinkType>(call: Call<LinkType>, { retry, code }: KvorumError): boolean {
-  // NoSpace is checked before deduplication, so an earlier attempt may have taken effect.
-  if (call.isOutcomeUnknown && code === ErrorCode.NoSpace) return true;
+  // These are checked before deduplication, so an earlier attempt may have taken effect.
+  if (call.isOutcomeUnknown && PRECEDE_DEDUPLICATION.includes(code)) return true;
+  // The node or the gateway's queue does the waiting, because a retry here would lose the order.
+  if (code === ErrorCode.RateLimited) return call.timeoutMs === Number.POSITIVE_INFINITY;
   return retry === Retry.Safe || (retry === Retry.Unknown && isRepeatable(call));
 }
 

@@ -260,7 +260,8 @@ export class Router implements LinkOwner {
     if (error.retry === Retry.Unknown) call.isOutcomeUnknown = true;
     link.recordFailure(error.message, nowMs);
     // Stay with a node that is only busy; fail over from one that cannot serve.
-    if (error.code !== ErrorCode.TooManyRequests) this.#nodes.failOverFrom(link);
+    const isBusy = error.code === ErrorCode.TooManyRequests || error.code === ErrorCode.RateLimited;
+    if (!isBusy) this.#nodes.failOverFrom(link);
     this.#onEvent({ kind: 'retry', endpoint: link.endpoint.name, reason: error.message });
     this.#backOff(call, nowMs);
   }
