@@ -85,7 +85,7 @@ class Stage {
    * a running node again replaces its process.
    */
   async run(command: string, started = 'node started'): Promise<string | undefined> {
-    const isServer = /^kvorum (serve|etcd) /.test(command);
+    const isServer = /^kvorum (serve|etcd) (?!--check-config)/.test(command);
     // A data directory identifies a node.
     const own = / --data-dir \S+/.exec(this.here(command))?.[0] ?? command;
     const old = this.#running.filter(({ spawnargs }) => spawnargs.join(' ').includes(own));

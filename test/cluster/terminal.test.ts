@@ -51,11 +51,7 @@ t.test('make run logs an election in short lines, with a colour per node', async
   const { output } = terminal;
   const lines = plainLines(output);
   const wide = lines.filter((line) => line.length > COLUMNS);
-  t.strictSame(
-    wide,
-    [lines.at(-1)],
-    'only the last line, which names a non-default port, is too wide',
-  );
+  t.strictSame(wide, [], 'no line is too wide');
   t.notMatch(output, '{', 'no JSON');
   t.notMatch(output, 'WARN', 'no warning about the node that starts last');
   const colours = [...coloursByNode(output)].map(([, own]) => [...own]);

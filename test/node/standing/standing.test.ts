@@ -51,7 +51,15 @@ async function stop(cluster, ...ids) {
 
 /** Waits until the members have applied the admission of every directory. */
 function untilAdmitted(cluster, ids) {
-  const admits = ({ store }, { raft, standing: { own } }) =>
+  const admits = (
+    { store },
+    {
+      raft,
+      cluster: {
+        standing: { own },
+      },
+    },
+  ) =>
     !own.isRejoining &&
     store
       .applied()

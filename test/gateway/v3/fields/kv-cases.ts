@@ -52,7 +52,7 @@ function direct<Q, S>(method: Method<Q, S>, message: string): OperationCase<Q, S
   );
 }
 
-/** @param rejection the error for sorting and filtering, if the method has neither */
+/** @param rejection the start of the errors for sorting and filtering, if the method has neither */
 function rangeCases(make: OperationCase<RangeRequest, RangeResponse>, rejection?: string) {
   /** Reads a=2, b=3 and c=1, created in that order; `a` is modified last. */
   const read = (fields: string, expected: string, how: (first: number) => Sparse<RangeRequest>) =>
@@ -62,7 +62,12 @@ function rangeCases(make: OperationCase<RangeRequest, RangeResponse>, rejection?
       const { kvs, count } = await send({ ...s.all, ...how(first) });
       return `${count}: ${s.show(kvs)}`;
     });
-  const sorted: typeof read = (fields, expected, how) => read(fields, rejection ?? expected, how);
+  const unless =
+    (feature: string): typeof read =>
+    (fields, expected, how) =>
+      read(fields, rejection === undefined ? expected : `${rejection} ${feature}`, how);
+  const sorted = unless('custom sort orders');
+  const filtered = unless('revision filters');
   return [
     read('key range_end limit', '3: a=2 b=3', () => ({ limit: 2 })),
     read('revision', '1: a=0', (first) => ({ revision: first })),
@@ -70,10 +75,10 @@ function rangeCases(make: OperationCase<RangeRequest, RangeResponse>, rejection?
     read('count_only', '3: ', () => ({ count_only: true })),
     sorted('sort_order', '3: c=1 b=3 a=2', () => ({ sort_order: DESCEND })),
     sorted('sort_target', '3: c=1 a=2 b=3', () => ({ sort_order: 1, sort_target: BY_VALUE })),
-    sorted('min_mod_revision', '3: a=2 c=1', (first) => ({ min_mod_revision: first + 2 })),
-    sorted('max_mod_revision', '3: b=3', (first) => ({ max_mod_revision: first + 1 })),
-    sorted('min_create_revision', '3: c=1', (first) => ({ min_create_revision: first + 2 })),
-    sorted('max_create_revision', '3: a=2', (first) => ({ max_create_revision: first })),
+    filtered('min_mod_revision', '3: a=2 c=1', (first) => ({ min_mod_revision: first + 2 })),
+    filtered('max_mod_revision', '3: b=3', (first) => ({ max_mod_revision: first + 1 })),
+    filtered('min_create_revision', '3: c=1', (first) => ({ min_create_revision: first + 2 })),
+    filtered('max_create_revision', '3: a=2', (first) => ({ max_create_revision: first })),
     make('serializable', 0, async (s, send) => {
       return (await send({ key: s.key(), serializable: true }, true)).count;
     }),
@@ -184,7 +189,7 @@ export const KV_CASES: readonly FieldCase[] = [
       (range: Sparse<RangeRequest>) => range,
       (response) => response.range_response,
     ),
-    'etcdserver: range stream does not sort or filter',
+    'RangeStream does not support',
   ),
   ...rangeCases(
     carriedBy(
