@@ -59,4 +59,12 @@ export const DOWNGRADE_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
         'then compact to a later revision',
     },
   ],
+  [
+    ErrorCode.DowngradeHasQuotas,
+    {
+      name: 'DowngradeHasQuotas',
+      retry: Retry.Never,
+      text: `${BEFORE} quotas and rate limits: delete them first`,
+    },
+  ],
 ];

@@ -123,6 +123,12 @@ export const ErrorCode = {
   DowngradeHasUsers: 143,
   DowngradeHasV2: 144,
   DowngradeHasOutsized: 145,
+  DowngradeHasQuotas: 146,
+  // Quotas and rate limits.
+  QuotaExceeded: 150,
+  LimitNotFound: 151,
+  LimitInvalid: 152,
+  TooManyLimits: 153,
 } as const;
 /** One of the values of ErrorCode. */
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];

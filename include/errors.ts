@@ -7,6 +7,7 @@ import { AUTH_ERRORS } from './auth-errors.ts';
 import { DOWNGRADE_ERRORS } from './downgrade-errors.ts';
 import { ErrorCode, type ErrorInfo, Retry } from './error-codes.ts';
 import { KEY_BYTES_MAX } from './key-values.ts';
+import { QUOTA_ERRORS } from './quota-errors.ts';
 
 export * from './error-codes.ts';
 
@@ -416,6 +417,7 @@ export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, Erro
   ],
   ...AUTH_ERRORS,
   ...DOWNGRADE_ERRORS,
+  ...QUOTA_ERRORS,
 ]);
 
 const BRAND = Symbol.for('kvorum.KvorumError');

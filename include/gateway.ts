@@ -305,6 +305,11 @@ export const GRPC_CODES: ReadonlyMap<ErrorCode, GrpcCode> = new Map<ErrorCode, G
   [ErrorCode.DowngradeHasUsers, GrpcCode.FailedPrecondition],
   [ErrorCode.DowngradeHasV2, GrpcCode.FailedPrecondition],
   [ErrorCode.DowngradeHasOutsized, GrpcCode.FailedPrecondition],
+  [ErrorCode.DowngradeHasQuotas, GrpcCode.FailedPrecondition],
+  [ErrorCode.QuotaExceeded, GrpcCode.ResourceExhausted],
+  [ErrorCode.LimitNotFound, GrpcCode.NotFound],
+  [ErrorCode.LimitInvalid, GrpcCode.InvalidArgument],
+  [ErrorCode.TooManyLimits, GrpcCode.FailedPrecondition],
 ]);
 
 /** etcd's message for a server-side request timeout. */

@@ -39,6 +39,7 @@ import type {
   LeaseRevokeRequest,
   LeaseRevokeResult,
 } from './lease.ts';
+import type { Quotas } from './quotas.ts';
 import type { Configuration, LogIndex, Term } from './raft.ts';
 import type { TimesRequest, TimesResult } from './revision-times.ts';
 import type {
@@ -61,6 +62,7 @@ export * from './deletion.ts';
 export * from './downgrade.ts';
 export * from './key-values.ts';
 export * from './lease.ts';
+export * from './quotas.ts';
 export * from './revision-times.ts';
 export * from './session.ts';
 export * from './store-corruption.ts';
@@ -327,8 +329,13 @@ export type Store = {
   /**
    * Hashes the key history up to a revision (0 for the current one). Members with the same compact
    * revision get the same hash.
+   * @param hasQuotas with revision 0, also hash the quotas, their counters and the rate limits.
+   *   This cancels an earlier hash of them
    */
-  readonly beginHash: (revision: number) => HashResult | ErrorCode | LongRead<HashResult>;
+  readonly beginHash: (
+    revision: number,
+    hasQuotas?: boolean,
+  ) => HashResult | ErrorCode | LongRead<HashResult>;
   /** Returns the active alarms, sorted by member and then by kind. */
   readonly alarms: () => readonly Alarm[];
   /** Returns the lease with this id, or undefined if there is none. */
@@ -354,6 +361,8 @@ export type Store = {
   readonly stamp: (timeMs: number) => void;
   /** Returns the times of revisions, and the revision at a time. */
   readonly times: (request: TimesRequest) => TimesResult | ErrorCode;
+  /** Prefix quotas and rate limits. */
+  readonly quotas: Quotas;
   /** Users, roles and permissions. */
   readonly auth: Auth;
   /** The files and directories of etcd's v2 API. */

@@ -7,6 +7,7 @@ import { isSingleKey } from './reads/key-range.ts';
 import { range, readRange } from './reads/range.ts';
 import { beginSteps, runAll } from './reads/steps.ts';
 import { readTimes } from './reads/times.ts';
+import { hashWithQuotas } from './snapshots/hash-quotas.ts';
 import { hashRevisions } from './snapshots/hash-revisions.ts';
 import type { StoreState } from './state/store-state.ts';
 import { readTxn } from './writes/read-txn.ts';
@@ -29,8 +30,12 @@ export function createReads(
       beginLongRead(() => beginRange(state, request, bytesMax, parts)),
     beginReadTxn: (request, bytesMax = NO_LIMIT) =>
       beginLongRead(() => beginSteps(state, (pace) => readTxn(pace, request, bytesMax))),
-    beginHash: (revision) =>
-      beginLongRead(() => beginSteps(state, (pace) => hashRevisions(pace, revision))),
+    beginHash: (revision, hasQuotas = false) =>
+      beginLongRead(() =>
+        beginSteps(state, (pace) =>
+          hasQuotas ? hashWithQuotas(pace) : hashRevisions(pace, revision),
+        ),
+      ),
     times: (request) => guardRead(() => readTimes(state(), request)),
     alarms: () => state().alarms,
   };

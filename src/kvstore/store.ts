@@ -15,6 +15,7 @@ import {
   type FinishedDeletion,
   FLUSH_BYTES,
   FLUSH_MS,
+  OpKind,
   type PutRequest,
   type PutResult,
   RESPONSE_LIMITS_VERSION,
@@ -46,10 +47,12 @@ import {
   saveState,
 } from './state/store-state.ts';
 import { addStamp, dropAllStamps } from './state/time-index.ts';
+import { createQuotas } from './store-quotas.ts';
 import { createReads } from './store-reads.ts';
 import { createV2, type StoreV2 } from './store-v2.ts';
 import { createWatchHub, type StoreWatches } from './watch/hub.ts';
 import { setAlarm } from './writes/alarms.ts';
+import { checkQuotas } from './writes/check-quotas.ts';
 import {
   awaitSweep,
   compact,
@@ -72,6 +75,7 @@ import {
   startLimitingResponses,
   visitSessions,
 } from './writes/sessions.ts';
+import { checkPut } from './writes/txn.ts';
 import { TxnPlanner } from './writes/txn-planner.ts';
 import { beginWrite, finishWrite, put } from './writes/write-transaction.ts';
 
@@ -124,6 +128,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
       takeFinished: () => store.takeEndedDeletions(),
     },
     auth: createAuth(() => store.state, change),
+    quotas: createQuotas(() => store.state, change),
     v2: store.v2,
     watches: store.watches,
     setApplied: (position) => store.setApplied(position),
@@ -211,6 +216,11 @@ class OpenStore {
   }
 
   put(request: PutRequest): PutResult | ErrorCode {
+    // An invalid put gets its own error below, even if it also exceeds a quota.
+    if (this.state.quotaTable.quotas.length > 0 && checkPut(this.state, request, undefined) === 0) {
+      const rejection = checkQuotas(this.state, [{ kind: OpKind.Put, request }]);
+      if (rejection !== 0) return rejection;
+    }
     const write = beginWrite(this.state);
     const result = put(write, request);
     const revision = finishWrite(write);

@@ -28,6 +28,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { NODE_ID_MAX, type NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError, type MoveLeaderRequest } from '../../../include/rpc.ts';
+import { keyAfterPrefix } from '../../base/key-prefix.ts';
 import { TYPES, wrongType } from './argument-checks.ts';
 
 /** The smallest key: with FROM_KEY it means every key. */
@@ -100,13 +101,7 @@ export function moveLeaderRequest(target: NodeId): MoveLeaderRequest {
 
 /** Returns the range end for `prefix`: increments its last byte below 255 and drops the rest. */
 export function prefixEnd(prefix: Buffer): Buffer {
-  for (let at = prefix.length - 1; at >= 0; at -= 1) {
-    if (prefix[at]! === 0xff) continue;
-    const end = Buffer.from(prefix.subarray(0, at + 1));
-    end[at]! += 1;
-    return end;
-  }
-  return FROM_KEY; // no key sorts after this prefix
+  return keyAfterPrefix(prefix) ?? FROM_KEY;
 }
 
 /** Converts a key and its span options into a request's `key` and `rangeEnd`. */

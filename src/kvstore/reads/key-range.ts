@@ -4,6 +4,7 @@
  */
 
 import { OpKind, type ScanBounds, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
+import { keyAfterPrefix } from '../../base/key-prefix.ts';
 
 /** The fields of a request that select keys. */
 export type KeyRange = { readonly key: Buffer; readonly rangeEnd: Buffer };
@@ -32,6 +33,12 @@ export function boundsOf({ key, rangeEnd }: KeyRange): ScanBounds {
 export function boundsOfSpan(range: KeyRange): ScanBounds {
   if (!isSingleKey(range)) return boundsOf(range);
   return { from: range.key, to: Buffer.concat([range.key, Buffer.of(0)]), reverse: false };
+}
+
+/** Returns ascending scan bounds for the keys with a prefix, which may be empty. */
+export function boundsOfPrefix(prefix: Buffer): ScanBounds {
+  const from = prefix.length === 0 ? Buffer.of(0) : prefix;
+  return { from, to: keyAfterPrefix(prefix), reverse: false };
 }
 
 /** Returns whether two ranges may have a key in common. */

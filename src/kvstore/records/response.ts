@@ -26,7 +26,7 @@ import {
   type V2Result,
   type WriteResult,
 } from '../../../include/kvstore.ts';
-import { ERRORS, type ErrorCode } from '../../../include/rpc.ts';
+import { ERRORS, ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { decodeV2Event, encodeV2Event } from '../../base/v2-events.ts';
 import { ResponseReader, ResponseWriter } from './response-bytes.ts';
@@ -63,6 +63,11 @@ export function isFirstReleaseResponse(bytes: Buffer): boolean {
   const kind = bytes[0];
   if (kind === ResponseKind.Rejection) return bytes.readUInt32BE(1) <= FIRST_RELEASE_ERROR_CODE_MAX;
   return kind !== ResponseKind.V2;
+}
+
+/** Returns whether a response is an error that releases before QUOTAS_VERSION cannot decode. */
+export function isQuotaRejection(bytes: Buffer): boolean {
+  return bytes[0] === ResponseKind.Rejection && bytes.readUInt32BE(1) >= ErrorCode.QuotaExceeded;
 }
 
 /** Decodes a response. Its keys and values are views of `bytes`, which must not change. */

@@ -133,6 +133,11 @@ export function storedValue(record: Buffer): Buffer {
   return record.subarray(KEY_OFFSET + keyBytes(record));
 }
 
+/** Returns the bytes of the revision's key and value. */
+export function storedBytes(record: Buffer): number {
+  return record.length - KEY_OFFSET;
+}
+
 function keyBytes(record: Buffer): number {
   return ((record[0]! >>> 1) << 16) | record.readUInt16BE(KEY_LENGTH_OFFSET);
 }

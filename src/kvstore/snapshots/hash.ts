@@ -21,10 +21,11 @@ import {
   sweepBounds,
 } from '../writes/compaction.ts';
 import { deleteStep } from '../writes/deletions.ts';
+import { hashQuotas } from './hash-quotas.ts';
 
 /**
  * Returns the CRC-32 of revisions, keys, tombstones, leases, users, roles, the v2 tree, alarms,
- * stamps and sessions. It finishes the deletions in progress, and then scans everything.
+ * quotas, stamps and sessions. It finishes the deletions in progress, and then scans everything.
  */
 export function hashState(state: StoreState): number {
   while (deleteStep(state));
@@ -43,6 +44,7 @@ export function hashState(state: StoreState): number {
     });
   }
   hash = hashV2(state, hash);
+  hash = hashQuotas(state.quotaTable, hash);
   map.scan(Table.Tombstones, ALL_PAIRS, (key, record) => {
     if (headMain(record) >= compactRevision) hash = crc32(record, crc32(key, hash));
     return true;

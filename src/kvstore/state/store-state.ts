@@ -36,6 +36,7 @@ import { areCounters, readCounter, writeCounter } from '../records/key.ts';
 import { loadOversized, type OversizedCounts, saveOversized } from '../records/oversized.ts';
 import { type AuthTable, loadAuth } from './auth-table.ts';
 import { CountCache } from './count-cache.ts';
+import { loadQuotas, type QuotaTable, saveQuotas } from './quota-table.ts';
 import { loadSessions, type Sessions, saveSessions } from './session-table.ts';
 import { loadTimeBlocks, type TimeBlock } from './time-index.ts';
 import { loadV2, saveV2, type V2Table } from './v2-table.ts';
@@ -65,6 +66,8 @@ export type StoreState = {
   readonly auth: AuthTable;
   /** The tree of etcd's v2 API. */
   readonly v2: V2Table;
+  /** Prefix quotas and rate limits. */
+  readonly quotaTable: QuotaTable;
   /** The summaries of the index of stamps. */
   readonly timeBlocks: TimeBlock[];
   /** The deletions in progress, in revision order. */
@@ -173,6 +176,8 @@ export function loadState(
   if (timeBlocks === undefined) throw malformed(path, 'revision times');
   const oversized = loadOversized(map);
   if (oversized === undefined) throw malformed(path, 'counts of oversized records');
+  const quotaTable = loadQuotas(map);
+  if (quotaTable === undefined) throw malformed(path, 'quota records');
   return {
     map,
     arena: new Arena({ keepsLarge: true, reusesShort: true }),
@@ -187,6 +192,7 @@ export function loadState(
     sessions,
     auth,
     v2,
+    quotaTable,
     timeBlocks,
     deletions: [],
     endedDeletions: [],
@@ -220,6 +226,7 @@ export function saveState(state: StoreState): void {
   assert(!state.hasOpenEffects, 'every effect belongs to an applied entry before it is flushed');
   saveSessions(state.sessions, state.map, state.arena, 0);
   saveV2(state);
+  saveQuotas(state.map, state.quotaTable);
   saveOversized(state.map, state.oversized);
   state.map.put(Table.Meta, STATE_KEY, encodeState(state));
 }
@@ -263,6 +270,7 @@ export function decodeState(
   | 'sessions'
   | 'auth'
   | 'v2'
+  | 'quotaTable'
   | 'timeBlocks'
   | 'endedDeletions'
   | 'alarms'

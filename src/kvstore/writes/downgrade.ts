@@ -9,6 +9,7 @@ import {
   type DowngradeRequest,
   type DowngradeResult,
   LONG_KEYS_VERSION,
+  QUOTAS_VERSION,
   RESPONSE_LIMITS_VERSION,
   STAMPS_VERSION,
 } from '../../../include/kvstore.ts';
@@ -16,7 +17,8 @@ import { isDowngradeTarget } from '../../../include/release.ts';
 import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
 import { saveClusterVersion, saveDowngrade } from '../records/cluster-version.ts';
 import { dropOversized, noOversized } from '../records/oversized.ts';
-import { isFirstReleaseResponse } from '../records/response.ts';
+import { hasLimits } from '../records/quotas.ts';
+import { encodeResponse, isFirstReleaseResponse, isQuotaRejection } from '../records/response.ts';
 import { dropAuth } from '../state/auth-table.ts';
 import { evictResponse, PLACEHOLDER, sortResponses } from '../state/response-order.ts';
 import { blockOf, markChanged } from '../state/session-table.ts';
@@ -52,6 +54,7 @@ export function downgrade(
       state.oversized = noOversized();
       dropOversized(state.map);
     }
+    if (version < QUOTAS_VERSION) replaceQuotaRejections(state);
     if (version < RESPONSE_LIMITS_VERSION) downgradeSessions(state);
   }
   return { revision, clusterVersion };
@@ -85,7 +88,20 @@ function checkUnsupportedData(state: StoreState, version: number): ErrorCode | 0
   if (hasUsers && version < sinceVersion(FrameType.Auth)) return ErrorCode.DowngradeHasUsers;
   if (version < sinceVersion(FrameType.V2Write) && hasNodes(map)) return ErrorCode.DowngradeHasV2;
   if (version < LONG_KEYS_VERSION && hasOversized(state)) return ErrorCode.DowngradeHasOutsized;
+  if (version < QUOTAS_VERSION && hasLimits(state.quotaTable)) return ErrorCode.DowngradeHasQuotas;
   return 0;
+}
+
+/** Replaces the cached errors of quotas with NoSpace, which also means that nothing was written. */
+function replaceQuotaRejections({ sessions }: StoreState): void {
+  const noSpace = encodeResponse(ErrorCode.NoSpace)!;
+  for (const { session, responses } of sessions.open.values()) {
+    for (const response of responses.values()) {
+      if (!isQuotaRejection(response.bytes)) continue;
+      response.bytes = noSpace;
+      markChanged(sessions, session).add(blockOf(response.sequence));
+    }
+  }
 }
 
 /** Drops session owners, the log indexes of cached responses, and responses of newer kinds. */

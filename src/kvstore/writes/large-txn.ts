@@ -43,13 +43,16 @@ import { isWithin, liveRecord, visibleParts } from '../reads/live-keys.ts';
 import { readRange } from '../reads/range.ts';
 import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from '../reads/steps.ts';
 import { CountCache } from '../state/count-cache.ts';
+import { createQuotaTable, type QuotaTable } from '../state/quota-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { ValueCache } from '../state/value-cache.ts';
+import { checkQuotasInSteps } from './check-quotas.ts';
 import { deferDeletion } from './deletions.ts';
 import {
   beginRun,
   checkPath,
   choosePathInSteps,
+  opsOf,
   type Run,
   responseBytesLeft,
   revisionAsOf,
@@ -156,16 +159,27 @@ export function scratchState(state: StoreState): StoreState {
     counts: new CountCache(),
     deletions: [...state.deletions],
     oversized: { ...state.oversized },
+    quotaTable: createQuotaTable(),
   };
 }
 
-/** Plans a transaction that passed checkRequest. `pace.state()` must be a scratch state. */
-export function* planTxn(budget: StepBudget, request: TxnRequest): Steps<TxnPlan> {
+/**
+ * Plans a transaction that passed checkRequest. `budget.state()` must be a scratch state.
+ * @param quotas the store's quotas, which a scratch state lacks
+ */
+export function* planTxn(
+  budget: StepBudget,
+  request: TxnRequest,
+  quotas: QuotaTable,
+): Steps<TxnPlan> {
   const state = budget.state();
   const txnPath = yield* choosePathInSteps(budget, request);
-  const errorCode = checkPath(state, txnPath);
+  const ops = opsOf(txnPath);
+  const errorCode = checkPath(state, txnPath) || (yield* checkQuotasInSteps(budget, quotas, ops));
   if (errorCode !== 0) return { writes: [], result: errorCode };
-  const putKeys = putKeysOf(txnPath).sort(Buffer.compare);
+  const putKeys = ops
+    .flatMap((op) => (op.kind === OpKind.Put ? [op.request.key] : []))
+    .sort(Buffer.compare);
   const planning: Planning = { ...beginRun(state), budget, putKeys, writes: [] };
   const result = yield* planPath(planning, txnPath);
   const isResponseTooLarge = responseBytesLeft(planning) < 0;
@@ -198,11 +212,6 @@ export function commitTxn(state: StoreState, { writes, result }: TxnPlan): TxnRe
   }
   finishWrite(write);
   return result;
-}
-
-function putKeysOf({ ops, nested }: TxnPath): Buffer[] {
-  const own = ops.flatMap((op) => (op.kind === OpKind.Put ? [op.request.key] : []));
-  return own.concat(nested.flatMap(putKeysOf));
 }
 
 function* planPath(planning: Planning, txnPath: TxnPath): Steps<TxnResult> {

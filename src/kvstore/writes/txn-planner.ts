@@ -48,5 +48,6 @@ export class TxnPlanner {
 
 function beginPlan(state: StoreState, request: TxnRequest): Steps<TxnPlan> {
   const scratch = scratchState(state);
-  return planTxn({ state: () => scratch, visitsLeft: state.limits.readVisitsMax }, request);
+  const budget = { state: () => scratch, visitsLeft: state.limits.readVisitsMax };
+  return planTxn(budget, request, state.quotaTable);
 }

@@ -35,6 +35,7 @@ import { range } from '../reads/range.ts';
 import type { StepBudget, Steps } from '../reads/steps.ts';
 import { hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { checkQuotas } from './check-quotas.ts';
 import {
   beginWrite,
   deleteFound,
@@ -64,7 +65,9 @@ export type Run = {
 export function txn(state: StoreState, request: TxnRequest): TxnResult | ErrorCode {
   state.hasOpenEffects = true;
   const txnPath = choosePath(state, request);
-  const errorCode = checkPath(state, txnPath);
+  const hasQuotas = state.quotaTable.quotas.length > 0;
+  const errorCode =
+    checkPath(state, txnPath) || (hasQuotas ? checkQuotas(state, opsOf(txnPath)) : 0);
   if (errorCode !== 0) return errorCode;
   const run = beginRun(state);
   const result = runPath(run, txnPath);
@@ -148,8 +151,11 @@ function checkPuts(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
   });
 }
 
-/** @param deletedFrom earlier operations deleted all keys from this one on */
-function checkPut(
+/**
+ * Returns the error for a put whose key or lease is missing, or 0.
+ * @param deletedFrom earlier operations deleted all keys from this one on
+ */
+export function checkPut(
   state: StoreState,
   request: PutRequest,
   deletedFrom: Buffer | undefined,
@@ -172,6 +178,13 @@ function checkRange(state: StoreState, { revision }: RangeRequest): ErrorCode | 
   if (revision === 0) return 0;
   if (revision > state.revision) return ErrorCode.FutureRevision;
   return revision < state.compactRevision ? ErrorCode.Compacted : 0;
+}
+
+/** Returns the operations of a course in execution order, with nested transactions expanded. */
+export function opsOf({ ops, nested }: TxnPath): readonly TxnOp[] {
+  if (nested.length === 0) return ops;
+  let slot = 0;
+  return ops.flatMap((op) => (op.kind === OpKind.Txn ? opsOf(nested[slot++]!) : op));
 }
 
 /** Checks the operations in execution order, including nested ones. Returns the first error. */

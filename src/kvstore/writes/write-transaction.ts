@@ -41,6 +41,7 @@ import {
 import { attachKey, detachKey, hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { countOversized } from './oversized.ts';
+import { countForQuotas } from './quota-counters.ts';
 
 /** Writes of one main revision. */
 export type WriteTransaction = {
@@ -170,6 +171,7 @@ function writeKey(
     lease,
   };
   countOversized(state, main, key, known, value);
+  countForQuotas(state, main, key, known, value);
   const kind = RevisionKind.Put;
   const revision = encodeRevision(arena, kind, chain, restartsChain, change, key, value);
   map.put(Table.Revisions, encodeRevisionKey(main, sub), revision);
@@ -190,6 +192,7 @@ export function removeKey(transaction: WriteTransaction, key: Buffer, known: Buf
   const restartsChain = headMain(known) <= transaction.compactRevision;
   const change: KeyChange = { main, sub, createRevision: 0, version: 0, lease: 0n };
   countOversized(state, main, key, known, undefined);
+  countForQuotas(state, main, key, known, undefined);
   const kind = RevisionKind.Deletion;
   const revision = encodeRevision(arena, kind, known, restartsChain, change, key, NO_VALUE);
   map.put(Table.Revisions, encodeRevisionKey(main, sub), revision);

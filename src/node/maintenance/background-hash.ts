@@ -57,7 +57,7 @@ export class BackgroundHash {
     const isRetry = !this.#hasResult;
     this.#hasResult = false;
     const beganMs = clock.nowMs();
-    const reading = store.beginHash(0);
+    const reading = store.beginHash(0, true);
     const busyMs = clock.nowMs() - beganMs;
     if (typeof reading !== 'object' || !('step' in reading)) {
       return this.#end(reading, { onHashed, busyMs });

@@ -419,8 +419,8 @@ export class SimNode {
         if (this.hasLostEntries) return;
         this.#tolerateInjectedCorruption(() => safety.applied(id, store));
       },
-      beginHash: (revision) =>
-        falsifyHash(store.beginHash(revision), () =>
+      beginHash: (revision, hasQuotas) =>
+        falsifyHash(store.beginHash(revision, hasQuotas), () =>
           this.isDiverged ? this.divergedField : undefined,
         ),
       installSnapshot: async () => {

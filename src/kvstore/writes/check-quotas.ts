@@ -1,0 +1,164 @@
+/**
+ * Decides whether a write fits its quotas, before it changes anything.
+ *
+ * All members decide alike, although their counters differ during a stepped deletion. A counter is
+ * then too high, so a write that fits it also fits the true usage. Any other write waits
+ * (awaitsDeletion) until it fits or the counter is exact.
+ */
+
+import {
+  OpKind,
+  type PutRequest,
+  type ScanBounds,
+  Table,
+  type TxnOp,
+} from '../../../include/kvstore.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
+import { printable } from '../../base/printable.ts';
+import { boundsOfPrefix, boundsOfSpan, overlaps } from '../reads/key-range.ts';
+import { isWithin } from '../reads/live-keys.ts';
+import { scanSome } from '../reads/scan-some.ts';
+import { runAll, type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/steps.ts';
+import type { Amount, StoredQuota } from '../records/quotas.ts';
+import { hasLeaseKeys } from '../state/lease-table.ts';
+import { type QuotaTable, quotasOf } from '../state/quota-table.ts';
+import type { StoreState } from '../state/store-state.ts';
+import { changeOf, pairBytes } from './quota-counters.ts';
+
+/** The change of each active quota that a write puts keys into. */
+type Changes = Map<StoredQuota, Amount>;
+
+/** Returns QuotaExceeded or 0 for the operations of a write that is applied in one step. */
+export function checkQuotas(state: StoreState, ops: readonly TxnOp[]): ErrorCode | 0 {
+  return runAll(state, (budget) => checkQuotasInSteps(budget, state.quotaTable, ops));
+}
+
+/** Like checkQuotas, in steps. @param ops the operations to execute, in order and not nested */
+export function* checkQuotasInSteps(
+  budget: StepBudget,
+  table: QuotaTable,
+  ops: readonly TxnOp[],
+): Steps<ErrorCode | 0> {
+  const state = budget.state();
+  const changes: Changes = new Map();
+  const deleted: ScanBounds[] = [];
+  for (const op of ops.toReversed()) {
+    if (op.kind === OpKind.DeleteRange) deleted.push(boundsOfSpan(op.request));
+    if (op.kind !== OpKind.Put) continue;
+    const quotas = quotasOf(table, op.request.key);
+    if (quotas.length === 0) continue;
+    const isDeletedLater = deleted.some((bounds) => isWithin(bounds, op.request.key));
+    addChange(changes, quotas, changeOfPut(state, op.request, isDeletedLater));
+  }
+  let message: string | undefined;
+  for (const [quota, change] of changes) {
+    if (excessOf(quota, change) === undefined) continue;
+    yield* subtractDeleted(budget, quota, change, deleted, ops);
+    const unit = excessOf(quota, change);
+    if (unit === undefined) continue;
+    quota.exceededCount += 1;
+    if (!quota.levels.isLogOnly) message ??= describeExcess(quota, change, unit);
+  }
+  if (message === undefined) return 0;
+  table.rejection = { index: state.applied.index + 1, message };
+  return ErrorCode.QuotaExceeded;
+}
+
+/** Returns whether any selection of these puts could exceed a counter that is not exact. */
+export function awaitsDeletion(state: StoreState, puts: readonly PutRequest[]): boolean {
+  const changes: Changes = new Map();
+  for (const request of puts) {
+    const quotas = quotasOf(state.quotaTable, request.key);
+    if (quotas.length === 0) continue;
+    const { keys, bytes } = changeOfPut(state, request, false);
+    addChange(changes, quotas, { keys, bytes: Math.max(bytes, 0) });
+  }
+  for (const [quota, change] of changes) {
+    if (quota.levels.isLogOnly || excessOf(quota, change) === undefined) continue;
+    if (isBeingDeleted(state, boundsOfPrefix(quota.levels.prefix))) return true;
+  }
+  return false;
+}
+
+function isBeingDeleted(state: StoreState, bounds: ScanBounds): boolean {
+  return state.deletions.some(({ lease, next, to }) =>
+    lease === 0n ? overlaps({ from: next, to }, bounds) : hasLeaseKeys(state, lease, bounds),
+  );
+}
+
+function changeOfPut(state: StoreState, request: PutRequest, isDeletedLater: boolean): Amount {
+  const { key, value, ignoreValue } = request;
+  if (ignoreValue && !isDeletedLater) return { keys: 0, bytes: 0 };
+  return changeOf(state, key, state.map.get(Table.Keys, key), isDeletedLater ? undefined : value);
+}
+
+function addChange(changes: Changes, quotas: readonly StoredQuota[], change: Amount): void {
+  for (const quota of quotas) {
+    if (!quota.isActive) continue;
+    const { keys = 0, bytes = 0 } = changes.get(quota) ?? {};
+    changes.set(quota, { keys: keys + change.keys, bytes: bytes + change.bytes });
+  }
+}
+
+/** Returns the counter that a change would raise to above its hard level, if any. */
+function excessOf({ levels, keys, bytes }: StoredQuota, change: Amount): keyof Amount | undefined {
+  const { hardKeys, hardBytes } = levels;
+  if (change.keys > 0 && hardKeys > 0 && keys + change.keys > hardKeys) return 'keys';
+  if (change.bytes > 0 && hardBytes > 0 && bytes + change.bytes > hardBytes) return 'bytes';
+  return undefined;
+}
+
+/**
+ * Subtracts the keys that a transaction deletes from its change, until it fits. Ranges may overlap.
+ * The keys that it also puts are in `change` already.
+ */
+function* subtractDeleted(
+  budget: StepBudget,
+  quota: StoredQuota,
+  change: Amount,
+  deleted: readonly ScanBounds[],
+  ops: readonly TxnOp[],
+): Steps<void> {
+  const putKeys = new Set(
+    ops.flatMap((op) => (op.kind === OpKind.Put ? [op.request.key.toString('latin1')] : [])),
+  );
+  const subtract = (key: Buffer, record: Buffer): void => {
+    if (putKeys.has(key.toString('latin1'))) return;
+    const sizeBytes = pairBytes(budget.state(), record);
+    spendBytes(budget, sizeBytes);
+    change.keys -= 1;
+    change.bytes -= sizeBytes;
+  };
+  for (const bounds of disjointWithin(deleted, boundsOfPrefix(quota.levels.prefix))) {
+    let from: Buffer | undefined = bounds.from;
+    while (from !== undefined && excessOf(quota, change) !== undefined) {
+      from = scanSome(budget, Table.Keys, { ...bounds, from }, subtract);
+      yield* yieldIfSpent(budget);
+    }
+  }
+}
+
+/** Returns the parts of `outer` that the ranges cover, without overlaps. */
+function disjointWithin(ranges: readonly ScanBounds[], outer: ScanBounds): ScanBounds[] {
+  const parts: ScanBounds[] = [];
+  let { from } = outer;
+  for (const range of ranges.toSorted((a, b) => a.from.compare(b.from))) {
+    if (range.from.compare(from) > 0) from = range.from;
+    const endsOutside = outer.to !== undefined && (range.to?.compare(outer.to) ?? 1) > 0;
+    const to = endsOutside ? outer.to : range.to;
+    if (to !== undefined && to.compare(from) <= 0) continue;
+    parts.push({ from, to, reverse: false });
+    if (to === undefined) break;
+    from = to;
+  }
+  return parts;
+}
+
+function describeExcess(quota: StoredQuota, change: Amount, unit: keyof Amount): string {
+  const { prefix, hardKeys, hardBytes } = quota.levels;
+  const limit = unit === 'keys' ? hardKeys : hardBytes;
+  return (
+    `kvorum: prefix quota exceeded: "${printable(prefix)}" holds ${quota[unit]} ${unit}, the ` +
+    `write adds ${change[unit]}, and the limit is ${limit}; delete keys or raise the quota`
+  );
+}
