@@ -64,6 +64,7 @@ import type {
   WatchOptions,
 } from './client-data.ts';
 import type { MemberRequests } from './client-members.ts';
+import type { QuotaRequests } from './client-quotas.ts';
 import type { V2Requests } from './client-v2.ts';
 import type {
   Alarm,
@@ -106,6 +107,7 @@ import type { TlsClientSettings } from './tls.ts';
 export * from './client-auth.ts';
 export * from './client-data.ts';
 export * from './client-members.ts';
+export * from './client-quotas.ts';
 export * from './client-v2.ts';
 export type { TlsClientSettings } from './tls.ts';
 
@@ -389,7 +391,7 @@ export type CoreClient = Client & {
   readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
   /** Sends a raw auth query. */
   readonly queryAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
-};
+} & QuotaRequests;
 
 /** A CoreClient with the requests of kvorum's own commands, which mocks need not have. */
 export type OperatorClient = CoreClient & {

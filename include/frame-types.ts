@@ -112,6 +112,14 @@ export const FrameType = {
   Fitness: 0x5e,
   /** A member tells all peers the IP addresses of the members that have host names. */
   Locations: 0x5f,
+  /** Sets or deletes a quota or a rate limit. */
+  QuotaChange: 0x60,
+  /** Requests the quotas with their usage, and the rate limits. */
+  QuotaList: 0x61,
+  /** An internal command that starts enforcing a quota. */
+  QuotaActivate: 0x62,
+  /** Requests one page of usage by prefix. */
+  Usage: 0x63,
 } as const;
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
@@ -184,6 +192,10 @@ const SINCE_VERSION: Readonly<Record<FrameType, number>> = {
   [FrameType.Forward]: 6,
   [FrameType.Committed]: 6,
   [FrameType.Standing]: 7,
+  [FrameType.QuotaChange]: 7,
+  [FrameType.QuotaList]: 7,
+  [FrameType.QuotaActivate]: 7,
+  [FrameType.Usage]: 7,
   [FrameType.Locations]: 7,
   [FrameType.Times]: 7,
 };

@@ -52,6 +52,7 @@ import type {
   SessionOpenResult,
 } from './session.ts';
 import type { StoreCorruption } from './store-corruption.ts';
+import type { UsagePage, UsageRequest } from './usage.ts';
 import type { V2Result, V2Tree } from './v2.ts';
 import type { WatchHub } from './watch.ts';
 
@@ -66,6 +67,7 @@ export * from './quotas.ts';
 export * from './revision-times.ts';
 export * from './session.ts';
 export * from './store-corruption.ts';
+export * from './usage.ts';
 export * from './v2.ts';
 export * from './watch.ts';
 
@@ -361,6 +363,8 @@ export type Store = {
   readonly stamp: (timeMs: number) => void;
   /** Returns the times of revisions, and the revision at a time. */
   readonly times: (request: TimesRequest) => TimesResult | ErrorCode;
+  /** Scans one page of usage by prefix. */
+  readonly beginUsage: (request: UsageRequest) => UsagePage | ErrorCode | LongRead<UsagePage>;
   /** Prefix quotas and rate limits. */
   readonly quotas: Quotas;
   /** Users, roles and permissions. */

@@ -26,6 +26,9 @@ import type {
   LeaseRevokeResult,
   PutRequest,
   PutResult,
+  QuotaActivation,
+  QuotaChange,
+  QuotaReport,
   RangeRequest,
   RangeResult,
   SessionEndRequest,
@@ -39,6 +42,8 @@ import type {
   TimesResult,
   TxnRequest,
   TxnResult,
+  UsagePage,
+  UsageRequest,
   V2ExpireRequest,
   V2ReadRequest,
   V2Response,
@@ -122,6 +127,7 @@ type WriteBodies = {
   [FrameType.AlarmSet]: [AlarmRequest, AlarmsReply];
   [FrameType.Downgrade]: [DowngradeRequest, DowngradeReply];
   [FrameType.Auth]: [AuthRequest, AuthReply];
+  [FrameType.QuotaChange]: [QuotaChange, ReplyHeader];
   [FrameType.V2Write]: [V2WriteRequest, V2Reply];
 };
 
@@ -139,6 +145,8 @@ type Bodies = WriteBodies & {
   [FrameType.AlarmList]: [undefined, AlarmsReply];
   [FrameType.SnapshotSave]: [undefined, SnapshotSaveReply];
   [FrameType.HashKv]: [HashKvRequest, HashKvReply];
+  [FrameType.QuotaList]: [undefined, QuotaListReply];
+  [FrameType.Usage]: [UsageRequest, ReplyHeader & UsagePage];
   [FrameType.MemberList]: [MemberListRequest, MemberListReply];
   [FrameType.MemberChange]: [MemberChangeRequest, MemberChangeReply];
   [FrameType.Metrics]: [undefined, MetricsReply];
@@ -237,6 +245,7 @@ export type InternalCommand =
   | { readonly type: typeof FrameType.LeaseCheckpoint; readonly body: LeaseCheckpointRequest }
   | { readonly type: typeof FrameType.ClusterVersion; readonly body: ClusterVersionRequest }
   | { readonly type: typeof FrameType.V2Expire; readonly body: V2ExpireRequest }
+  | { readonly type: typeof FrameType.QuotaActivate; readonly body: QuotaActivation }
   /** Every member hashes its store as of this entry. */
   | { readonly type: typeof FrameType.HashCheck };
 
@@ -319,6 +328,9 @@ export type AuthReply = ReplyHeader;
 export type AuthQueryReply = ReplyHeader & AuthQueryResult;
 /** The reply to a successful login. */
 export type LoginReply = ReplyHeader & LoginResult;
+
+/** The quotas with their usage, and the rate limits. */
+export type QuotaListReply = ReplyHeader & QuotaReport;
 
 /** The reply to a v2 request. */
 export type V2Reply = ReplyHeader & V2Response;

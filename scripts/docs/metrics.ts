@@ -22,6 +22,8 @@ const RARE_LABELS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^etcd_network_snapshot_receive_/, ['From']],
   [/^etcd_server_learner_promote_failures$/, ['Reason']],
   [/^etcd_debugging_server_alarms$/, ['alarm_type', 'server_id']],
+  [/^kvorum_quota_(counting|exceeded)/, ['mode', 'prefix']],
+  [/^kvorum_quota_/, ['prefix', 'resource']],
   [/^kvorum_certificate_end_seconds$/, ['to']],
   [/^kvorum_disk_/, []],
 ];

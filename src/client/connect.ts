@@ -42,6 +42,7 @@ import { readHistory } from './operations/history.ts';
 import { LeaseKeeper, RENEWALS_PER_TTL } from './operations/lease-keeper.ts';
 import { memberRequests } from './operations/members.ts';
 import { readPages } from './operations/pages.ts';
+import { quotaRequests } from './operations/quotas.ts';
 import { RUNTIME, type Runtime } from './operations/runtime.ts';
 import { v2Requests } from './operations/v2.ts';
 import { IterableWatch } from './operations/watcher.ts';
@@ -155,6 +156,7 @@ export function connect(
     ...watchRequests(parts),
     v2: v2Requests(send, router, parts.nextWatchId),
     ...leaseRequests(parts),
+    ...quotaRequests(parts),
     ...clusterRequests(parts),
     snapshot: async (onChunk, callOptions = {}) => {
       const endpoint =

@@ -7,6 +7,7 @@ import { isSingleKey } from './reads/key-range.ts';
 import { range, readRange } from './reads/range.ts';
 import { beginSteps, runAll } from './reads/steps.ts';
 import { readTimes } from './reads/times.ts';
+import { readUsage } from './reads/usage.ts';
 import { hashWithQuotas } from './snapshots/hash-quotas.ts';
 import { hashRevisions } from './snapshots/hash-revisions.ts';
 import type { StoreState } from './state/store-state.ts';
@@ -20,7 +21,14 @@ export function createReads(
   state: () => StoreState,
 ): Pick<
   Store,
-  'range' | 'readTxn' | 'beginRange' | 'beginReadTxn' | 'beginHash' | 'times' | 'alarms'
+  | 'range'
+  | 'readTxn'
+  | 'beginRange'
+  | 'beginReadTxn'
+  | 'beginHash'
+  | 'beginUsage'
+  | 'times'
+  | 'alarms'
 > {
   return {
     range: (request, bytesMax = NO_LIMIT) => guardRead(() => range(state(), request, bytesMax)),
@@ -36,6 +44,8 @@ export function createReads(
           hasQuotas ? hashWithQuotas(pace) : hashRevisions(pace, revision),
         ),
       ),
+    beginUsage: (request) =>
+      beginLongRead(() => beginSteps(state, (pace) => readUsage(pace, request))),
     times: (request) => guardRead(() => readTimes(state(), request)),
     alarms: () => state().alarms,
   };

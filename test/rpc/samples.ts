@@ -57,6 +57,7 @@ import {
   drawLogin,
   drawTokenUses,
 } from './codecs/generate-auth.ts';
+import { drawQuotaChange, drawUsage } from './codecs/generate-quotas.ts';
 import { drawAlarm, drawHash, drawTotals } from './codecs/generate-replies.ts';
 import {
   drawCheckpoint,
@@ -263,6 +264,9 @@ const requests: Sample<unknown>[] = [
     action: (1 + random.below(2)) as AlarmAction,
     ...drawAlarm(random),
   })),
+  request('QUOTA_CHANGE', FrameType.QuotaChange, drawQuotaChange),
+  request('QUOTA_LIST', FrameType.QuotaList, nothing),
+  request('USAGE', FrameType.Usage, drawUsage),
   request('DOWNGRADE', FrameType.Downgrade, (random) => ({
     action: random.below(3) as DowngradeAction,
     version: random.below(8),
@@ -364,6 +368,7 @@ const proposals: Sample<unknown>[] = [
   logged('CLUSTER_VERSION', FrameType.ClusterVersion, (random) => ({
     version: random.below(0x1_0000),
   })),
+  logged('QUOTA_ACTIVATE', FrameType.QuotaActivate, (random) => ({ id: drawCounter(random) })),
   logged('HASH_CHECK', FrameType.HashCheck, nothing),
   logged('V2_EXPIRE', FrameType.V2Expire, (random) => ({ time: drawV2Time(random) })),
   asked,

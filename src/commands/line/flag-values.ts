@@ -4,6 +4,7 @@
  * digits.
  */
 
+import { parseByteSize } from '../../base/byte-size.ts';
 import { messageOf } from '../../base/errors.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
@@ -23,6 +24,16 @@ export function sizeFlag(name: string): (text: string) => number {
       const size = parseInteger(text);
       if (size < 0) throw new Error('a size must not be negative');
       return size;
+    });
+}
+
+/** Returns a yargs `coerce` that converts a size such as `100MB` to bytes. */
+export function byteSizeFlag(name: string): (text: string) => number {
+  return (text) =>
+    readFlag(name, text, () => {
+      const sizeBytes = parseByteSize(text);
+      if (sizeBytes === undefined) throw new Error('expected a size such as 4096, 100MB or 2GiB');
+      return sizeBytes;
     });
 }
 

@@ -14,6 +14,7 @@ import { headerJson, pairJson } from './json-parts.ts';
 import { createJsonLeasePrinter } from './lease-printer.ts';
 import { createJsonMemberPrinter } from './member-printer.ts';
 import type { ClusterPrinter, KeyPrinter, Output, Printer } from './printer.ts';
+import { createJsonQuotaPrinter } from './quota-printer.ts';
 import { createJsonSessionPrinter } from './session-printer.ts';
 import { createJsonSnapshotPrinter } from './snapshot-printer.ts';
 import { createJsonTxnPrinter } from './txn-printer.ts';
@@ -29,6 +30,7 @@ export function createJsonPrinter(output: Output): Printer {
     ...createJsonWatchPrinter(output),
     ...createJsonHistoryPrinter(output),
     ...createJsonLeasePrinter(output),
+    ...createJsonQuotaPrinter(print),
     ...createJsonAlarmPrinter(print),
     ...createJsonSessionPrinter(print),
     ...createJsonMemberPrinter(print),

@@ -10,7 +10,9 @@ import type {
   HistoryEntry,
   MembersReply,
   NamesReply,
+  RateLimitTarget,
   RoleReply,
+  UsageReport,
   WatchEvents,
 } from '../../../include/client.ts';
 import type { EtcdHash } from '../../../include/etcd-files.ts';
@@ -27,7 +29,9 @@ import type {
   LeaseTimeToLiveReply,
   MoveLeaderReply,
   PutReply,
+  QuotaListReply,
   RangeReply,
+  ReplyHeader,
   SessionEndReply,
   SessionListReply,
   StatusReply,
@@ -120,6 +124,15 @@ export type AlarmPrinter = {
   readonly alarms: (reply: AlarmsReply) => void;
 };
 
+/** Prints usage reports, quotas and rate limits. */
+export type QuotaPrinter = {
+  readonly usage: (report: UsageReport) => void;
+  readonly quotaList: (reply: QuotaListReply) => void;
+  readonly rateLimitList: (reply: QuotaListReply) => void;
+  /** @param what such as `Quota set` */
+  readonly limitChanged: (reply: ReplyHeader, what: string, target: RateLimitTarget) => void;
+};
+
 /** Prints session responses. */
 export type SessionPrinter = {
   readonly sessionList: (reply: SessionListReply) => void;
@@ -184,6 +197,7 @@ export type ResponsePrinters = KeyPrinter &
   WatchPrinter &
   HistoryPrinter &
   LeasePrinter &
+  QuotaPrinter &
   AlarmPrinter &
   SessionPrinter &
   MemberPrinter &

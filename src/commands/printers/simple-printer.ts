@@ -18,6 +18,7 @@ import {
   type Output,
   type Printer,
 } from './printer.ts';
+import { createTextQuotaPrinter } from './quota-printer.ts';
 import { createSimpleSessionPrinter } from './session-printer.ts';
 import { createSimpleSnapshotPrinter } from './snapshot-printer.ts';
 import { createSimpleTxnPrinter } from './txn-printer.ts';
@@ -33,6 +34,7 @@ export function createSimplePrinter(output: Output, stderr: Output): Printer {
     ...createSimpleWatchPrinter(output),
     ...createSimpleHistoryPrinter(output),
     ...createSimpleLeasePrinter(output),
+    ...createTextQuotaPrinter(output),
     ...createSimpleAlarmPrinter(output),
     ...createSimpleSessionPrinter(output),
     ...createSimpleMemberPrinter(output),

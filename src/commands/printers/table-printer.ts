@@ -5,6 +5,7 @@ import { formatGoDuration } from '../../base/go-duration.ts';
 import { withDefaultPrinter } from './default-printer.ts';
 import { drawMembers } from './member-printer.ts';
 import type { EndpointStatus, Output, Printer } from './printer.ts';
+import { createTextQuotaPrinter } from './quota-printer.ts';
 import { drawSessions } from './session-printer.ts';
 import { hashCells, statusCells } from './simple-printer.ts';
 import { createTableSnapshotPrinter } from './snapshot-printer.ts';
@@ -34,6 +35,7 @@ export function createTablePrinter(output: Output): Printer {
   return withDefaultPrinter({
     memberList: (reply, scheme) => output(drawMembers(reply, scheme)),
     sessionList: (reply) => output(drawSessions(reply)),
+    ...createTextQuotaPrinter(output, drawTable),
     ...createTableSnapshotPrinter(output),
     endpointStatus: (statuses) => output(drawTable(STATUS_HEADERS, statuses.map(statusRow))),
     endpointHash: (hashes) => output(drawTable(HASH_HEADERS, hashes.map(hashCells))),

@@ -44,6 +44,7 @@ const TOPICS: Readonly<Record<string, Modules>> = {
     status: () => import('../monitoring/status.ts'),
     top: () => import('../monitoring/top.ts'),
     endpoint: () => import('../monitoring/endpoint.ts'),
+    usage: () => import('../monitoring/usage.ts'),
     'cluster-health': () => import('../monitoring/cluster-health.ts'),
     check: () => import('../monitoring/check.ts'),
     'log-level': () => import('../monitoring/log-level.ts'),
@@ -53,6 +54,8 @@ const TOPICS: Readonly<Record<string, Modules>> = {
     compaction: () => import('../maintenance/compaction.ts'),
     defrag: () => import('../maintenance/defrag.ts'),
     alarm: () => import('../maintenance/alarm.ts'),
+    quota: () => import('../maintenance/quota.ts'),
+    'rate-limit': () => import('../maintenance/rate-limit.ts'),
     session: () => import('../maintenance/session.ts'),
   },
   'Backup and migration': {

@@ -2,8 +2,8 @@
  * Exports a store's snapshot as an etcd database followed by its SHA-256. etcdctl and etcdutl can
  * restore it, and etcd then serves the same revisions, versions, leases and users.
  *
- * Data that etcd has no place for is omitted: sessions, tokens, the v2 tree and deny rules. Keys
- * that any role denies are removed from the permissions of every exported role.
+ * Data that etcd has no place for is omitted: sessions, tokens, the v2 tree, prefix quotas, rate
+ * limits and deny rules. Keys that any role denies are removed from the permissions of every role.
  */
 
 import { createHash, type Hash } from 'node:crypto';
@@ -27,6 +27,7 @@ import {
 } from '../../kvstore/auth/key-permissions.ts';
 import { decodeAlarms, isAlarmsKey } from '../../kvstore/records/alarms.ts';
 import { readCounter, readLease } from '../../kvstore/records/key.ts';
+import { QUOTAS_KEY } from '../../kvstore/records/quotas.ts';
 import { isDeletion, storedValue, toKeyValue } from '../../kvstore/records/revision.ts';
 import { SnapshotPairs } from '../../kvstore/snapshots/pairs.ts';
 import { addAuthPair, createAuthTable } from '../../kvstore/state/auth-table.ts';
@@ -97,6 +98,8 @@ class DatabaseFormat implements SnapshotFormat {
   databaseBytes = 0;
   /** True if the export failed because a large range deletion was in progress. */
   isDeleting = false;
+  /** True if the snapshot has quotas or rate limits, which the database lacks. */
+  dropsQuotas = false;
   readonly #memberIdOf: MemberIdOf;
   #clusterId = 0n;
   readonly #hash: Hash = createHash('sha256');
@@ -160,6 +163,7 @@ class DatabaseFormat implements SnapshotFormat {
     } else if (table === Table.Auth) addAuthPair(this.#auth, key, value);
     else if (table === Table.Meta && isStateKey(key)) this.#handleState(value);
     else if (table === Table.Meta && isAlarmsKey(key)) this.#alarms = decodeAlarms(value) ?? [];
+    else if (table === Table.Meta && key.equals(QUOTAS_KEY)) this.dropsQuotas = true;
   }
 
   #handleState(record: Buffer): void {

@@ -13,6 +13,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { LIMITS } from '../../../include/limits.ts';
 import { ErrorCode, FrameType, type Request } from '../../../include/rpc.ts';
+import { problemOfChange } from '../../base/quotas.ts';
 import {
   checkDeleteRange,
   checkPut,
@@ -40,6 +41,8 @@ export function checkRequest(request: Request, limits: TxnLimits = LIMITS): Erro
       return request.body.ttlSeconds > LEASE_TTL_SECONDS_MAX ? ErrorCode.LeaseTtlTooLarge : 0;
     case FrameType.V2Write:
       return checkV2Write(request.body, limits.requestBytesMax);
+    case FrameType.QuotaChange:
+      return problemOfChange(request.body) === undefined ? 0 : ErrorCode.LimitInvalid;
     case FrameType.Once:
       return checkRequest(request.command, limits);
     default:

@@ -71,6 +71,7 @@ export function handleRead(
 function isLocal(request: ReadRequest): boolean {
   if (request.type === FrameType.Range) return request.body.serializable;
   if (request.type === FrameType.MemberList) return request.body.serializable;
+  if (request.type === FrameType.Usage) return true;
   if (request.type === FrameType.V2Read) return !request.body.isLinearizable;
   if (request.type !== FrameType.Txn) return false;
   const ops = [...request.body.success, ...request.body.failure];

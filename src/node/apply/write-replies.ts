@@ -92,7 +92,7 @@ export class WriteReplies {
   settle(proposal: Proposal, outcome: Outcome): boolean {
     switch (outcome.kind) {
       case 'rejected':
-        proposal.responder.reject(proposal.id, outcome.code, undefined);
+        proposal.responder.reject(proposal.id, outcome.code, this.#detailOf(outcome.code));
         return true;
       case 'deleting':
         this.#deletions.push({ revision: outcome.revision, proposal });
@@ -163,6 +163,10 @@ export class WriteReplies {
     this.#options.member.redirect(responder, id);
   };
 
+  #detailOf(code: ErrorCode): string | undefined {
+    return code === ErrorCode.QuotaExceeded ? this.#options.store.quotas.rejection() : undefined;
+  }
+
   #record(proposal: Proposal): void {
     const { latency, clock } = this.#options;
     latency.recordWrite(proposal, clock.nowMs(), false);
@@ -209,6 +213,7 @@ export class WriteReplies {
     const isExpiry = command.type === FrameType.Expire || command.type === FrameType.V2Expire;
     assert(!isExpiry, 'an expiry entry has no waiting client');
     assert(command.type !== FrameType.HashCheck, 'a hash check entry has no waiting client');
+    assert(command.type !== FrameType.QuotaActivate, 'a quota activation has no waiting client');
     const visible = 'v2' in result ? this.#redactV2(responder, result) : result;
     const reply = writeReply(head, command, visible);
     if (reply === undefined) responder.reject(id, ErrorCode.AnswerGiven, undefined);

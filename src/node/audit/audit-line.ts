@@ -8,6 +8,8 @@ import {
   type AuthRequest,
   type KeySpan,
   OpKind,
+  QuotaAction,
+  type QuotaChange,
   type TxnOp,
   type TxnRequest,
   V2Method,
@@ -52,6 +54,8 @@ export function describeRequest(
     case FrameType.LeaseKeepAlive:
     case FrameType.LeaseTimeToLive:
       return addLease(out, reply?.type === FrameType.LeaseGrant ? reply.body.id : request.body.id);
+    case FrameType.QuotaChange:
+      return addQuotaChange(out, request.body);
     case FrameType.AuthQuery:
       return out.member('name', request.body.name);
     case FrameType.V2Read:
@@ -160,6 +164,14 @@ function hasWrites({ success, failure }: TxnRequest, succeeded: boolean): boolea
       kind === OpKind.DeleteRange ||
       (kind === OpKind.Txn && (hasWrites(request, true) || hasWrites(request, false))),
   );
+}
+
+function addQuotaChange(out: AuditBuffer, change: QuotaChange): void {
+  const isSet = change.action === QuotaAction.SetQuota || change.action === QuotaAction.SetLimit;
+  out.member('action', `${'limit' in change ? 'rate-limit' : 'quota'}-${isSet ? 'set' : 'delete'}`);
+  if (!('limit' in change)) out.key('key', 'quota' in change ? change.quota.prefix : change.prefix);
+  else if (change.limit.scope === 'prefix') out.key('key', change.limit.target);
+  else out.member('name', change.limit.target.toString());
 }
 
 function addLease(out: AuditBuffer, id: bigint): void {

@@ -26,6 +26,8 @@ import { BackgroundHash } from './background-hash.ts';
 import { type ClusterSecretOptions, ensureClusterSecret } from './cluster-secret.ts';
 import { Fitness } from './fitness.ts';
 import { HashCheck } from './hash-check.ts';
+import { QuotaCounter } from './quota-counter.ts';
+import { QuotaLog } from './quota-log.ts';
 import { Repair } from './repair.ts';
 import { Scrub, type ScrubState } from './scrub.ts';
 import type { Throttle } from './throttle.ts';
@@ -60,6 +62,8 @@ export class MemberMaintenance {
   readonly #repair: Repair;
   readonly #compactor: AutoCompactor | undefined;
   readonly #scrub: Scrub;
+  readonly #quotaCounter: QuotaCounter;
+  readonly #quotaLog: QuotaLog;
   readonly #secretOptions: ClusterSecretOptions;
 
   constructor(options: MemberMaintenanceOptions) {
@@ -69,6 +73,8 @@ export class MemberMaintenance {
     this.#alarms = new Alarms({ ...options, quotaBytes });
     this.fitness = new Fitness({ ...options, isCorrupt: () => this.#alarms.isCorrupt });
     this.#scrub = new Scrub({ ...options, scrubMs });
+    this.#quotaCounter = new QuotaCounter(options);
+    this.#quotaLog = new QuotaLog(options);
     const isUrgent = (): boolean =>
       this.#alarms.known.some(({ kind }) => kind === AlarmKind.Corrupt);
     this.#check = new HashCheck({
@@ -123,6 +129,8 @@ export class MemberMaintenance {
     this.#repair.tick();
     this.#compactor?.tick();
     this.#scrub.tick();
+    this.#quotaCounter.tick();
+    this.#quotaLog.tick();
     ensureClusterSecret(this.#secretOptions);
   }
 

@@ -22,6 +22,7 @@ import type { Raft } from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 import { type LatencySources, latencyFamilies } from './latency-families.ts';
 import { REQUEST_NAMES } from './node-metrics.ts';
+import { quotaFamilies } from './quota-families.ts';
 
 /** What the metrics read of a member. */
 export type MemberFigures = LatencySources & {
@@ -55,6 +56,7 @@ export function memberFamilies(member: MemberFigures, status: NodeStatus): Metri
     ...storeFamilies(member, status),
     ...writeFamilies(member),
     ...leaseFamilies(member),
+    ...quotaFamilies(member.store.quotas.list()),
     ...scrubFamilies(member),
     ...loadFamilies(member),
     ...latencyFamilies(member),

@@ -36,6 +36,7 @@ import {
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { decodeCommand } from '../../rpc/codecs/command.ts';
 import * as core from '../raft/raft.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 import type { Transport } from './transport.ts';
@@ -132,8 +133,7 @@ export class Versions {
     const last = core.lastIndex(raft);
     for (let at = Math.max(this.#searchedIndex, applied) + 1; at <= last; at += 1) {
       const { type, data } = core.entryOf(raft, at);
-      const isDowngrade = type === EntryType.Command && data[0] === FrameType.Downgrade;
-      if (isDowngrade && data[1] === DowngradeAction.Enable) this.#downgradeIndex = at;
+      if (type === EntryType.Command && enablesDowngrade(data)) this.#downgradeIndex = at;
     }
     this.#searchedIndex = last;
     return this.#downgradeIndex > applied && this.#downgradeIndex <= last;
@@ -147,6 +147,15 @@ export class Versions {
       id === raft.id ? protocolVersion : transport.versionOf(id);
     return Math.min(...[...voters, ...outgoing, ...learners].map(versionOf));
   }
+}
+
+/** Bytes of a logged downgrade: its type, action and version. An As envelope comes before them. */
+const DOWNGRADE_BYTES = 4;
+
+function enablesDowngrade(data: Buffer): boolean {
+  if (data[data.length - DOWNGRADE_BYTES] !== FrameType.Downgrade) return false;
+  const write = unwrapCommand(decodeCommand(data));
+  return write.type === FrameType.Downgrade && write.body.action === DowngradeAction.Enable;
 }
 
 /** Returns the protocol version that a member needs to apply a logged command. */

@@ -14,6 +14,7 @@ import {
   type TimesRequest,
   type TxnRequest,
   type TxnResult,
+  type UsageRequest,
   type V2ReadRequest,
 } from '../../../include/kvstore.ts';
 import type { MemoryBudget } from '../../../include/memory.ts';
@@ -87,6 +88,11 @@ export function serveRead(member: ReadContext, read: Read, round: Round | undefi
     case FrameType.AlarmList:
       serveAlarms(member, responder, id);
       return member.onResponded(read, round, false);
+    case FrameType.QuotaList:
+      serveQuotas(member, responder, id);
+      return member.onResponded(read, round, false);
+    case FrameType.Usage:
+      return serveUsage(member, responder, id, request.body);
     case FrameType.Times:
       serveTimes(member, responder, id, request.body);
       return member.onResponded(read, round, false);
@@ -289,6 +295,28 @@ function serveAlarms(
 ): void {
   const body = { ...header(store.revision()), ...reportAlarms(alarms()) };
   responder.respond(id, { type: FrameType.AlarmList, body });
+}
+
+function serveQuotas({ store, header }: ReadContext, responder: Responder, id: number): void {
+  const { list, rateLimits } = store.quotas;
+  const body = { ...header(store.revision()), quotas: list(), rateLimits: rateLimits() };
+  responder.respond(id, { type: FrameType.QuotaList, body });
+}
+
+function serveUsage(
+  { store, header, longReads }: ReadContext,
+  responder: Responder,
+  id: number,
+  request: UsageRequest,
+): void {
+  const begin = () => store.beginUsage(request);
+  longReads.add(responder, id, begin, (page) => {
+    if (typeof page === 'number') return responder.reject(id, page, undefined);
+    responder.respond(id, {
+      type: FrameType.Usage,
+      body: { ...header(store.revision()), ...page },
+    });
+  });
 }
 
 function serveTimes(

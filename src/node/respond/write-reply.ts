@@ -63,6 +63,7 @@ export function writeReply(
     }
     case FrameType.Compact:
     case FrameType.Auth:
+    case FrameType.QuotaChange:
     case FrameType.LeaseRevoke:
       return { type, body: head };
   }

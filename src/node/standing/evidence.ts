@@ -62,15 +62,16 @@ export function hasMajority(raft: core.Raft, peers: readonly PeerStatus[]): bool
   return raft.leader !== NO_NODE && isMajorityIn(raft.configuration, isOnline);
 }
 
-/** Returns whether no client has ever written a key, a v2 key, a user or a role to a store. */
-export function isStoreBlank(store: Pick<Store, 'revision' | 'auth' | 'v2'>): boolean {
+/** Returns whether no client has ever written a key, user or role, and no quota is set. */
+export function isStoreBlank(store: Pick<Store, 'revision' | 'auth' | 'v2' | 'quotas'>): boolean {
+  if (!store.quotas.isEmpty()) return false;
   return store.revision() <= 1 && store.auth.status().revision <= 1 && store.v2.index() === 0;
 }
 
 /** Returns whether the store is blank, and no entry that it has not applied could change that. */
 export function isBlank(
   raft: core.Raft,
-  store: Pick<Store, 'revision' | 'auth' | 'v2' | 'applied'>,
+  store: Pick<Store, 'revision' | 'auth' | 'v2' | 'quotas' | 'applied'>,
 ): boolean {
   const { index: applied } = store.applied();
   if (!isStoreBlank(store) || applied < core.startIndex(raft)) return false;

@@ -55,7 +55,7 @@ const BEHIND_DETAIL = `${NO_LEADER_TEXT}: this member has not caught up with its
 /** What a Standing needs from its member. */
 export type StandingOptions = {
   readonly raft: core.Raft;
-  readonly store: Pick<Store, 'applied' | 'revision' | 'auth' | 'v2'>;
+  readonly store: Pick<Store, 'applied' | 'revision' | 'auth' | 'quotas' | 'v2'>;
   readonly transport: Pick<Transport, 'peers'>;
   readonly directory: IncarnationStorage;
   readonly clock: Pick<Clock, 'nowMs'>;

@@ -40,6 +40,7 @@ export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
     case FrameType.LeaseCheckpoint:
     case FrameType.ClusterVersion:
     case FrameType.HashCheck:
+    case FrameType.QuotaActivate:
     case FrameType.V2Expire:
       return applyInternal(store, command);
     default:
@@ -53,6 +54,7 @@ export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
  */
 export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
   const write = unwrapCommand(logged);
+  if (write.type === FrameType.QuotaActivate) return store.quotas.countStep(write.body.id);
   if (write.type !== FrameType.Txn || !hasKeyRange(write.body)) return true;
   const principal = logged.type === FrameType.As ? logged.principal : undefined;
   const command = logged.type === FrameType.As ? logged.command : logged;
@@ -92,6 +94,8 @@ function applyWrite(store: Store, command: Command, principal: Principal): Apply
       return store.setAlarm(command.body);
     case FrameType.Downgrade:
       return store.downgrade(command.body);
+    case FrameType.QuotaChange:
+      return store.quotas.change(command.body);
     case FrameType.Auth:
       return store.auth.apply(command.body);
     case FrameType.V2Write:
@@ -128,6 +132,7 @@ function applyInternal(store: Store, command: InternalCommand): WriteResult {
   if (command.type === FrameType.Expire) store.expire(command.body);
   else if (command.type === FrameType.LeaseCheckpoint) store.leaseCheckpoint(command.body);
   else if (command.type === FrameType.V2Expire) store.v2.expire(command.body);
+  else if (command.type === FrameType.QuotaActivate) store.quotas.activate(command.body);
   else if (command.type === FrameType.ClusterVersion) {
     store.raiseClusterVersion(command.body.version);
   }

@@ -1,7 +1,8 @@
 /**
  * Decides which commands must wait for a deletion in progress (include/deletion.ts): those that
  * would write its keys. Reads and compares need not wait, because they already see the keys as
- * deleted. While a v2 directory is being removed, all v2 entries wait.
+ * deleted. While a v2 directory is being removed, all v2 entries wait. A put also waits if the
+ * keys being deleted decide whether it fits a quota.
  */
 
 import {
@@ -9,6 +10,7 @@ import {
   type Deletions,
   NO_RANGE_END,
   OpKind,
+  type PutRequest,
   type TxnOp,
   type TxnRequest,
 } from '../../../include/kvstore.ts';
@@ -34,6 +36,7 @@ export function isBlockedByDeletion(store: Store, logged: LoggedCommand): boolea
     case FrameType.LeaseCheckpoint:
     case FrameType.ClusterVersion:
     case FrameType.HashCheck:
+    case FrameType.QuotaActivate:
       return false;
     case FrameType.V2Expire:
       return store.v2.isRemoving();
@@ -42,15 +45,18 @@ export function isBlockedByDeletion(store: Store, logged: LoggedCommand): boolea
   }
 }
 
-function isWriteBlocked({ deletions, v2 }: Store, command: Command): boolean {
+function isWriteBlocked({ deletions, quotas, v2 }: Store, command: Command): boolean {
   const isAtLimit = deletions.count() >= DELETIONS_MAX;
   switch (command.type) {
     case FrameType.Put:
-      return deletions.touches({ key: command.body.key, rangeEnd: NO_RANGE_END });
+      return (
+        deletions.touches({ key: command.body.key, rangeEnd: NO_RANGE_END }) ||
+        quotas.awaitsDeletion([command.body])
+      );
     case FrameType.DeleteRange:
       return isAtLimit || deletions.touches(command.body);
     case FrameType.Txn:
-      return isTxnBlocked(deletions, command.body);
+      return isTxnBlocked(deletions, command.body) || quotas.awaitsDeletion(putsOf(command.body));
     case FrameType.LeaseGrant:
       return deletions.touchesLease(command.body.id);
     case FrameType.LeaseRevoke:
@@ -63,6 +69,7 @@ function isWriteBlocked({ deletions, v2 }: Store, command: Command): boolean {
     case FrameType.SessionEnd:
     case FrameType.AlarmSet:
     case FrameType.Auth:
+    case FrameType.QuotaChange:
       return false;
     case FrameType.V2Write:
       return v2.isRemoving();
@@ -86,4 +93,12 @@ function isOpBlocked(deletions: Deletions, op: TxnOp): boolean {
     case OpKind.Txn:
       return isTxnBlocked(deletions, op.request);
   }
+}
+
+/** Returns the puts of both branches, including nested ones. */
+function putsOf({ success, failure }: TxnRequest): PutRequest[] {
+  return [...success, ...failure].flatMap((op) => {
+    if (op.kind === OpKind.Txn) return putsOf(op.request);
+    return op.kind === OpKind.Put ? [op.request] : [];
+  });
 }

@@ -23,6 +23,8 @@ const TEXTS: Readonly<Record<number, string>> = {
   [FrameType.SessionEnd]: '(session ends)',
   [FrameType.Auth]: '(users)',
   [FrameType.AlarmSet]: '(alarm)',
+  [FrameType.QuotaChange]: '(quota)',
+  [FrameType.QuotaActivate]: '(quota)',
   [FrameType.ClusterVersion]: '(version)',
   [FrameType.Downgrade]: '(version)',
   [FrameType.HashCheck]: '(check)',

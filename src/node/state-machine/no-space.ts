@@ -36,6 +36,7 @@ export function growsStore(command: Command): boolean {
     case FrameType.AlarmSet:
     case FrameType.Downgrade:
     case FrameType.Auth:
+    case FrameType.QuotaChange:
       return false;
   }
 }

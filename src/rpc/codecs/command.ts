@@ -3,9 +3,8 @@
  * body of the request frame.
  * Byte tables: docs/internals/protocol.md#requests, peer-protocol.md#log-entries.
  *
- * Only the leader proposes `Expire`, `LeaseCheckpoint`, `ClusterVersion`, `HashCheck` and
- * `V2Expire`. They are rejected from clients, whether alone or inside a ONCE. An AS envelope names
- * the principal of the write that it wraps.
+ * Only the leader proposes INTERNAL_COMMANDS. They are rejected from clients, whether alone or
+ * inside a ONCE. An AS envelope names the principal of the write that it wraps.
  *
  * Decoded byte fields are views of the input.
  */
@@ -27,6 +26,7 @@ import type { Codec } from './fields.ts';
 import { EXPIRE, LEASE_CHECKPOINT } from './lease.ts';
 import { putPrincipal, readLoggedPrincipal } from './login.ts';
 import { CLUSTER_VERSION } from './maintenance.ts';
+import { QUOTA_ACTIVATE } from './quotas.ts';
 import { type BodyCodec, REQUESTS, rowOf } from './request-table.ts';
 import { putSessionHeader, readSessionHeader } from './session.ts';
 import { V2_EXPIRE } from './v2.ts';
@@ -41,6 +41,7 @@ export const INTERNAL_COMMANDS: {
   [FrameType.LeaseCheckpoint]: LEASE_CHECKPOINT,
   [FrameType.ClusterVersion]: CLUSTER_VERSION,
   [FrameType.V2Expire]: V2_EXPIRE,
+  [FrameType.QuotaActivate]: QUOTA_ACTIVATE,
   [FrameType.HashCheck]: undefined,
 };
 

@@ -27,6 +27,7 @@ import * as lease from './lease.ts';
 import { LOGIN, LOGIN_REPLY } from './login.ts';
 import * as maintenance from './maintenance.ts';
 import * as member from './member.ts';
+import * as quotas from './quotas.ts';
 import {
   DELETE_RANGE_REPLY,
   HEADER,
@@ -351,6 +352,36 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'alarm-set', isChange: true },
     metrics: { name: undefined, etcdName: 'Alarm' },
+  },
+  [FrameType.QuotaChange]: {
+    request: quotas.QUOTA_CHANGE,
+    reply: HEADER,
+    retry: 'session',
+    servedBy: 'leader',
+    admission: 'write',
+    permission: 'root',
+    audit: { name: 'quota-change', isChange: true },
+    metrics: undefined,
+  },
+  [FrameType.QuotaList]: {
+    request: undefined,
+    reply: withHeader(quotas.QUOTA_LIST_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'read',
+    permission: 'root',
+    audit: { name: 'quota-list', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.Usage]: {
+    request: quotas.USAGE,
+    reply: withHeader(quotas.USAGE_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'read',
+    permission: 'root',
+    audit: { name: 'usage', isChange: false },
+    metrics: undefined,
   },
   [FrameType.Downgrade]: {
     request: maintenance.DOWNGRADE,

@@ -15,6 +15,7 @@ import {
 import { type Sample, sample } from '../sample.ts';
 import { drawAuthAnswer, drawLoginResult } from './generate-auth.ts';
 import { drawObserveReply } from './generate-observation.ts';
+import { drawQuotaListReply, drawUsageReply } from './generate-quotas.ts';
 import {
   drawAlarmsReply,
   drawDeleteRangeReply,
@@ -78,6 +79,9 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
   reply('LEASE_LIST', FrameType.LeaseList, drawLeaseListReply),
   reply('ALARM_LIST', FrameType.AlarmList, drawAlarmsReply),
   reply('ALARM_SET', FrameType.AlarmSet, drawAlarmsReply),
+  reply('QUOTA_CHANGE', FrameType.QuotaChange, drawHeader),
+  reply('QUOTA_LIST', FrameType.QuotaList, drawQuotaListReply),
+  reply('USAGE', FrameType.Usage, drawUsageReply),
   reply('DOWNGRADE', FrameType.Downgrade, (random) => ({
     ...drawHeader(random),
     clusterVersion: random.below(8),

@@ -29,9 +29,12 @@ export async function saveSnapshot(
     if (format === 'kvorum') return download(context, client, to, { signal });
     const { saveDatabase } = await import('../../../etcd/store/export.ts');
     const { memberIdOf } = await import('../../../gateway/calls/member-id.ts');
-    await saveDatabase(createSystemClock(), memberIdOf, (format) =>
-      download(context, client, to, { signal, format }),
-    );
+    await saveDatabase(createSystemClock(), memberIdOf, async (format) => {
+      await download(context, client, to, { signal, format });
+      if (!format.dropsQuotas) return;
+      const what = "etcd's format drops the cluster's prefix quotas and rate limits";
+      context.terminal.writeError(`Warning: ${what}: use --format kvorum to keep them\n`);
+    });
   };
   try {
     // Opening a pipe blocks until it has a reader, so an interrupt must still end the process.

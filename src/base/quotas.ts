@@ -1,0 +1,60 @@
+/** Validates quotas and rate limits, and names the state of a quota (include/quotas.ts). */
+
+import {
+  LIMIT_TARGET_BYTES_MAX,
+  type Quota,
+  QuotaAction,
+  type QuotaChange,
+  type QuotaStatus,
+  type RateLimit,
+} from '../../include/quotas.ts';
+
+/** How a quota's usage compares with its levels. */
+export type QuotaState = 'counting' | 'ok' | 'warning' | 'full';
+
+/** Returns `full` from a hard level on, and `warning` above a soft level. */
+export function quotaStateOf(quota: QuotaStatus): QuotaState {
+  const { usedKeys, usedBytes, hardKeys, hardBytes, softKeys, softBytes } = quota;
+  if (quota.isCounting) return 'counting';
+  if (usedKeys >= (hardKeys || Infinity) || usedBytes >= (hardBytes || Infinity)) return 'full';
+  return usedKeys > (softKeys || Infinity) || usedBytes > (softBytes || Infinity)
+    ? 'warning'
+    : 'ok';
+}
+
+/** Returns why a change is invalid in every state, or undefined if it is valid. */
+export function problemOfChange(change: QuotaChange): string | undefined {
+  switch (change.action) {
+    case QuotaAction.SetQuota:
+      return problemOfTarget(change.quota.prefix) ?? problemOfQuota(change.quota);
+    case QuotaAction.SetLimit:
+      return problemOfTarget(change.limit.target) ?? problemOfLimit(change.limit);
+    case QuotaAction.DeleteQuota:
+      return problemOfTarget(change.prefix);
+    case QuotaAction.DeleteLimit:
+      return problemOfTarget(change.limit.target);
+  }
+}
+
+function problemOfTarget({ length }: Buffer): string | undefined {
+  if (length <= LIMIT_TARGET_BYTES_MAX) return undefined;
+  return `the prefix or user name has ${length} bytes, but the limit is ${LIMIT_TARGET_BYTES_MAX}`;
+}
+
+function problemOfQuota({ hardKeys, hardBytes, softKeys, softBytes }: Quota): string | undefined {
+  for (const [unit, soft, hard] of [
+    ['keys', softKeys, hardKeys],
+    ['bytes', softBytes, hardBytes],
+  ] as const) {
+    if (hard > 0 && soft > hard)
+      return `the soft level of ${soft} ${unit} must not exceed the hard level of ${hard}`;
+  }
+  if (hardKeys + hardBytes + softKeys + softBytes > 0) return undefined;
+  return 'a quota needs a hard or soft level above 0, for keys or bytes';
+}
+
+function problemOfLimit(limit: RateLimit): string | undefined {
+  if (limit.scope === 'user' && limit.target.length === 0) return 'the user name must not be empty';
+  if (limit.requestsPerSecond + limit.bytesPerSecond + limit.watchesMax > 0) return undefined;
+  return 'a rate limit needs a level above 0, for requests, bytes or watches';
+}
