@@ -66,6 +66,7 @@ import type {
 import type { MemberRequests } from './client-members.ts';
 import type { QuotaRequests } from './client-quotas.ts';
 import type { V2Requests } from './client-v2.ts';
+import type { ClientPart } from './clients.ts';
 import type {
   Alarm,
   AuthQuery,
@@ -79,6 +80,8 @@ import type { NodeId } from './node.ts';
 import type {
   AlarmsReply,
   AuthQueryReply,
+  ClientControlReply,
+  ClientsReply,
   CompactReply,
   DefragmentReply,
   DeleteRangeReply,
@@ -109,6 +112,15 @@ export * from './client-data.ts';
 export * from './client-members.ts';
 export * from './client-quotas.ts';
 export * from './client-v2.ts';
+export type {
+  ClientBlock,
+  ClientConnection,
+  ClientLoad,
+  ClientPart,
+  ClientsReport,
+  ClientWatch,
+  SlowRequest,
+} from './clients.ts';
 export type { TlsClientSettings } from './tls.ts';
 
 /** The default endpoint: the first node of the development cluster. */
@@ -380,6 +392,25 @@ export type Client = Administration & {
   readonly close: () => Promise<void>;
 };
 
+/** Options of `clients`. */
+export type ClientsOptions = CallOptions & {
+  /** The parts to report. Default: all. */
+  readonly parts?: readonly ClientPart[] | undefined;
+  /** Report only on this user. */
+  readonly user?: string | undefined;
+  /** Report only on this IP address. */
+  readonly address?: string | undefined;
+  /** Report only on keys with this prefix. */
+  readonly prefix?: Bytes | undefined;
+  /** Path segments by which load is grouped. Default: 2, as in `/registry/pods/`. */
+  readonly depth?: number | undefined;
+  /** Maximum rows per list, up to 1,000. Default: 20. */
+  readonly limit?: number | undefined;
+};
+
+/** Selects the clients of one user, or those at one IP address. */
+export type ClientSelector = { readonly user: string } | { readonly address: string };
+
 /** A Client with the requests that were added or renamed after 0.2. */
 export type CoreClient = Client & {
   /**
@@ -387,6 +418,27 @@ export type CoreClient = Client & {
    * continues if the call times out. The default timeout is DEFRAG_TIMEOUT_MS.
    */
   readonly defragment: (options?: StatusOptions) => Promise<DefragmentReply>;
+  /** Reports the load, connections, watches, slow requests and blocks of all members' clients. */
+  readonly clients: (options?: ClientsOptions) => Promise<ClientsReply>;
+  /** Closes connections on all members, except the one that carries this request. */
+  readonly disconnectClients: (
+    selector: ClientSelector | { readonly connection: string },
+    options?: CallOptions,
+  ) => Promise<ClientControlReply>;
+  /**
+   * Disconnects clients, and rejects their key, lease and watch requests for up to a day. Users
+   * with the root role are exempt. The members in the reply's `missing` may not have the block.
+   */
+  readonly blockClients: (
+    selector: ClientSelector,
+    seconds: number,
+    options?: CallOptions,
+  ) => Promise<ClientControlReply>;
+  /** Ends a block early. */
+  readonly unblockClients: (
+    selector: ClientSelector,
+    options?: CallOptions,
+  ) => Promise<ClientControlReply>;
   /** Starts keeping an existing lease alive. */
   readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
   /** Sends a raw auth query. */

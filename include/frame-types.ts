@@ -18,6 +18,8 @@ export const FrameType = {
   Forward: 0x09,
   /** The leader's commit index, sent before its responses to requests that a member forwarded. */
   Committed: 0x0a,
+  /** A ClientNotice, which has no response. The frame id is the gateway's connection id. */
+  ClientNotice: 0x0b,
   Put: 0x10,
   Range: 0x11,
   DeleteRange: 0x12,
@@ -120,6 +122,10 @@ export const FrameType = {
   QuotaActivate: 0x62,
   /** Requests one page of usage by prefix. */
   Usage: 0x63,
+  /** Requests the load, connections, watches, slow requests and blocks of clients. */
+  Clients: 0x68,
+  /** Disconnects, blocks or unblocks clients. */
+  ClientControl: 0x69,
 } as const;
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
@@ -191,6 +197,9 @@ const SINCE_VERSION: Readonly<Record<FrameType, number>> = {
   [FrameType.Defragment]: 6,
   [FrameType.Forward]: 6,
   [FrameType.Committed]: 6,
+  [FrameType.ClientNotice]: 7,
+  [FrameType.Clients]: 7,
+  [FrameType.ClientControl]: 7,
   [FrameType.Standing]: 7,
   [FrameType.QuotaChange]: 7,
   [FrameType.QuotaList]: 7,

@@ -1,6 +1,13 @@
 /** The request and reply types of the native protocol. Re-exported by include/rpc.ts. */
 
 import type { AlarmReport } from './alarms.ts';
+import type {
+  ClientControlRequest,
+  ClientControlResult,
+  ClientName,
+  ClientPart,
+  ClientsReport,
+} from './clients.ts';
 import type { Configuration } from './configuration.ts';
 import type { ErrorCode } from './errors.ts';
 import type { FrameType } from './frame-types.ts';
@@ -155,6 +162,8 @@ type Bodies = WriteBodies & {
   [FrameType.Standing]: [undefined, StandingReply];
   [FrameType.LogLevel]: [LogLevelRequest, LogLevelReply];
   [FrameType.LogTail]: [undefined, LogTailReply];
+  [FrameType.Clients]: [ClientsRequest, ClientsReply];
+  [FrameType.ClientControl]: [ClientControlRequest, ClientControlReply];
   [FrameType.Defragment]: [undefined, DefragmentReply];
   [FrameType.WatchCreate]: [WatchCreateRequest, WatchCreateReply];
   [FrameType.WatchCancel]: [WatchCancelRequest, WatchCancelReply];
@@ -260,8 +269,10 @@ export type AsRequest = {
   readonly type: typeof FrameType.As;
   /** The principal. An empty user name means an anonymous client. */
   readonly principal: ForwardedPrincipal;
-  /** The client's address, for the audit log. Present only if the gateway is set to send it. */
+  /** The client's address, for logs. A gateway sends it only if there is an audit log. */
   readonly origin?: string;
+  /** The id under which the gateway has reported the client's connection (ClientNotice). */
+  readonly connectionId?: number;
   readonly request: Exclude<OwnRequest, { type: typeof FrameType.Login }>;
 };
 
@@ -392,6 +403,24 @@ export type StandingReply = ReplyHeader & {
 
 /** Confirms that the log level was set. */
 export type LogLevelReply = ReplyHeader;
+
+/** Requests a report. A user, address or prefix that is not empty restricts it. */
+export type ClientsRequest = ClientName & {
+  readonly prefix: Buffer;
+  readonly parts: Readonly<Record<ClientPart, boolean>>;
+  /** Path segments by which keys are grouped. */
+  readonly depth: number;
+  /** Maximum rows per list. */
+  readonly limit: number;
+  /** Leave out the other members. */
+  readonly isLocal: boolean;
+};
+
+/** A report on the clients of all members. */
+export type ClientsReply = ReplyHeader & ClientsReport<Buffer>;
+
+/** The result of disconnecting, blocking or unblocking clients. */
+export type ClientControlReply = ReplyHeader & ClientControlResult;
 
 /** The node's recent log events. */
 export type LogTailReply = ReplyHeader & LogTailReport;

@@ -103,6 +103,8 @@ export type WatchStream = {
   readonly ids: () => IterableIterator<number>;
   /** Returns a watch's key range, or undefined if there is no such watch. */
   readonly keysOf: (watchId: number) => KeySpan | undefined;
+  /** Returns how many applied revisions a watch has yet to pass; 0 if there is no such watch. */
+  readonly lagOf: (watchId: number) => number;
   /** Cancels all of the stream's watches without notifying the sink. */
   readonly close: () => void;
 };

@@ -46,6 +46,7 @@ import { quotaRequests } from './operations/quotas.ts';
 import { RUNTIME, type Runtime } from './operations/runtime.ts';
 import { v2Requests } from './operations/v2.ts';
 import { IterableWatch } from './operations/watcher.ts';
+import { clientsRequest, controlRequest } from './requests/client-requests.ts';
 import {
   compactRequest,
   deleteRequest,
@@ -158,6 +159,7 @@ export function connect(
     ...leaseRequests(parts),
     ...quotaRequests(parts),
     ...clusterRequests(parts),
+    ...clientRequests(parts),
     snapshot: async (onChunk, callOptions = {}) => {
       const endpoint =
         callOptions.endpoint === undefined ? endpoints[0]! : parseEndpoint(callOptions.endpoint);
@@ -401,6 +403,23 @@ function clusterRequests({ send }: ClientParts): ClusterRequests {
     },
     moveLeader: (target, callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.MoveLeader, body: moveLeaderRequest(target) })),
+  };
+}
+
+type ClientRequests = Pick<
+  CoreClient,
+  'clients' | 'disconnectClients' | 'blockClients' | 'unblockClients'
+>;
+
+function clientRequests({ send }: ClientParts): ClientRequests {
+  return {
+    clients: (callOptions = {}) => send(callOptions, () => clientsRequest(callOptions)),
+    disconnectClients: (selector, callOptions = {}) =>
+      send(callOptions, () => controlRequest('disconnect', selector)),
+    blockClients: (selector, seconds, callOptions = {}) =>
+      send(callOptions, () => controlRequest('block', selector, seconds)),
+    unblockClients: (selector, callOptions = {}) =>
+      send(callOptions, () => controlRequest('unblock', selector)),
   };
 }
 

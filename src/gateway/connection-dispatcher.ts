@@ -104,7 +104,7 @@ export class ConnectionDispatcher {
   /** @throws KvorumError BadCredentials */
   constructor(options: DispatcherOptions) {
     this.#options = options;
-    const { limits, memory } = options.node;
+    const { limits, memory, notices } = options.node;
     const { threadCount } = options;
     const messageBytesMax = limits.requestBytesMax + ENVELOPE_BYTES;
     this.#budget = {
@@ -115,7 +115,11 @@ export class ConnectionDispatcher {
     this.#inflation = new Inflation(this.#budget, options.clock);
     this.#keepAlive = new KeepAlive(options.clock, limits);
     this.#rejections = new RejectionLog(options.clock, options.log);
-    this.#outboxes = new Outboxes(options.clock, memory.unreadBytesMax / threadCount);
+    this.#outboxes = new Outboxes(
+      options.clock,
+      memory.unreadBytesMax / threadCount,
+      notices?.idOf,
+    );
     this.#timeouts = new RequestTimeouts(options.clock);
     this.#http1 = new Http1Server(this.#outboxes, this.#timeouts, (exchange) =>
       this.#onExchange(exchange),
@@ -227,6 +231,7 @@ export class ConnectionDispatcher {
       if (isNative === undefined) return;
       socket.off('data', onData);
       timer.cancel();
+      if (!isNative) this.#options.node.notices?.add(socket, isHttp2 ? 'http/2' : 'http/1.1');
       if (isHttp2) this.#serveHttp2(socket, head, this.#identityOf(socket, user));
       else if (isNative) this.#serveNative(socket, head, user);
       else if (this.#fastHttp1?.wants(head) === true) this.#fastHttp1.accept(socket, head);

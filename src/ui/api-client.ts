@@ -68,6 +68,11 @@ export async function sendPut(
   else await send(path, 'PUT', new URLSearchParams(form).toString(), type);
 }
 
+/** Sends a PUT to a web UI endpoint, and returns its JSON. @throws ApiError */
+export async function putJson<Result>(path: string): Promise<Result> {
+  return (await send(path, 'PUT')).json() as Promise<Result>;
+}
+
 /** Deletes a v2 path. @throws ApiError */
 export async function sendDelete(path: string): Promise<void> {
   await send(path, 'DELETE');

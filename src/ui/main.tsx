@@ -3,6 +3,7 @@
 import { computed, effect, useSignal } from '@preact/signals';
 import { type ComponentChildren, render } from 'preact';
 import { isLoginRequired, logIn, logOut, user } from './api-client.ts';
+import { Clients } from './clients/clients.tsx';
 import { ErrorAlert } from './error-alert.tsx';
 import { showName } from './key-text.ts';
 import { Keys } from './keys/keys.tsx';
@@ -19,6 +20,7 @@ const PAGES: readonly (readonly [path: string, name: string, Page: () => Compone
   ['overview', 'Overview', () => <Overview wallMs={Date.now} />],
   ['keys', 'Keys', Keys],
   ['services', 'Services', Services],
+  ['clients', 'Clients', Clients],
   ['raft', 'Raft', LiveRaft],
   ['operate', 'Operate', Operate],
   ['users', 'Users', Users],

@@ -7,16 +7,17 @@ import { startOneNode } from './one-node.ts';
 const ENTER = '\x1b[?1049h\x1b[?25l';
 const LEAVE = '\x1b[?25h\x1b[?1049l';
 
-t.test('top prints one table if stdout is not a TTY', async (t) => {
+t.test('top prints its tables once if stdout is not a TTY', async (t) => {
   const node = await startOneNode(t);
-  await node.client.put('a', '1');
+  await node.client.put('jobs/a', '1');
   const { exitCode, out, err } = await node.run('top --interval 100ms');
   t.equal(exitCode, 0);
   t.equal(err, '');
   t.notMatch(out, '\x1b');
   t.match(out, /\| +ID +\| +ADDRESS +\| +ROLE +\|/);
   t.match(out, new RegExp(`\\| +0 +\\| ${node.endpoint} +\\| leader +\\|`));
-  t.equal(out.trimEnd().split('\n').length, 5);
+  t.equal(out.split('\n')[5], 'Heaviest clients');
+  t.match(out, /\| +jobs\/ \| +- \| 127\.0\.0\.1 \|/);
 });
 
 t.test('top redraws in place, follows a resize, and restores the screen on Ctrl-C', async (t) => {

@@ -18,6 +18,7 @@ import {
 import { packMessage, unpackMessage } from '../../src/base/raft-message.ts';
 import type { Random } from '../../src/base/random.ts';
 import { generateIncarnation } from '../../src/node/standing/own-incarnation.ts';
+import { decodeClientNotice, writeClientNotice } from '../../src/rpc/codecs/clients.ts';
 import { decodeCommand, encodeCommand } from '../../src/rpc/codecs/command.ts';
 import {
   decodeCancel,
@@ -57,6 +58,7 @@ import {
   drawLogin,
   drawTokenUses,
 } from './codecs/generate-auth.ts';
+import { drawClientControl, drawClientNotice, drawClients } from './codecs/generate-clients.ts';
 import { drawQuotaChange, drawUsage } from './codecs/generate-quotas.ts';
 import { drawAlarm, drawHash, drawTotals } from './codecs/generate-replies.ts';
 import {
@@ -150,6 +152,14 @@ const connectionFrames: Sample<unknown>[] = [
     draw: (random) => random.below(2 ** 32),
     write: (writer, _id, index) => writeCommitted(writer, index),
     decode: decodeCommitted,
+    isCutRefused: true,
+  }),
+  sample({
+    name: 'CLIENT_NOTICE',
+    type: FrameType.ClientNotice,
+    draw: drawClientNotice,
+    write: writeClientNotice,
+    decode: decodeClientNotice,
     isCutRefused: true,
   }),
   sample({
@@ -288,6 +298,8 @@ const requests: Sample<unknown>[] = [
     revisions: Array.from({ length: random.below(4) }, () => drawCounter(random)),
   })),
   request('STANDING', FrameType.Standing, nothing),
+  request('CLIENTS', FrameType.Clients, drawClients),
+  request('CLIENT_CONTROL', FrameType.ClientControl, drawClientControl),
   request('LOG_TAIL', FrameType.LogTail, nothing),
   request('DEFRAGMENT', FrameType.Defragment, nothing),
   request('LOG_LEVEL', FrameType.LogLevel, (random) => ({ level: LOG_LEVELS[random.below(4)]! })),

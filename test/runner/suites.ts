@@ -72,6 +72,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'kvstore/{reads/long-reads,snapshots/snapshot,writes/session}',
     'commands/{etcdctl-scripts,revision-times,server/check-config}',
     'gateway/etcd-behaviour',
+    'node/clients/{clients,rate-limits}',
     'sim/lab/laboratory',
     'node/{cancellation,corruption,embed,large,wal/crash}',
     'node/admit/{authorization,client-connection,forwarding,overload,tokens}',

@@ -39,7 +39,7 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
     'backup',
     'server',
   ],
-  ui: ['etcd'],
+  ui: ['etcd', 'base'],
   sim: ['base', 'rpc', 'kvstore', 'node', 'node/raft', 'client', 'gateway'],
   main: ['commands'],
   kvorum: ['client', 'server'],

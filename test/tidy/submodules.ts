@@ -41,6 +41,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'leases',
     'propose',
     'respond',
+    'clients',
     'audit',
     'identity',
     'metrics',

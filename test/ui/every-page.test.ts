@@ -14,6 +14,7 @@ const PAGES = [
   ['#', 'Recent events'],
   ['#keys', 'blue'],
   ['#services', 'To register one'],
+  ['#clients', 'Slow requests'],
   ['#raft', 'node-0 is the leader'],
   ['#operate', 'Add a member'],
   ['#operate/diagnostics', 'Log level of all members'],
@@ -69,6 +70,24 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     await page.getByText('1 instance.').waitFor();
     await page.getByRole('link', { name: '10.0.0.2:80' }).click();
     await page.getByRole('heading', { name: 'services/web/10.0.0.2:80' }).waitFor();
+  });
+
+  await t.test('a client is found by its load, blocked and unblocked', async (t) => {
+    const client = cluster.client();
+    const writer = setInterval(() => client.put('<b>\u202e/key', '').catch(() => {}), 200);
+    t.teardown(() => clearInterval(writer));
+    const page = await openPage(t, browser, `${address}clients`);
+    const list = (name: string) => page.getByRole('region', { name });
+    await list('By prefix').getByText('<b>\\xe2\\x80\\xae/').waitFor();
+    const block = list('By address').getByRole('button', { name: 'Block' });
+    await block.click();
+    await page.getByText('Rejects 127.0.0.1 for 10 minutes.').waitFor();
+    await block.click();
+    await list('Blocks').getByText('127.0.0.1').waitFor();
+    await t.rejects(client.get('a'), /has blocked the address/);
+    await page.getByRole('button', { name: 'Unblock' }).click();
+    await list('Blocks').getByText('None.').waitFor();
+    await client.get('a');
   });
 
   await t.test('control and bidirectional characters in names are escaped', async (t) => {

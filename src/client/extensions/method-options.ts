@@ -11,7 +11,7 @@ import {
   SPAN_FIELDS,
 } from '../requests/option-fields.ts';
 
-const { boolean, bytes, lease, number, object, string } = TYPES;
+const { array, boolean, bytes, lease, number, object, string } = TYPES;
 
 /** The position of a method's options among its arguments, and their fields. */
 export type OptionsArgument = { readonly position: number; readonly fields: Fields };
@@ -57,6 +57,17 @@ export const METHOD_OPTIONS: Readonly<Record<Exclude<keyof CoreClient, Special>,
     metrics: after(0, NODE_FIELDS),
     setLogLevel: after(1, NODE_FIELDS),
     logTail: after(0, NODE_FIELDS),
+    clients: after(0, {
+      parts: array,
+      user: string,
+      address: string,
+      prefix: bytes,
+      depth: number,
+      limit: number,
+    }),
+    disconnectClients: after(1),
+    blockClients: after(2),
+    unblockClients: after(1),
     hashKv: after(0, { ...NODE_FIELDS, revision: number }),
     defragment: after(0, NODE_FIELDS),
     alarms: after(0),

@@ -72,6 +72,8 @@ export type ResumableWatchOptions = {
   readonly request: WatchRequest;
   /** The principal on whose behalf a gateway watches. Defaults to the client's own user, if any. */
   readonly principal?: ForwardedPrincipal | undefined;
+  /** The gateway's id for its client's connection. */
+  readonly connectionId?: number | undefined;
   /** The only node to use; undefined for any node. */
   readonly only: Endpoint | undefined;
   /** Returns a watch ID that is unique within this client. */
@@ -124,6 +126,11 @@ export class ResumableWatch implements WatchListener<Link> {
   /** The first revision not fully delivered to the sink; 0 before a node accepts the watch. */
   get next(): number {
     return this.#next;
+  }
+
+  /** The ID under which a node serves the watch. It changes when the watch resumes. */
+  get watchId(): number {
+    return this.#watchId;
   }
 
   /** Suspends the watch for backpressure: cancels it at the node and drops events in flight. */
@@ -239,7 +246,7 @@ export class ResumableWatch implements WatchListener<Link> {
     const body = { ...request, watchId: this.#watchId, startRevision: this.#next };
     const create = { type: FrameType.WatchCreate, body } as const;
     this.#call = router.start(
-      withPrincipal(sink.resumesAs?.() ?? principal, create),
+      withPrincipal(sink.resumesAs?.() ?? principal, create, this.#options.connectionId),
       only,
       Number.POSITIVE_INFINITY,
       (reply, link) => {

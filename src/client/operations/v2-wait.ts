@@ -46,6 +46,8 @@ export type V2WaitOptions = {
   readonly request: V2WaitRequest;
   /** The principal on whose behalf a gateway waits. Defaults to the client's own user, if any. */
   readonly principal?: ForwardedPrincipal | undefined;
+  /** The gateway's id for its client's connection. */
+  readonly connectionId?: number | undefined;
   /** Returns an ID that is unique among this client's watches and waits. */
   readonly nextWatchId: () => number;
   readonly sink: V2WaitSink;
@@ -77,7 +79,7 @@ export class V2Wait implements WatchListener<Link> {
     const body = { ...request, fromIndex: this.#fromIndex, watchId: this.#watchId };
     const wait = { type: FrameType.V2Wait, body } as const;
     this.#call = router.start(
-      withPrincipal(principal, wait),
+      withPrincipal(principal, wait, this.#options.connectionId),
       undefined,
       Number.POSITIVE_INFINITY,
       (reply, link) => {

@@ -8,6 +8,7 @@
 import type { ClientOptions } from '../../../include/client.ts';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import {
+  ANONYMOUS,
   type AsRequest,
   ErrorCode,
   type ForwardedPrincipal,
@@ -140,10 +141,14 @@ export function internalRequest(
   return withPrincipal(credentials?.isGateway === true ? CLUSTER : undefined, request);
 }
 
-/** Wraps a request to be sent on behalf of a principal. Returns it unchanged if there is none. */
+/** Wraps a request with its principal and client connection, unless it has neither. */
 export function withPrincipal(
   principal: ForwardedPrincipal | undefined,
   request: AsRequest['request'],
+  connectionId?: number,
 ): Request {
+  if (connectionId !== undefined) {
+    return { type: FrameType.As, principal: principal ?? ANONYMOUS, connectionId, request };
+  }
   return principal === undefined ? request : { type: FrameType.As, principal, request };
 }

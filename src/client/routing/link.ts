@@ -80,6 +80,14 @@ export type MemberRole = {
   readonly appliesTo: (endpoint: Endpoint) => boolean;
 };
 
+/** Exchanges ClientNotice frames over a gateway's link to its own node. */
+export type NoticeChannel = {
+  /** Called after each login, before any queued request is sent. */
+  readonly onLoggedIn: (connection: Connection) => void;
+  /** The node wants a client connection closed. */
+  readonly onDisconnect: (connectionId: number) => void;
+};
+
 /** The settings and callbacks that a link gets from its router. */
 export type LinkOwner = {
   readonly clock: Clock;
@@ -129,6 +137,7 @@ export class Link {
   isProbing = false;
   /** When the node last sent HELLO or rejected a request. */
   lastResponseMs = Number.NEGATIVE_INFINITY;
+  notices: NoticeChannel | undefined = undefined;
 
   /** Number of consecutive status responses without a leader. */
   #leaderlessCount = 0;
@@ -328,6 +337,7 @@ export class Link {
     this.#loginError = endLogin(credentials, this.endpoint, type, buffer, start, end);
     if (this.#loginError === undefined) {
       this.#isReady = true;
+      this.notices?.onLoggedIn(this.#connection!);
       return this.#sendQueued();
     }
     const isFinal = this.#loginError.retry === Retry.Never;
@@ -349,6 +359,7 @@ export class Link {
       this.#listeners.dispatch(this, type, id, buffer, start, end);
       return;
     }
+    if (type === FrameType.ClientNotice) return this.notices?.onDisconnect(id);
     if (id === LOGIN_ID) return this.#onLoggedIn(type, buffer, start, end);
     const slot = id - 1;
     const call = this.#table[slot];

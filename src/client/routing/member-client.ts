@@ -9,6 +9,7 @@ import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import {
+  ANONYMOUS,
   type ForwardedPrincipal,
   FrameType,
   type OwnRequest,
@@ -35,14 +36,14 @@ import { bodyOf } from './send-request.ts';
 /** Watch IDs range from 1 to this value. */
 const WATCH_ID_MAX = 0xffff_ffff;
 
-const ANONYMOUS: ForwardedPrincipal = { user: '', authRevision: 0, isVouchedFor: true };
-
 /** The party on whose behalf a request is sent. */
 export type Sender = {
   /** The principal; undefined for an anonymous client. */
   readonly principal: ForwardedPrincipal | undefined;
   /** The client's IP address. Omitted for the member's own requests. */
   readonly origin?: string | undefined;
+  /** The gateway's state of the client's connection. Omitted for the member's own requests. */
+  readonly outbox?: { readonly connectionId: number | undefined } | undefined;
 };
 
 const MEMBER_SENDER: Sender = { principal: CLUSTER };
@@ -147,7 +148,9 @@ export class MemberClient {
     const { principal } = caller;
     if (request.type === FrameType.Login) return request;
     const origin = this.#forwardsOrigins ? caller.origin : undefined;
-    if (origin === undefined) return withPrincipal(principal, request);
-    return { type: FrameType.As, principal: principal ?? ANONYMOUS, origin, request };
+    const connectionId = caller.outbox?.connectionId;
+    if (origin === undefined) return withPrincipal(principal, request, connectionId);
+    const wrapped = { type: FrameType.As, principal: principal ?? ANONYMOUS, origin, request };
+    return connectionId === undefined ? wrapped : { ...wrapped, connectionId };
   }
 }

@@ -20,6 +20,14 @@ import type { Connection } from '../../rpc/connections/connection.ts';
  *   would fail with an error about frame types.
  */
 export function adaptRequest(connection: Connection, request: Request): Request {
+  if (
+    request.type === FrameType.As &&
+    request.connectionId !== undefined &&
+    !supportsFrame(connection, FrameType.ClientNotice)
+  ) {
+    const { connectionId: _, ...older } = request;
+    return adaptRequest(connection, older);
+  }
   const own = request.type === FrameType.As ? request.request : request;
   const { type } = own.type === FrameType.Once ? own.command : own;
   if (!supportsFrame(connection, type)) throw new KvorumError(ErrorCode.ClusterTooOld);

@@ -49,7 +49,13 @@ import { DeadlineTimer } from './deadline-timer.ts';
 import type { Endpoint } from './endpoint.ts';
 import { HistoryGuard } from './history-guard.ts';
 import { KnownNodes } from './known-nodes.ts';
-import { Link, type LinkCall, type LinkOwner, type MemberRole } from './link.ts';
+import {
+  Link,
+  type LinkCall,
+  type LinkOwner,
+  type MemberRole,
+  type NoticeChannel,
+} from './link.ts';
 import { discoverMembers, type ProbeOptions, probe } from './probe.ts';
 import type { RouterOptions } from './router-options.ts';
 import { Sessions } from './sessions.ts';
@@ -177,6 +183,11 @@ export class Router implements LinkOwner {
     if (call.state === CallState.Done) return;
     if (call.state === CallState.Sent) call.link?.abandon(call);
     this.#end(call);
+  }
+
+  /** Attaches a gateway's notices to the link to its own node. */
+  attachNotices(own: Endpoint, notices: NoticeChannel): void {
+    this.#nodes.linkTo(own).notices = notices;
   }
 
   /** Records a node's failure and fails over from it. */

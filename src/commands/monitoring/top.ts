@@ -1,11 +1,14 @@
 /**
- * `kvorum top`: polls every node and redraws a table of their activity in place. If stdout is not a
- * TTY, prints one table that covers one interval.
+ * `kvorum top`: polls every node and redraws tables of their activity and of the heaviest
+ * clients in place. If stdout is not a TTY, prints them once, after one interval.
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
+import type { CoreClient } from '../../../include/client.ts';
 import { createSystemClock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
 import { ClusterMonitor } from '../../client/operations/cluster-monitor.ts';
+import { clientsRequest } from '../../client/requests/client-requests.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
@@ -13,14 +16,23 @@ import { CommandError, ExitCode } from '../line/errors.ts';
 import { durationFlag } from '../line/flag-values.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
+import { drawLoad } from '../printers/client-printer.ts';
 import { drawTop } from '../printers/top-table.ts';
 import { Screen } from '../terminal/screen.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
+import { DEPTH_FLAGS, describeMissing } from './clients.ts';
 
 /** Minimum polling interval, in milliseconds. */
 const INTERVAL_MS_MIN = 100;
 
+/** Rows in each list of load. */
+const LOAD_ROWS = 5;
+
+/** Polls, and returns a function that draws the result for a width. */
+type Poll = () => Promise<(columns: number) => string>;
+
 const TOP_FLAGS = {
+  ...DEPTH_FLAGS,
   interval: {
     type: 'string',
     valueType: 'duration',
@@ -32,7 +44,7 @@ const TOP_FLAGS = {
 } as const satisfies Flags;
 
 export const command: Command = defineCommand({
-  summary: 'show live throughput and latency for every node',
+  summary: 'show live throughput and latency per node, and the heaviest clients',
   usage: '[--interval 1s]',
   flags: TOP_FLAGS,
   examples: ['kvorum top --interval 2s'],
@@ -44,25 +56,41 @@ export const command: Command = defineCommand({
       throw new CommandError(ExitCode.Error, what);
     }
     const { client } = await openInvocation(context, argv, undefined);
-    const top = new ClusterMonitor(client, createSystemClock());
-    if (isTtyStream(context.terminal.output)) await showContinuously(context, top, intervalMs);
-    else await printOnce(context, top, intervalMs);
+    const poll = createPoll(client, argv.depth);
+    if (isTtyStream(context.terminal.output)) await showContinuously(context, poll, intervalMs);
+    else await printOnce(context, poll, intervalMs);
   },
 });
 
-/** Redraws the table until Ctrl-C, which counts as a normal exit. */
+function createPoll(client: CoreClient, depth: number): Poll {
+  const monitor = new ClusterMonitor(client, createSystemClock());
+  const options = { parts: ['load'], depth, limit: LOAD_ROWS } as const;
+  clientsRequest(options); // Rejects an invalid depth before the screen opens.
+  return async () => {
+    const nodes = await monitor.poll();
+    if (nodes.every(({ status }) => !status)) return (columns) => drawTop(nodes, columns);
+    const load = await client.clients(options).catch(messageOf);
+    return (columns) =>
+      drawTop(nodes, columns) +
+      (typeof load === 'string'
+        ? `Cannot show the load of clients: ${load}\n`
+        : describeMissing(load.missing) + drawLoad(load, columns));
+  };
+}
+
+/** Redraws the tables until Ctrl-C, which counts as a normal exit. */
 async function showContinuously(
   context: CommandContext,
-  top: ClusterMonitor,
+  poll: Poll,
   intervalMs: number,
 ): Promise<void> {
   const screen = new Screen(context.terminal);
   try {
     await withInterruptCleanup(context, async (signal) => {
       while (!signal.aborted) {
-        const nodes = await Promise.race([top.poll(), whenAborted(signal)]);
-        if (nodes === undefined) return;
-        screen.show((columns) => `${drawTop(nodes, columns)}Press Ctrl-C to quit\n`);
+        const draw = await Promise.race([poll(), whenAborted(signal)]);
+        if (draw === undefined) return;
+        screen.show((columns) => `${draw(columns)}Press Ctrl-C to quit\n`);
         await pause(intervalMs, undefined, { signal }).catch(() => {});
       }
     });
@@ -71,12 +99,8 @@ async function showContinuously(
   }
 }
 
-async function printOnce(
-  context: CommandContext,
-  top: ClusterMonitor,
-  intervalMs: number,
-): Promise<void> {
-  await top.poll();
+async function printOnce(context: CommandContext, poll: Poll, intervalMs: number): Promise<void> {
+  await poll();
   await pause(intervalMs);
-  context.terminal.write(drawTop(await top.poll(), Number.POSITIVE_INFINITY));
+  context.terminal.write((await poll())(Number.POSITIVE_INFINITY));
 }

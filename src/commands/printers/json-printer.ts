@@ -9,6 +9,7 @@ import { formatGoDuration } from '../../base/go-duration.ts';
 import { type Json, omitEmpty, printJson } from '../../base/go-json.ts';
 import { alarmText, createJsonAlarmPrinter } from './alarm-printer.ts';
 import { createJsonAuthPrinter } from './auth-printer.ts';
+import { createJsonClientPrinter } from './client-printer.ts';
 import { createJsonHistoryPrinter } from './history-printer.ts';
 import { headerJson, pairJson } from './json-parts.ts';
 import { createJsonLeasePrinter } from './lease-printer.ts';
@@ -27,6 +28,7 @@ export function createJsonPrinter(output: Output): Printer {
     unsupported: [],
     ...createKeyPrinter(print),
     ...createJsonTxnPrinter(output),
+    ...createJsonClientPrinter(print),
     ...createJsonWatchPrinter(output),
     ...createJsonHistoryPrinter(output),
     ...createJsonLeasePrinter(output),

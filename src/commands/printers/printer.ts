@@ -15,6 +15,7 @@ import type {
   UsageReport,
   WatchEvents,
 } from '../../../include/client.ts';
+import type { ClientControlResult, ClientPart, ClientsReport } from '../../../include/clients.ts';
 import type { EtcdHash } from '../../../include/etcd-files.ts';
 import type { KeyValue } from '../../../include/kvstore.ts';
 import type {
@@ -119,6 +120,13 @@ export type ClusterPrinter = {
   readonly endpointHealth: (healths: readonly EndpointHealth[]) => void;
 };
 
+/** Prints responses about clients. */
+export type ClientPrinter = {
+  readonly clients: (report: ClientsReport<Buffer>, part: ClientPart) => void;
+  /** @param done human-readable confirmation message */
+  readonly clientControl: (result: ClientControlResult, done: string) => void;
+};
+
 /** Prints alarms. */
 export type AlarmPrinter = {
   readonly alarms: (reply: AlarmsReply) => void;
@@ -194,6 +202,7 @@ export type SnapshotPrinter = {
 export type ResponsePrinters = KeyPrinter &
   SnapshotPrinter &
   TxnPrinter &
+  ClientPrinter &
   WatchPrinter &
   HistoryPrinter &
   LeasePrinter &

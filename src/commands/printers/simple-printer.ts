@@ -5,6 +5,7 @@ import { formatByteSize } from '../../base/byte-size.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
 import { alarmText, createSimpleAlarmPrinter } from './alarm-printer.ts';
 import { createSimpleAuthPrinter } from './auth-printer.ts';
+import { createTextClientPrinter } from './client-printer.ts';
 import { createSimpleHistoryPrinter } from './history-printer.ts';
 import { createSimpleLeasePrinter } from './lease-printer.ts';
 import { createSimpleMemberPrinter } from './member-printer.ts';
@@ -37,6 +38,7 @@ export function createSimplePrinter(output: Output, stderr: Output): Printer {
     ...createTextQuotaPrinter(output),
     ...createSimpleAlarmPrinter(output),
     ...createSimpleSessionPrinter(output),
+    ...createTextClientPrinter(output),
     ...createSimpleMemberPrinter(output),
     ...createSimpleAuthPrinter(output),
     ...createSimpleSnapshotPrinter(output),

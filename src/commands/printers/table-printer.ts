@@ -2,6 +2,7 @@
 
 import { formatByteSize } from '../../base/byte-size.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
+import { createTextClientPrinter } from './client-printer.ts';
 import { withDefaultPrinter } from './default-printer.ts';
 import { drawMembers } from './member-printer.ts';
 import type { EndpointStatus, Output, Printer } from './printer.ts';
@@ -37,6 +38,7 @@ export function createTablePrinter(output: Output): Printer {
     sessionList: (reply) => output(drawSessions(reply)),
     ...createTextQuotaPrinter(output, drawTable),
     ...createTableSnapshotPrinter(output),
+    ...createTextClientPrinter(output),
     endpointStatus: (statuses) => output(drawTable(STATUS_HEADERS, statuses.map(statusRow))),
     endpointHash: (hashes) => output(drawTable(HASH_HEADERS, hashes.map(hashCells))),
     endpointHealth: (healths) =>

@@ -43,6 +43,7 @@ const TOPICS: Readonly<Record<string, Modules>> = {
   Monitoring: {
     status: () => import('../monitoring/status.ts'),
     top: () => import('../monitoring/top.ts'),
+    clients: () => import('../monitoring/clients.ts'),
     endpoint: () => import('../monitoring/endpoint.ts'),
     usage: () => import('../monitoring/usage.ts'),
     'cluster-health': () => import('../monitoring/cluster-health.ts'),

@@ -27,6 +27,7 @@ import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { usesPeerTls } from '../../tls/member-tls.ts';
 import type { Call } from './call.ts';
+import { ClientNotices } from './client-notices.ts';
 import { memberIdOf } from './member-id.ts';
 import { type Caller, GATEWAY_CALLER } from './principal.ts';
 
@@ -52,6 +53,8 @@ export class NodeClient extends MemberClient {
   /** The scheme shown for peers that have no URL: `https` if this member uses peer TLS. */
   readonly peerScheme: string;
   readonly clientScheme: string;
+  /** Undefined without a secret, because the node then regards the gateway as one client. */
+  readonly notices: ClientNotices | undefined;
   readonly memory: MemoryBudget;
   /** Indicates whether a cached response is still valid; undefined if caching is off. */
   readonly stateVersion: StateVersion | undefined;
@@ -64,6 +67,8 @@ export class NodeClient extends MemberClient {
     const { clusterId, nodeId, tls, stateVersion: memory, forwardsOrigins = false } = options;
     this.clusterId = clusterId;
     this.nodeId = nodeId;
+    this.notices = options.secret === undefined ? undefined : new ClientNotices();
+    if (this.notices) this.router.attachNotices(this.endpoint, this.notices);
     this.memberId = memberIdOf(clusterId, nodeId);
     this.advertised = options.advertised;
     this.memory = memoryBudget(this.limits);

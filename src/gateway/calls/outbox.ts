@@ -27,6 +27,8 @@ export type Read = BagItem & {
 
 /** The response backlog and pending reads of one client connection. */
 export class Outbox {
+  /** The id under which the node knows the connection (client-notices.ts). */
+  readonly connectionId: number | undefined;
   readonly #all: Outboxes;
   readonly #disconnect: () => void;
   readonly #inFlight: Bag<Read> = new Bag();
@@ -38,7 +40,8 @@ export class Outbox {
   readMs = 0;
 
   /** @param disconnect closes the connection */
-  constructor(all: Outboxes, disconnect: () => void) {
+  constructor(all: Outboxes, disconnect: () => void, socket?: object) {
+    this.connectionId = socket && all.idOf?.(socket);
     this.#all = all;
     this.#disconnect = disconnect;
   }
@@ -130,11 +133,17 @@ export class Outbox {
 /** Enforces the limit on unread bytes across a gateway's connections. */
 export class Outboxes {
   readonly clock: Pick<Clock, 'nowMs'>;
+  readonly idOf: ((socket: object) => number | undefined) | undefined;
   readonly #nonEmpty: Set<Outbox> = new Set();
   readonly #unreadBytesMax: number;
   #queuedBytes = 0;
 
-  constructor(clock: Pick<Clock, 'nowMs'>, unreadBytesMax: number = UNREAD_BYTES_MAX) {
+  constructor(
+    clock: Pick<Clock, 'nowMs'>,
+    unreadBytesMax: number = UNREAD_BYTES_MAX,
+    idOf?: Outboxes['idOf'],
+  ) {
+    this.idOf = idOf;
     this.clock = clock;
     this.#unreadBytesMax = unreadBytesMax;
   }

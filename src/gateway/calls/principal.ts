@@ -31,8 +31,8 @@ export type ConnectionIdentity = {
 export const GATEWAY_CALLER: Caller = { principal: CLUSTER };
 
 /** Returns a caller's principal and address, for a request that continues if its call ends. */
-export function senderOf({ principal, origin }: Caller): Sender {
-  return { principal, origin };
+export function senderOf({ principal, origin, outbox }: Caller): Sender {
+  return { principal, origin, outbox };
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 
 import type { Outbox } from '../calls/outbox.ts';
+import type { OnCacheHit } from './response-cache.ts';
 
 /** Receives an exchange's events. */
 export type ExchangeListener = {
@@ -45,7 +46,7 @@ export type Exchange = {
    * @param asOf the state version before the request was sent to the node
    * @param onHit called on each cache hit
    */
-  readonly cacheResponse?: (asOf: number, onHit: () => void) => void;
+  readonly cacheResponse?: (asOf: number, onHit: OnCacheHit) => void;
   /** Starts the response. */
   readonly respond: (status: number, headers: HttpHeaders) => void;
   readonly write: (text: string) => void;

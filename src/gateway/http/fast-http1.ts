@@ -28,7 +28,7 @@ import {
   type RequestTimeouts,
   type TimedConnection,
 } from './request-timeouts.ts';
-import type { ResponseCache } from './response-cache.ts';
+import type { OnCacheHit, ResponseCache } from './response-cache.ts';
 
 /** Maximum body bytes to read and discard so that the connection can be reused. */
 const DROPPED_BYTES_MAX = 256 * 1024;
@@ -115,7 +115,7 @@ class FastConnection implements TimedConnection {
   }
 
   get outbox(): Outbox {
-    this.#outbox ??= new Outbox(this.#options.outboxes, () => this.socket.destroy());
+    this.#outbox ??= new Outbox(this.#options.outboxes, () => this.socket.destroy(), this.socket);
     return this.#outbox;
   }
 
@@ -194,7 +194,7 @@ class FastConnection implements TimedConnection {
   #sendCached(head: string): boolean {
     const { cache, clock } = this.#options;
     if (cache === undefined || this.socket.writableLength > 0) return false;
-    const response = cache.find(head, dateHeader(clock.wallMs()));
+    const response = cache.find(head, dateHeader(clock.wallMs()), this.outbox.connectionId);
     if (response === undefined) return false;
     this.send(response);
     return true;
@@ -301,7 +301,7 @@ class FastExchange implements Exchange {
     return undefined;
   }
 
-  cacheResponse(asOf: number, onHit: () => void): void {
+  cacheResponse(asOf: number, onHit: OnCacheHit): void {
     if (this.#head.bodyBytes > 0) return; // the cache key does not include the body
     this.#storeInCache = () => {
       const { isStream, isLast, withoutDate } = this.#response;

@@ -118,7 +118,7 @@ class Pipeline implements TimedConnection {
 
   constructor(outboxes: Outboxes, socket: Socket) {
     this.socket = socket;
-    this.outbox = new Outbox(outboxes, () => socket.destroy());
+    this.outbox = new Outbox(outboxes, () => socket.destroy(), socket);
     socket.once('close', () => this.outbox.close());
   }
 

@@ -11,12 +11,14 @@
 import { RESPONSE_CACHE_BYTES_MAX } from '../../../include/gateway.ts';
 import type { StateVersion } from '../../rpc/connections/state-version.ts';
 
+/** Called on each cache hit, with the client's connection and the length of the response. */
+export type OnCacheHit = (connectionId: number | undefined, sizeBytes: number) => void;
+
 /** A cached response, split into the text before and after its Date header. */
 export type CachedResponse = {
   readonly before: string;
   readonly after: string;
-  /** Called on each cache hit. */
-  readonly onHit: () => void;
+  readonly onHit: OnCacheHit;
 };
 
 /** A cache entry, with the Date header and full text that it was last sent with. */
@@ -37,7 +39,7 @@ export class ResponseCache {
   }
 
   /** Returns the complete cached response, if any. @param date the current Date header */
-  find(head: string, date: string): string | undefined {
+  find(head: string, date: string, connectionId?: number): string | undefined {
     if (this.#heldBytes === 0) return undefined;
     if (this.#stateVersion.current !== this.#asOf) {
       this.#clear();
@@ -49,7 +51,7 @@ export class ResponseCache {
       entry.date = date;
       entry.text = entry.response.before + date + entry.response.after;
     }
-    entry.response.onHit();
+    entry.response.onHit(connectionId, entry.text.length);
     return entry.text;
   }
 

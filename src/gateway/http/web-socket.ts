@@ -98,7 +98,7 @@ export class WebSocketExchange implements Exchange {
     this.#request = request;
     this.#socket = socket;
     this.#webSocket = webSocket;
-    this.outbox = new Outbox(outboxes, () => socket.destroy());
+    this.outbox = new Outbox(outboxes, () => socket.destroy(), socket);
     socket.on('drain', () => {
       this.outbox.setQueuedBytes(this.queuedBytes);
       this.listener?.onDrain();

@@ -117,7 +117,11 @@ export class Http2Connection implements StreamOwner {
     this.#socket = socket;
     const { streamsMax, pingMinMs } = options.limits;
     this.#guard = new FloodGuard(options.clock, pingMinMs);
-    this.outbox = new Outbox(options.outboxes, () => this.#fail(H2Error.EnhanceYourCalm, 'unread'));
+    this.outbox = new Outbox(
+      options.outboxes,
+      () => this.#fail(H2Error.EnhanceYourCalm, 'unread'),
+      socket,
+    );
     this.#sender = new Sender(socket, options.flushQueue, this.#guard);
     readSocket(socket, (chunk) => this.#onChunk(chunk));
     socket.allowHalfOpen = true; // or Node would close it without waiting for the queue

@@ -14,7 +14,8 @@ export async function respondJson(
   find: (caller: Caller) => Promise<object>,
 ): Promise<void> {
   try {
-    const found = await find({ principal: cookiePrincipal(exchange), origin: exchange.origin });
+    const { origin, outbox } = exchange;
+    const found = await find({ principal: cookiePrincipal(exchange), origin, outbox });
     respondWith(exchange, 200, HEADERS, JSON.stringify(found));
   } catch (error) {
     respondJsonError(exchange, error);

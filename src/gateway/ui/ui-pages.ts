@@ -10,6 +10,7 @@ import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
 import type { Page, Pages } from '../monitoring/pages.ts';
 import type { Siblings } from '../threads/siblings.ts';
 import type { WatchStreams } from '../v3/watch.ts';
+import { handleClients } from './clients-page.ts';
 import { ClusterPage } from './cluster-page.ts';
 import { type FaultSwitch, handleFaults } from './faults-page.ts';
 import { LivePage } from './live-page.ts';
@@ -29,7 +30,7 @@ export type UiSources = {
 };
 
 /** Web UI sections that have a direct URL, such as `/ui/keys`. */
-const NAMES = ['keys', 'services', 'raft', 'operate', 'users'] as const;
+const NAMES = ['keys', 'services', 'clients', 'raft', 'operate', 'users'] as const;
 
 /** Creates the web UI's endpoints. `close` stops their background polling. */
 export function createUiPages({ node, callers, streams, siblings, faults }: UiSources): {
@@ -56,6 +57,7 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
     ['/ui/times', get((exchange) => void handleTimes(node, exchange))],
     ['/ui/live', get((exchange) => void live.handle(exchange))],
     ['/ui/load', get(createLoadPage(node, callers, streams, siblings))],
+    ['/ui/callers', { methods: ['GET', 'PUT'], handle: (each) => void handleClients(node, each) }],
     ['/ui/log', { methods: ['GET', 'PUT'], handle: handleLog }],
     ['/ui/leader', put((exchange) => void moveLeader(node, exchange))],
     ['/ui/member', put((exchange) => void addMember(node, exchange))],

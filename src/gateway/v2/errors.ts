@@ -62,6 +62,8 @@ export type KeysError = {
   readonly cause: string;
   /** The v2 store's index at the time of the error; 0 if the store was not consulted. */
   readonly index: number;
+  /** Replaces the HTTP status of the error code. */
+  readonly status?: number | undefined;
 };
 
 /** A malformed request. */
@@ -100,7 +102,7 @@ export function respondKeysError(
     'x-etcd-index': String(keysError.index),
     ...more,
   };
-  respondWith(exchange, status, headers, text);
+  respondWith(exchange, keysError.status ?? status, headers, text);
 }
 
 /** Returns the headers of a successful `/v2/keys` response. */
@@ -131,6 +133,12 @@ const BEYOND_LIMITS: ReadonlySet<ErrorCode> = new Set([
   ...[ErrorCode.RequestTooLarge, ErrorCode.FrameMalformed],
 ]);
 
+/** HTTP statuses for an operator's restrictions. After a 500, a client would try other members. */
+const RESTRICTED: ReadonlyMap<ErrorCode, number> = new Map([
+  [ErrorCode.RateLimited, 429],
+  [ErrorCode.ClientBlocked, 403],
+]);
+
 /** Maps a node error, which has no v2 code of its own, to the closest v2 error. */
 export function keysErrorOf({ code, message }: KvorumError): KeysError {
   if (UNAUTHORIZED.has(code)) {
@@ -143,5 +151,6 @@ export function keysErrorOf({ code, message }: KvorumError): KeysError {
     errorCode: KeysErrorCode.RaftInternal,
     cause: statusOf(code, message).message,
     index: 0,
+    status: RESTRICTED.get(code),
   };
 }

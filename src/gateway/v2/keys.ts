@@ -14,6 +14,7 @@ import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { PendingRequests } from '../calls/pending-requests.ts';
 import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
+import type { OnCacheHit } from '../http/response-cache.ts';
 import { authenticate } from './basic-auth.ts';
 import { readBody } from './body.ts';
 import {
@@ -118,7 +119,7 @@ export class Keys {
     principal: ForwardedPrincipal | undefined,
     request: KeysRequest,
   ): void {
-    const { origin } = exchange;
+    const { origin, outbox } = exchange;
     const fail = (error: KvorumError): void => this.#fail(exchange, error);
     if (request.kind === 'write') {
       const { write: body, isQuiet } = request;
@@ -129,7 +130,11 @@ export class Keys {
         this.#respond(exchange, reply, show);
       };
       // The write continues even if the client disconnects.
-      this.#node.send({ type: FrameType.V2Write, body }, onReply, fail, { principal, origin });
+      this.#node.send({ type: FrameType.V2Write, body }, onReply, fail, {
+        principal,
+        origin,
+        outbox,
+      });
     } else if (request.kind === 'read') {
       // Linearizable and authenticated reads are never cached.
       const isCacheable = principal === undefined && !request.read.isLinearizable;
@@ -137,11 +142,10 @@ export class Keys {
       const onReply = (reply: V2Reply): void => {
         if (reply.refusal !== undefined) this.#counts.add('gets', false);
         else if (asOf !== undefined && reply.nodeId === this.#node.nodeId && hasNoTtl(reply)) {
-          exchange.cacheResponse?.(asOf, this.#countCacheHit);
+          exchange.cacheResponse?.(asOf, this.#hitCounter(request.read.path));
         }
         this.#respond(exchange, reply, showEvent);
       };
-      const { outbox } = exchange;
       const caller = { principal, origin, pendingRequests, outbox };
       this.#node.read({ type: FrameType.V2Read, body: request.read }, onReply, fail, caller);
     } else {
@@ -151,7 +155,12 @@ export class Keys {
     }
   }
 
-  readonly #countCacheHit = (): void => this.#counts.add('gets', true);
+  #hitCounter(path: string): OnCacheHit {
+    return (connectionId, sizeBytes) => {
+      this.#counts.add('gets', true);
+      this.#node.notices?.countCachedRead(connectionId, path, sizeBytes);
+    };
+  }
 
   #respond(exchange: Exchange, reply: V2Reply, show: (event: V2Event) => string): void {
     const { index, logIndex, term, refusal, events } = reply;

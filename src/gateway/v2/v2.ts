@@ -173,14 +173,14 @@ export class V2Api {
     headers: Readonly<Record<string, string>>,
     work: (request: V2Request) => Promise<HandlerResult>,
   ): void {
-    const { method, origin } = exchange;
+    const { method, origin, outbox } = exchange;
     const fail = (error: unknown): void => respondError(exchange, error, headers);
     const begin = (body: string): void => {
       authenticate(
         this.#node,
         exchange,
         (principal) =>
-          void work({ exchange, method, rest, caller: { principal, origin }, body }).then(
+          void work({ exchange, method, rest, caller: { principal, origin, outbox }, body }).then(
             ({ status = 200, text }) => respondJson(exchange, status, text, headers),
             fail,
           ),

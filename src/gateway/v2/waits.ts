@@ -82,7 +82,7 @@ function waitOn(call: WaitCall, target: WaitTarget): void {
 }
 
 function wait(
-  { node, principal, pendingRequests, isStream, counts }: WaitCall,
+  { node, exchange, principal, pendingRequests, isStream, counts }: WaitCall,
   target: WaitTarget,
   { onWaiting, onResponse, onFailed }: V2WaitSink,
 ): void {
@@ -97,6 +97,7 @@ function wait(
     router: node.router,
     request: { ...target, eventsMax: isStream ? V2_WAIT_EVENTS_MAX : 1 },
     principal,
+    connectionId: exchange.outbox.connectionId,
     nextWatchId: node.nextWatchId,
     sink: {
       onWaiting,

@@ -14,16 +14,13 @@
  */
 
 import { WatchError, type WatchEvents } from '../../../include/client.ts';
+import { NoticeKind } from '../../../include/clients.ts';
 import { type Identity, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
 import { ENVELOPE_BYTES } from '../../../include/limits.ts';
-import {
-  ErrorCode,
-  type ForwardedPrincipal,
-  KvorumError,
-  type ReplyHeader,
-} from '../../../include/rpc.ts';
+import { ErrorCode, KvorumError, type ReplyHeader } from '../../../include/rpc.ts';
 import { ResumableWatch, type WatchSink } from '../../client/operations/resumable-watch.ts';
 import type { WatchCreateRequest } from '../../etcd/schema/watch.ts';
+import type { Call } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 
 /** Filter values of WatchCreateRequest. */
@@ -86,10 +83,13 @@ export class ServedWatch implements WatchSink {
   readonly #flow: ResumableWatch;
   readonly #hasFragments: boolean;
   readonly #fragmentBytesMax: number;
+  readonly #connectionId: number | undefined;
+  /** The ID under which the node lists this watch as paused; 0 if it does not. */
+  #pausedId = 0;
 
   constructor(
     node: NodeClient,
-    principal: ForwardedPrincipal | undefined,
+    { principal, outbox: { connectionId } }: Pick<Call, 'principal' | 'outbox'>,
     owner: WatchOwner,
     id: bigint,
     request: WatchCreateRequest,
@@ -99,11 +99,13 @@ export class ServedWatch implements WatchSink {
     this.key = Buffer.from(request.key);
     this.#node = node;
     this.#owner = owner;
+    this.#connectionId = connectionId;
     this.#hasFragments = request.fragment;
     this.#fragmentBytesMax = node.limits.requestBytesMax + ENVELOPE_BYTES;
     this.#flow = new ResumableWatch({
       router: node.router,
       principal,
+      connectionId,
       only: node.endpoint,
       nextWatchId: node.nextWatchId,
       sink: this,
@@ -136,6 +138,7 @@ export class ServedWatch implements WatchSink {
 
   /** Cancels a created watch at the client's request, and notifies the owner when done. */
   cancel(): void {
+    this.#reportReleased();
     this.#flow.end(new KvorumError(ErrorCode.Stopped), (revision) => {
       this.#owner.onCancelled(this, Math.max(this.revision, revision));
     });
@@ -143,11 +146,13 @@ export class ServedWatch implements WatchSink {
 
   /** Ends the watch without notifying the owner. */
   close(): void {
+    this.#reportReleased();
     this.#flow.end(new KvorumError(ErrorCode.Stopped));
   }
 
   /** Resumes a watch that was paused by backpressure. */
   resume(): void {
+    this.#reportReleased();
     this.#flow.resume();
   }
 
@@ -156,10 +161,13 @@ export class ServedWatch implements WatchSink {
   }
 
   isFull(): boolean {
-    return this.#owner.backlog() === Backlog.Full;
+    const isFull = this.#owner.backlog() === Backlog.Full;
+    if (isFull) this.#reportPaused();
+    return isFull;
   }
 
   onAccepted(_next: number, head: ReplyHeader): void {
+    this.#reportReleased();
     this.revision = Math.max(this.revision, head.revision);
     this.#node.recordHeader(head);
     if (this.isCreated) {
@@ -180,13 +188,31 @@ export class ServedWatch implements WatchSink {
     for (const [slot, part] of parts.entries()) {
       this.#owner.onEvents(this, this.revision, part, slot < parts.length - 1);
     }
-    if (this.#owner.backlog() !== Backlog.Small) this.#flow.pause();
+    if (this.#owner.backlog() === Backlog.Small) return;
+    this.#reportPaused();
+    this.#flow.pause();
   }
 
   onFailed(error: KvorumError): void {
+    this.#reportReleased();
     if (error instanceof WatchError) this.#owner.onCompacted(this, error.compactRevision);
     else if (this.isCreated) this.#owner.onFailed(this, error);
     else this.#owner.onRejected(this, error);
+  }
+
+  /** Has the node keep listing and counting the watch, which is about to be cancelled there. */
+  #reportPaused(): void {
+    const { watchId, next, isLive } = this.#flow;
+    if (!isLive) return;
+    this.#pausedId = watchId;
+    this.#node.notices?.send(this.#connectionId, { kind: NoticeKind.Paused, watchId, next });
+  }
+
+  #reportReleased(): void {
+    const watchId = this.#pausedId;
+    if (watchId === 0) return;
+    this.#pausedId = 0;
+    this.#node.notices?.send(this.#connectionId, { kind: NoticeKind.Released, watchId });
   }
 }
 

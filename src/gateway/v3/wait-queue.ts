@@ -209,6 +209,7 @@ export function watchFrom(
   return new IterableWatch({
     router: node.router,
     principal,
+    connectionId: contender.outbox?.connectionId,
     only: node.endpoint,
     nextWatchId: node.nextWatchId,
     request: { key, rangeEnd, startRevision, ...kinds },
@@ -221,10 +222,12 @@ export function runAsContender(
   call: Call<never>,
   run: (contender: Contender) => Promise<void>,
 ): void {
-  run({ node, principal: call.principal, origin: call.origin }).catch((error) => {
-    const { message } = statusOfError(error);
-    call.end({ code: GrpcCode.Unknown, message });
-  });
+  run({ node, principal: call.principal, origin: call.origin, outbox: call.outbox }).catch(
+    (error) => {
+      const { message } = statusOfError(error);
+      call.end({ code: GrpcCode.Unknown, message });
+    },
+  );
 }
 
 async function waitForDeletion(

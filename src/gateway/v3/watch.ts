@@ -217,7 +217,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
       return;
     }
     const id = request.watch_id === 0n ? this.#allocateId() : request.watch_id;
-    const watch = new ServedWatch(this.#node, this.#call.principal, this, id, request);
+    const watch = new ServedWatch(this.#node, this.#call, this, id, request);
     this.#watches.set(id, watch);
     this.#creatingCount += 1;
     this.#resolveToken();

@@ -50,6 +50,7 @@ import {
   countWatches,
   createCohort,
   keysOf,
+  lagOf,
   SINGLE_KEY,
   STEP_WATCHES_MAX,
   type StreamState,
@@ -128,6 +129,7 @@ class Hub {
       count: () => (stream.isClosed ? 0 : stream.watches.size),
       ids: () => stream.watches.keys(),
       keysOf: (watchId) => keysOf(stream.watches.get(watchId)),
+      lagOf: (watchId) => lagOf(stream.watches.get(watchId), this.#state().revision),
       close: () => this.#close(stream),
     };
   }

@@ -143,6 +143,12 @@ export function keysOf(watch: Watch | undefined): KeySpan | undefined {
   return { key: Buffer.from(key, 'latin1'), rangeEnd };
 }
 
+/** Returns how many revisions up to `revision` a watch has yet to pass. */
+export function lagOf(watch: Watch | undefined, revision: number): number {
+  if (watch === undefined) return 0;
+  return Math.max(0, revision + 1 - Math.max(watch.nextMain, watch.group?.cohort.main ?? 0));
+}
+
 /** Returns whether a stream accepts more events. A full stream stays blocked until it drains. */
 export function canDeliver(stream: StreamState): boolean {
   if (!stream.isBlocked) stream.isBlocked = stream.sink.isFull();

@@ -271,6 +271,7 @@ export class Authenticator {
       return responder.reject(id, ErrorCode.AuthFailed, undefined);
     }
     responder.isGateway = true;
+    responder.account.becomeGateway();
     this.#authenticated.add(responder.connection);
     const known = isOwn ? auth.secret() : undefined;
     this.#respond(responder, id, {

@@ -8,18 +8,24 @@
 import { CLUSTER, WATCH_QUEUED_BYTES_MAX, type WatchSink } from '../../../include/kvstore.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
 import {
+  ANONYMOUS,
+  type Command,
   ConnectionRole,
   ErrorCode,
   FrameType,
   KvorumError,
+  type OnceCommand,
   type OwnRequest,
+  type Requests,
   sinceVersion,
+  type TokenBearer,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { isReadOnly } from '../../kvstore/writes/check-request.ts';
+import { decodeClientNotice } from '../../rpc/codecs/clients.ts';
 import { commandFromFrame, decodeWrite, isWriteType } from '../../rpc/codecs/command.ts';
 import { decodeCancel, decodeForward } from '../../rpc/codecs/connection.ts';
-import { openEnvelope } from '../../rpc/codecs/login.ts';
+import { type Envelope, openEnvelope } from '../../rpc/codecs/login.ts';
 import { decodeRequest } from '../../rpc/codecs/request.ts';
 import { REQUESTS, type RequestWith } from '../../rpc/codecs/request-table.ts';
 import { writeSnapshotChunk, writeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
@@ -36,8 +42,11 @@ import { WATCHER_LIMITS, withRequestLimit } from '../../rpc/connections/limits.t
 import type { Member } from '../member/member.ts';
 import type { Responder } from '../respond/responder.ts';
 import type { SnapshotSink } from '../snapshots/snapshot-exports.ts';
+import type { DialPeer } from './ask-peers.ts';
 import { Authenticator } from './authenticator.ts';
 import { type DirectRequest, isAnonymous, rejectIfDenied, rejectIfUnavailable } from './checks.ts';
+import { handleClientControl, handleClients } from './client-admin.ts';
+import { type Arrival, ClientGate } from './client-gate.ts';
 import { ClientResponder } from './client-responder.ts';
 import type { Forwarder } from './forwarder.ts';
 import {
@@ -66,6 +75,8 @@ type Client = {
   readonly responder: ClientResponder;
   readonly watches: ClientWatches;
   readonly v2Waits: ClientV2Waits;
+  readonly gate: ClientGate;
+  readonly dial: DialPeer | undefined;
 };
 
 type Handler<Each> = (client: Client, responder: Responder, id: number, request: Each) => void;
@@ -76,14 +87,18 @@ const HANDLERS: { readonly [Each in DirectRequest as Each['type']]: Handler<Each
     authenticator.logIn(responder, id, body),
   [FrameType.AuthQuery]: ({ member }, responder, id, { body }) =>
     handleAuthQuery(member, responder, id, body),
-  [FrameType.WatchCreate]: ({ watches }, responder, id, request) =>
-    watches.request(responder, id, request),
-  [FrameType.WatchCancel]: ({ watches }, responder, id, request) =>
-    watches.request(responder, id, request),
+  [FrameType.WatchCreate]: openWatch,
+  [FrameType.WatchCancel]: (client, responder, id, request) => {
+    client.responder.account.watches?.ended(request.body.watchId);
+    client.watches.request(responder, id, request);
+  },
   [FrameType.WatchProgress]: ({ watches }, responder, id, request) =>
     watches.request(responder, id, request),
-  [FrameType.V2Wait]: ({ v2Waits }, responder, id, { body }) =>
-    v2Waits.request(responder, id, body),
+  [FrameType.V2Wait]: openWatch,
+  [FrameType.Clients]: ({ member, dial }, responder, id, { body }) =>
+    void handleClients(member, dial, responder, id, body),
+  [FrameType.ClientControl]: ({ member, dial }, responder, id, { body }) =>
+    void handleClientControl(member, dial, responder, id, body),
   [FrameType.LeaseList]: ({ member }, responder, id) =>
     member.readServer.serveLeaseList(responder, id),
   [FrameType.SessionList]: ({ member }, responder, id, { body }) =>
@@ -119,9 +134,11 @@ export function serveClient(
   forwarder?: Forwarder,
 ): void {
   const responder = new ClientResponder(member, connection, authenticator.audit, forwarder);
-  const v2Waits = serveV2Waits(member, connection);
-  const watches = serveWatches(member, connection, v2Waits, () => responder.isGateway);
-  const client = { member, authenticator, connection, responder, watches, v2Waits };
+  const v2Waits = serveV2Waits(member, responder);
+  const watches = serveWatches(member, responder, v2Waits);
+  const gate = new ClientGate(member, responder);
+  const dial = forwarder?.dial;
+  const client = { member, authenticator, connection, responder, watches, v2Waits, gate, dial };
   connection.onFrame = (_connection, type, id, buffer, start, end) => {
     if (type === FrameType.Cancel) {
       decodeCancel(buffer, start, end);
@@ -131,13 +148,18 @@ export function serveClient(
       responder.wantsForwarding = decodeForward(buffer, start, end);
       return;
     }
+    if (type === FrameType.ClientNotice) {
+      if (responder.account.handleNotice(id, decodeClientNotice(buffer, start, end))) return;
+      throw new KvorumError(ErrorCode.FrameUnknown, 'only a gateway can send a client notice');
+    }
     responder.begin(id);
     if (type !== FrameType.Login && !authenticator.isLoginValid(responder)) {
       const raw = { type, buffer, start, end };
       return rejectUnauthenticated(responder, id, ErrorCode.InvalidAuthToken, raw, undefined);
     }
-    if (type === FrameType.As) serveEnvelope(client, id, buffer, start, end);
-    else serveFrame(client, responder, type, id, buffer, start, end);
+    if (type === FrameType.As) return serveEnvelope(client, id, buffer, start, end);
+    responder.account.identify(id, responder.user, undefined);
+    serveFrame(client, responder, type, id, buffer, start, end);
   };
   restrictUnverifiedJoiner(connection);
 }
@@ -165,16 +187,25 @@ function serveEnvelope(
   end: number,
 ): void {
   const { member, responder, authenticator } = client;
-  const { principal: claimed, origin, type, start: bodyStart } = openEnvelope(buffer, start, end);
+  const envelope = openEnvelope(buffer, start, end);
+  const { principal: claimed, origin, connectionId, type, start: bodyStart } = envelope;
   const isAllowedType = type !== FrameType.As && type !== FrameType.Login;
   if (!isAllowedType)
     throw new KvorumError(
       ErrorCode.FrameUnknown,
       'kvorum: an As frame cannot contain an As or Login frame',
     );
-  if (!member.store.auth.status().isEnabled) {
+  const isEnabled = member.store.auth.status().isEnabled;
+  if (isEnabled && responder.isGateway && claimed !== CLUSTER && 'token' in claimed) {
+    return serveTokenBearer(client, id, envelope, claimed, buffer, end);
+  }
+  const named = claimed === CLUSTER || 'token' in claimed ? undefined : claimed;
+  const user = responder.isGateway ? (named?.user ?? '') : responder.user;
+  responder.account.identify(id, user, connectionId);
+  if (!isEnabled) {
     // A follower keeps the claim, because the leader may have enabled authentication already.
-    const isPlain = origin === undefined && member.raft.role === Role.Leader;
+    const isPlain =
+      origin === undefined && (claimed === ANONYMOUS || member.raft.role === Role.Leader);
     const anonymous = isPlain ? responder : responder.onBehalfOf(undefined, origin, claimed);
     return serveFrame(client, anonymous, type, id, buffer, bodyStart, end);
   }
@@ -183,23 +214,28 @@ function serveEnvelope(
     const raw = { type, buffer, start: bodyStart, end };
     return rejectUnauthenticated(responder, id, ErrorCode.UserEmpty, raw, undefined);
   }
-  if (claimed === CLUSTER || !('token' in claimed)) {
-    return serveFrame(
-      client,
-      responder.onBehalfOf(authenticator.resolvePrincipal(claimed), origin, claimed),
-      type,
-      id,
-      buffer,
-      bodyStart,
-      end,
-    );
-  }
+  const principal = claimed === CLUSTER ? CLUSTER : named && authenticator.resolvePrincipal(named);
+  const as = responder.onBehalfOf(principal, origin, claimed);
+  serveFrame(client, as, type, id, buffer, bodyStart, end);
+}
+
+/** Serves a gateway's request on behalf of a token's owner, once the token is resolved. */
+function serveTokenBearer(
+  client: Client,
+  id: number,
+  { origin, connectionId, type, start: bodyStart }: Envelope,
+  claimed: TokenBearer,
+  buffer: Buffer,
+  end: number,
+): void {
+  const { responder, authenticator } = client;
   let body: Buffer | undefined;
   let isKnown = false;
   authenticator.resolveToken(
     claimed.token,
     (identity) => {
       isKnown = true;
+      responder.account.identify(id, identity.user, connectionId);
       const as = responder.onBehalfOf({ ...identity, isVouchedFor: true }, origin, claimed);
       if (body === undefined) serveFrame(client, as, type, id, buffer, bodyStart, end);
       else serveFrame(client, as, type, id, body, 0, body.length);
@@ -267,15 +303,21 @@ function serveFrame(
   start: number,
   end: number,
 ): void {
-  const { member, connection } = client;
+  const { member, connection, gate } = client;
+  const caller = client.responder.account.callerOf(id);
+  const sizeBytes = end - start;
   if (isWriteType(type)) {
     const data = commandFromFrame(type, buffer, start, end);
     const command = decodeWrite(data);
     client.responder.audit?.begin(id, command, responder.principal, responder.from);
     const isRead = command.type === FrameType.Txn && isReadOnly(command.body);
-    if (isRead) return handleRead(member, responder, id, command);
-    const forwarding = client.responder.forwarding(responder, command, data.length);
-    handleWrite(member, forwarding, id, data, command);
+    const request = command.type === FrameType.Once ? command.command : command;
+    const kind = isRead ? 'reads' : 'writes';
+    const arrival: Arrival | undefined = caller && { id, caller, request, kind, sizeBytes };
+    if (!arrival || gate.admitFreely(arrival))
+      serveWrite(client, responder, id, data, command, isRead);
+    else
+      gate.restrict(responder, arrival, (as) => serveWrite(client, as, id, data, command, isRead));
   } else {
     const isWatch = type === FrameType.WatchCreate || type === FrameType.V2Wait;
     const { requestBytesMax } = member.options.limits;
@@ -285,13 +327,67 @@ function serveFrame(
     assert(type !== FrameType.As, 'an envelope is opened before its request is served');
     const request = decodeRequest(type, body, 0, body.length) as UnloggedRequest;
     client.responder.audit?.begin(id, request, responder.principal, responder.from);
-    const isRedirectable =
-      REQUESTS[request.type].servedBy !== 'any' && request.type !== FrameType.Login;
-    const forwarding = isRedirectable
-      ? client.responder.forwarding(responder, request, body.length)
-      : responder;
-    serveRequest(client, forwarding, id, request);
+    const arrival: Arrival | undefined = caller && {
+      id,
+      caller,
+      request,
+      kind: 'reads',
+      sizeBytes,
+    };
+    if (!arrival || gate.admitFreely(arrival))
+      serveUnlogged(client, responder, id, request, sizeBytes);
+    else
+      gate.restrict(responder, arrival, (as) => serveUnlogged(client, as, id, request, sizeBytes));
   }
+}
+
+/** @param isRead the command is a transaction that only reads */
+function serveWrite(
+  { member, responder: own }: Client,
+  responder: Responder,
+  id: number,
+  data: Buffer,
+  command: Command | OnceCommand,
+  isRead: boolean,
+): void {
+  if (isRead && command.type === FrameType.Txn) handleRead(member, responder, id, command);
+  else handleWrite(member, own.forwarding(responder, command, data.length), id, data, command);
+}
+
+function serveUnlogged(
+  client: Client,
+  responder: Responder,
+  id: number,
+  request: UnloggedRequest,
+  sizeBytes: number,
+): void {
+  const isRedirectable =
+    REQUESTS[request.type].servedBy !== 'any' && request.type !== FrameType.Login;
+  const forwarding = isRedirectable
+    ? client.responder.forwarding(responder, request, sizeBytes)
+    : responder;
+  serveRequest(client, forwarding, id, request);
+}
+
+/** Creates a watch or a v2 wait, and tracks it under its caller if it stays open. */
+function openWatch(
+  { watches, v2Waits, gate, responder: { account, connection } }: Client,
+  responder: Responder,
+  id: number,
+  request: Requests[typeof FrameType.WatchCreate | typeof FrameType.V2Wait],
+): void {
+  const caller = account.callerOf(id);
+  if (caller !== undefined && gate.rejectIfTooManyWatches(id, caller, request)) return;
+  const count = watches.count + v2Waits.count;
+  if (request.type === FrameType.WatchCreate) watches.request(responder, id, request);
+  else v2Waits.request(responder, id, request.body);
+  if (caller === undefined || connection.isClosed || watches.count + v2Waits.count === count)
+    return;
+  const tracked = account.trackWatches({
+    keysOf: (watchId) => watches.keysOf(watchId) ?? v2Waits.keysOf(watchId),
+    lagOf: (watchId) => watches.lagOf(watchId),
+  });
+  tracked.add(request.body.watchId, caller);
 }
 
 /** Serves a request that is not a write. */
@@ -371,23 +467,35 @@ function serveSnapshot(
 }
 
 /** Creates the connection's v2 waits, which deliver events subject to backpressure. */
-function serveV2Waits(member: Member, connection: Connection): ClientV2Waits {
+function serveV2Waits(member: Member, { connection, account }: ClientResponder): ClientV2Waits {
   const { writer } = connection;
   return new ClientV2Waits(member, {
     isFull: () => connection.queuedBytes >= WATCH_QUEUED_BYTES_MAX,
-    deliver: (watchId, result) => writeV2WaitResult(writer, watchId, result),
-    cancelled: (watchId, code) =>
-      writeWatchCancelled(writer, watchId, { code, compactRevision: 0 }),
+    deliver: (watchId, result) => {
+      const caller = account.watches?.callers.get(watchId);
+      for (const {
+        node: { key, value },
+      } of result.events) {
+        const sizeBytes = key.length + (value?.length ?? 0);
+        if (caller) member.clients.load.recordPath(caller, 'events', key, 1, sizeBytes);
+      }
+      account.watches?.ended(watchId);
+      writeV2WaitResult(writer, watchId, result);
+    },
+    cancelled: (watchId, code) => {
+      account.watches?.ended(watchId);
+      writeWatchCancelled(writer, watchId, { code, compactRevision: 0 });
+    },
   });
 }
 
 /** Creates the connection's watches, which deliver events subject to backpressure. */
 function serveWatches(
   member: Member,
-  connection: Connection,
+  responder: ClientResponder,
   v2Waits: ClientV2Waits,
-  isGateway: () => boolean,
 ): ClientWatches {
+  const { connection, account } = responder;
   const { writer } = connection;
   let isPaused = false;
   let sentBatchNumber = 0;
@@ -399,15 +507,19 @@ function serveWatches(
     },
     events: (watchId, batch) => {
       member.metrics.watchEvents += batch.events.length;
+      const callers = account.watches?.callers;
+      if (callers) member.clients.load.recordEvents(callers, watchId, batch.events);
       const version = connection.hello?.version ?? 0;
       if (version < sinceVersion(FrameType.WatchRepeat)) writeWatchEvents(writer, watchId, batch);
       else sentBatchNumber = sendWatchBatch(writer, watchId, batch, sentBatchNumber);
     },
     progress: (watchId, revision) => writeWatchNote(writer, watchId, revision),
-    cancelled: (watchId, code, compactRevision) =>
-      writeWatchCancelled(writer, watchId, { code, compactRevision }),
+    cancelled: (watchId, code, compactRevision) => {
+      account.watches?.ended(watchId);
+      writeWatchCancelled(writer, watchId, { code, compactRevision });
+    },
   };
-  const watches = new ClientWatches(member, sink, isGateway);
+  const watches = new ClientWatches(member, sink, () => responder.isGateway);
   // Long reads resume when the connection drains, and end when it closes.
   const resumeReads = (): void => {
     if (member.readServer.longReadCount > 0) member.schedulePump();
@@ -419,6 +531,7 @@ function serveWatches(
     resumeReads();
   };
   connection.onClose = () => {
+    account.close();
     watches.close();
     v2Waits.close();
     resumeReads();

@@ -14,6 +14,7 @@ import {
   Role,
 } from '../../../include/node.ts';
 import {
+  ANONYMOUS,
   type AsRequest,
   CLIENT_INFLIGHT_MAX,
   CLIENT_QUEUED_BYTES_PAUSE,
@@ -29,23 +30,23 @@ import { withoutUrls } from '../../base/member-urls.ts';
 import { writeCommitted, writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
 import { writeReply } from '../../rpc/codecs/reply.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
-import { isLargeReply, LargeReply } from '../../rpc/connections/large-reply.ts';
+import { isLargeReply, LargeReply, rangeBytes } from '../../rpc/connections/large-reply.ts';
 import { type AuditTrail, ConnectionAudit } from '../audit/connection-audit.ts';
 import type { Member } from '../member/member.ts';
 import { commitIndex } from '../raft/raft.ts';
 import { announceCommit } from '../raft/replicate.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import { describeRejection } from '../standing/conflicts.ts';
+import { ClientAccount } from './client-account.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
-
-const ANONYMOUS: ForwardedPrincipal = { user: '', authRevision: 0, isVouchedFor: true };
 
 /** The responder and login state of one client connection. */
 export class ClientResponder implements Responder {
   readonly #member: Member;
   readonly connection: Connection;
+  readonly account: ClientAccount;
   readonly #cancelled: Set<number> = new Set();
   /** The user that has logged in. */
   identity: Identity | undefined;
@@ -86,6 +87,7 @@ export class ClientResponder implements Responder {
     this.#forwarder = forwarder;
     this.#peerId = hello?.role === ConnectionRole.Member ? hello.nodeId : NO_NODE;
     this.connection = connection;
+    this.account = new ClientAccount(member.clients, connection);
     this.audit = trail && new ConnectionAudit(trail, connection.remote);
   }
 
@@ -93,13 +95,22 @@ export class ClientResponder implements Responder {
   get principal(): Principal {
     if (this.identity !== undefined) return this.identity;
     if (this.mustLogInAgain) return undefined;
-    const { accepted, local } = this.connection;
-    // A peer certificate names no user. The members' gateways log in instead.
-    const certificate = accepted?.isPeer === true ? undefined : accepted?.certificate;
-    const user = local?.user ?? certificate?.commonName ?? '';
+    const user = this.#certificateUser;
     const { isEnabled, revision } = this.#member.store.auth.status();
     if (user === '' || !isEnabled) return undefined;
     return { user, authRevision: revision, isVouchedFor: false };
+  }
+
+  /** The user for accounting. A certificate names one even while authentication is disabled. */
+  get user(): string {
+    return this.identity?.user ?? this.#certificateUser;
+  }
+
+  get #certificateUser(): string {
+    const { accepted, local } = this.connection;
+    // A peer certificate names no user. The members' gateways log in instead.
+    const certificate = accepted?.isPeer === true ? undefined : accepted?.certificate;
+    return local?.user ?? certificate?.commonName ?? '';
   }
 
   /** The client's address without the port. */
@@ -114,7 +125,10 @@ export class ClientResponder implements Responder {
     from: string | undefined,
     claimed?: ForwardedPrincipal,
   ): Responder {
-    const caller = { principal, claimed: this.isGateway ? claimed : undefined, from };
+    // The leader forwards nothing, and uses an unverified claim only to name a slow request's user.
+    const keepsClaim =
+      this.isGateway || (this.#peerId !== NO_NODE && this.#member.raft.role === Role.Leader);
+    const caller = { principal, claimed: keepsClaim ? claimed : undefined, from };
     return withFixedPrincipal(this, caller);
   }
 
@@ -137,7 +151,7 @@ export class ClientResponder implements Responder {
       const forwarder = this.forwarderTo(to.leaderId);
       if (forwarder === undefined) return this.redirect(id, to);
       this.audit?.redirected(id);
-      const origin = from ?? (this.isGateway ? '' : this.origin);
+      const origin = from ?? this.account.callerOf(id)?.connection.address ?? '';
       const wrapped: AsRequest = {
         type: FrameType.As,
         principal: claimed ?? principal ?? ANONYMOUS,
@@ -178,18 +192,21 @@ export class ClientResponder implements Responder {
 
   #writeReply(id: number, reply: Reply): void {
     if (reply.type === FrameType.Range && isLargeReply(reply.body)) {
+      this.account.responded(id, rangeBytes(reply.body));
       const isGone = (): boolean => this.isGone(id);
       const large = new LargeReply(this.connection, id, reply.body, isGone);
       return this.#member.readServer.addSteps(this, id, () => large.step());
     }
     this.begin(id);
     const { writer } = this.connection;
+    const beforeBytes = writer.pendingBytes;
     try {
       writeReply(writer, id, decodableBy(this.connection, reply));
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       writeError(writer, id, error.code, error.message);
     }
+    this.account.responded(id, writer.pendingBytes - beforeBytes);
   }
 
   reject(id: number, code: ErrorCode, detail: string | undefined): void {
@@ -200,6 +217,7 @@ export class ClientResponder implements Responder {
 
   #writeError(id: number, code: ErrorCode, detail: string | undefined): void {
     this.begin(id);
+    this.account.responded(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
     const text = detail ?? describeRejection(code, this.#member.cluster.standing.conflict);
     writeError(this.connection.writer, id, code, text);
@@ -210,6 +228,7 @@ export class ClientResponder implements Responder {
     // The request arrived while this member led, so it was not kept. The retry is forwarded.
     if (this.forwarderTo(to.leaderId)) return this.#writeError(id, ErrorCode.NoLeader, undefined);
     this.begin(id);
+    this.account.responded(id, 0);
     writeRedirect(this.connection.writer, id, to);
   }
 

@@ -50,6 +50,8 @@ type Held = {
 
 /** Forwards one member's requests to the leader. */
 export class Forwarder {
+  /** Dials any member in the Member role. */
+  readonly dial: LeaderConnectionOwner['dial'];
   readonly #member: Member;
   readonly #owner: LeaderConnectionOwner;
   /** A former leader's connection stays open until it has answered its requests. */
@@ -63,6 +65,7 @@ export class Forwarder {
 
   constructor(member: Member, dial: LeaderConnectionOwner['dial']) {
     this.#member = member;
+    this.dial = dial;
     this.#owner = {
       dial,
       secret: () => member.store.auth.secret(),

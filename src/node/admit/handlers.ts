@@ -18,6 +18,7 @@ import {
 } from '../../../include/rpc.ts';
 import { reportAlarms } from '../../base/alarms.ts';
 import { isHealthProbe } from '../../base/health-probe.ts';
+import { clientFamilies } from '../clients/client-families.ts';
 import type { Member } from '../member/member.ts';
 import { memberFamilies } from '../metrics/member-families.ts';
 import * as core from '../raft/raft.ts';
@@ -135,6 +136,7 @@ export function handleStatus(member: Member, responder: Responder, id: number): 
 export function handleMetrics(member: Member, responder: Responder, id: number): void {
   const families = [
     ...memberFamilies(member, statusOf(member)),
+    ...clientFamilies(member.clients),
     ...member.options.collectExternalMetrics(),
   ];
   const body = { ...member.header(member.store.revision()), families };

@@ -6,7 +6,12 @@
  * events that it missed are then taken from the event history.
  */
 
-import type { V2Response, V2Waiter } from '../../../include/kvstore.ts';
+import {
+  type KeySpan,
+  NO_RANGE_END,
+  type V2Response,
+  type V2Waiter,
+} from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type V2WatchRequest } from '../../../include/rpc.ts';
 import type { Member } from '../member/member.ts';
 import type { Responder } from '../respond/responder.ts';
@@ -60,6 +65,17 @@ export class ClientV2Waits {
   /** Returns whether the client has a wait with this id. */
   has(watchId: number): boolean {
     return this.#waiting.has(watchId);
+  }
+
+  /** Returns a wait's path as a key, or undefined if there is no such wait. */
+  keysOf(watchId: number): KeySpan | undefined {
+    const waiting = this.#waiting.get(watchId);
+    return waiting && { key: Buffer.from(waiting.request.path), rangeEnd: NO_RANGE_END };
+  }
+
+  /** The number of waits. */
+  get count(): number {
+    return this.#waiting.size;
   }
 
   /** Cancels the wait with this id, if there is one. */

@@ -11,7 +11,13 @@
  *   A watch that has an event before then is reauthorized first.
  */
 
-import type { AuthStatus, Principal, WatchSink, WatchStream } from '../../../include/kvstore.ts';
+import type {
+  AuthStatus,
+  KeySpan,
+  Principal,
+  WatchSink,
+  WatchStream,
+} from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type ReplyHeader, type Request } from '../../../include/rpc.ts';
 import { checkWatch } from '../../kvstore/auth/check-access.ts';
 import type { Member } from '../member/member.ts';
@@ -81,7 +87,22 @@ export class ClientWatches {
 
   /** Returns whether the client has a watch with this id. */
   has(watchId: number): boolean {
-    return this.#stream?.keysOf(watchId) !== undefined;
+    return this.keysOf(watchId) !== undefined;
+  }
+
+  /** Returns a watch's range, or undefined if there is no such watch. */
+  keysOf(watchId: number): KeySpan | undefined {
+    return this.#stream?.keysOf(watchId);
+  }
+
+  /** The number of watches. */
+  get count(): number {
+    return this.#stream?.count() ?? 0;
+  }
+
+  /** Returns how many applied revisions a watch has yet to pass. */
+  lagOf(watchId: number): number {
+    return this.#member.isStoreOpen() ? (this.#stream?.lagOf(watchId) ?? 0) : 0;
   }
 
   /** Resumes delivery after the client has read its output. */

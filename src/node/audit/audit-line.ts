@@ -63,6 +63,11 @@ export function describeRequest(
       return out.member('path', request.body.path);
     case FrameType.MoveLeader:
       return out.ascii(`,"target":${request.body.target}`);
+    case FrameType.ClientControl: {
+      const { action, by, name, seconds } = request.body;
+      out.ascii(`,"action":"${action}","by":"${by}","seconds":${seconds}`);
+      return out.member('name', name);
+    }
     case FrameType.LogLevel:
       return out.member('level', request.body.level);
   }

@@ -37,6 +37,7 @@ import { memoryBudget } from '../../base/memory.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { encodeCommand } from '../../rpc/codecs/command.ts';
+import { Clients } from '../clients/clients.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import * as core from '../raft/raft.ts';
 import { LongReads } from '../read/long-reads.ts';
@@ -61,6 +62,7 @@ export class Member implements MemberLoop {
   readonly store: Store;
   readonly metrics: NodeMetrics;
   readonly latency: RequestLatency;
+  readonly clients: Clients;
   readonly ticker: Ticker;
 
   // The parts (docs/internals/node.md). Each is built from those above it.
@@ -92,6 +94,13 @@ export class Member implements MemberLoop {
     this.store = store;
     this.metrics = metrics;
     this.latency = new RequestLatency({ clock, metrics, log, slowRequestMs });
+    this.clients = new Clients({
+      clock,
+      log,
+      store,
+      limits: options.limits,
+      isStoreOpen: this.isStoreOpen,
+    });
     this.#durable = new DurableWrites(transport.send);
     this.reads = new ReadIndexQueue(clock);
     const writes = createWritePath(
@@ -476,6 +485,7 @@ export class Member implements MemberLoop {
       timeOut(read);
     });
     cluster.transfers.expire(nowMs);
+    this.clients.tick(nowMs);
     cluster.membership.tick(nowMs);
     if (this.raft.isAwaitingPeers) cluster.firstElection.trigger();
     writes.proposer.tick();

@@ -1,6 +1,6 @@
 /**
  * Measures request latency. Every request is counted, and a slow or timed-out one is logged with a
- * breakdown by phase.
+ * breakdown by phase, its client and its key range. The logged ones are also kept for reports.
  *
  *   write:  received --queue--> appended --sync--------> on this disk
  *                                  |----replication----> committed --apply--> answered
@@ -12,6 +12,12 @@
  * Limit: SLOW_REQUESTS_LOGGED_MAX log lines per second. Further requests are only counted.
  */
 
+import {
+  type ClientName,
+  SLOW_REQUESTS_KEPT_MAX,
+  type SlowRequest,
+} from '../../../include/clients.ts';
+import { CLUSTER } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import {
   type Entry,
@@ -24,6 +30,8 @@ import {
 import { type Command, FrameType, type InternalCommand } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
+import { rowOf } from '../../rpc/codecs/request-table.ts';
+import { firstRange, reportedRange } from '../clients/request-keys.ts';
 import { type NodeMetrics, REQUEST_NAMES } from '../metrics/node-metrics.ts';
 import type { Proposal } from '../propose/proposals.ts';
 import {
@@ -72,11 +80,14 @@ export class IndexTimestamps {
   }
 }
 
-/** Maximum characters of a key in a log line. */
+/** Maximum characters of a key or a name in a log line. */
 const KEY_CHARACTERS_MAX = 64;
 
 /** Milliseconds per phase. Undefined for a phase that has not begun. */
 type Phases = Readonly<Record<string, number | undefined>>;
+
+/** Where a request came from. */
+type Origin = Pick<Read, 'responder' | 'id'>;
 
 /** A logged command without its session and principal wrappers. */
 type Write = Command | InternalCommand;
@@ -103,6 +114,7 @@ export class RequestLatency {
   readonly #committed = new IndexTimestamps();
   /** Batches appended to the WAL and not yet synced. */
   readonly #unsynced = new Ring<{ readonly ticket: number; readonly index: LogIndex }>();
+  readonly #slow: (Omit<SlowRequest<Buffer>, 'nodeId' | 'ageMs'> & { endedMs: number })[] = [];
   #pointCount = 0;
   #loggedSinceMs = Number.NEGATIVE_INFINITY;
   #loggedCount = 0;
@@ -113,6 +125,15 @@ export class RequestLatency {
     this.#metrics = metrics;
     this.#log = log;
     this.#slowMs = slowRequestMs;
+  }
+
+  /** Returns the recent slow requests, the newest first. */
+  slowRequests(nodeId: number, nowMs: number): SlowRequest<Buffer>[] {
+    return this.#slow.map(({ endedMs, ...slow }) => ({
+      ...slow,
+      nodeId,
+      ageMs: Math.round(nowMs - endedMs),
+    }));
   }
 
   /** Records that entries were appended to the WAL under `ticket`. */
@@ -148,7 +169,7 @@ export class RequestLatency {
     requests.observe(command.type, tookMs / 1_000);
     if (isRejected) requests.rejected(command.type, tookMs / 1_000);
     if (tookMs < this.#slowMs || !this.#mayLog(nowMs)) return;
-    this.#logSlow('slow request', command, tookMs, this.#phasesOfWrite(proposal, nowMs));
+    this.#logSlow('slow request', proposal, command, tookMs, this.#phasesOfWrite(proposal, nowMs));
   }
 
   /** Records a write that timed out. */
@@ -157,15 +178,22 @@ export class RequestLatency {
     const write = unwrapCommand(proposal.command);
     this.#recordTimeout(write.type, tookMs);
     if (!this.#mayLog(nowMs)) return;
-    this.#logSlow('request timed out', write, tookMs, this.#phasesOfWrite(proposal, nowMs));
+    this.#logSlow(
+      'request timed out',
+      proposal,
+      write,
+      tookMs,
+      this.#phasesOfWrite(proposal, nowMs),
+    );
   }
 
   /** Records a read that timed out. @param stage how far it had come */
-  recordReadTimeout({ request, receivedMs }: Read, stage: ReadStage, nowMs: number): void {
+  recordReadTimeout(read: Read, stage: ReadStage, nowMs: number): void {
+    const { request, receivedMs } = read;
     this.#recordTimeout(request.type, nowMs - receivedMs);
     if (!this.#mayLog(nowMs)) return;
     const phases = phasesOfRead(receivedMs, stage, nowMs);
-    this.#logSlow('request timed out', request, nowMs - receivedMs, phases);
+    this.#logSlow('request timed out', read, request, nowMs - receivedMs, phases);
   }
 
   /**
@@ -207,17 +235,13 @@ export class RequestLatency {
     rangeTimes.rejected(type, storeSeconds, weight);
   }
 
-  #read(
-    { request, receivedMs }: Read,
-    round: Round | undefined,
-    nowMs: number,
-    weight: number,
-  ): void {
+  #read(read: Read, round: Round | undefined, nowMs: number, weight: number): void {
+    const { request, receivedMs } = read;
     const tookMs = nowMs - receivedMs;
     this.#metrics.requests.observe(request.type, tookMs / 1_000, weight);
     if (tookMs < this.#slowMs || !this.#mayLog(nowMs)) return;
     const phases = round === undefined ? {} : phasesOfRead(receivedMs, round, nowMs);
-    this.#logSlow('slow request', request, tookMs, phases);
+    this.#logSlow('slow request', read, request, tookMs, phases);
   }
 
   #recordTimeout(type: FrameType, tookMs: number): void {
@@ -252,15 +276,22 @@ export class RequestLatency {
 
   #logSlow(
     event: 'slow request' | 'request timed out',
+    origin: Origin,
     request: Write | ReadRequest,
     tookMs: number,
     phases: Phases,
   ): void {
-    const fields: Record<string, unknown> = {
-      type: NAMES.get(request.type),
-      ...keyOf(request),
-      tookMs: rounded(tookMs),
-    };
+    const type = nameOf(request);
+    const names = { ...clientOf(origin), ...reportedRange(firstRange(request)) };
+    const isTimedOut = event === 'request timed out';
+    const endedMs = this.#clock.nowMs();
+    this.#slow.unshift({ type, ...names, tookMs: Math.round(tookMs), isTimedOut, endedMs });
+    this.#slow.splice(SLOW_REQUESTS_KEPT_MAX);
+    const fields: Record<string, unknown> = { type };
+    for (const [name, text] of Object.entries(names)) {
+      if (text.length > 0) fields[name] = text.toString().slice(0, KEY_CHARACTERS_MAX);
+    }
+    fields.tookMs = rounded(tookMs);
     for (const [name, ms] of Object.entries(phases)) {
       if (ms !== undefined) fields[name] = rounded(ms);
     }
@@ -287,9 +318,18 @@ function isSingleKeyRead(request: ReadRequest): boolean {
   return request.type === FrameType.Range && request.body.rangeEnd.length === 0;
 }
 
-function keyOf(request: Write | ReadRequest): { key?: string } {
-  if (!('body' in request) || !('key' in request.body)) return {};
-  return { key: request.body.key.toString('utf8').slice(0, KEY_CHARACTERS_MAX) };
+function nameOf({ type }: Write | ReadRequest): string {
+  const row = rowOf(type);
+  return NAMES.get(type) ?? row?.audit.name ?? row?.metrics?.etcdName ?? 'internal';
+}
+
+/** Returns a request's client. For a forwarded request, its envelope names it. */
+function clientOf({ responder, id }: Origin): ClientName {
+  const caller = responder.account?.callerOf(id);
+  if (caller !== undefined) return { user: caller.user, address: caller.connection.address };
+  const principal = responder.principal ?? responder.claimed;
+  const isUser = principal !== undefined && principal !== CLUSTER && 'user' in principal;
+  return { user: isUser ? principal.user : '', address: responder.from ?? '' };
 }
 
 function since(fromMs: number | undefined, toMs: number): number | undefined {

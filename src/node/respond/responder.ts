@@ -8,6 +8,7 @@
 
 import type { Principal } from '../../../include/kvstore.ts';
 import type { ErrorCode, ForwardedPrincipal, Redirect, Reply } from '../../../include/rpc.ts';
+import type { Caller } from '../clients/caller.ts';
 
 /** The responder for a request, with the principal that made it. */
 export type Responder = FlowControl & {
@@ -19,6 +20,8 @@ export type Responder = FlowControl & {
   readonly from?: string | undefined;
   /** Identifies the connection. Responders without one count as a single client. */
   readonly connection?: object | undefined;
+  /** Names the client of a request, if it is connected to this member. */
+  readonly account?: { readonly callerOf: (id: number) => Caller | undefined } | undefined;
   /** Sends the response to a successful request. */
   readonly respond: (id: number, reply: Reply) => void;
   /** Sends an error. `code` shows whether the request failed or its outcome is unknown. */
@@ -52,6 +55,7 @@ export function withFixedPrincipal(
     claimed: caller.claimed,
     from: caller.from,
     connection: responder.connection,
+    account: responder.account,
     isGone: (id) => responder.isGone(id),
     isFull: () => responder.isFull(),
     respond: (id, reply) => responder.respond(id, reply),

@@ -7,6 +7,7 @@
 
 import { CLUSTER, type Identity } from '../../../include/kvstore.ts';
 import {
+  ANONYMOUS,
   type AsRequest,
   type ForwardedPrincipal,
   FrameType,
@@ -20,7 +21,15 @@ import type { FrameWriter } from '../frames/writer.ts';
 import * as f from './fields.ts';
 
 /** How an envelope identifies the principal. */
-const PrincipalKind = { Cluster: 0, User: 1, VouchedFor: 2, TokenBearer: 3, From: 4 } as const;
+const PrincipalKind = {
+  Cluster: 0,
+  User: 1,
+  VouchedFor: 2,
+  TokenBearer: 3,
+  From: 4,
+  Connection: 5,
+  AnonymousConnection: 6,
+} as const;
 
 // ---- logins ----
 
@@ -65,7 +74,7 @@ export const LOGIN_REPLY = f.record({
 // ---- the envelope ----
 
 /** The principal on whose behalf a gateway sends a request, and the request's origin. */
-type EnvelopeHeader = Pick<AsRequest, 'principal' | 'origin'>;
+type EnvelopeHeader = Pick<AsRequest, 'principal' | 'origin' | 'connectionId'>;
 
 /** Encodes a principal. The type and body of its request follow. */
 export function putPrincipal(writer: FrameWriter, principal: ForwardedPrincipal): void {
@@ -79,11 +88,17 @@ export function putPrincipal(writer: FrameWriter, principal: ForwardedPrincipal)
   USER.put(writer, principal.user);
 }
 
-/** Encodes a request's origin, if it has one, and then its principal. */
+/** Encodes a request's connection and origin, if it has them, and then its principal. */
 export function putEnvelopeHeader(
   writer: FrameWriter,
-  { principal, origin }: EnvelopeHeader,
+  { principal, origin, connectionId }: EnvelopeHeader,
 ): void {
+  if (connectionId !== undefined) {
+    const isAnonymous = principal === ANONYMOUS && origin === undefined;
+    writer.u8(isAnonymous ? PrincipalKind.AnonymousConnection : PrincipalKind.Connection);
+    writer.u32(connectionId);
+    if (isAnonymous) return;
+  }
   if (origin !== undefined) {
     writer.u8(PrincipalKind.From);
     ORIGIN.put(writer, origin);
@@ -91,9 +106,20 @@ export function putEnvelopeHeader(
   putPrincipal(writer, principal);
 }
 
-/** Reads the origin and principal of an AS frame. @throws KvorumError FrameMalformed */
+/** Reads what precedes the request in an AS frame. @throws KvorumError FrameMalformed */
 export function readEnvelopeHeader(body: BodyReader): EnvelopeHeader {
-  const kind = body.choice('principal', PrincipalKind.From);
+  const kind = body.choice('principal', PrincipalKind.AnonymousConnection);
+  if (kind < PrincipalKind.Connection) return readOriginAndPrincipal(body, kind);
+  const connectionId = body.u32('connection');
+  if (kind === PrincipalKind.AnonymousConnection) return { principal: ANONYMOUS, connectionId };
+  const { principal, origin } = readOriginAndPrincipal(
+    body,
+    body.choice('principal', PrincipalKind.From),
+  );
+  return origin === undefined ? { principal, connectionId } : { principal, origin, connectionId };
+}
+
+function readOriginAndPrincipal(body: BodyReader, kind: number): EnvelopeHeader {
   if (kind !== PrincipalKind.From) return { principal: readPrincipalOfKind(body, kind) };
   const origin = ORIGIN.read(body);
   return { origin, principal: readForwardedPrincipal(body) };
@@ -133,7 +159,10 @@ export function wrapInEnvelope(principal: Identity | typeof CLUSTER, data: Buffe
 }
 
 /** A decoded AS envelope, with the type of the inner request and the offset of its body. */
-export type Envelope = EnvelopeHeader & {
+export type Envelope = {
+  readonly principal: ForwardedPrincipal;
+  readonly origin: string | undefined;
+  readonly connectionId: number | undefined;
   readonly type: number;
   readonly start: number;
 };
@@ -143,10 +172,9 @@ const head = new BodyReader();
 /** Decodes an AS frame's envelope, but not the inner request's body. @throws KvorumError */
 export function openEnvelope(buffer: Buffer, start: number, end: number): Envelope {
   head.open(buffer, start, end);
-  const envelopeHeader = readEnvelopeHeader(head);
+  const { principal, origin, connectionId } = readEnvelopeHeader(head);
   const type = head.u8('type of request');
   const bodyStart = end - head.leftBytes;
-  head.rest();
-  head.close();
-  return { ...envelopeHeader, type, start: bodyStart };
+  head.abandon();
+  return { principal, origin, connectionId, type, start: bodyStart };
 }

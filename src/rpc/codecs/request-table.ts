@@ -14,6 +14,7 @@ import {
   type RequestType,
 } from '../../../include/rpc.ts';
 import { AUTH, AUTH_QUERY, AUTH_QUERY_REPLY } from './auth.ts';
+import * as clients from './clients.ts';
 import type { Codec } from './fields.ts';
 import {
   putDeleteRangeRequest,
@@ -471,6 +472,26 @@ export const REQUESTS = {
     admission: 'always',
     permission: 'root',
     audit: { name: 'log-level', isChange: true },
+    metrics: undefined,
+  },
+  [FrameType.Clients]: {
+    request: clients.CLIENTS,
+    reply: withHeader(clients.CLIENTS_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'running-store',
+    permission: 'root',
+    audit: { name: 'clients', isChange: false },
+    metrics: undefined,
+  },
+  [FrameType.ClientControl]: {
+    request: clients.CLIENT_CONTROL,
+    reply: withHeader(clients.CLIENT_CONTROL_REPLY),
+    retry: 'read',
+    servedBy: 'any',
+    admission: 'running-store',
+    permission: 'root',
+    audit: { name: 'clients-control', isChange: true },
     metrics: undefined,
   },
   [FrameType.LogTail]: {

@@ -19,11 +19,15 @@ const STEP_PAIRS_MAX = 2_000;
 const STEP_BYTES_MAX = 2 * 1024 * 1024;
 
 /** Returns whether a reply needs more than one event-loop iteration to encode. */
-export function isLargeReply({ kvs }: RangeReply): boolean {
-  if (kvs.length > STEP_PAIRS_MAX) return true;
+export function isLargeReply(reply: RangeReply): boolean {
+  return reply.kvs.length > STEP_PAIRS_MAX || rangeBytes(reply) > STEP_BYTES_MAX;
+}
+
+/** Returns the bytes of a reply's keys and values. */
+export function rangeBytes({ kvs }: RangeReply): number {
   let sizeBytes = 0;
   for (const { key, value } of kvs) sizeBytes += key.length + value.length;
-  return sizeBytes > STEP_BYTES_MAX;
+  return sizeBytes;
 }
 
 /** A range reply that is being encoded in steps. */

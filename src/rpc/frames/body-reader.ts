@@ -70,6 +70,11 @@ export class BodyReader {
     if (left !== 0) throw malformed('end', `${left} trailing bytes`);
   }
 
+  /** Releases the body without reading the rest. */
+  abandon(): void {
+    this.#buffer = NO_BYTES;
+  }
+
   u8(field: string): number {
     const at = this.#advance(1, field);
     return this.#buffer[at]!;

@@ -42,6 +42,8 @@ async function outcomes(client: Client): Promise<Record<string, string>> {
     metrics: () => client.metrics(),
     setLogLevel: () => client.setLogLevel('info'),
     logTail: () => client.logTail(),
+    clients: () => (client as OperatorClient).clients(),
+    blockClients: () => (client as OperatorClient).blockClients({ user: 'nobody' }, 1),
     snapshot: () => client.snapshot(() => {}),
     moveLeader: () => client.moveLeader(0),
     changeMembers: () => client.updateMember(0, { name: 'a' }),
@@ -77,7 +79,7 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
   const refused = Object.keys(answers).filter((name) => answers[name] !== 'ok');
   t.strictSame(refused, [
     ...['compact', 'sessions', 'hashKv', 'metrics', 'setLogLevel', 'logTail'],
-    ...['snapshot', 'moveLeader', 'changeMembers', 'changeAuth'],
+    ...['clients', 'blockClients', 'snapshot', 'moveLeader', 'changeMembers', 'changeAuth'],
   ]);
   t.equal((await (ann as OperatorClient).standing()).dataDir, '', 'only root learns the path');
   t.not((await (root as OperatorClient).standing()).dataDir, '');

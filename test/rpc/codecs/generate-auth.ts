@@ -12,6 +12,7 @@ import {
   TOKEN_DIGEST_BYTES,
 } from '../../../include/kvstore.ts';
 import {
+  ANONYMOUS,
   type AsCommand,
   type AsRequest,
   type ForwardedPrincipal,
@@ -126,7 +127,9 @@ export function drawAsRequest(random: Random): AsRequest {
   ];
   const request = requests[random.below(requests.length)]!;
   const origin = drawFlag(random) ? { origin: drawText(random) } : {};
-  return { type: FrameType.As, principal: drawSpokenFor(random), ...origin, request };
+  const connection = drawFlag(random) ? { connectionId: random.below(2 ** 32) } : {};
+  const principal = random.below(4) === 0 ? ANONYMOUS : drawSpokenFor(random);
+  return { type: FrameType.As, principal, ...origin, ...connection, request };
 }
 
 /** An entry that says who asked. */

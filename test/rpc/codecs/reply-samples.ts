@@ -14,6 +14,7 @@ import {
 } from '../generate.ts';
 import { type Sample, sample } from '../sample.ts';
 import { drawAuthAnswer, drawLoginResult } from './generate-auth.ts';
+import { drawClientControlReply, drawClientsReply } from './generate-clients.ts';
 import { drawObserveReply } from './generate-observation.ts';
 import { drawQuotaListReply, drawUsageReply } from './generate-quotas.ts';
 import {
@@ -128,6 +129,8 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
     oldestMs: drawCounter(random),
     timesMs: Array.from({ length: random.below(4) }, () => drawCounter(random)),
   })),
+  reply('CLIENTS', FrameType.Clients, drawClientsReply),
+  reply('CLIENT_CONTROL', FrameType.ClientControl, drawClientControlReply),
   reply('LOG_TAIL', FrameType.LogTail, drawLogTailReply),
   reply('DEFRAGMENT', FrameType.Defragment, (random) => ({
     ...drawHeader(random),

@@ -1,0 +1,179 @@
+/** `kvorum clients`: finds the clients that cause load, and disconnects or blocks them. */
+
+import type { ClientSelector } from '../../../include/client.ts';
+import { CLIENT_SELECTORS, type ClientPart, type MissingMember } from '../../../include/clients.ts';
+import { formatGoDuration } from '../../base/go-duration.ts';
+import { commandArguments, type ParsedArguments, rejectPositionals } from '../line/arguments.ts';
+import { type Command, defineCommand } from '../line/command.ts';
+import { type CommandContext, openInvocation } from '../line/context.ts';
+import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
+import { durationFlag, sizeFlag } from '../line/flag-values.ts';
+import type { Flags } from '../line/settings.ts';
+import { hexId } from '../printers/printer.ts';
+
+const TEXT = { type: 'string', requiresArg: true } as const;
+const COUNT = { ...TEXT, valueType: 'int' } as const;
+
+const LIST_FLAGS = {
+  'of-user': { ...TEXT, describe: 'show only this user' },
+  address: { ...TEXT, describe: 'show only this IP address' },
+  prefix: { ...TEXT, describe: 'show only keys with this prefix' },
+  limit: { ...COUNT, describe: 'maximum rows per table', default: '10', coerce: sizeFlag('limit') },
+} as const satisfies Flags;
+
+/** The flag that `kvorum top` shares. */
+export const DEPTH_FLAGS = {
+  depth: {
+    ...COUNT,
+    describe: 'path segments by which keys are grouped into prefixes',
+    default: '2',
+    coerce: sizeFlag('depth'),
+  },
+} as const satisfies Flags;
+
+const LOAD_FLAGS = { ...LIST_FLAGS, ...DEPTH_FLAGS };
+
+/** Describes the members that a result does not cover, one per line. */
+export function describeMissing(missing: readonly MissingMember[]): string {
+  return missing
+    .map(({ nodeId, reason }) => `Member ${hexId(nodeId)} is left out: ${reason}\n`)
+    .join('');
+}
+
+function listCommand(
+  part: ClientPart,
+  flags: Partial<typeof LOAD_FLAGS>,
+  summary: string,
+  ...examples: string[]
+): Command {
+  return defineCommand({
+    summary,
+    usage: '[flags]',
+    flags: flags as typeof LOAD_FLAGS,
+    examples,
+    run: async (argv, context) => {
+      rejectPositionals(argv, 2);
+      const { 'of-user': user, address, prefix, depth, limit } = argv;
+      const { client, printer } = await openInvocation(context, argv, 'clients');
+      const report = await client.clients({ parts: [part], user, address, prefix, depth, limit });
+      printer.clients(report, part);
+      context.terminal.writeError(describeMissing(report.missing));
+    },
+  });
+}
+
+/** Reads arguments such as `user alice`. The client rejects a connection where it cannot apply. */
+function readSelector(argv: ParsedArguments): { selector: ClientSelector; named: string } {
+  const [word, name, ...more] = commandArguments(argv, 2);
+  const by = CLIENT_SELECTORS.find((each) => each === word);
+  if (by === undefined || name === undefined || more.length > 0) {
+    rejectArguments(`clients ${argv._[1]} needs two arguments, such as: address 10.0.0.7`);
+  }
+  return { selector: { [by]: name } as ClientSelector, named: `${by} ${name}` };
+}
+
+function failIfMissing(context: CommandContext, missing: readonly MissingMember[]): void {
+  if (missing.length === 0) return;
+  context.terminal.writeError(describeMissing(missing));
+  throw new CommandError(ExitCode.Error, 'not all members confirmed: repeat when they are back');
+}
+
+const connections = (count: number): string => `${count} connection${count === 1 ? '' : 's'}`;
+
+const disconnectCommand = defineCommand({
+  summary: 'close client connections on all members',
+  usage: ['user <name>', 'address <ip>', 'connection <id>'],
+  argumentChoices: CLIENT_SELECTORS,
+  examples: ['kvorum clients disconnect connection 2-17  # an ID printed by clients list'],
+  run: async (argv, context) => {
+    const { selector } = readSelector(argv);
+    const { client, printer } = await openInvocation(context, argv, 'clientControl');
+    const reply = await client.disconnectClients(selector);
+    printer.clientControl(reply, `Closed ${connections(reply.disconnected)}`);
+    failIfMissing(context, reply.missing);
+  },
+});
+
+const BLOCK_ARGUMENTS = {
+  usage: ['user <name>', 'address <ip>'],
+  argumentChoices: ['user', 'address'],
+};
+
+const blockCommand = defineCommand({
+  summary: 'disconnect clients and reject their requests for a time',
+  ...BLOCK_ARGUMENTS,
+  details:
+    'Administration, health checks and users with the root role are never blocked. ' +
+    'A member forgets its blocks when it restarts.',
+  flags: {
+    for: {
+      ...TEXT,
+      valueType: 'duration',
+      describe: 'how long the block lasts, up to 24h',
+      default: '10m',
+      coerce: durationFlag('for'),
+    },
+  },
+  examples: ['kvorum clients block address 10.0.0.7 --for 30m'],
+  run: async (argv, context) => {
+    const { selector, named } = readSelector(argv);
+    const { client, printer } = await openInvocation(context, argv, 'clientControl');
+    const seconds = Math.ceil(argv.for / 1_000);
+    const reply = await client.blockClients(selector, seconds);
+    const done = `Blocked ${named} for ${formatGoDuration(seconds * 1_000)}`;
+    printer.clientControl(reply, `${done}, and closed ${connections(reply.disconnected)}`);
+    failIfMissing(context, reply.missing);
+  },
+});
+
+const unblockCommand = defineCommand({
+  summary: 'end a block early',
+  ...BLOCK_ARGUMENTS,
+  examples: ['kvorum clients unblock address 10.0.0.7'],
+  run: async (argv, context) => {
+    const { selector, named } = readSelector(argv);
+    const { client, printer } = await openInvocation(context, argv, 'clientControl');
+    const reply = await client.unblockClients(selector);
+    if (reply.wasBlocked) printer.clientControl(reply, `Unblocked ${named}`);
+    failIfMissing(context, reply.missing);
+    if (reply.wasBlocked) return;
+    throw new CommandError(ExitCode.Error, `${named} is not blocked: see kvorum clients blocks`);
+  },
+});
+
+export const command: Command = defineCommand({
+  summary: 'find the clients that cause load, and disconnect or block them',
+  usage: '<command>',
+  examples: ['kvorum clients load'],
+  subcommands: {
+    load: listCommand(
+      'load',
+      LOAD_FLAGS,
+      'show the heaviest prefixes, users and addresses',
+      'kvorum clients load',
+      'kvorum clients load --prefix /registry/configmaps/ --depth 3',
+    ),
+    list: listCommand(
+      'connections',
+      LOAD_FLAGS,
+      'list connections, those with the most requests first',
+      'kvorum clients list --address 10.0.0.7',
+    ),
+    watches: listCommand(
+      'watches',
+      LIST_FLAGS,
+      'list watches, those that lag most first',
+      'kvorum clients watches --of-user alice',
+    ),
+    slow: listCommand(
+      'slowRequests',
+      LIST_FLAGS,
+      'list recent slow requests, the newest first',
+      'kvorum clients slow --limit 50',
+    ),
+    disconnect: disconnectCommand,
+    block: blockCommand,
+    unblock: unblockCommand,
+    blocks: listCommand('blocks', {}, 'list blocked users and addresses', 'kvorum clients blocks'),
+  },
+});

@@ -1,0 +1,79 @@
+/**
+ * Sends a request to all other members, as the cluster. Each request has connections of its own, so
+ * that it does not wait behind the forwarded writes of the flood that an operator is looking for.
+ */
+
+import type { MissingMember } from '../../../include/clients.ts';
+import { CLUSTER } from '../../../include/kvstore.ts';
+import type { PeerStatus } from '../../../include/node.ts';
+import {
+  type AsRequest,
+  ErrorCode,
+  FrameType,
+  type Replies,
+  type Reply,
+  type Requests,
+  type RequestType,
+  sinceVersion,
+} from '../../../include/rpc.ts';
+import type { Member } from '../member/member.ts';
+import { LeaderConnection, type LeaderConnectionOwner } from './leader-connection.ts';
+
+/** Milliseconds to wait for a member. It is well below a client's default timeout. */
+const PEER_TIMEOUT_MS = 3_000;
+
+/** Dials a member in the Member role. */
+export type DialPeer = LeaderConnectionOwner['dial'];
+
+/** Returns the other members' replies, and why the rest gave none. It never rejects. */
+export async function askPeers<Type extends RequestType>(
+  member: Member,
+  dial: DialPeer | undefined,
+  request: { readonly type: Type } & Requests[Type] & AsRequest['request'],
+): Promise<{ readonly replies: Replies[Type][]; readonly missing: MissingMember[] }> {
+  const replies: Replies[Type][] = [];
+  const missing: MissingMember[] = [];
+  if (dial === undefined) return { replies, missing };
+  const peers = member.options.transport.peers();
+  const results = await Promise.all(peers.map((peer) => askPeer(member, dial, peer, request)));
+  for (const [slot, result] of results.entries()) {
+    if (typeof result === 'string') missing.push({ nodeId: peers[slot]!.id, reason: result });
+    else replies.push(result.body as Replies[Type]);
+  }
+  return { replies, missing };
+}
+
+function askPeer(
+  { options: { clock, transport }, store }: Member,
+  dial: DialPeer,
+  { id, isOnline }: PeerStatus,
+  request: AsRequest['request'],
+): Promise<Reply | string> | string {
+  if (!isOnline) return 'it is unreachable';
+  if (transport.versionOf(id) < sinceVersion(request.type)) return 'it runs an older release';
+  return new Promise((resolve) => {
+    const settle = (result: Reply | string): void => {
+      resolve(result);
+      timer.cancel();
+      clock.soon(() => connection.close());
+    };
+    const timer = clock.after(PEER_TIMEOUT_MS, () => settle('it did not respond in time'));
+    const connection = new LeaderConnection(id, {
+      dial,
+      secret: () => store.auth.secret(),
+      onOutcome: (_forwarded, outcome) => {
+        if (!('code' in outcome)) return settle(outcome);
+        const isLost =
+          outcome.code === ErrorCode.NoLeader || outcome.code === ErrorCode.LeaderChanged;
+        settle(isLost ? 'the connection to it failed' : outcome.detail);
+      },
+      onEnded: () => {},
+    });
+    connection.send({
+      responder: { isGone: () => false, respond: () => {}, reject: () => {} },
+      id: 0,
+      request: { type: FrameType.As, principal: CLUSTER, request },
+      sizeBytes: 0,
+    });
+  });
+}

@@ -1,0 +1,174 @@
+/**
+ * Enforces the store's rate limits on this member's clients. A request must pass every limit on its
+ * user, and on a prefix of a key that it names. A range is named by its first key.
+ *
+ * Single keys under a protected prefix are exempt, except from a limit within that prefix.
+ */
+
+import type { KeySpan, RateLimit, Store } from '../../../include/kvstore.ts';
+import type { Log } from '../../../include/log.ts';
+import type { OwnRequest } from '../../../include/rpc.ts';
+import type { Clock } from '../../base/clock.ts';
+import { printable } from '../../base/printable.ts';
+import type { Caller } from './caller.ts';
+import { type Level, Limiter } from './limiter.ts';
+import { hasPrefix, someRange } from './request-keys.ts';
+
+/** Minimum milliseconds between two log lines about one limit. */
+const LOG_INTERVAL_MS = 10_000;
+
+const UNITS: Readonly<Record<Level, string>> = {
+  requestsPerSecond: 'requests per second',
+  bytesPerSecond: 'bytes per second',
+  watchesMax: 'open watches',
+};
+
+/** The limits of a request to which none applies. */
+export const NO_LIMITERS: readonly Limiter[] = [];
+
+/** What RateLimits needs from its member. */
+export type RateLimitsOptions = {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly store: Pick<Store, 'quotas'>;
+  readonly limits: object & { readonly protectedPrefixes?: readonly string[] };
+  readonly isStoreOpen: () => boolean;
+};
+
+/** One member's rate limits. */
+export class RateLimits {
+  readonly #options: RateLimitsOptions;
+  readonly #recountWatches: () => void;
+  readonly #protected: readonly Buffer[];
+  #stored: readonly RateLimit[] = [];
+  #all = NO_LIMITERS;
+  #limitsWatches = false;
+
+  /** @param recountWatches called when the limits on open watches may have changed */
+  constructor(options: RateLimitsOptions, recountWatches: () => void) {
+    this.#options = options;
+    this.#recountWatches = recountWatches;
+    this.#protected = (options.limits.protectedPrefixes ?? []).map((each) => Buffer.from(each));
+  }
+
+  /** The current limits. */
+  get all(): readonly Limiter[] {
+    const { store, isStoreOpen } = this.#options;
+    const stored = isStoreOpen() ? store.quotas.rateLimits() : this.#stored;
+    if (stored !== this.#stored) this.#follow(stored);
+    return this.#all;
+  }
+
+  /** Whether there is a limit on open watches. */
+  get limitsWatches(): boolean {
+    return this.all.length > 0 && this.#limitsWatches;
+  }
+
+  /** Returns the limits that apply to a request. */
+  forRequest({ user }: Caller, request: OwnRequest): readonly Limiter[] {
+    const keys: KeySpan[] = [];
+    someRange(request, (key, rangeEnd) => {
+      keys.push({ key, rangeEnd });
+      return false;
+    });
+    return this.all.filter((limiter) =>
+      keys.length === 0
+        ? limiter.user === user
+        : keys.some((range) => this.#covers(limiter, user, range)),
+    );
+  }
+
+  /** Returns the limits that count a watch. */
+  forWatch({ user }: Caller, range: KeySpan): readonly Limiter[] {
+    return this.#all.filter((each) => each.limit.watchesMax > 0 && this.#covers(each, user, range));
+  }
+
+  /**
+   * Charges a request to all of its limits, or to none.
+   *
+   * @param isCounted false if the request has been counted as exceeding a limit before
+   * @returns the error message if it may not be served now
+   */
+  take(
+    limiters: readonly Limiter[],
+    caller: Caller,
+    sizeBytes: number,
+    isCounted: boolean,
+  ): string | undefined {
+    if (limiters.length === 0) return undefined;
+    const nowMs = this.#options.clock.nowMs();
+    for (const limiter of limiters) {
+      const level = limiter.limit.isLogOnly ? undefined : limiter.exceeded(nowMs);
+      if (level === undefined) continue;
+      if (isCounted) this.#report(limiter, level, caller, nowMs);
+      return describeExcess(limiter.limit, level);
+    }
+    for (const limiter of limiters) {
+      const level = limiter.limit.isLogOnly ? limiter.exceeded(nowMs) : undefined;
+      if (level === undefined) limiter.chargeRequest(sizeBytes);
+      else this.#report(limiter, level, caller, nowMs);
+    }
+    return undefined;
+  }
+
+  /** Returns the error message if a further watch may not be opened. */
+  checkWatch(caller: Caller, range: KeySpan): string | undefined {
+    for (const limiter of this.forWatch(caller, range)) {
+      if (limiter.watchCount < limiter.limit.watchesMax) continue;
+      this.#report(limiter, 'watchesMax', caller, this.#options.clock.nowMs());
+      if (!limiter.limit.isLogOnly) return describeExcess(limiter.limit, 'watchesMax');
+    }
+    return undefined;
+  }
+
+  #covers(
+    { user: limited, limit: { target } }: Limiter,
+    user: string,
+    { key, rangeEnd }: KeySpan,
+  ): boolean {
+    if (limited === undefined ? !hasPrefix(key, target) : limited !== user) return false;
+    if (rangeEnd.length > 0 || !this.#isProtected(key)) return true;
+    return limited === undefined && this.#isProtected(target);
+  }
+
+  #isProtected(key: Buffer): boolean {
+    return this.#protected.some((prefix) => hasPrefix(key, prefix));
+  }
+
+  #follow(stored: readonly RateLimit[]): void {
+    const nameOf = ({ scope, target }: RateLimit): string => scope + target.toString('latin1');
+    const before = new Map(this.#all.map((limiter) => [nameOf(limiter.limit), limiter]));
+    const limitedWatches = this.#limitsWatches;
+    this.#stored = stored;
+    this.#all = stored.map((limit) => {
+      const limiter = before.get(nameOf(limit));
+      limiter?.update(limit);
+      return limiter ?? new Limiter(limit);
+    });
+    this.#limitsWatches = stored.some(({ watchesMax }) => watchesMax > 0);
+    if (limitedWatches || this.#limitsWatches) this.#recountWatches();
+  }
+
+  #report(limiter: Limiter, level: Level, { user, connection }: Caller, nowMs: number): void {
+    const { limit } = limiter;
+    limiter.exceededCount += 1;
+    if (nowMs - limiter.loggedMs < LOG_INTERVAL_MS) return;
+    limiter.loggedMs = nowMs;
+    this.#options.log.warn('rate limit exceeded', {
+      scope: limit.scope,
+      target: printable(limit.target),
+      [level]: limit[level],
+      logOnly: limit.isLogOnly,
+      user,
+      address: connection.address,
+    });
+  }
+}
+
+function describeExcess(limit: RateLimit, level: Level): string {
+  const remedy = level === 'watchesMax' ? 'close a watch' : 'slow down';
+  return (
+    `kvorum: rate limit exceeded: ${limit.scope} "${printable(limit.target)}" is limited to ` +
+    `${limit[level]} ${UNITS[level]} on each member; ${remedy}, or have the limit raised`
+  );
+}

@@ -1,0 +1,229 @@
+/** The load, connections, watches, slow requests and blocks of all members' clients. */
+
+import { useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
+import { useEffect } from 'preact/hooks';
+import {
+  BLOCK_SECONDS_MAX,
+  CLIENT_ROWS_MAX,
+  type ClientControlRequest,
+  type ClientControlResult,
+  type ClientName,
+  type ClientsReport,
+  LOAD_DEPTH_MAX,
+  LOAD_WINDOW_SECONDS,
+  type MissingMember,
+} from '../../../include/clients.ts';
+import { type Columns, clientTables, LOAD_LISTS } from '../../base/client-tables.ts';
+import { fromBase64, getJson, putJson, toBase64 } from '../api-client.ts';
+import { ConfirmButton } from '../confirm-button.tsx';
+import { ErrorAlert } from '../error-alert.tsx';
+import { showBytes, showCount, showNumber, truncate } from '../format.ts';
+import { HeadedTable } from '../headed-table.tsx';
+import { readKey, showKey, showName } from '../key-text.ts';
+import { nodeName, readClusterView } from '../member-names.ts';
+import { navigate, route } from '../navigation.ts';
+import { usePolled } from '../polled.ts';
+import { linkTo } from '../route.ts';
+import { useAction } from '../use-action.ts';
+
+const POLL_MS = 2_000;
+
+/** How often the members' names are read. */
+const NAMES_POLL_MS = 60_000;
+
+/** Maximum characters shown of a key. */
+const KEY_LENGTH_MAX = 80;
+
+const TABLES = clientTables<string>({
+  key: (key) => truncate(showKey(fromBase64(key)), KEY_LENGTH_MAX),
+  name: showName,
+  member: nodeName,
+  bytes: showBytes,
+});
+
+type Target = Pick<ClientControlRequest, 'by' | 'name'>;
+type Control = (action: ClientControlRequest['action'], target: Target, seconds?: number) => void;
+
+function readReport(): Promise<ClientsReport<string>> {
+  const query = new URLSearchParams(route.value.query);
+  query.set('prefix', toBase64(readKey(query.get('prefix') ?? '')));
+  return getJson(`callers?${query}`);
+}
+
+function describeMissing(missing: readonly MissingMember[]): string {
+  return missing
+    .map(({ nodeId, reason }) => `${nodeName(nodeId)} is left out: ${reason}.`)
+    .join(' ');
+}
+
+export function Activity() {
+  usePolled(NAMES_POLL_MS, readClusterView);
+  const polled = usePolled(POLL_MS, readReport);
+  const { attempt, errorMessage } = useAction(polled.refresh);
+  const report = polled.value.value;
+  useEffect(() => {
+    if (report !== undefined) void polled.refresh();
+  }, [route.value]);
+  const control: Control = (action, target, seconds = 0) =>
+    void attempt(async () => {
+      const query = new URLSearchParams({ action, ...target, seconds: String(seconds) });
+      const { missing } = await putJson<ClientControlResult>(`callers?${query}`);
+      if (missing.length > 0) throw new Error(`${describeMissing(missing)} Repeat this later.`);
+    });
+  const error = errorMessage.value || polled.errorMessage.value;
+  return (
+    <>
+      <p class="quiet">All members, estimated over the last {LOAD_WINDOW_SECONDS} seconds.</p>
+      <Filter />
+      <ErrorAlert text={error || describeMissing(report?.missing ?? [])} />
+      {report !== undefined && <Lists report={report} control={control} />}
+    </>
+  );
+}
+
+function Filter() {
+  const { query } = route.value;
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const fields = [...new FormData(event.target as HTMLFormElement)];
+    navigate(
+      linkTo(
+        'clients',
+        Object.fromEntries(fields.map(([name, value]) => [name, String(value) || undefined])),
+      ),
+    );
+  };
+  const field = (name: string, initial = '') => ({
+    name,
+    defaultValue: query.get(name) ?? initial,
+  });
+  return (
+    <form key={String(query)} class="filter" onSubmit={submit}>
+      <label>
+        Key prefix <input {...field('prefix')} />
+      </label>
+      <label>
+        User name <input {...field('user')} />
+      </label>
+      <label>
+        IP address <input {...field('address')} />
+      </label>
+      <label>
+        Prefix depth <input type="number" min={1} max={LOAD_DEPTH_MAX} {...field('depth', '2')} />
+      </label>
+      <label>
+        Rows <input type="number" min={1} max={CLIENT_ROWS_MAX} {...field('limit', '10')} />
+      </label>
+      <button type="submit">Filter</button>
+    </form>
+  );
+}
+
+function targetOf({ user, address }: ClientName): Target {
+  return user === '' ? { by: 'address', name: address } : { by: 'user', name: user };
+}
+
+function Lists({ report, control }: { report: ClientsReport<string>; control: Control }) {
+  const minutes = useSignal(10);
+  const disconnect = (target: Target) => (
+    <ConfirmButton
+      label="Disconnect"
+      effect="Most clients reconnect at once."
+      onConfirm={() => control('disconnect', target)}
+    />
+  );
+  const stop = (row: ClientName) => {
+    const target = targetOf(row);
+    const effect = `Rejects ${showName(target.name)} for ${showCount(minutes.value, 'minute')}.`;
+    const block = () => control('block', target, minutes.value * 60);
+    return target.name === '' ? null : (
+      <>
+        {disconnect(target)}{' '}
+        <ConfirmButton isDestructive label="Block" effect={effect} onConfirm={block} />
+      </>
+    );
+  };
+  const unblock = (row: ClientName) => (
+    <button type="button" onClick={() => control('unblock', targetOf(row))}>
+      Unblock
+    </button>
+  );
+  const setMinutes = (event: Event): void => {
+    minutes.value = (event.target as HTMLInputElement).valueAsNumber || 1;
+  };
+  return (
+    <>
+      {LOAD_LISTS.map(([list, title]) => (
+        <List
+          key={list}
+          title={title}
+          columns={TABLES[list]}
+          rows={report[list]}
+          actions={list === 'users' || list === 'addresses' ? stop : undefined}
+        />
+      ))}
+      <List title="Blocks" columns={TABLES.blocks} rows={report.blocks} actions={unblock} />
+      <p class="filter">
+        <label>
+          Minutes that a new block lasts{' '}
+          <input
+            type="number"
+            min={1}
+            max={BLOCK_SECONDS_MAX / 60}
+            defaultValue="10"
+            onInput={setMinutes}
+          />
+        </label>
+      </p>
+      <List
+        title={`Connections (${showNumber(report.connectionCount)})`}
+        columns={TABLES.connections}
+        rows={report.connections}
+        actions={({ connection }) => disconnect({ by: 'connection', name: connection })}
+      />
+      <List
+        title={`Watches (${showNumber(report.watchCount)})`}
+        columns={TABLES.watches}
+        rows={report.watches}
+      />
+      <List title="Slow requests" columns={TABLES.slowRequests} rows={report.slowRequests} />
+    </>
+  );
+}
+
+type ListProps<Row> = {
+  readonly title: string;
+  readonly columns: Columns<Row>;
+  readonly rows: readonly Row[];
+  readonly actions?: ((row: Row) => ComponentChildren) | undefined;
+};
+
+function List<Row extends ClientName & { connection?: string }>({
+  title,
+  columns,
+  rows,
+  actions,
+}: ListProps<Row>) {
+  // Rows change places, and an open confirmation must stay with its client.
+  const keyOf = ({ connection, address, user }: Row): string => connection ?? `${address} ${user}`;
+  return (
+    <section aria-label={title}>
+      <h2>{title}</h2>
+      {rows.length === 0 ? (
+        <p class="quiet">None.</p>
+      ) : (
+        <HeadedTable heads={[...Object.keys(columns), ...(actions ? ['actions'] : [])]}>
+          {rows.map((row, slot) => (
+            <tr key={actions ? keyOf(row) : slot}>
+              {Object.entries(columns).map(([head, cell]) => (
+                <td key={head}>{cell(row)}</td>
+              ))}
+              {actions && <td>{actions(row)}</td>}
+            </tr>
+          ))}
+        </HeadedTable>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,63 @@
+/** A member with two gateway threads, and clients of each protocol. */
+
+import { once } from 'node:events';
+import { request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Test } from 'tap';
+import type { ClientsOptions, CoreClient } from '../../../include/client.ts';
+import { NO_LOG } from '../../../include/log.ts';
+import type { ClientsReply } from '../../../include/rpc.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { startGateway } from '../../../src/gateway/gateway.ts';
+import { createThreadSlots } from '../../../src/gateway/threads/shared-counters.ts';
+import type { NodeOptions } from '../../../src/node/node.ts';
+import { createStateVersionMemory } from '../../../src/rpc/connections/state-version.ts';
+import { clientOf } from '../admit/auth-fixture.ts';
+import { LoneMember } from '../lone-member.ts';
+
+/** Starts them. Each thread has its own port, so that a test can pick either. */
+export async function startStage(t: Test, options: Partial<NodeOptions> = {}) {
+  const shared = { secret: 'secret', stateVersion: createStateVersionMemory() };
+  const { endpoint, member } = await LoneMember.start(t, { ...shared, ...options });
+  const { clusterId } = member.options;
+  const gateways = await Promise.all(
+    createThreadSlots(2, `test ${endpoint}`).map(async (place) => {
+      const gateway = await startGateway({
+        ...{ ...shared, endpoint, clusterId, nodeId: 0, place, log: NO_LOG, hasV2: true },
+        ...{ clock: createSystemClock(), random: createRandom(place.number) },
+        listens: [{ host: '127.0.0.1', port: 0 }],
+      });
+      t.teardown(() => gateway.stop());
+      return `127.0.0.1:${gateway.ports[0]}`;
+    }),
+  );
+  const client = clientOf(t, [endpoint]) as CoreClient;
+  return { endpoint, member, client, gateways: gateways as [string, string] };
+}
+
+/** Sends a request on a new connection: a POST if it has a body. Returns `STATUS BODY`. */
+export async function http(target: string, body?: object, headers = {}): Promise<string> {
+  const sent = request(`http://${target}`, {
+    method: body ? 'POST' : 'GET',
+    headers,
+    agent: false,
+  });
+  const [response] = await once(sent.end(JSON.stringify(body)), 'response');
+  return `${response.statusCode} ${await text(response)}`;
+}
+
+/** Polls until a report satisfies `isDone`. @param cause repeats load, whose samples expire */
+export async function untilReport(
+  client: CoreClient,
+  isDone: (report: ClientsReply) => boolean,
+  options: ClientsOptions = {},
+  cause = async (): Promise<unknown> => undefined,
+): Promise<ClientsReply> {
+  for (; ; await sleep(10)) {
+    await cause();
+    const report = await client.clients(options);
+    if (isDone(report)) return report;
+  }
+}
