@@ -13,6 +13,7 @@
 #   make sim                 run the simulator; SEEDS=1000 sets the number of seeds, SEED=123
 #                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults,
 #                            RECOVERY=1 combines losses of data, restores and forces
+#                            QUOTAS=1 checks prefix quotas against a model
 #   make chaos               inject faults into real nodes for MINUTES=5; SEED=n repeats a plan,
 #                            COMBINED=1 overlaps directory faults on five members
 #   make hostile             measure a client's throughput during a flood of hostile connections

@@ -24,6 +24,9 @@ export const RATE_LIMITS_MAX = 256;
 /** Maximum bytes of the prefix or user name in a quota or rate limit. */
 export const LIMIT_TARGET_BYTES_MAX = 1_024;
 
+/** Under a quota, a deletion reads its values. It runs in steps if they exceed this many bytes. */
+export const QUOTA_STEP_BYTES_MAX: number = 2 * 1024 * 1024;
+
 /** The levels of a quota. A level of 0 is not set. */
 export type Quota = {
   /** Empty for all keys. */

@@ -4,7 +4,8 @@
  * when the leader dies.
  */
 
-import t from 'tap';
+import t, { type Test } from 'tap';
+import { runCommand } from '../cluster/processes.ts';
 import { needs } from '../requirements.ts';
 import { type ApiServer, type Ask, startApiServer } from './api-server.ts';
 import { startGateways } from './servers.ts';
@@ -45,6 +46,41 @@ async function create(ask: Ask, name: string): Promise<void> {
     const { status } = await ask('POST', MAPS, mapOf(name));
     if (status === 201 || status === 409) return;
   }
+}
+
+/** Finds a client that creates objects without end, and stops it while a Lease is being renewed. */
+async function stopCreator(t: Test, ask: Ask, endpoints: readonly string[]): Promise<void> {
+  const kvorum = async (...args: string[]): Promise<string> =>
+    (await runCommand([...args, `--endpoints=${endpoints.join()}`])).output;
+  const leases = '/apis/coordination.k8s.io/v1/namespaces/default/leases';
+  await ask('POST', leases, { metadata: { name: 'leader' }, spec: { holderIdentity: 'a' } });
+  const renewals = new Set<number>();
+  const object = { metadata: { generateName: 'junk-' }, data: { junk: 'x'.repeat(20_000) } };
+  const createAndRenew = async () => {
+    const spec = { renewTime: new Date().toISOString().replace('Z', '000Z') };
+    const [created, renewed] = await Promise.all([
+      ask<{ message?: string }>('POST', MAPS, object),
+      ask('PATCH', `${leases}/leader`, { spec }),
+    ]);
+    renewals.add(renewed.status);
+    return created;
+  };
+  for (let count = 0; count < 20; count += 1) await createAndRenew();
+  const creating = (async () => {
+    while ((await createAndRenew()).status === 201);
+  })();
+
+  const [prefix = ''] = /\/registry\/\S+\/\S+\/$/m.exec(await kvorum('usage')) ?? [];
+  t.equal(prefix, '/registry/configmaps/default/', 'the largest namespace is listed first');
+  t.match(await kvorum('quota', 'set', prefix, '--keys', '50'), 'Quota set');
+  await creating;
+  for (let count = 0; count < 5; count += 1) {
+    const { status, body } = await createAndRenew();
+    t.equal(status, 500);
+    t.match(body.message, /ResourceExhausted.*configmaps\/default\/" holds \d+ keys.*limit is 50/);
+  }
+  t.strictSame([...renewals], [200], 'every renewal succeeded');
+  t.equal((await ask('DELETE', `${MAPS}/map-01`)).status, 200);
 }
 
 t.setTimeout(240_000);
@@ -90,6 +126,10 @@ t.test(
     t.strictSame(
       versions,
       versions.toSorted((a, b) => a - b),
+    );
+
+    await t.test('a quota stops an endless creator, and no Lease renewal fails', (t) =>
+      stopCreator(t, ask, cluster.endpoints),
     );
   },
 );

@@ -19,7 +19,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   packaging: ['packaging/*'],
   helm: ['helm/*', 'server/bootstrap/replica'],
   exhaustive: [
-    'sim/{fitness,recovery,scenarios,sim}',
+    'sim/{fitness,quotas,recovery,scenarios,sim}',
     'fuzz/fuzz',
     'kvstore/{crash,store-twin,lmdb/page-corruption,map/byte-map,watch/watch-twin}',
     'node/{raft/chaos,wal/corruption,wal/torn-write}',
@@ -70,7 +70,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'kvstore/{long-keys,lmdb/corruption,lmdb/key-corruption,map/long-keys,map/sorted-entries}',
     '{kvstore/lmdb,node/maintenance}/defragment*',
     'kvstore/{reads/long-reads,snapshots/snapshot,writes/session}',
-    'commands/{etcdctl-scripts,revision-times,server/check-config}',
+    'commands/{etcdctl-scripts,quota,revision-times,server/check-config}',
     'gateway/etcd-behaviour',
     'node/clients/{clients,rate-limits}',
     'sim/lab/laboratory',

@@ -5,7 +5,8 @@
  *   SEED=123 node test/sim/main.ts       runs one seed, and prints its trace if it fails
  *   MUTATIONS=1 node test/sim/main.ts    prints a table of the first seed to catch each mutation
  *
- * RECOVERY=1 selects the recovery simulator (recovery/run.ts) for SEEDS and SEED.
+ * RECOVERY=1 selects the recovery simulator (recovery/run.ts) for SEEDS and SEED, and QUOTAS=1 the
+ * quota simulator (quotas/run.ts).
  * READS=lease enables lease-based reads in every seed. LINES=n prints n trace lines per host. The
  * last line gives the totals. The exit code is 1 if anything failed.
  */
@@ -17,6 +18,7 @@ import { type Outcome, runSeed, SimFailure } from '../../src/sim/run.ts';
 import { sumOf } from '../../src/sim/world/counters.ts';
 import { LINES_MAX } from '../../src/sim/world/trace.ts';
 import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './mutation-search.ts';
+import { runQuotas } from './quotas/run.ts';
 import { type RecoveryOutcome, runRecovery } from './recovery/run.ts';
 import { runJobs } from './worker-pool.ts';
 
@@ -37,14 +39,16 @@ type CatchReport = {
 
 const SEEDS_DEFAULT = 100;
 
-const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS, RECOVERY } = process.env;
+const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS, RECOVERY, QUOTAS } = process.env;
+
+const run = QUOTAS !== undefined ? runQuotas : RECOVERY !== undefined ? runRecovery : runSeed;
 
 /** Settings that override those generated from the seed. */
 const FIXED = READS === 'lease' ? { scenario: { plan: READS_BY_LEASE } } : {};
 
 /** Returns the command that replays a seed. */
 function replayCommand(seed: number): string {
-  const variables = Object.entries({ RECOVERY, SEED: seed, READS });
+  const variables = Object.entries({ RECOVERY, QUOTAS, SEED: seed, READS });
   const given = variables.flatMap(([name, value]) =>
     value === undefined ? [] : `${name}=${value}`,
   );
@@ -63,12 +67,11 @@ else await runAll(Number(FIRST ?? 1), Number(SEEDS ?? SEEDS_DEFAULT));
 async function reportOn(seed: number): Promise<Report> {
   try {
     const linesMax = Number(LINES ?? LINES_MAX);
-    const run = RECOVERY === undefined ? runSeed : runRecovery;
     return { seed, outcome: await run(seed, { ...FIXED, linesMax }), failure: undefined };
   } catch (error) {
     if (!(error instanceof SimFailure)) throw error;
     // The lab replays only runs of the first simulator.
-    const link = RECOVERY === undefined ? `\n${labUrl(error)}` : '';
+    const link = run === runSeed ? `\n${labUrl(error)}` : '';
     return { seed, outcome: undefined, failure: `${error.report}${link}` };
   }
 }

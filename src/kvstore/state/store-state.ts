@@ -12,6 +12,7 @@ import {
   DELETE_STEP_KEYS_MAX,
   type FinishedDeletion,
   NEVER_COMPACTED,
+  QUOTA_STEP_BYTES_MAX,
   StoreError,
   Table,
   TXN_COPIED_BYTES_MAX,
@@ -96,6 +97,8 @@ export type StoreLimits = {
   /** Must be the same on all members, because the cached session responses depend on it. */
   readonly deleteAtOnceKeysMax: number;
   readonly deleteStepKeysMax: number;
+  /** Bytes that a deletion reads for quotas in one step: the same on all members. */
+  readonly quotaStepBytesMax: number;
   /** Bytes of values that one transaction may copy: the same on all members. */
   readonly txnCopiedBytesMax: number;
   /** Limits on the cached responses of all sessions: the same on all members. */
@@ -122,6 +125,7 @@ export type StoreLimits = {
 export const STORE_LIMITS: StoreLimits = {
   deleteAtOnceKeysMax: DELETE_AT_ONCE_KEYS_MAX,
   deleteStepKeysMax: DELETE_STEP_KEYS_MAX,
+  quotaStepBytesMax: QUOTA_STEP_BYTES_MAX,
   txnCopiedBytesMax: TXN_COPIED_BYTES_MAX,
   responsesBytesMax: ALL_RESPONSES_BYTES_MAX,
   responsesMax: ALL_RESPONSES_MAX,

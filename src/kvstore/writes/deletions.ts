@@ -30,6 +30,7 @@ import { visitsOf } from '../reads/steps.ts';
 import type { Deletion } from '../records/deletion.ts';
 import { hasLeaseKeys, lastLeaseKey, scanLeaseKeys } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { withinQuotaStep } from './quota-counters.ts';
 import { cacheDeletionResult } from './sessions.ts';
 import {
   beginWrite,
@@ -55,7 +56,7 @@ export function deleteRange(
 ): DeleteRangeResult | PendingDeletion | ErrorCode {
   const { deleteAtOnceKeysMax, responseBytesMax } = state.limits;
   const found = findKeys(state, request, deleteAtOnceKeysMax + 1);
-  if (!isSingleKey(request) && isMany(found, deleteAtOnceKeysMax)) {
+  if (!isSingleKey(request) && isMany(state, found, deleteAtOnceKeysMax)) {
     const { from, to } = boundsOf(request);
     return { revision: begin(state, { from, to, lease: 0n }, request.prevKv), isInProgress: true };
   }
@@ -73,7 +74,7 @@ export function deleteRange(
  */
 export function deleteLeaseKeys(state: StoreState, lease: bigint, keysMax: number): number {
   const found = findLeaseKeys(state, lease, ALL_PAIRS, keysMax + 1);
-  if (isMany(found, keysMax)) {
+  if (isMany(state, found, keysMax)) {
     const last = lastLeaseKey(state, lease);
     const to = last === undefined ? undefined : Buffer.concat([last, ZERO_BYTE]);
     begin(state, { from: found[0]![0], to, lease }, false);
@@ -111,10 +112,10 @@ export function deferDeletion(
   write.sub += count;
 }
 
-function isMany(found: readonly FoundKey[], visitsMax: number): boolean {
+function isMany(state: StoreState, found: readonly FoundKey[], visitsMax: number): boolean {
   let visits = 0;
   for (const [key] of found) visits += visitsOf(key);
-  return visits > visitsMax;
+  return visits > visitsMax || withinQuotaStep(state, found).length < found.length;
 }
 
 function begin(
@@ -199,7 +200,7 @@ export function deleteStep(state: StoreState): boolean {
   const write = { state, main, sub, compactRevision };
   let stepBytes = 0;
   let last: Buffer | undefined;
-  for (const [key, record] of found) {
+  for (const [key, record] of withinQuotaStep(state, found)) {
     if (stepBytes >= STEP_BYTES_MAX) break;
     if (deletion.hasPrevKvs) stepBytes += keepPair(state, deletion, record);
     removeKey(write, key, record);

@@ -48,6 +48,7 @@ import type { StoreState } from '../state/store-state.ts';
 import { ValueCache } from '../state/value-cache.ts';
 import { checkQuotasInSteps } from './check-quotas.ts';
 import { deferDeletion } from './deletions.ts';
+import { withinQuotaStep } from './quota-counters.ts';
 import {
   beginRun,
   checkPath,
@@ -127,6 +128,10 @@ function keysLeftAfterOp(state: StoreState, op: TxnOp, keysMax: number): number 
   if (op.kind === OpKind.Txn) return keysLeftAfter(state, op.request, keysMax);
   if (op.kind === OpKind.Put || isSingleKey(op.request)) return keysMax;
   const left = keysLeftAfterRange(state, Table.Keys, op.request, keysMax);
+  if (op.kind === OpKind.DeleteRange && left >= 0 && state.quotaTable.quotas.length > 0) {
+    const found = findInBounds(state, boundsOf(op.request), keysMax);
+    if (withinQuotaStep(state, found).length < found.length) return -1;
+  }
   const isHistorical = op.kind === OpKind.Range && op.request.revision > 0;
   return isHistorical ? keysLeftAfterRange(state, Table.Tombstones, op.request, left) : left;
 }
@@ -206,7 +211,8 @@ export function commitTxn(state: StoreState, { writes, result }: TxnPlan): TxnRe
       const { bounds, count } = planned;
       const found = count <= keysLeft ? findInBounds(state, bounds, keysLeft) : [];
       for (const [key] of found) keysLeft -= visitsOf(key);
-      if (found.length < count) deferDeletion(write, bounds, count, !isOnlyWrite);
+      if (withinQuotaStep(state, found).length < count)
+        deferDeletion(write, bounds, count, !isOnlyWrite);
       else for (const [key, record] of found) removeKey(write, key, record);
     }
   }

@@ -68,8 +68,11 @@ export function expire(state: StoreState, request: ExpireRequest): void {
   }
   let keysLeft = state.limits.deleteAtOnceKeysMax;
   const batch = readLeaseBatch(state, ended, keysLeft);
-  for (const keys of batch) {
-    deleteKnownLeaseKeys(state, keys);
+  const hasQuotas = state.quotaTable.quotas.length > 0;
+  for (const [slot, keys] of batch.entries()) {
+    // Under a quota, even a few keys need steps if their values are large.
+    if (hasQuotas && keys.length > 1) deleteLeaseKeys(state, ended[slot]!, keysLeft);
+    else deleteKnownLeaseKeys(state, keys);
     keysLeft -= keys.length;
   }
   // The remaining leases are scattered, or have gained keys since the leader counted them.

@@ -62,6 +62,22 @@ function charge(
   }
 }
 
+/** Returns the first keys, at least one, that a step may delete without reading too many bytes. */
+export function withinQuotaStep<Found extends readonly [key: Buffer, record: Buffer]>(
+  state: StoreState,
+  found: readonly Found[],
+): readonly Found[] {
+  const { quotaTable, limits } = state;
+  if (quotaTable.quotas.length === 0) return found;
+  let sizeBytes = 0;
+  for (let count = 1; count < found.length; count += 1) {
+    const [key, record] = found[count - 1]!;
+    if (quotasOf(quotaTable, key).length > 0) sizeBytes += pairBytes(state, record);
+    if (sizeBytes >= limits.quotaStepBytesMax) return found.slice(0, count);
+  }
+  return found;
+}
+
 /** Counts some of a quota's existing keys. Returns true if none are left, or the quota is gone. */
 export function countStep(state: StoreState, id: number): boolean {
   const quota = state.quotaTable.quotas.find((each) => each.id === id);

@@ -21,7 +21,14 @@ import { type MutationHooks, SimNode, type SimNodeOptions } from './sim-node.ts'
 /** Options shared by all members of a cluster. */
 export type MemberOptions = Pick<
   SimNodeOptions,
-  'truth' | 'heartbeatMs' | 'electionMs' | 'reads' | 'logKept' | 'segmentBytes' | 'watchProgressMs'
+  | 'truth'
+  | 'heartbeatMs'
+  | 'electionMs'
+  | 'reads'
+  | 'logKept'
+  | 'segmentBytes'
+  | 'watchProgressMs'
+  | 'storeLimits'
 >;
 
 /** Options of a simulated cluster. */

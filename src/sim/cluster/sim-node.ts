@@ -14,6 +14,7 @@ import {
   type ReadMode,
 } from '../../../include/node.ts';
 import { createRandom, type Random } from '../../base/random.ts';
+import type { StoreLimits } from '../../kvstore/state/store-state.ts';
 import { openStore, type Store } from '../../kvstore/store.ts';
 import type { Disk } from '../../node/disk/disk.ts';
 import type { DiskFullRetry } from '../../node/disk/disk-full-retry.ts';
@@ -73,6 +74,8 @@ export type SimNodeOptions = {
   readonly logKept: LogRetention;
   readonly segmentBytes: number;
   readonly watchProgressMs: number;
+  /** Replaces the simulator's usual store limits. */
+  readonly storeLimits?: StoreLimits;
   readonly mutationHooks: MutationHooks;
 };
 
@@ -365,7 +368,8 @@ export class SimNode {
       },
       openStore: async (_path, space) => {
         this.#space = space;
-        const store = this.#observe(await openStore(mutationHooks.home?.(home) ?? home, LIMITS));
+        const { storeLimits: limits = LIMITS } = this.options;
+        const store = this.#observe(await openStore(mutationHooks.home?.(home) ?? home, limits));
         return mutationHooks.store?.(store, own) ?? store;
       },
     };

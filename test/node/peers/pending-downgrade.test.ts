@@ -1,7 +1,7 @@
 /** An unapplied downgrade in the log holds back newer features, but only while it is there. */
 
 import t from 'tap';
-import { DowngradeAction } from '../../../include/kvstore.ts';
+import { CLUSTER, DowngradeAction } from '../../../include/kvstore.ts';
 import { EntryType, MessageType } from '../../../include/node.ts';
 import { FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { emptyMessage } from '../../../src/base/raft-message.ts';
@@ -13,7 +13,7 @@ import { createCluster, DEFAULT_SETTINGS, memberOf } from '../../../src/sim/inte
 const THREE = { voters: [1, 2, 3], outgoing: [], learners: [] };
 
 /** Returns the Versions of a member whose log holds an uncommitted downgrade of term 1. */
-function startWithDowngrade() {
+function startWithDowngrade(isWrapped = false) {
   const { raft } = memberOf(createCluster(THREE, DEFAULT_SETTINGS), 1);
   const versions = new Versions({
     raft,
@@ -28,7 +28,10 @@ function startWithDowngrade() {
     propose: () => {},
   });
   const body = { action: DowngradeAction.Enable, version: PROTOCOL_VERSION - 1 };
-  const data = encodeCommand({ type: FrameType.Downgrade, body });
+  const command = { type: FrameType.Downgrade, body } as const;
+  const data = encodeCommand(
+    isWrapped ? { type: FrameType.As, principal: CLUSTER, command } : command,
+  );
   const entries = [{ index: 1, term: 1, type: EntryType.Command, data }];
   step(raft, { ...emptyMessage(MessageType.Append, 2, 1, 1), entries });
   return { raft, versions };
@@ -47,4 +50,8 @@ t.test('a downgrade that survives a change of term still holds back features', a
   t.equal(versions.admitsVersion(PROTOCOL_VERSION), false);
   step(raft, emptyMessage(MessageType.Heartbeat, 3, 1, 2));
   t.equal(versions.admitsVersion(PROTOCOL_VERSION), false);
+});
+
+t.test('a downgrade holds back features while authentication is enabled', async (t) => {
+  t.equal(startWithDowngrade(true).versions.admitsVersion(PROTOCOL_VERSION), false);
 });
