@@ -5,6 +5,7 @@
 
 import type { CallOptions } from './client-data.ts';
 import type { MemberGoal, MemberUrls, NodeId } from './configuration.ts';
+import type { Placement } from './placement.ts';
 import type { ReplyHeader } from './rpc.ts';
 
 /** A cluster member. */
@@ -21,7 +22,8 @@ export type Member = {
   readonly isLearner: boolean;
   /** The member's target state: voter, learner or removed. */
   readonly goal: MemberGoal;
-} & MemberUrls;
+} & MemberUrls &
+  Placement;
 
 /** The members, ascending by id. */
 export type MembersReply = ReplyHeader & { readonly members: readonly Member[] };
@@ -45,7 +47,8 @@ export type NewMember = {
   readonly clientPort?: number;
   /** Keep the member a learner. Default: false; it becomes a voter once it has caught up. */
   readonly isLearner?: boolean;
-} & MemberUrls;
+} & MemberUrls &
+  Placement;
 
 /** The member fields to change. Omitted fields keep their values. */
 export type MemberUpdate = {
@@ -53,7 +56,8 @@ export type MemberUpdate = {
   readonly port?: number;
   readonly name?: string;
   readonly clientPort?: number;
-} & MemberUrls;
+} & MemberUrls &
+  Placement;
 
 /** One step of a membership change. All steps of a change take effect together. */
 export type MemberChange =
@@ -94,7 +98,7 @@ export type MemberRequests = {
     id: NodeId,
     options?: ChangeMembersOptions,
   ) => Promise<ChangedMembersReply>;
-  /** Updates a member's name, address or ports. */
+  /** Updates a member's name, address, ports, zone or leader priority. */
   readonly updateMember: (
     id: NodeId,
     update: MemberUpdate,

@@ -121,6 +121,7 @@ export type {
   ClientWatch,
   SlowRequest,
 } from './clients.ts';
+export type { Placement } from './placement.ts';
 export type { TlsClientSettings } from './tls.ts';
 
 /** The default endpoint: the first node of the development cluster. */
@@ -184,6 +185,11 @@ export type ClientOptions = {
    * false, such a write fails with an error that says its outcome is unknown. Default: true.
    */
   readonly sessions?: boolean;
+  /**
+   * The zone in which this client runs. Reads and watches prefer the endpoints whose members have
+   * this zone, and use the others while none of those is healthy. Default: no preference.
+   */
+  readonly zone?: string;
   /**
    * User name, sent with `password` on every connection. Ignored when authentication is disabled.
    */

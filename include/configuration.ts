@@ -4,6 +4,7 @@
  */
 
 import type { Incarnations } from './incarnation.ts';
+import type { Placement } from './placement.ts';
 
 /**
  * A member's id in Raft and on the wire, 0 to NODE_ID_MAX. Ids are never reused: the cluster
@@ -74,7 +75,8 @@ export type MemberRecord = {
   /** Port of the etcd-compatible gateway, if it has one. */
   readonly clientPort: number | undefined;
   readonly goal: MemberGoal;
-} & MemberUrls;
+} & MemberUrls &
+  Placement;
 
 /**
  * The URLs that a member advertises, as they were given. A list is omitted if the member has only

@@ -18,6 +18,8 @@ export type ClusterView = {
   readonly atSeconds: number;
   /** Ascending by id. */
   readonly members: readonly MemberView[];
+  /** One per zone whose loss would lose the quorum. Omitted if no member has a placement. */
+  readonly zoneWarnings?: readonly string[];
   /** Omitted if no reachable member has a backup target. */
   readonly backup?: BackupView;
 };
@@ -47,6 +49,11 @@ export type MemberView = {
   readonly id?: number;
   /** The name in the member list. Empty until the member has started for the first time. */
   readonly name?: string;
+  /** The zone and the leader priority. Omitted if no member has either. */
+  readonly zone?: string;
+  readonly leaderPriority?: number;
+  /** The round-trip time to each online peer, by node ID. */
+  readonly roundTripMs?: Readonly<Record<number, number>>;
   /** The `host:port` at which the member was queried. */
   readonly address: string;
   /** `leader`, `follower`, `candidate`, `pre-candidate`, `learner` or `unreachable`. */

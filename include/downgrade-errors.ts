@@ -67,4 +67,14 @@ export const DOWNGRADE_ERRORS: readonly (readonly [ErrorCode, ErrorInfo])[] = [
       text: `${BEFORE} quotas and rate limits: delete them first`,
     },
   ],
+  [
+    ErrorCode.DowngradeHasPlacement,
+    {
+      name: 'DowngradeHasPlacement',
+      retry: Retry.Never,
+      text:
+        `${BEFORE} zones and leader priorities: reset them first, with ` +
+        'member update ID --zone "" --leader-priority 1',
+    },
+  ],
 ];

@@ -16,6 +16,7 @@
 import type { Client, ClientOptions } from './client.ts';
 import type { Log } from './log.ts';
 import type { NodeId, ReadMode } from './node.ts';
+import type { Placement } from './placement.ts';
 import type { TlsNodeSettings } from './tls.ts';
 
 /** A cluster member: the equivalent of one line of nodes.conf. */
@@ -29,7 +30,7 @@ export type ClusterMember = {
   readonly role?: 'voter' | 'learner';
   /** The port for etcd clients and the web UI; `client=` in nodes.conf. Default: none. */
   readonly clientPort?: number;
-};
+} & Placement;
 
 /** Selects whether a node runs standalone or as a cluster member. */
 export type NodePlace =

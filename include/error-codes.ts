@@ -124,6 +124,7 @@ export const ErrorCode = {
   DowngradeHasV2: 144,
   DowngradeHasOutsized: 145,
   DowngradeHasQuotas: 146,
+  DowngradeHasPlacement: 147,
   // Quotas and rate limits.
   QuotaExceeded: 150,
   LimitNotFound: 151,

@@ -126,6 +126,10 @@ export const FrameType = {
   Clients: 0x68,
   /** Disconnects, blocks or unblocks clients. */
   ClientControl: 0x69,
+  /** The leader tells all peers that an operator has chosen the next leader. */
+  LeaderHold: 0x70,
+  /** A member tells all peers that it is shutting down. */
+  Stopping: 0x71,
 } as const;
 /** One of the values of FrameType. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
@@ -205,6 +209,8 @@ const SINCE_VERSION: Readonly<Record<FrameType, number>> = {
   [FrameType.QuotaList]: 7,
   [FrameType.QuotaActivate]: 7,
   [FrameType.Usage]: 7,
+  [FrameType.LeaderHold]: 7,
+  [FrameType.Stopping]: 7,
   [FrameType.Locations]: 7,
   [FrameType.Times]: 7,
 };

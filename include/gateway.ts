@@ -303,6 +303,7 @@ export const GRPC_CODES: ReadonlyMap<ErrorCode, GrpcCode> = new Map<ErrorCode, G
   [ErrorCode.DowngradeUnderWay, GrpcCode.FailedPrecondition],
   [ErrorCode.DowngradeNone, GrpcCode.FailedPrecondition],
   [ErrorCode.DowngradeHasUsers, GrpcCode.FailedPrecondition],
+  [ErrorCode.DowngradeHasPlacement, GrpcCode.FailedPrecondition],
   [ErrorCode.DowngradeHasV2, GrpcCode.FailedPrecondition],
   [ErrorCode.DowngradeHasOutsized, GrpcCode.FailedPrecondition],
   [ErrorCode.DowngradeHasQuotas, GrpcCode.FailedPrecondition],

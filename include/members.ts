@@ -8,6 +8,7 @@
  */
 
 import type { Configuration, MemberUrls, NodeId } from './configuration.ts';
+import type { Placement } from './placement.ts';
 
 /** The kind of a membership step. The values are used on the wire. */
 export const MemberStepKind = {
@@ -15,7 +16,7 @@ export const MemberStepKind = {
   /** Promotes a learner that has caught up to a voter. */
   Promote: 1,
   Remove: 2,
-  /** Updates a member's name, address or ports. */
+  /** Updates a member's name, address, ports, zone or leader priority. */
   Update: 3,
 } as const;
 /** One of the values of MemberStepKind. */
@@ -29,6 +30,7 @@ export type MemberStepKind = (typeof MemberStepKind)[keyof typeof MemberStepKind
  * - Promote, Remove: `id`.
  * - Update: `id` and the fields to change. An empty or 0 field keeps its value.
  *   A new address or port that comes without URLs replaces the URLs that it outdates.
+ *   The zone and the leader priority keep their values only if they are omitted.
  */
 export type MemberStep = {
   readonly kind: MemberStepKind;
@@ -40,7 +42,8 @@ export type MemberStep = {
   readonly clientPort: number;
   /** For Add: keep the member a learner. */
   readonly isLearner: boolean;
-} & MemberUrls;
+} & MemberUrls &
+  Placement;
 
 /** Lists the members (etcd MemberList). */
 export type MemberListRequest = {

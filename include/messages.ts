@@ -210,16 +210,21 @@ export type AsCommand = {
   readonly command: Command | OnceCommand;
 };
 
-/** A member's report: an alarm to propose, its hash, used tokens, its health, or IP addresses. */
+/** A message between members that is not part of Raft, and has no response. */
 export type MemberReport =
   | { readonly type: typeof FrameType.AlarmSet; readonly body: AlarmRequest }
   | { readonly type: typeof FrameType.HashReport; readonly body: HashReport }
   | { readonly type: typeof FrameType.TokenUses; readonly body: TokenUses }
   | { readonly type: typeof FrameType.Fitness; readonly body: FitnessReport }
+  | { readonly type: typeof FrameType.LeaderHold; readonly body: LeaderHold }
+  | { readonly type: typeof FrameType.Stopping; readonly body: object }
   | {
       readonly type: typeof FrameType.Locations;
       readonly body: { readonly locations: readonly PeerLocation[] };
     };
+
+/** An operator has chosen `target` to lead, in the leader's term `term`. */
+export type LeaderHold = { readonly target: NodeId; readonly term: number };
 
 /** The IP address at which a member currently answers. */
 export type PeerLocation = { readonly id: NodeId; readonly ip: string };

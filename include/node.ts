@@ -4,6 +4,7 @@
  */
 
 import { type Alarm, QUOTA_BYTES } from './alarms.ts';
+import type { Placement } from './placement.ts';
 import type { LogIndex, NodeId, Role, Term } from './raft.ts';
 
 export * from './audit.ts';
@@ -29,7 +30,7 @@ export type NodeConfig = {
   readonly peerUrls?: readonly string[];
   /** The 1-based line number in the file, for error messages. */
   readonly line: number;
-};
+} & Placement;
 
 /** A parsed nodes.conf: the cluster's initial members, ascending by id. */
 export type ClusterConfig = {

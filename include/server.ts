@@ -18,6 +18,7 @@ import type {
   NodeId,
   ReadMode,
 } from './node.ts';
+import type { Placement } from './placement.ts';
 import type { TlsNodeSettings } from './tls.ts';
 import type { Tracing } from './tracing.ts';
 
@@ -34,6 +35,8 @@ export type ServerConfig = ServerTuning &
      * does; once, while it has no name; or never, if the initial members already include them.
      */
     readonly publishes: 'always' | 'once' | 'never';
+    /** Written to the member list at each start. It overrides the member's line in nodes.conf. */
+    readonly placement?: Placement;
     /** Undefined for plaintext. */
     readonly tls: TlsNodeSettings | undefined;
     /** Certificates to generate in the data directory. They replace the files named in `tls`. */

@@ -26,6 +26,7 @@ const RARE_LABELS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^kvorum_quota_(counting|exceeded)/, ['mode', 'prefix']],
   [/^kvorum_quota_/, ['prefix', 'resource']],
   [/^kvorum_certificate_end_seconds$/, ['to']],
+  [/^kvorum_learner_lag_/, ['learner']],
   [/^kvorum_disk_/, []],
 ];
 

@@ -6,6 +6,7 @@
  * Layout, big-endian: voters, outgoing, learners, each as count u32 | ids u32. Then, if there is a
  * roster: next id u32 | count u32 | members, each as id u32 | goal u8 | port u16 | client port u16
  * (0 for none) | name bytes u16 | name | address bytes u16 | address. Then, if any member
+ * has a placement: 0 u48 | 255 u8 | for each, priority u8 | zone bytes u16 | zone. Then, if any
  * has URLs: 0 u48 | for each member, its peer URLs and its client URLs, each list as count u8 |
  * URLs, each as bytes u16 | URL. Then, if there are incarnations: cluster u48 (not 0) |
  * upgraded u8 | count u32 | records, each as id u32 | incarnation u48 | admitted u8.
@@ -24,8 +25,10 @@ import {
   type Roster,
 } from '../../include/configuration.ts';
 import type { IncarnationRecord, Incarnations } from '../../include/incarnation.ts';
+import { ZONE_BYTES_MAX } from '../../include/placement.ts';
 import { assert } from './assert.ts';
 import { hasUrls, urlsOf, withoutUrls } from './member-urls.ts';
+import { fullPlacement, hasPlacement, placementProblem, withPlacement } from './placement.ts';
 
 const LISTS = 3;
 const RECORD_BYTES_MIN = 4 + 1 + 2 + 2 + 2 + 2;
@@ -36,6 +39,9 @@ const INCARNATION_ROW_BYTES = 4 + INCARNATION_BYTES + 1;
 
 /** Starts the URLs. It differs from the start of the incarnations, because no cluster has id 0. */
 const URLS_MARKER = Buffer.alloc(INCARNATION_BYTES);
+
+/** Starts the placements. It differs from the start of the URLs, because no list has 255. */
+const PLACEMENTS_MARKER = Buffer.from([...URLS_MARKER, 0xff]);
 
 /** Maximum bytes of an address, which is longer than any host name. */
 const ADDRESS_BYTES_MAX = 255;
@@ -59,6 +65,9 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
   head.writeUInt32BE(roster.nextId, 0);
   head.writeUInt32BE(roster.members.length, 4);
   parts.push(head, ...roster.members.map(encodeRecord));
+  if (roster.members.some(hasPlacement)) {
+    parts.push(PLACEMENTS_MARKER, ...roster.members.map(encodePlacement));
+  }
   if (roster.members.some(hasUrls)) {
     const lists = roster.members.flatMap(({ peerUrls, clientUrls }) => [peerUrls, clientUrls]);
     parts.push(URLS_MARKER, ...lists.map(encodeUrls));
@@ -67,7 +76,7 @@ export function encodeConfiguration(configuration: Configuration): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Returns the configuration in the form that releases before 0.3 can decode. */
+/** Returns the configuration without what release 0.3 added, which older ones cannot decode. */
 export function forOlderRelease(configuration: Configuration): Configuration {
   return withoutUrls(withoutIncarnations(configuration));
 }
@@ -95,7 +104,8 @@ export function decodeConfiguration(bytes: Buffer): Configuration | undefined {
   const [voters = [], outgoing = [], learners = []] = lists;
   if (cursor.offset === bytes.length) return { voters, outgoing, learners };
   const records = takeRoster(cursor);
-  const roster = records && takeUrls(cursor, records);
+  const placed = records && takePlacements(cursor, records);
+  const roster = placed && takeUrls(cursor, placed);
   if (roster === undefined) return undefined;
   if (cursor.offset === bytes.length) return { voters, outgoing, learners, roster };
   const incarnations = takeIncarnations(cursor);
@@ -160,19 +170,44 @@ function encodeRecord(record: MemberRecord): Buffer {
 }
 
 function encodeUrls(urls: readonly string[] = []): Buffer {
-  const parts = urls.map((url) => {
-    const bytes = Buffer.alloc(2 + Buffer.byteLength(url));
-    bytes.writeUInt16BE(bytes.write(url, 2));
-    return bytes;
-  });
-  return Buffer.concat([Buffer.of(urls.length), ...parts]);
+  return Buffer.concat([Buffer.of(urls.length), ...urls.map(encodeText)]);
+}
+
+function encodePlacement(record: MemberRecord): Buffer {
+  const { zone, leaderPriority } = fullPlacement(record);
+  return Buffer.concat([Buffer.of(leaderPriority), encodeText(zone)]);
+}
+
+function encodeText(text: string): Buffer {
+  const bytes = Buffer.alloc(2 + Buffer.byteLength(text));
+  bytes.writeUInt16BE(bytes.write(text, 2));
+  return bytes;
+}
+
+/** Reads a marker if it comes next, and returns whether it did. */
+function takeMarker(cursor: Cursor, marker: Buffer): boolean {
+  const isNext = marker.equals(cursor.bytes.subarray(cursor.offset, cursor.offset + marker.length));
+  if (isNext) cursor.offset += marker.length;
+  return isNext;
+}
+
+/** Returns the roster with its members' zones and priorities, if those follow. */
+function takePlacements(cursor: Cursor, roster: Roster): Roster | undefined {
+  if (!takeMarker(cursor, PLACEMENTS_MARKER)) return roster;
+  const members = roster.members.map((member) =>
+    withPlacement(member, {
+      leaderPriority: take(cursor, 1),
+      zone: takeText(cursor, ZONE_BYTES_MAX),
+    }),
+  );
+  const isValid =
+    !cursor.isInvalid && members.some(hasPlacement) && !members.some(placementProblem);
+  return isValid ? { ...roster, members } : undefined;
 }
 
 /** Returns the roster with its members' URLs, if those follow. */
 function takeUrls(cursor: Cursor, roster: Roster): Roster | undefined {
-  const { bytes, offset } = cursor;
-  if (!URLS_MARKER.equals(bytes.subarray(offset, offset + URLS_MARKER.length))) return roster;
-  cursor.offset += URLS_MARKER.length;
+  if (!takeMarker(cursor, URLS_MARKER)) return roster;
   const takeList = (): string[] => {
     const length = take(cursor, 1);
     if (length > MEMBER_URLS_MAX) cursor.isInvalid = true;

@@ -33,6 +33,7 @@ import {
 import { unlessAborted } from '../base/abort.ts';
 import { type Clock, createSystemClock } from '../base/clock.ts';
 import { checkPassword } from '../base/passwords/check-password.ts';
+import { placementProblem } from '../base/placement.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { FileSettings } from '../tls/server-side.ts';
@@ -46,6 +47,7 @@ import { quotaRequests } from './operations/quotas.ts';
 import { RUNTIME, type Runtime } from './operations/runtime.ts';
 import { v2Requests } from './operations/v2.ts';
 import { IterableWatch } from './operations/watcher.ts';
+import { invalidArgument } from './requests/argument-checks.ts';
 import { clientsRequest, controlRequest } from './requests/client-requests.ts';
 import {
   compactRequest,
@@ -118,6 +120,8 @@ export function connect(
   followsRestores = false,
 ): OperatorClient {
   const endpoints = parseEndpoints(options.endpoints);
+  const problem = placementProblem({ zone: options.zone ?? '' });
+  if (problem !== false) throw invalidArgument(`connect: ${problem}`);
   const clock = environment.clock ?? createSystemClock();
   const { dialTimeoutMs = DIAL_TIMEOUT_MS } = options;
   const credentials = credentialsFromOptions(options);
@@ -135,6 +139,7 @@ export function connect(
     discoversMembers: injected === undefined,
     clock,
     followsRestores,
+    zone: options.zone,
     random,
     openStream,
     onEvent: options.onEvent ?? ignoreEvent,

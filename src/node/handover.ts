@@ -6,14 +6,13 @@
 import { LEADER_TRANSFER_TIMEOUT_MS, Role } from '../../include/node.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Member } from './member/member.ts';
-import { chooseSuccessor } from './peers/successor.ts';
 import { NO_FLOW_CONTROL, type Responder } from './respond/responder.ts';
 
 /** Milliseconds between checks that the successor is still online. */
 const POLL_MS = 50;
 
 /**
- * Transfers leadership to the most up-to-date online voter, if this member is the leader. Resolves
+ * Transfers leadership to the best remaining voter, if this member is the leader. Resolves
  * when the transfer succeeds, fails or times out, because shutdown continues in every case.
  */
 export async function handOver(member: Member): Promise<void> {
@@ -23,8 +22,8 @@ export async function handOver(member: Member): Promise<void> {
   const { voters } = member.raft.configuration;
   const { fitness } = member.background;
   const target =
-    chooseSuccessor(member.raft, transport, (id) => voters.includes(id) && fitness.isFit(id)) ??
-    chooseSuccessor(member.raft, transport, (id) => voters.includes(id));
+    fitness.successors.choose((id) => voters.includes(id) && fitness.isFit(id)) ??
+    fitness.successors.choose((id) => voters.includes(id));
   if (target === undefined) return;
   log.info('handing leadership over', { target });
   const isTargetOnline = (): boolean =>

@@ -14,6 +14,7 @@ import {
   ELECTION_MS,
   FOUNDING_WAIT_MS,
   HEARTBEAT_MS,
+  INCARNATIONS_VERSION,
   INFLIGHT_BYTES_MAX,
   INFLIGHT_MESSAGES_MAX,
   LOST_LEADER_STAGGER_MS,
@@ -306,8 +307,10 @@ async function stopNode(
   await network.close();
   const { store, wal, directory } = storage;
   const truncateLog = member.isInstalling ? undefined : planRollback(member.raft, store, wal);
+  const dropsIncarnations =
+    truncateLog !== undefined && store.clusterVersion() < INCARNATIONS_VERSION;
   await closeStorage(storage, truncateLog, () => {
-    if (truncateLog !== undefined && wal.pendingBytes === 0) directory.saveFormat(false);
+    if (dropsIncarnations && wal.pendingBytes === 0) directory.saveFormat(false);
     onClosed();
   });
   log.info('node stopped', {});

@@ -76,9 +76,11 @@ function clusterText({ cluster = STANDALONE_CONF }: CreateNodeOptions): string {
   return typeof cluster === 'string' ? cluster : cluster.map(memberLine).join('\n');
 }
 
-function memberLine({ id, address, port, role = 'voter', clientPort }: ClusterMember): string {
-  const client = clientPort === undefined ? '' : ` client=${clientPort}`;
-  return `${id} ${address} ${port} role=${role}${client}`;
+function memberLine(member: ClusterMember): string {
+  const { id, address, port, role = 'voter', clientPort: client, zone, leaderPriority } = member;
+  const attributes = { role, client, zone: zone || undefined, 'leader-priority': leaderPriority };
+  const given = Object.entries(attributes).filter(([, value]) => value !== undefined);
+  return [id, address, port, ...given.map((pair) => pair.join('='))].join(' ');
 }
 
 /** Throws `cause` as an uncaught exception. */

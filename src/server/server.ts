@@ -223,6 +223,7 @@ async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
     restored,
     stop: async (options) => {
       stopping.abort();
+      running.member.cluster.priority.announceStop();
       await frontends.stop();
       await running.stop(options);
     },

@@ -19,6 +19,7 @@ import { escapeHidden, showName } from './key-text.ts';
 import { memberName, nodeName, readClusterView } from './member-names.ts';
 import { usePolled } from './polled.ts';
 import { buildTimeline, describeClockSkew } from './timeline.ts';
+import { Zones } from './zones.tsx';
 
 /** Lines that are shown at first. */
 const LINES = 8;
@@ -86,6 +87,7 @@ export function Overview({ wallMs }: { wallMs: () => number }) {
           <Row key={member.address} member={member} applyRate={applyRate} />
         ))}
       </HeadedTable>
+      <Zones view={now} />
       <Charts />
       <div class="below">
         {logs !== undefined && <Timeline logs={logs} />}

@@ -110,6 +110,29 @@ t.test("every pod takes the user's metadata, scheduling and security settings", 
   }
 });
 
+t.test('members are spread over zones and learn their own, unless the user decides', async (t) => {
+  const topologyKey = 'topology.kubernetes.io/zone';
+  const zonesOf = (...values: string[]) => {
+    const { selector, template } = render(OWN_TLS, ...values)['StatefulSet/db-kvorum'].spec;
+    const { containers, topologySpreadConstraints: spread } = template.spec;
+    const env = containers[0].env.filter(({ name }: { name: string }) => name === 'KVORUM_ZONE');
+    return { selector, spread, env };
+  };
+  const { selector: labelSelector, spread, env } = zonesOf();
+  t.strictSame(spread, [
+    { maxSkew: 1, topologyKey, whenUnsatisfiable: 'ScheduleAnyway', labelSelector },
+  ]);
+  t.equal(env[0].valueFrom.fieldRef.fieldPath, `metadata.labels['${topologyKey}']`);
+  t.equal(zonesOf('zoneSpread=required').spread[0].whenUnsatisfiable, 'DoNotSchedule');
+  const off = zonesOf('zoneSpread=none,image.tag=0.3.0');
+  t.strictSame([off.spread, off.env], [undefined, []]);
+  const own = zonesOf(
+    `topologySpreadConstraints[0].topologyKey=${topologyKey}`,
+    'extraEnv[0].name=KVORUM_ZONE,extraEnv[0].value=a',
+  );
+  t.strictSame([own.spread, own.env], [[{ topologyKey }], [{ name: 'KVORUM_ZONE', value: 'a' }]]);
+});
+
 t.test('a setting changes only the pod template, and keeps its text', async (t) => {
   const extra = 'config.log-level=warn,extraEnv[0].name=KVORUM_LOG_LEVEL,extraEnv[0].value=debug';
   const objects = render(OWN_TLS, extra, 'config.audit-log=/tmp/$(POD_NAME),config.cors={a,b}');

@@ -18,7 +18,7 @@ export const ACCEPTED: Readonly<Record<string, readonly string[]>> = {
   'the pods, and backups to a claim': [
     'image.repository=localhost/other,image.tag=v1,image.digest=$DIGEST,image.pullPolicy=Never',
     'imagePullSecrets[0].name=pull,priorityClassName=high,serviceAccountName=own',
-    'antiAffinity=none,nodeSelector.disk=ssd,tolerations[0].operator=Exists',
+    'antiAffinity=none,zoneSpread=none,nodeSelector.disk=ssd,tolerations[0].operator=Exists',
     `${PREFERRED}.weight=1,${PREFERRED}.preference.matchExpressions[0].key=disk`,
     `${PREFERRED}.preference.matchExpressions[0].operator=Exists`,
     'topologySpreadConstraints[0].maxSkew=1,topologySpreadConstraints[0].topologyKey=disk',

@@ -127,7 +127,7 @@ t.test('a store that cannot be opened reports its path and the cause', async (t)
     map.put(Table.Sessions, Buffer.from('?'), Buffer.from('?'));
     await map.flush();
     const message = new RegExp(
-      `has format ${version}, but this release reads format 3; run the release`,
+      `has format ${version}, but this release reads format 3 or 4; run the release`,
     );
     await t.rejects(openStore(newer), { name: 'StoreError', message });
   }

@@ -36,6 +36,34 @@ tests:
         exp_samples:
           - { labels: '{job="kvorum"}', value: 1 }
           - { labels: '{job="kvorum-2"}', value: 1 }
+  - name: "KvorumQuorumDependsOnZone: for longer than a membership change"
+    interval: 1m
+    input_series:
+      - { series: 'kvorum_quorum_critical_zones{job="kvorum"}', values: 0x4 1x20 }
+      - { series: 'kvorum_quorum_critical_zones{job="kvorum-2"}', values: 1x9 0x15 }
+    promql_expr_test:
+      - expr: &KvorumQuorumDependsOnZone >-
+          sum without (alertname, alertstate, severity)
+          (ALERTS{alertname="KvorumQuorumDependsOnZone", alertstate="firing"})
+        eval_time: 19m
+        exp_samples: []
+      - expr: *KvorumQuorumDependsOnZone
+        eval_time: 21m
+        exp_samples: [{ labels: '{job="kvorum"}', value: 1 }]
+  - name: "KvorumLearnerLagging: one of two learners falls behind"
+    interval: 1m
+    input_series:
+      - { series: 'kvorum_learner_lag_seconds{job="kvorum", learner="3"}', values: 0x4 60+60x9 }
+      - { series: 'kvorum_learner_lag_seconds{job="kvorum", learner="4"}', values: 1x15 }
+    promql_expr_test:
+      - expr: &KvorumLearnerLagging >-
+          sum without (alertname, alertstate, severity)
+          (ALERTS{alertname="KvorumLearnerLagging", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: []
+      - expr: *KvorumLearnerLagging
+        eval_time: 8m
+        exp_samples: [{ labels: '{job="kvorum", learner="3"}', value: 1 }]
   - name: "KvorumNoLeader: one member is partitioned, until all are"
     interval: 1m
     input_series:

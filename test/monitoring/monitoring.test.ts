@@ -54,11 +54,11 @@ function promtool(t: Test, ...args: string[]): void {
   t.equal(status, 0, `promtool ${args[0]}`, { output: stdout + stderr });
 }
 
-/** Returns the series of two members with TLS, backups and an alarm, as `name{labels}`. */
+/** Returns the series of two members with TLS, backups, an alarm and an absent learner. */
 async function scrapeCluster(t: Test): Promise<string[]> {
   const ports = await freePorts(2);
-  const attributes = { 0: `client=${ports[0]}`, 1: `client=${ports[1]}` };
-  const cluster = await createCluster(t, { size: 2, attributes });
+  const attributes = { 0: `client=${ports[0]}`, 1: `client=${ports[1]}`, 2: 'role=learner' };
+  const cluster = await createCluster(t, { size: 3, attributes });
   const tls = await (await createPeerAuthority(cluster.directory))('member');
   const flags = [
     `--cert-file=${tls.certFile}`,
@@ -86,7 +86,11 @@ async function scrapeCluster(t: Test): Promise<string[]> {
   await request(ports[0], '/v3/maintenance/alarm', alarm);
   for (; ; await sleep(200)) {
     const pages = await Promise.all(ports.map((port) => request(port, '/metrics')));
-    const late = ['kvorum_backup_age_seconds', 'kvorum_disk_free_bytes'];
+    const late = [
+      'kvorum_backup_age_seconds',
+      'kvorum_disk_free_bytes',
+      'kvorum_learner_lag_seconds{learner="2"}',
+    ];
     if (!late.every((name) => pages.join().includes(`\n${name} `))) continue;
     return pages.flatMap((page, id) =>
       [...`up 1\n${page}`.matchAll(/^(\w+)(?:\{(.*)\})? /gm)].map(

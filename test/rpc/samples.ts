@@ -418,6 +418,22 @@ const reports: Sample<unknown>[] = [
     isCutRefused: true,
   }),
   sample({
+    name: 'LEADER_HOLD',
+    type: FrameType.LeaderHold,
+    draw: (random) => ({ target: random.below(9), term: drawCounter(random) }),
+    write: (writer, _id, body) => writeReport(writer, { type: FrameType.LeaderHold, body }),
+    decode: (buffer, start, end) => decodeReport(FrameType.LeaderHold, buffer, start, end).body,
+    isCutRefused: true,
+  }),
+  sample({
+    name: 'STOPPING',
+    type: FrameType.Stopping,
+    draw: () => ({}),
+    write: (writer, _id, body) => writeReport(writer, { type: FrameType.Stopping, body }),
+    decode: (buffer, start, end) => decodeReport(FrameType.Stopping, buffer, start, end).body,
+    isCutRefused: true,
+  }),
+  sample({
     name: 'LOCATIONS',
     type: FrameType.Locations,
     draw: (random) => ({

@@ -5,8 +5,8 @@
  *   SEED=123 node test/sim/main.ts       runs one seed, and prints its trace if it fails
  *   MUTATIONS=1 node test/sim/main.ts    prints a table of the first seed to catch each mutation
  *
- * RECOVERY=1 selects the recovery simulator (recovery/run.ts) for SEEDS and SEED, and QUOTAS=1 the
- * quota simulator (quotas/run.ts).
+ * RECOVERY=1 selects the recovery simulator (recovery/run.ts) for SEEDS and SEED, QUOTAS=1 the
+ * quota simulator (quotas/run.ts), and ZONES=1 the zone simulator (zones/run.ts).
  * READS=lease enables lease-based reads in every seed. LINES=n prints n trace lines per host. The
  * last line gives the totals. The exit code is 1 if anything failed.
  */
@@ -21,6 +21,7 @@ import { allSeeds, CATCH_SEEDS_MAX, findCatchingSeed, MUTATION_NAMES } from './m
 import { runQuotas } from './quotas/run.ts';
 import { type RecoveryOutcome, runRecovery } from './recovery/run.ts';
 import { runJobs } from './worker-pool.ts';
+import { runZones } from './zones/run.ts';
 
 /** A worker thread's result for a seed. */
 type Report = {
@@ -39,16 +40,16 @@ type CatchReport = {
 
 const SEEDS_DEFAULT = 100;
 
-const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS, RECOVERY, QUOTAS } = process.env;
+const { SEED, SEEDS, FIRST, MUTATIONS, LINES, READS, RECOVERY, QUOTAS, ZONES } = process.env;
 
-const run = QUOTAS !== undefined ? runQuotas : RECOVERY !== undefined ? runRecovery : runSeed;
+const run = (QUOTAS && runQuotas) || (RECOVERY && runRecovery) || (ZONES && runZones) || runSeed;
 
 /** Settings that override those generated from the seed. */
 const FIXED = READS === 'lease' ? { scenario: { plan: READS_BY_LEASE } } : {};
 
 /** Returns the command that replays a seed. */
 function replayCommand(seed: number): string {
-  const variables = Object.entries({ RECOVERY, QUOTAS, SEED: seed, READS });
+  const variables = Object.entries({ RECOVERY, QUOTAS, ZONES, SEED: seed, READS });
   const given = variables.flatMap(([name, value]) =>
     value === undefined ? [] : `${name}=${value}`,
   );

@@ -118,9 +118,11 @@ podDisruptionBudget:
 
 # antiAffinity keeps the members on different nodes: required, preferred or none.
 antiAffinity: preferred
+# zoneSpread spreads the members evenly over zones: required, preferred or none.
+zoneSpread: preferred
 # affinity applies to all pods. Its podAntiAffinity replaces `antiAffinity`, for the members only.
 affinity: {}
-# topologySpreadConstraints apply to all pods.
+# topologySpreadConstraints apply to all pods. One for zones replaces `zoneSpread`.
 topologySpreadConstraints: []
 # nodeSelector applies to all pods.
 nodeSelector: {}

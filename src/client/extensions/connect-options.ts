@@ -40,6 +40,7 @@ export const CONNECT_FIELDS: Fields<ClientOptions> = {
   dialTimeoutMs: number,
   requestBytesMax: number,
   sessions: boolean,
+  zone: string,
   user: string,
   password: string,
   token: string,
@@ -122,6 +123,7 @@ function readConnection(variables: Variables): Partial<Record<keyof ClientOption
   return {
     endpoints: listOf(variables.KVORUM_ENDPOINTS || ENDPOINT_DEFAULT),
     tls: usesTls ? tls : undefined,
+    ...(variables.KVORUM_ZONE && { zone: variables.KVORUM_ZONE }),
     requestTimeoutMs: duration('KVORUM_COMMAND_TIMEOUT'),
     dialTimeoutMs: duration('KVORUM_DIAL_TIMEOUT'),
     requestBytesMax: read('KVORUM_MAX_REQUEST_BYTES', parseByteSize, 'a size such as 4MiB'),

@@ -25,6 +25,8 @@ import {
   type MembersReport,
 } from '../../../include/rpc.ts';
 import { urlsOf } from '../../base/member-urls.ts';
+import { placementOf, placementProblem } from '../../base/placement.ts';
+import { invalidArgument } from '../requests/argument-checks.ts';
 import type { SendRequest } from '../routing/send-request.ts';
 
 const PORT_MAX = 0xffff;
@@ -95,6 +97,7 @@ function stepOf(change: MemberChange): MemberStep {
       name,
       clientPort,
       ...urlsOf(change),
+      ...placementOf(change),
     });
   }
   const { address, port, name = '', clientPort = 0, isLearner = false } = change.add;
@@ -108,6 +111,7 @@ function stepOf(change: MemberChange): MemberStep {
     clientPort,
     isLearner,
     ...urlsOf(change.add),
+    ...placementOf(change.add),
   });
 }
 
@@ -116,8 +120,10 @@ function checkedId(id: number): number {
   throw new KvorumError(ErrorCode.MemberNotFound);
 }
 
-/** Checks that a step can be encoded. @throws KvorumError InvalidPeerUrl */
+/** Checks that a step can be encoded. @throws KvorumError InvalidPeerUrl, FrameMalformed */
 export function checkStep(step: MemberStep): MemberStep {
+  const problem = placementProblem(step);
+  if (problem !== false) throw invalidArgument(problem);
   for (const urls of [step.peerUrls ?? [], step.clientUrls ?? []]) {
     if (urls.length <= MEMBER_URLS_MAX && urls.every((url) => url.length <= MEMBER_URL_BYTES_MAX))
       continue;
@@ -142,6 +148,16 @@ export function membersOf({ voters, outgoing, roster }: Configuration): readonly
   const members = roster?.members ?? [];
   return members.map(({ id, name, address, port, clientPort, goal, ...rest }) => {
     const isLearner = !voters.includes(id) && !outgoing.includes(id);
-    return { id, name, address, port, clientPort, isLearner, goal, ...urlsOf(rest) };
+    return {
+      id,
+      name,
+      address,
+      port,
+      clientPort,
+      isLearner,
+      goal,
+      ...urlsOf(rest),
+      ...placementOf(rest),
+    };
   });
 }

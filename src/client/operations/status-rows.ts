@@ -55,3 +55,11 @@ export function roleName(status: StatusReply): string {
   const role = ROLE_NAMES.get(status.role) ?? 'unknown';
   return status.isLearner && status.role === Role.Follower ? 'learner' : role;
 }
+
+/** Returns the milliseconds of a node's last ping to each online peer, by node ID. */
+export function roundTripsOf({ peers }: StatusReply): Readonly<Record<number, number>> {
+  const measured = peers.filter(({ isOnline, roundTripMicros }) => isOnline && roundTripMicros > 0);
+  return Object.fromEntries(
+    measured.map(({ id, roundTripMicros }) => [id, roundTripMicros / 1_000]),
+  );
+}

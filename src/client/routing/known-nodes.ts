@@ -51,6 +51,17 @@ export class KnownNodes {
     return [...this.#endpoints, ...this.#learned.values()];
   }
 
+  /** The nodes that reads may be pinned to, in the order of failover. The first is pinned now. */
+  get readOrder(): readonly Link[] {
+    const position = this.#endpoints.indexOf(this.#pin);
+    return [...this.#endpoints.slice(position), ...this.#endpoints.slice(0, position)];
+  }
+
+  /** Pins reads to a node, unless it is no longer an endpoint. */
+  pinTo(link: Link): void {
+    if (this.#endpoints.includes(link)) this.#pin = link;
+  }
+
   /**
    * Returns true if a node-specific error should be reported instead of retried elsewhere. That
    * applies when the client was configured with a single node and has not failed over from it.

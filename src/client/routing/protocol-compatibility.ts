@@ -1,6 +1,7 @@
 /** Adapts requests to the protocol version of the node that receives them. */
 
 import { MEMBER_URLS_VERSION } from '../../../include/node.ts';
+import { PLACEMENT_VERSION } from '../../../include/placement.ts';
 import {
   ErrorCode,
   FrameType,
@@ -10,6 +11,7 @@ import {
   sinceVersion,
 } from '../../../include/rpc.ts';
 import { omitUrls } from '../../base/member-urls.ts';
+import { hasPlacement } from '../../base/placement.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 
 /**
@@ -32,6 +34,8 @@ export function adaptRequest(connection: Connection, request: Request): Request 
   const { type } = own.type === FrameType.Once ? own.command : own;
   if (!supportsFrame(connection, type)) throw new KvorumError(ErrorCode.ClusterTooOld);
   const version = connection.hello?.version ?? 0;
+  const isPlaced = own.type === FrameType.MemberChange && own.body.steps.some(hasPlacement);
+  if (isPlaced && version < PLACEMENT_VERSION) throw new KvorumError(ErrorCode.ClusterTooOld);
   if (own.type === FrameType.MemberChange && version < MEMBER_URLS_VERSION) {
     const older = { type: own.type, body: withAddressesOnly(own.body) };
     const isWrapped = request.type === FrameType.As && supportsFrame(connection, FrameType.As);

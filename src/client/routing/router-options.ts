@@ -16,6 +16,8 @@ export type RouterOptions = Pick<LinkOwner, 'clock' | 'dialTimeoutMs' | 'openStr
   readonly followsRestores?: boolean;
   /** Request the member list on each new connection. Applies only with a single endpoint. */
   readonly discoversMembers?: boolean;
+  /** Reads and watches prefer the members of this zone; see zone-preference.ts. */
+  readonly zone?: string | undefined;
   /** The first endpoint is this process's own node, which forwards requests if it can. */
   readonly isLocal?: boolean;
   /** How a member connects to other nodes, if not as a client. */

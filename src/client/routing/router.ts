@@ -59,6 +59,7 @@ import {
 import { discoverMembers, type ProbeOptions, probe } from './probe.ts';
 import type { RouterOptions } from './router-options.ts';
 import { Sessions } from './sessions.ts';
+import { ZonePreference } from './zone-preference.ts';
 
 /** Ticks between checks that a node with watches knows a leader (3 s). */
 const LEADER_CHECK_TICKS = 6;
@@ -84,6 +85,7 @@ export class Router implements LinkOwner {
   readonly #sessions: Sessions;
   readonly #timer: DeadlineTimer;
   readonly #probing: ProbeOptions;
+  readonly #zone: ZonePreference | undefined;
   #ticker: Timer | undefined = undefined;
   #tickCount = 0;
   #clusterId: bigint;
@@ -118,6 +120,7 @@ export class Router implements LinkOwner {
     const send: ProbeOptions['send'] = (request, ...rest) =>
       this.start(internalRequest(this.credentials, request), ...rest);
     this.#probing = { clock: this.clock, nodes: this.#nodes, send };
+    this.#zone = options.zone ? new ZonePreference(options.zone, this.#probing) : undefined;
     const onMove = (): void => this.#leaveHistory();
     this.guard = options.followsRestores ? new HistoryGuard(this.#probing, onMove) : undefined;
   }
@@ -216,6 +219,7 @@ export class Router implements LinkOwner {
     this.#onEvent({ kind: 'connected', endpoint: link.endpoint.name, nodeId: link.nodeId });
     if (link === this.#nodes.local) this.#nodes.leader = undefined;
     discoverMembers(this.#probing, link);
+    this.#zone?.check();
   }
 
   onDown(link: Link, reason: string): void {
@@ -472,6 +476,7 @@ export class Router implements LinkOwner {
       if (isCheckDue) probe(this.#probing, link);
     }
     if (this.#calls.size === 0 && this.#internalCalls.size === 0 && !isWatched) this.#sleep();
+    this.#zone?.check();
   };
 
   #sleep(): void {

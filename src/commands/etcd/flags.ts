@@ -55,6 +55,8 @@ export const SHARED_SETTINGS: readonly SettingName[] = [
   'auto-compaction-mode',
   'auto-compaction-retention',
   'reads',
+  'zone',
+  'leader-priority',
   'raft-read-timeout',
   'raft-write-timeout',
   'max-learners',

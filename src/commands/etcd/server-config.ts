@@ -3,6 +3,7 @@
 import { CORRUPT_CHECK_MS } from '../../../include/node.ts';
 import type { Bootstrap, ServerConfig, ServerTuning, ServerUrl } from '../../../include/server.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
+import { readPlacement } from '../../server/settings/addresses.ts';
 import { type ServerSettings, settingsFrom } from '../../server/settings/settings.ts';
 import { checkElectionTimeout, readTuning } from '../../server/settings/tuning.ts';
 import { secureIf } from '../../server/urls.ts';
@@ -55,6 +56,7 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
     advertiseClientUrls: clients,
     listenMetricsUrls: listenMetrics,
     bootstrap: readBootstrap(option, initial),
+    placement: readPlacement(settings),
     publishes: 'always',
     tls: tls.settings,
     selfSigned: tls.selfSigned,

@@ -1,7 +1,22 @@
 /** `kvorum member list|add|promote|remove|update|change|scale`: manages cluster membership. */
 
-import type { MemberChange, NewMember } from '../../../include/client.ts';
+import type { MemberChange, MembersReply, NewMember } from '../../../include/client.ts';
+import { MemberGoal } from '../../../include/node.ts';
+import {
+  LEADER_PRIORITY_DEFAULT,
+  LEADER_PRIORITY_MAX,
+  type Placement,
+} from '../../../include/placement.ts';
 import { parseMemberUrl } from '../../base/member-urls.ts';
+import {
+  hasPlacement,
+  isZone,
+  PRIORITY_FORM,
+  parsePriority,
+  placementOf,
+  ZONE_FORM,
+  zoneWarnings,
+} from '../../base/placement.ts';
 import { parseReplicaName, REPLICAS_MAX } from '../../base/replica-names.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { commandArguments, rejectPositionals } from '../line/arguments.ts';
@@ -11,8 +26,11 @@ import { rejectArguments } from '../line/errors.ts';
 import { readPort } from '../line/flag-values.ts';
 import { findNodeId, parseAnyMemberId, parseMemberId } from '../line/member-ids.ts';
 import type { Flags } from '../line/settings.ts';
+import { surveyMembers } from '../line/survey.ts';
+import { drawRoundTrips, formatWarnings } from '../printers/placement-lines.ts';
 import type { MemberChanged } from '../printers/printer.ts';
 import { awaitVoters } from '../terminal/member-progress.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 import { DRAIN_MS, explainAbsentCluster, type Scale, scaleMembers } from './scale.ts';
 
 const FORCE_FLAGS = {
@@ -43,6 +61,18 @@ const ADDRESS_FLAGS = {
   },
 } as const satisfies Flags;
 
+const PLACEMENT_FLAGS = {
+  zone: { type: 'string', requiresArg: true, describe: 'zone or site of the member; "" for none' },
+  'leader-priority': {
+    type: 'string',
+    valueType: 'integer',
+    requiresArg: true,
+    describe:
+      `leader priority, from 0 to ${LEADER_PRIORITY_MAX} and at first ` +
+      `${LEADER_PRIORITY_DEFAULT}; the healthy voter with the highest one leads`,
+  },
+} as const satisfies Flags;
+
 const MEMBER_LIST_FLAGS = {
   consistency: {
     choices: ['l', 's'],
@@ -53,6 +83,7 @@ const MEMBER_LIST_FLAGS = {
 
 const MEMBER_ADD_FLAGS = {
   ...ADDRESS_FLAGS,
+  ...PLACEMENT_FLAGS,
   learner: {
     type: 'boolean',
     describe: 'add a learner, which replicates the log but does not vote until promoted',
@@ -66,6 +97,7 @@ const MEMBER_FORCE_FLAGS = FORCE_FLAGS;
 
 const MEMBER_UPDATE_FLAGS = {
   ...ADDRESS_FLAGS,
+  ...PLACEMENT_FLAGS,
   name: { type: 'string', requiresArg: true, describe: 'new name of the member' },
 } as const satisfies Flags;
 
@@ -125,11 +157,14 @@ const listCommand = defineCommand({
   examples: ['kvorum member list -w table'],
   run: async (argv, context) => {
     rejectPositionals(argv, 2);
-    const { client, printer, scheme } = await openInvocation(context, argv, 'memberList');
+    const { client, printer, scheme, settings } = await openInvocation(context, argv, 'memberList');
     const serializable = argv.consistency === 's';
     const reply = await client.members({ serializable });
-    if (context.isEtcdctlV2 !== true) return printer.memberList(reply, scheme);
-    printer.memberList({ ...reply, leader: (await client.status()).leader }, scheme);
+    const leader = context.isEtcdctlV2 === true && { leader: (await client.status()).leader };
+    printer.memberList({ ...reply, ...leader }, scheme);
+    if (settings.format === 'table' && !context.isEtcdctl && reply.members.some(hasPlacement)) {
+      context.terminal.write(drawRoundTrips(await surveyMembers(client)));
+    }
   },
 });
 
@@ -146,7 +181,11 @@ const addCommand = defineCommand({
     if (urls === undefined) return rejectArguments('member peer urls not provided');
     const { force = false } = argv;
     const clientPort = readPort('client-port', argv['client-port']);
-    const member = { ...newMember(urls, argv.learner ?? false), ...portGiven(clientPort) };
+    const member = {
+      ...newMember(urls, argv.learner ?? false),
+      ...portGiven(clientPort),
+      ...readPlacementFlags(argv),
+    };
     const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
     const reply = await client.addMember(member, { force });
     const [name = ''] = args;
@@ -155,6 +194,7 @@ const addCommand = defineCommand({
       reply.added.map((id) => ({ id, became: 'added to', name })),
       scheme,
     );
+    warnOfZones(context.terminal, reply);
     if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
   },
 });
@@ -170,6 +210,7 @@ const promoteCommand = defineCommand({
     const id = await findNodeId(client, given);
     const reply = await client.promoteMember(id, { force: argv.force ?? false });
     printer.memberChange(reply, [{ id, became: 'promoted in' }], scheme);
+    warnOfZones(context.terminal, reply);
   },
 });
 
@@ -184,19 +225,25 @@ const removeCommand = defineCommand({
     const id = await findNodeId(client, given);
     const reply = await client.removeMember(id, { force: argv.force ?? false });
     printer.memberChange(reply, [{ id, became: 'removed from' }], scheme);
+    warnOfZones(context.terminal, reply);
   },
 });
 
 const updateCommand = defineCommand({
-  summary: 'change the peer URL, client port or name of a member; restart it afterwards',
+  summary: 'change the peer URL, client port, name, zone or leader priority of a member',
+  details: 'Restart the member after a change of its peer URL or client port.',
   usage: '<id> [flags]',
   flags: MEMBER_UPDATE_FLAGS,
-  examples: ['kvorum member update 2 --peer-urls http://127.0.0.1:7013'],
+  examples: [
+    'kvorum member update 2 --peer-urls http://127.0.0.1:7013',
+    'kvorum member update 2 --zone west --leader-priority 0',
+  ],
   run: async (argv, context) => {
     const given = onlyId(argv);
     const { name, 'peer-urls': urls } = argv;
     const clientPort = readPort('client-port', argv['client-port']);
-    if (urls === undefined && name === undefined && clientPort === undefined) {
+    const placement = readPlacementFlags(argv);
+    if ((urls ?? name ?? clientPort) === undefined && !hasPlacement(placement)) {
       rejectArguments('member peer urls not provided');
     }
     const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
@@ -205,8 +252,10 @@ const updateCommand = defineCommand({
       ...(urls === undefined ? {} : parsePeerUrl(urls)),
       ...(name === undefined ? {} : { name }),
       ...portGiven(clientPort),
+      ...placement,
     });
     printer.memberChange(reply, [{ id, became: 'updated in' }], scheme);
+    warnOfZones(context.terminal, reply);
   },
 });
 
@@ -245,6 +294,7 @@ const changeCommand = defineCommand({
       }),
     ];
     printer.memberChange(reply, done, scheme);
+    warnOfZones(context.terminal, reply);
     if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
   },
 });
@@ -267,9 +317,28 @@ const scaleCommand = defineCommand({
         ...removed.map((id) => ({ id, became: 'removed from' as const })),
       ];
       printer.memberChange(reply, done, scheme);
+      warnOfZones(context.terminal, reply);
     });
   },
 });
+
+function readPlacementFlags(
+  argv: { readonly [Name in keyof typeof PLACEMENT_FLAGS]?: string | undefined },
+): Placement {
+  const { zone, 'leader-priority': text } = argv;
+  if (!isZone(zone ?? '')) rejectArguments(`--zone ${JSON.stringify(zone)}: expected ${ZONE_FORM}`);
+  const leaderPriority = text === undefined ? text : parsePriority(text);
+  if (text !== undefined && leaderPriority === undefined) {
+    rejectArguments(`--leader-priority ${JSON.stringify(text)}: expected ${PRIORITY_FORM}`);
+  }
+  return placementOf({ zone, leaderPriority });
+}
+
+/** Warns about the voters that the cluster will have once all added members have caught up. */
+function warnOfZones(terminal: Terminal, { members }: MembersReply): void {
+  const warnings = zoneWarnings(members.filter(({ goal }) => goal === MemberGoal.Voter));
+  if (warnings.length > 0) terminal.writeError(formatWarnings(warnings));
+}
 
 function readScale(args: readonly string[], url: string | undefined): Scale {
   const count = args.length === 1 && /^\d+$/.test(args[0]!) ? Number(args[0]) : 0;

@@ -1,5 +1,6 @@
 /** `kvorum move-leader <id>`: transfers leadership to another voter, through any endpoint. */
 
+import { LEADER_HOLD_MS } from '../../../include/placement.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
@@ -10,6 +11,7 @@ import { findNodeId, parseMemberId } from '../line/member-ids.ts';
 export const command: Command = defineCommand({
   summary: 'transfer leadership to another voting member',
   usage: '[flags] <node-id>',
+  details: `Leader priorities do not replace that member for ${LEADER_HOLD_MS / 60_000} minutes.`,
   examples: ['kvorum move-leader 1'],
   run: async (argv, context) => {
     const args = commandArguments(argv);

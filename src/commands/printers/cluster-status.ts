@@ -1,24 +1,35 @@
 /** Prints the cluster's status, one row per node, including nodes that did not respond. */
 
 import type { BackupView } from '../../../include/dashboard.ts';
-import type { ConflictKind } from '../../../include/node.ts';
+import type { Configuration, ConflictKind } from '../../../include/node.ts';
+import type { Placement } from '../../../include/placement.ts';
 import type { StandingReply } from '../../../include/rpc.ts';
 import { printJson } from '../../base/go-json.ts';
+import { fullPlacement, usesPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
-import { type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
+import { roundTripsOf, type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
 import { describeConflict } from '../../node/standing/conflicts.ts';
 import { goQuote } from './go-quote.ts';
+import {
+  drawRoundTrips,
+  formatWarnings,
+  PLACEMENT_HEADERS,
+  placementCells,
+} from './placement-lines.ts';
 import { hexId, type Output } from './printer.ts';
 import { drawTable } from './table.ts';
 
 const HEADERS = ['id', 'address', 'role', 'term', 'applied', 'lag', 'peers', 'version'];
 
-type Standing = Pick<StandingReply, 'conflict' | 'isRejoining'>;
+type Standing = Pick<StandingReply, 'conflict' | 'isRejoining' | 'configuration' | 'commitIndex'>;
 
-type Row = StatusRow & {
-  readonly conflict: ConflictKind | undefined;
-  readonly isRejoining: true | undefined;
-};
+type Row = StatusRow &
+  Placement & {
+    readonly roundTripMs?: Readonly<Record<number, number>> | undefined;
+    readonly zoneWarnings?: readonly string[];
+    readonly conflict: ConflictKind | undefined;
+    readonly isRejoining: true | undefined;
+  };
 
 /**
  * Prints the status: a table for `simple` and `table`, otherwise one object or block per node.
@@ -32,9 +43,23 @@ export function printClusterStatus(
   backup?: BackupView,
   standings: readonly (Standing | undefined)[] = [],
 ): void {
+  const placed = placedConfiguration(standings);
+  const warnings = placed === undefined ? [] : zoneWarnings(voterRecords(placed));
   const rows = statusRows(nodes).map((row, slot): Row => {
     const { conflict, isRejoining } = standings[slot] ?? {};
-    return { ...row, conflict: conflict?.kind, isRejoining: isRejoining || undefined };
+    const { status } = nodes[slot]!;
+    const record = placed?.roster?.members.find(({ id }) => id === row.id);
+    const placement = record && {
+      ...fullPlacement(record),
+      roundTripMs: status && roundTripsOf(status),
+      zoneWarnings: warnings,
+    };
+    return {
+      ...row,
+      conflict: conflict?.kind,
+      isRejoining: isRejoining || undefined,
+      ...placement,
+    };
   });
   // In the formats that have one record per node, backups belong to the node that runs them.
   const owner = rows.find(({ id }) => id === backup?.nodeId) ?? rows[0];
@@ -51,7 +76,8 @@ export function printClusterStatus(
     for (const row of rows) printFields(output, row, row === owner ? backup : undefined);
     return;
   }
-  output(drawTable(HEADERS, rows.map(cells)));
+  output(drawTable(placed ? [...HEADERS, ...PLACEMENT_HEADERS] : HEADERS, rows.map(cells)));
+  if (placed) output(drawRoundTrips(nodes) + formatWarnings(warnings));
   for (const [slot, { id = 0 }] of rows.entries()) {
     const conflict = standings[slot]?.conflict;
     if (conflict !== undefined)
@@ -59,6 +85,15 @@ export function printClusterStatus(
   }
   if (rows.some(({ conflict }) => conflict)) output('Run `kvorum diagnose` for the next step.\n');
   if (backup !== undefined) output(describeBackup(backup));
+}
+
+/** Returns the newest configuration that a node reports, if it has zones or priorities. */
+function placedConfiguration(
+  standings: readonly (Standing | undefined)[],
+): Configuration | undefined {
+  const known = standings.filter((each) => each !== undefined);
+  const newest = known.sort((a, b) => b.commitIndex - a.commitIndex)[0]?.configuration;
+  return newest && usesPlacement(newest) ? newest : undefined;
 }
 
 function describeBackup(backup: BackupView): string {
@@ -84,6 +119,7 @@ function cells(row: Row): string[] {
     number(row.lag),
     row.peers === undefined ? '' : `${row.peersOnline}/${row.peers}`,
     versionCell(row),
+    ...(row.zone === undefined ? [] : placementCells(row)),
   ];
 }
 
@@ -121,6 +157,10 @@ function printFields(output: Output, row: Row, backup: BackupView | undefined): 
   field('Version', row.version === '' ? undefined : row.version);
   field('ProtocolVersion', row.protocolVersion);
   field('ClusterVersion', row.clusterVersion);
+  field('Zone', row.zone);
+  field('LeaderPriority', row.leaderPriority);
+  for (const [id, ms] of Object.entries(row.roundTripMs ?? {})) field(`RoundTripMsTo${id}`, ms);
+  for (const warning of row.zoneWarnings ?? []) field('ZoneWarning', warning);
   field('BackupTarget', backup?.target);
   field('BackupAgeSeconds', backup?.ageSeconds);
   field('BackupRevision', backup?.revision);

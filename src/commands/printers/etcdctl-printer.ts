@@ -7,6 +7,7 @@ import type { Member, MembersReply } from '../../../include/client.ts';
 import { ETCD_VERSION } from '../../../include/gateway.ts';
 import { NO_NODE, type NodeId } from '../../../include/node.ts';
 import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
+import { omitPlacement } from '../../base/placement.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
 import { createV2MemberPrinter, printMemberChange } from './etcdctl-members.ts';
 import type { MemberPrinter, Output, Printer } from './printer.ts';
@@ -56,7 +57,10 @@ function createMemberPrinter(
       clusterId: isHex ? printable(reply.clusterId.toString(16)) : reply.clusterId,
       nodeId: id(reply.nodeId),
       revision: 0,
-      members: sorted(reply).members.map((member) => ({ ...member, id: id(member.id) })),
+      members: sorted(reply).members.map((member) => ({
+        ...omitPlacement(member),
+        id: id(member.id),
+      })),
       ...('added' in reply && Array.isArray(reply.added) && { added: reply.added.map(id) }),
     };
   };

@@ -8,10 +8,12 @@
 import type { ChangedMembersReply, Member, MembersReply } from '../../../include/client.ts';
 import { type Json, omitEmpty } from '../../base/go-json.ts';
 import { shownUrls } from '../../base/member-urls.ts';
+import { hasPlacement, placementOf } from '../../base/placement.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { printField, printHeaderFields } from './field-lines.ts';
 import { goQuote } from './go-quote.ts';
 import { headerJson } from './json-parts.ts';
+import { PLACEMENT_HEADERS, placementCells } from './placement-lines.ts';
 import { hexId, type MemberPrinter, type MemberScheme, type Output, printLine } from './printer.ts';
 import { drawTable } from './table.ts';
 
@@ -24,7 +26,7 @@ const ID_COLUMNS = 16;
 export function createSimpleMemberPrinter(output: Output): MemberPrinter {
   return {
     memberList: ({ members }, scheme) => {
-      for (const member of members) printLine(output, memberCells(member, scheme).join(', '));
+      for (const row of memberRows(members, scheme)) printLine(output, row.join(', '));
     },
     memberChange: (reply, changes) => {
       for (const { id, became } of changes) {
@@ -68,6 +70,9 @@ export function createFieldsMemberPrinter(output: Output): Partial<MemberPrinter
         for (const url of peerUrls) printField(output, 'PeerURL', goQuote(Buffer.from(url)));
         for (const url of clientUrls) printField(output, 'ClientURL', goQuote(Buffer.from(url)));
         printField(output, 'IsLearner', member.isLearner);
+        const { zone, leaderPriority } = member;
+        if (zone !== undefined) printField(output, 'Zone', goQuote(Buffer.from(zone)));
+        if (leaderPriority !== undefined) printField(output, 'LeaderPriority', leaderPriority);
         output('\n');
       }
     },
@@ -76,10 +81,17 @@ export function createFieldsMemberPrinter(output: Output): Partial<MemberPrinter
 
 /** Draws the members as a table. */
 export function drawMembers({ members }: MembersReply, scheme: MemberScheme): string {
-  return drawTable(
-    HEADERS,
-    members.map((member) => memberCells(member, scheme)),
-  );
+  const more = members.some(hasPlacement) ? PLACEMENT_HEADERS : [];
+  return drawTable([...HEADERS, ...more], memberRows(members, scheme));
+}
+
+/** Scripts parse these rows, so they have further columns only where placement is in use. */
+function memberRows(members: readonly Member[], scheme: MemberScheme): string[][] {
+  const isPlaced = members.some(hasPlacement);
+  return members.map((member) => [
+    ...memberCells(member, scheme),
+    ...(isPlaced ? placementCells(member) : []),
+  ]);
 }
 
 function memberCells(member: Member, scheme: MemberScheme): string[] {
@@ -102,6 +114,7 @@ function memberJson(member: Member, scheme: MemberScheme): Json {
     peerURLs: peerUrls,
     clientURLs: omitEmpty(clientUrls),
     isLearner: omitEmpty(member.isLearner),
+    ...placementOf(member),
   };
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../../../include/server.ts';
 import { parseReplicaName, replicaHosts } from '../../base/replica-names.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
-import { type OwnAddress, readAddresses } from '../../server/settings/addresses.ts';
+import { type OwnAddress, readAddresses, readPlacement } from '../../server/settings/addresses.ts';
 import type { ServerSettings } from '../../server/settings/settings.ts';
 import type { SettingName } from '../../server/settings/table.ts';
 import { readServerTls } from '../../server/settings/tls.ts';
@@ -41,6 +41,7 @@ export function readServeConfig(settings: ServerSettings, terminal: Terminal): S
     name: settings.get('name') ?? (isReplica ? own.address.split('.')[0] : undefined),
     dataDir,
     bootstrap,
+    placement: readPlacement(settings),
     publishes: bootstrap.kind === 'join' || isReplica ? 'once' : 'never',
     tls,
     log,

@@ -11,9 +11,10 @@ import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import type { MemberRecord } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
+import { fullPlacement, hasPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import { ClusterMonitor, type MonitoredNode } from '../../client/operations/cluster-monitor.ts';
-import { statusRows } from '../../client/operations/status-rows.ts';
+import { roundTripsOf, statusRows } from '../../client/operations/status-rows.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -31,6 +32,7 @@ export class ClusterPage {
   readonly #poller: ClusterMonitor;
   readonly #history: ActivityHistory;
   #roster: readonly MemberRecord[] = [];
+  #voters: readonly MemberRecord[] = [];
   #view: Promise<ClusterView> | undefined;
   #polledAtMs = Number.NEGATIVE_INFINITY;
 
@@ -112,7 +114,10 @@ export class ClusterPage {
   async #readRoster(): Promise<readonly MemberRecord[]> {
     const request = { type: FrameType.MemberList, body: { serializable: true } } as const;
     const reply = await this.#node.requestLocal(request, REQUEST_TIMEOUT_MS).catch(() => undefined);
-    if (reply !== undefined) this.#roster = rosterOf(reply).members;
+    if (reply !== undefined) {
+      this.#roster = rosterOf(reply).members;
+      this.#voters = voterRecords(reply.configuration);
+    }
     return this.#roster;
   }
 
@@ -148,14 +153,17 @@ export class ClusterPage {
     const rows = statusRows(nodes);
     const { nodeId, clusterId } = this.#node;
     const backup = backupViewOf(nodes);
+    const isPlaced = this.#roster.some(hasPlacement);
     return {
       ...(backup === undefined ? {} : { backup }),
+      ...(isPlaced && { zoneWarnings: zoneWarnings(this.#voters) }),
       nodeId,
       clusterId: clusterId.toString(16),
       atSeconds: this.#node.clock.wallMs() / 1_000,
       members: nodes.map((node, slot) => {
-        const name = this.#roster.find(({ id }) => id === node.nodeId)?.name;
-        return { ...memberView(node, rows[slot]!), ...(name === undefined ? {} : { name }) };
+        const record = this.#roster.find(({ id }) => id === node.nodeId);
+        const listed = record && { name: record.name, ...(isPlaced && fullPlacement(record)) };
+        return { ...memberView(node, rows[slot]!), ...listed };
       }),
     };
   }
@@ -174,6 +182,7 @@ function memberView(
   return {
     ...identity,
     term: status.term,
+    roundTripMs: roundTripsOf(status),
     revision: status.revision,
     applied: status.appliedIndex,
     lag: row.lag ?? 0,

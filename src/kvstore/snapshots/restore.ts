@@ -20,6 +20,7 @@ import {
   StoreError,
   type StoreLocation,
 } from '../../../include/kvstore.ts';
+import { inheritPlacement } from '../../base/placement.ts';
 import { saveAlarms } from '../records/alarms.ts';
 import { dropTokensAndSecret } from '../state/auth-table.ts';
 import { loadState, saveState } from '../state/store-state.ts';
@@ -74,7 +75,11 @@ export async function restoreStore(
     const state = loadState(map, location.path);
     const { index, term, configuration } = state.applied;
     const ancestor = configuration.incarnations?.cluster;
-    state.applied = { index, term, configuration: changes.configuration };
+    state.applied = {
+      index,
+      term,
+      configuration: inheritPlacement(changes.configuration, configuration),
+    };
     state.revision += changes.bumpRevision;
     saveAlarms(map, []);
     dropTokensAndSecret(map, state.auth);

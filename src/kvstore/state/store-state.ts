@@ -28,6 +28,7 @@ import {
   encodeConfiguration,
   forOlderRelease,
 } from '../../base/configuration.ts';
+import { usesPlacement } from '../../base/placement.ts';
 import { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { loadAlarms } from '../records/alarms.ts';
@@ -143,6 +144,9 @@ export const SUB_MAX = 0xffff_ffff;
 /** Version of the layout of all tables. */
 const FORMAT_VERSION = 3;
 
+/** The same layout, written only while the configuration has zones or leader priorities. */
+const PLACEMENT_FORMAT_VERSION = 4;
+
 const STATE_KEY = Buffer.from('state');
 const FIXED_BYTES = 4 + 8 + 8 + 8 + 4 + 8 + 8 + 8 + 8 + 4;
 const COUNTER_OFFSETS = [4, 12, 20, 32, 40, 48, 56];
@@ -239,7 +243,7 @@ function encodeState(state: StoreState): Buffer {
   const { index, term, configuration } = state.applied;
   const bytes = Buffer.alloc(FIXED_BYTES);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  view.setUint32(0, FORMAT_VERSION);
+  view.setUint32(0, usesPlacement(configuration) ? PLACEMENT_FORMAT_VERSION : FORMAT_VERSION);
   writeCounter(view, 4, state.revision);
   // NEVER_COMPACTED is -1, and counters are not negative.
   writeCounter(view, 12, state.compactRevision + 1);
@@ -286,8 +290,9 @@ export function decodeState(
   | 'awaitedCompaction'
 > {
   const version = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
-  if (version !== FORMAT_VERSION) {
-    const what = `has format ${version}, but this release reads format ${FORMAT_VERSION}`;
+  if (version !== FORMAT_VERSION && version !== PLACEMENT_FORMAT_VERSION) {
+    const known = `${FORMAT_VERSION} or ${PLACEMENT_FORMAT_VERSION}`;
+    const what = `has format ${version}, but this release reads format ${known}`;
     const message = `the store ${path} ${what}; run the release that wrote it`;
     throw new StoreError(message, path);
   }

@@ -13,8 +13,10 @@ import {
   RESPONSE_LIMITS_VERSION,
   STAMPS_VERSION,
 } from '../../../include/kvstore.ts';
+import { PLACEMENT_VERSION } from '../../../include/placement.ts';
 import { isDowngradeTarget } from '../../../include/release.ts';
 import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
+import { usesPlacement } from '../../base/placement.ts';
 import { saveClusterVersion, saveDowngrade } from '../records/cluster-version.ts';
 import { dropOversized, noOversized } from '../records/oversized.ts';
 import { hasLimits } from '../records/quotas.ts';
@@ -84,6 +86,9 @@ export function inferDowngrade(state: StoreState, replaced: StoreState): void {
 /** Returns the error for user data that `version` does not support, or 0 if there is none. */
 function checkUnsupportedData(state: StoreState, version: number): ErrorCode | 0 {
   const { auth, map } = state;
+  if (version < PLACEMENT_VERSION && usesPlacement(state.applied.configuration)) {
+    return ErrorCode.DowngradeHasPlacement;
+  }
   const hasUsers = auth.status.isEnabled || auth.users.size > 0 || auth.roles.size > 0;
   if (hasUsers && version < sinceVersion(FrameType.Auth)) return ErrorCode.DowngradeHasUsers;
   if (version < sinceVersion(FrameType.V2Write) && hasNodes(map)) return ErrorCode.DowngradeHasV2;

@@ -13,6 +13,7 @@ import {
   type NodeId,
   Role,
 } from '../../../include/node.ts';
+import { PLACEMENT_VERSION } from '../../../include/placement.ts';
 import {
   ANONYMOUS,
   type AsRequest,
@@ -27,6 +28,7 @@ import {
   type Reply,
 } from '../../../include/rpc.ts';
 import { withoutUrls } from '../../base/member-urls.ts';
+import { withoutPlacement } from '../../base/placement.ts';
 import { writeCommitted, writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
 import { writeReply } from '../../rpc/codecs/reply.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
@@ -244,11 +246,13 @@ export class ClientResponder implements Responder {
   }
 }
 
-/** Leaves out the URLs and alarms that a client of an older release would reject as malformed. */
+/** Leaves out the fields and alarms that a client of an older release would reject as malformed. */
 function decodableBy({ hello }: Connection, reply: Reply): Reply {
   if (reply.type === FrameType.MemberList || reply.type === FrameType.MemberChange) {
-    if ((hello?.version ?? 0) >= MEMBER_URLS_VERSION) return reply;
-    const configuration = withoutUrls(reply.body.configuration);
+    const version = hello?.version ?? 0;
+    if (version >= PLACEMENT_VERSION) return reply;
+    const unplaced = withoutPlacement(reply.body.configuration);
+    const configuration = version >= MEMBER_URLS_VERSION ? unplaced : withoutUrls(unplaced);
     return { ...reply, body: { ...reply.body, configuration } } as Reply;
   }
   if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;

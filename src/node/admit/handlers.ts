@@ -170,6 +170,7 @@ export function handleMoveLeader(
   target: number,
 ): void {
   member.cluster.transfers.begin(responder, id, target);
+  member.cluster.priority.holdLeader(target);
   member.schedulePump();
 }
 

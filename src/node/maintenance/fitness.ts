@@ -44,7 +44,7 @@ import {
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { type DiskSpace, LOW_SETTLED_MS } from '../disk/disk-space.ts';
-import { chooseSuccessor } from '../peers/successor.ts';
+import { Successors } from '../peers/successors.ts';
 import type { Transport } from '../peers/transport.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
@@ -107,6 +107,7 @@ type Handover = {
 
 /** The fitness of one member, and what it knows about the fitness of its peers. */
 export class Fitness {
+  readonly successors: Successors;
   readonly #options: FitnessOptions;
   readonly #meter: StallMeter;
   readonly #electionMs: number;
@@ -124,8 +125,10 @@ export class Fitness {
 
   constructor(options: FitnessOptions) {
     this.#options = options;
+    const { raft, transport } = options;
+    this.successors = new Successors({ raft, transport, isHealthy: (id) => this.isHealthy(id) });
     this.#meter = new StallMeter(options);
-    this.#electionMs = options.raft.settings.electionTicks * TICK_MS;
+    this.#electionMs = raft.settings.electionTicks * TICK_MS;
     this.#stallMs = Math.max(DISK_STALL_MS_MIN, 1.5 * this.#electionMs);
   }
 
@@ -152,6 +155,12 @@ export class Fitness {
   /** Returns whether a member is fit to lead, as far as this member knows. */
   isFit(id: NodeId): boolean {
     return severityOf(this.#reportOf(id)) === Severity.Fit;
+  }
+
+  /** Returns whether a member is fit, has no alarm, and has had no slow write recently. */
+  isHealthy(id: NodeId): boolean {
+    const hasAlarm = this.#options.store.alarms().some(({ nodeId }) => nodeId === id);
+    return !hasAlarm && this.isFit(id) && this.#reportOf(id).latencyMs === 0;
   }
 
   /** Returns the error with which a leader rejects a write, or 0 if there is space for it. */
@@ -276,7 +285,7 @@ export class Fitness {
   }
 
   #handOver(nowMs: number): void {
-    const { raft, transport, log, schedulePump } = this.#options;
+    const { raft, log, schedulePump } = this.#options;
     this.#handover ??= {
       proofIndex: raft.log.commitIndex,
       notBeforeMs: nowMs,
@@ -302,9 +311,9 @@ export class Fitness {
     const isWanted = (id: NodeId): boolean => isWorking(id) && canWin(id) && this.#isSuccessor(id);
     const failed = handover.failedTarget;
     const target =
-      chooseSuccessor(raft, transport, (id) => id !== failed && isWanted(id) && this.isFit(id)) ??
-      chooseSuccessor(raft, transport, (id) => id !== failed && isWanted(id)) ??
-      chooseSuccessor(raft, transport, isWanted);
+      this.successors.choose((id) => id !== failed && isWanted(id) && this.isFit(id)) ??
+      this.successors.choose((id) => id !== failed && isWanted(id)) ??
+      this.successors.choose(isWanted);
     if (target === undefined) return;
     assert(hasVote(raft, target), 'leadership moves only to an admitted voter', target);
     core.transferLeader(raft, target);

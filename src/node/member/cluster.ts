@@ -2,9 +2,11 @@
 
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import type { MemberMaintenance } from '../maintenance/maintenance.ts';
+import { LeaderPriority } from '../membership/leader-priority.ts';
 import { LeaderTransfers } from '../membership/leader-transfers.ts';
 import { Membership } from '../membership/membership.ts';
 import { FirstElection } from '../peers/first-election.ts';
+import { LearnerLag } from '../peers/learner-lag.ts';
 import type { Versions } from '../peers/versions.ts';
 import { Admission } from '../standing/admission.ts';
 import { IncarnationGuard } from '../standing/incarnation-guard.ts';
@@ -15,6 +17,8 @@ import type { MemberLoop } from './options.ts';
 export type Cluster = {
   readonly membership: Membership;
   readonly transfers: LeaderTransfers;
+  readonly priority: LeaderPriority;
+  readonly learnerLag: LearnerLag;
   readonly firstElection: FirstElection;
   readonly standing: Standing;
   readonly incarnationGuard: IncarnationGuard;
@@ -32,6 +36,9 @@ export function createCluster(
   const { peerWaitMs, isStandalone, onRemoved, onDiscard, onFatal } = options;
   const header = (): ReplyHeader => loop.header(store.revision());
   const transfers = new LeaderTransfers({ raft, clock, redirect, header });
+  const { successors } = health.fitness;
+  const priority = new LeaderPriority({ raft, clock, log, metrics, transport, successors });
+  const learnerLag = new LearnerLag(raft);
   const firstElection = new FirstElection({ raft, transport, clock, peerWaitMs, schedulePump });
   const membership = new Membership({
     raft,
@@ -41,6 +48,8 @@ export function createCluster(
     transport,
     roster,
     transfers,
+    successors,
+    versions,
     header,
     redirect,
     onRemoved,
@@ -71,5 +80,14 @@ export function createCluster(
     roster,
     random,
   });
-  return { membership, transfers, firstElection, standing, incarnationGuard, admission };
+  return {
+    membership,
+    transfers,
+    priority,
+    learnerLag,
+    firstElection,
+    standing,
+    incarnationGuard,
+    admission,
+  };
 }

@@ -241,6 +241,7 @@ export class Member implements MemberLoop {
   handleReport(from: NodeId, report: MemberReport): void {
     if (this.#isStopped || !this.raft.progress.has(from)) return;
     this.background.maintenance.handleReport(from, report);
+    this.cluster.priority.handleReport(from, report);
   }
 
   /** Handles a broken connection to a peer, whose process may have died. */
@@ -401,6 +402,7 @@ export class Member implements MemberLoop {
     for (const wanted of ready.snapshotsWanted) this.#sendSnapshot(wanted.to);
     for (const event of ready.events) {
       if (event.kind === 'leader' && event.leader !== NO_NODE) this.metrics.leaderChanges += 1;
+      cluster.priority.handleRaftEvent(event);
       cluster.transfers.settle(event);
       if (event.kind === 'configuration') cluster.membership.updatePeers();
       if (event.kind !== 'leader') continue;
@@ -487,6 +489,8 @@ export class Member implements MemberLoop {
     cluster.transfers.expire(nowMs);
     this.clients.tick(nowMs);
     cluster.membership.tick(nowMs);
+    cluster.priority.tick(nowMs);
+    cluster.learnerLag.tick(nowMs);
     if (this.raft.isAwaitingPeers) cluster.firstElection.trigger();
     writes.proposer.tick();
     cluster.standing.tick(nowMs);

@@ -24,6 +24,7 @@ import {
   type Roster,
   type Term,
 } from '../../../include/node.ts';
+import { PLACEMENT_VERSION } from '../../../include/placement.ts';
 import {
   ErrorCode,
   FrameType,
@@ -32,11 +33,13 @@ import {
   type ReplyHeader,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
+import { hasPlacement, usesPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import { hasCaughtUp } from '../peers/catch-up.ts';
 import { recordOf, wasRemoved, withInitialUrls } from '../peers/roster.ts';
-import { chooseSuccessor } from '../peers/successor.ts';
+import type { Successors } from '../peers/successors.ts';
 import type { Transport } from '../peers/transport.ts';
+import type { Versions } from '../peers/versions.ts';
 import * as core from '../raft/raft.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
 import type { LeaderTransfers } from './leader-transfers.ts';
@@ -57,6 +60,8 @@ export type MembershipOptions = {
   readonly log: Log;
   readonly transport: Transport;
   readonly transfers: LeaderTransfers;
+  readonly successors: Successors;
+  readonly versions: Pick<Versions, 'admitsVersion'>;
   readonly metrics: NodeMetrics;
   /** Maximum number of permanent learners. */
   readonly learnersMax: number;
@@ -93,6 +98,7 @@ export class Membership {
   #learners: readonly NodeId[];
   /** On the leader, since when each joining learner has been offline. */
   #offlineSinceMs: ReadonlyMap<NodeId, number> = new Map();
+  #zoneWarnings: readonly string[] = [];
 
   constructor(options: MembershipOptions) {
     this.#options = options;
@@ -114,7 +120,7 @@ export class Membership {
 
   /** Starts a membership change, or rejects or redirects the request. */
   change(responder: Responder, id: number, request: MemberChangeRequest): void {
-    const { raft, redirect, metrics, learnersMax } = this.#options;
+    const { raft, redirect, metrics, versions, learnersMax } = this.#options;
     if (raft.role !== Role.Leader) return redirect(responder, id);
     if (!this.#isSettled) return responder.reject(id, ErrorCode.ChangeUnderWay, undefined);
     // Until all members support URLs, the log keeps only the address of the first one.
@@ -129,6 +135,10 @@ export class Membership {
         counts.set(plan.code, (counts.get(plan.code) ?? 0) + 1);
       }
       return responder.reject(id, plan.code, plan.detail);
+    }
+    const isPlacing = request.steps.some(hasPlacement) && usesPlacement(plan.target);
+    if (isPlacing && !versions.admitsVersion(PLACEMENT_VERSION)) {
+      return responder.reject(id, ErrorCode.ClusterTooOld, undefined);
     }
     const successor = this.#successorIn(plan.target);
     if (successor !== undefined) return this.#handOver(responder, id, successor);
@@ -155,6 +165,7 @@ export class Membership {
   /** Handles an applied configuration entry. */
   applied({ index, term }: Entry, configuration: Configuration): void {
     this.#countPromoted(configuration);
+    this.#logZoneWarnings(configuration);
     const isJoint = configuration.outgoing.length > 0;
     for (const waiting of this.#waiting) {
       if (waiting.index === index && waiting.term === term && isJoint) waiting.isJoint = true;
@@ -163,6 +174,15 @@ export class Membership {
     for (const waiting of this.#take(isOver)) this.#settle(waiting, index, term);
     this.#options.transport.dropRemoved();
     this.checkRemoved();
+  }
+
+  /** Logs new risks, because a member that joins or is promoted has no command to print them. */
+  #logZoneWarnings(configuration: Configuration): void {
+    const warnings = zoneWarnings(voterRecords(configuration));
+    for (const reason of warnings.filter((each) => !this.#zoneWarnings.includes(each))) {
+      this.#options.log.warn('quorum depends on one zone', { reason });
+    }
+    this.#zoneWarnings = warnings;
   }
 
   /** Counts promoted learners, on the leader only, as etcd does. */
@@ -288,9 +308,9 @@ export class Membership {
 
   /** Returns the member that must take over first, if this leader is not a voter in `target`. */
   #successorIn(target: Configuration): NodeId | undefined {
-    const { raft, transport } = this.#options;
+    const { raft, successors } = this.#options;
     if (target.voters.includes(raft.id)) return undefined;
-    return chooseSuccessor(raft, transport, (id) => target.voters.includes(id));
+    return successors.choose((id) => target.voters.includes(id));
   }
 
   #health(): Health {

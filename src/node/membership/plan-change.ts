@@ -34,6 +34,7 @@ import {
   MemberStepKind,
 } from '../../../include/rpc.ts';
 import { omitUrls, parseMemberUrl, urlsOf } from '../../base/member-urls.ts';
+import { withPlacement } from '../../base/placement.ts';
 import { isAddress } from '../peers/nodes-conf.ts';
 import { isAt, peerAddressesOf } from '../peers/roster.ts';
 import { majorityOf } from '../raft/quorum.ts';
@@ -184,7 +185,7 @@ function add(draft: Draft, step: MemberStep, force: boolean): Rejection | undefi
   const rejection = checkRecord(draft, record);
   if (rejection !== undefined) return rejection;
   draft.nextId += 1;
-  draft.records.set(id, record);
+  draft.records.set(id, withPlacement(record, step));
   draft.added.push(id);
   if (force && !isLearner) draft.voters.add(id);
   else draft.learners.add(id);
@@ -209,7 +210,7 @@ function update(draft: Draft, step: MemberStep): Rejection | undefined {
     }),
   };
   const rejection = checkRecord(draft, record);
-  if (rejection === undefined) draft.records.set(step.id, record);
+  if (rejection === undefined) draft.records.set(step.id, withPlacement(record, step));
   return rejection;
 }
 

@@ -23,9 +23,12 @@ import type { Wal } from '../wal/wal.ts';
 import { type LatencySources, latencyFamilies } from './latency-families.ts';
 import { REQUEST_NAMES } from './node-metrics.ts';
 import { quotaFamilies } from './quota-families.ts';
+import { type ZoneSources, zoneFamilies } from './zone-families.ts';
+
+type Sources = LatencySources & ZoneSources;
 
 /** What the metrics read of a member. */
-export type MemberFigures = LatencySources & {
+export type MemberFigures = Sources & {
   readonly raft: Raft;
   readonly isInstalling: boolean;
   readonly options: {
@@ -50,6 +53,7 @@ export function memberFamilies(member: MemberFigures, status: NodeStatus): Metri
   return [
     ...clusterFamilies(member, status),
     ...membershipFamilies(member, status),
+    ...zoneFamilies(member),
     featureFamily(member),
     ...diskFamilies(member),
     ...spaceFamilies(member),

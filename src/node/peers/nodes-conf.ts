@@ -18,6 +18,13 @@ import {
   type NodeConfig,
   NodeFault,
 } from '../../../include/node.ts';
+import {
+  isZone,
+  PRIORITY_FORM,
+  parsePriority,
+  placementOf,
+  ZONE_FORM,
+} from '../../base/placement.ts';
 
 /** Maximum size of a nodes.conf: far more than any cluster needs, but still harmless. */
 export const NODES_CONF_BYTES_MAX = 1024 * 1024;
@@ -25,7 +32,9 @@ export const NODES_CONF_BYTES_MAX = 1024 * 1024;
 /** Maximum number of members. Beyond a few dozen, more members only add cost. */
 export const NODES_MAX = 64;
 
-const LINE_FORM = 'expected "id address port [client=PORT|unix://PATH] [role=voter|learner]"';
+const LINE_FORM =
+  'expected "id address port [client=PORT|unix://PATH] [role=voter|learner] ' +
+  '[zone=NAME] [leader-priority=N]"';
 const HOST_LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 const HOST_NAME_CHARACTERS_MAX = 253;
 
@@ -99,6 +108,8 @@ function parseLine(path: string, line: number, fields: readonly string[]): NodeC
   let role: NodeConfig['role'] = 'voter';
   let clientPort: number | undefined;
   let clientPath: string | undefined;
+  let zone: string | undefined;
+  let leaderPriority: number | undefined;
   for (const attribute of attributes) {
     const [, key = '', value = ''] = /^([^=]*)=?(.*)$/.exec(attribute) ?? [];
     const [name, word] = [key.toLowerCase(), value.toLowerCase()];
@@ -108,11 +119,20 @@ function parseLine(path: string, line: number, fields: readonly string[]): NodeC
     else if (name === 'client') {
       clientPort =
         parsePort(value, 0) ?? reject(`client port "${value}" is not a number from 0 to 65535`);
+    } else if (name === 'zone') {
+      zone =
+        value !== '' && isZone(value)
+          ? value
+          : reject(`zone "${value}" is not a name of ${ZONE_FORM}`);
+    } else if (name === 'leader-priority') {
+      leaderPriority =
+        parsePriority(value) ?? reject(`leader priority "${value}" is not ${PRIORITY_FORM}`);
     } else reject(`unknown attribute "${attribute}"`);
   }
   if (clientPort === port) reject(`port ${port} is both the native port and the client port`);
   const socket = clientPath === undefined ? {} : { clientPath };
-  return { id: Number(idField), address, port, role, clientPort, ...socket, line };
+  const placement = placementOf({ zone, leaderPriority });
+  return { id: Number(idField), address, port, role, clientPort, ...socket, ...placement, line };
 }
 
 /** Returns whether a string is an IP address or a host name. */

@@ -7,6 +7,8 @@ import {
   NodeFault,
   type NodeId,
 } from '../../../include/node.ts';
+import { PLACEMENT_VERSION } from '../../../include/placement.ts';
+import { usesPlacement } from '../../base/placement.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { firstConfiguration } from '../peers/roster.ts';
@@ -71,15 +73,20 @@ export function isReplaceable(
 }
 
 /**
- * Truncates all incarnations out of the log after a downgrade, so that the older release can open
- * it. The store must be flushed before the log is closed.
+ * After a downgrade, truncates the configurations that the older release cannot decode out of the
+ * log. The store must be flushed before the log is closed.
  *
- * @returns a function to call between the two, or undefined if the log must keep its incarnations
+ * @returns a function to call between the two, or undefined if the log must keep them
  */
 export function planRollback(raft: Raft, store: Store, wal: Wal): (() => void) | undefined {
-  if (store.clusterVersion() >= INCARNATIONS_VERSION) return undefined;
+  const version = store.clusterVersion();
+  if (version >= PLACEMENT_VERSION) return undefined;
   const applied = store.applied();
-  const found = raft.configurations.filter(({ configuration }) => configuration.incarnations);
+  const found = raft.configurations.filter(
+    ({ configuration }) =>
+      usesPlacement(configuration) ||
+      (version < INCARNATIONS_VERSION && configuration.incarnations),
+  );
   if (found.length === 0) return () => {};
   const areAllApplied = found.every(({ index }) => index <= applied.index);
   if (!areAllApplied || applied.index < wal.baseIndex || applied.index > wal.lastIndex)

@@ -9,6 +9,7 @@
  */
 
 import { EntryType, FaultKind, NodeFault, type SnapshotMeta } from '../../../include/node.ts';
+import { usesPlacement } from '../../base/placement.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
@@ -36,7 +37,7 @@ export function reconcile(
     throw new NodeFault(FaultKind.StoreBehind, what, { path: directory.storePath, remedy });
   }
   if (holdsEntry(recovered, applied)) {
-    return withIncarnations(withCommit(recovered, applied), applied);
+    return withStoredConfiguration(withCommit(recovered, applied), applied);
   }
   wal.saveSnapshot(applied);
   return { ...recovered, snapshot: applied, entries: [] };
@@ -60,11 +61,13 @@ function withCommit(recovered: Recovered, { index }: SnapshotMeta): Recovered {
   return { ...recovered, hardState: { ...hardState, commit: index } };
 }
 
-/** The log's markers omit the incarnations. The store has them, unless a later entry does. */
-function withIncarnations(recovered: Recovered, applied: SnapshotMeta): Recovered {
+/** Markers omit the incarnations and placements. The store has them, unless a later entry does. */
+function withStoredConfiguration(recovered: Recovered, applied: SnapshotMeta): Recovered {
   const { snapshot, entries } = recovered;
   const first = entries.find(({ type }) => type === EntryType.Configuration);
   const isReplaced = first !== undefined && first.index <= applied.index;
-  if (isReplaced || applied.configuration.incarnations === undefined) return recovered;
-  return { ...recovered, snapshot: { ...snapshot, configuration: applied.configuration } };
+  const { configuration } = applied;
+  const hasMore = configuration.incarnations !== undefined || usesPlacement(configuration);
+  if (isReplaced || !hasMore) return recovered;
+  return { ...recovered, snapshot: { ...snapshot, configuration } };
 }

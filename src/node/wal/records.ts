@@ -22,6 +22,7 @@ import {
   encodeConfiguration,
   forOlderRelease,
 } from '../../base/configuration.ts';
+import { withoutPlacement } from '../../base/placement.ts';
 import { readCounter, writeCounter } from './counter.ts';
 
 /** The kinds of marker. Entries use lower numbers. */
@@ -58,7 +59,7 @@ export function encodeMarker(kind: MarkerKind, meta: SnapshotMeta): Buffer {
     'a configuration is within its member limit',
     count,
   );
-  const configuration = encodeConfiguration(forOlderRelease(meta.configuration));
+  const configuration = encodeConfiguration(forOlderRelease(withoutPlacement(meta.configuration)));
   const head = Buffer.alloc(MARKER_OVERHEAD_BYTES + MARKER_FIXED_BYTES);
   const view = new DataView(head.buffer, head.byteOffset);
   view.setUint8(0, kind);

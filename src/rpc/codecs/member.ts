@@ -1,6 +1,7 @@
 /** The messages that list and change members, and transfer leadership. */
 
 import { type Configuration, MEMBER_URLS_MAX } from '../../../include/node.ts';
+import type { Placement } from '../../../include/placement.ts';
 import {
   MEMBER_STEPS_MAX,
   type MemberChangeRequest,
@@ -13,6 +14,7 @@ import {
   withoutIncarnations,
 } from '../../base/configuration.ts';
 import { hasUrls, urlsOf } from '../../base/member-urls.ts';
+import { hasPlacement, placementOf, placementProblem } from '../../base/placement.ts';
 import { malformed } from '../frames/body-reader.ts';
 import * as f from './fields.ts';
 
@@ -75,26 +77,56 @@ function urls(note: string): f.Field<readonly string[]> {
 
 const URLS = f.record({ peerUrls: urls('Peer URLs'), clientUrls: urls('Client URLs') });
 
-/** The URLs follow all steps, because older releases send none. */
+/** A flag, and the field if it is set. */
+function optional<Value>(name: string, field: f.Field<Value>): f.Field<Value | undefined> {
+  return f.convert(
+    f.repeat(f.choice<number>(name, 1, '0 leaves it unchanged, or 1'), field),
+    ([value]) => value,
+    (value: Value | undefined) => (value === undefined ? [] : [value]),
+  );
+}
+
+const PLACEMENT = f.checked(
+  f.convert(
+    f.record({
+      zone: optional('zones', f.text('zone', 'Empty for none')),
+      leaderPriority: optional('priorities', f.u8('leader priority')),
+    }),
+    placementOf,
+    ({ zone, leaderPriority }: Placement) => ({ zone, leaderPriority }),
+  ),
+  placementProblem,
+);
+
+/** The URLs and placements follow all steps, because older releases send none. */
 export const MEMBER_CHANGE: f.Codec<MemberChangeRequest> = {
   put: (writer, change) => {
     CHANGE.put(writer, change);
-    if (!change.steps.some(hasUrls)) return;
+    const isPlaced = change.steps.some(hasPlacement);
+    if (!isPlaced && !change.steps.some(hasUrls)) return;
     for (const { peerUrls = [], clientUrls = [] } of change.steps) {
       URLS.put(writer, { peerUrls, clientUrls });
     }
+    if (isPlaced) for (const step of change.steps) PLACEMENT.put(writer, step);
   },
   read: (body) => {
     const change = CHANGE.read(body);
     if (body.leftBytes === 0) return change;
     const steps = change.steps.map((step) => ({ ...step, ...urlsOf(URLS.read(body)) }));
+    if (body.leftBytes > 0) {
+      const placed = steps.map((step) => ({ ...step, ...PLACEMENT.read(body) }));
+      if (!placed.some(hasPlacement)) throw malformed('placements', 'all are empty');
+      return { ...change, steps: placed };
+    }
     if (!steps.some(hasUrls)) throw malformed('URLs', 'all lists are empty');
     return { ...change, steps };
   },
   rows: [
     ...CHANGE.rows,
-    ['', 'URLs', 'Only if a step has any. For each step:'],
+    ['', 'URLs', 'Only if a step has any, or a placement. For each step:'],
     ...f.nested(URLS.rows),
+    ['', 'placements', 'Only if a step has one; from version 7. For each step:'],
+    ...f.nested(PLACEMENT.rows),
   ],
 };
 

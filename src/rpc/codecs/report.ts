@@ -31,6 +31,11 @@ export const REPORTS: { readonly [Each in MemberReport as Each['type']]: f.Codec
       'Its longest recent wait for the disk in milliseconds; 0 if below half the stall limit',
     ),
   }),
+  [FrameType.LeaderHold]: f.record({
+    target: f.node('target', 'The member that the operator chose'),
+    term: f.u64('term', 'The term in which the leader accepted the request'),
+  }),
+  [FrameType.Stopping]: f.record({}),
   [FrameType.Locations]: f.record({
     locations: f.repeat(f.u8('locations'), f.record({ id: f.node('member'), ip: f.text('ip') })),
   }),

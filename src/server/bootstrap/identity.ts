@@ -1,12 +1,14 @@
 /** Finds out which member of which cluster a server is, and announces it once it runs. */
 
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
+import { hasPlacement, placementOf } from '../../base/placement.ts';
+import { nodeOf } from '../../node/peers/nodes-conf.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { memberAddress, peerListeners } from '../urls.ts';
 import { joinCluster, type MemberIdentity } from './join.ts';
 import { connectAsMember, MEMBER_REQUEST_TIMEOUT_MS } from './member-client.ts';
-import { publishAttributes } from './publish.ts';
+import { publishAttributes, publishPlacement } from './publish.ts';
 import { readReplicaState } from './replica-state.ts';
 import type { RunningMember } from './running-member.ts';
 
@@ -56,6 +58,9 @@ export function announceMember(
 ): void {
   const { bootstrap, tls } = config;
   if (config.publishes !== 'never') void publishAttributes(config, member);
+  const listed = bootstrap.kind === 'listed' ? nodeOf(bootstrap.cluster, bootstrap.id) : {};
+  const placement = placementOf({ ...listed, ...config.placement });
+  if (hasPlacement(placement)) void publishPlacement(placement, member);
   if (bootstrap.kind !== 'join' || onJoined === undefined) return;
   const options = { endpoints: bootstrap.endpoints, requestTimeoutMs: MEMBER_REQUEST_TIMEOUT_MS };
   const client = connectAsMember(options, { tls });

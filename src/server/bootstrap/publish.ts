@@ -6,8 +6,10 @@
 
 import type { Member, MemberUpdate } from '../../../include/client.ts';
 import { MEMBER_URLS_VERSION, type NodeId } from '../../../include/node.ts';
+import { PLACEMENT_VERSION, type Placement } from '../../../include/placement.ts';
 import type { ServerConfig } from '../../../include/server.ts';
 import { urlsOf } from '../../base/member-urls.ts';
+import { fullPlacement } from '../../base/placement.ts';
 import { isAt } from '../../node/peers/roster.ts';
 import { distinctUrls, formatUrls, memberAddress } from '../urls.ts';
 import type { MembershipClient } from './member-client.ts';
@@ -28,6 +30,25 @@ export function publishAttributes(attributes: Attributes, member: RunningMember)
     if (!isLogged) member.log.info('member published');
     isLogged = true;
     return isDone;
+  });
+}
+
+/** Publishes the member's zone and priority, once the cluster version allows it. */
+export function publishPlacement(placement: Placement, member: RunningMember): Promise<void> {
+  let isLogged = false;
+  return repeatUntilDone(member, 'zone and priority not published', async (client) => {
+    const own = (await client.members()).members.find(({ id }) => id === member.id);
+    if (own === undefined) return false;
+    const [listed, wanted] = [fullPlacement(own), fullPlacement({ ...own, ...placement })];
+    if (listed.zone === wanted.zone && listed.leaderPriority === wanted.leaderPriority) return true;
+    if ((await client.clusterVersion()) < PLACEMENT_VERSION) {
+      if (!isLogged) member.log.info('zone and priority wait until the cluster version is 0.4');
+      isLogged = true;
+      return false;
+    }
+    await client.updateMember(member.id, placement);
+    member.log.info('zone and priority published', wanted);
+    return true;
   });
 }
 

@@ -1,8 +1,10 @@
 /** Expands a member's address and client port, as nodes.conf gives them, into lists of URLs. */
 
 import type { NodeConfig } from '../../../include/node.ts';
+import type { Placement } from '../../../include/placement.ts';
 import type { ServerAddresses, ServerUrl } from '../../../include/server.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
+import { placementOf } from '../../base/placement.ts';
 import { unixAddress } from '../../rpc/connections/unix-path.ts';
 import { secureIf } from '../urls.ts';
 import type { ServerSettings } from './settings.ts';
@@ -36,4 +38,9 @@ export function readAddresses(
 function clientAddresses({ address, clientPort, clientPath }: OwnAddress): ServerUrl[] {
   if (clientPath !== undefined) return [{ host: unixAddress(clientPath), port: 0 }];
   return clientPort === undefined ? [] : [{ host: address, port: clientPort }];
+}
+
+/** Reads the member's zone and leader priority, if they are set. @throws ServerError */
+export function readPlacement({ get }: ServerSettings): Placement {
+  return placementOf({ zone: get('zone'), leaderPriority: get('leader-priority') });
 }

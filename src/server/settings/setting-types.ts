@@ -6,6 +6,7 @@ import type { ServerUrl } from '../../../include/server.ts';
 import { formatExactByteSize, parseByteSize } from '../../base/byte-size.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { formatGoDuration, parseDuration } from '../../base/go-duration.ts';
+import { isZone, ZONE_FORM } from '../../base/placement.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { formatUrl, secureIf } from '../urls.ts';
 
@@ -39,6 +40,12 @@ export function text(expected: string): SettingType<string> {
 
 /** The path of a file. */
 export const FILE: SettingType<string> = text('a file path');
+
+/** The name of a zone. */
+export const ZONE: SettingType<string> = {
+  ...text(ZONE_FORM),
+  parse: (given) => (isZone(given) ? given : undefined),
+};
 
 /** One of a fixed set of words. */
 export function choice<const T extends string>(words: readonly T[]): SettingType<T> {

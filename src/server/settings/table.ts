@@ -36,6 +36,7 @@ import {
   SLOW_REQUEST_MS,
   TICK_MS,
 } from '../../../include/node.ts';
+import { LEADER_PRIORITY_DEFAULT, LEADER_PRIORITY_MAX } from '../../../include/placement.ts';
 import {
   CONNECTIONS_MAX,
   CONNECTIONS_PER_ADDRESS_MAX,
@@ -63,6 +64,7 @@ import {
   size,
   text,
   timeIn,
+  ZONE,
 } from './setting-types.ts';
 
 /** The headings under which help and the reference list the settings. */
@@ -136,6 +138,21 @@ export const SETTINGS = {
     type: text('a name'),
     isServeOnly: true,
     description: 'Name of a member that joins or discovers its cluster',
+  },
+  zone: {
+    group: SettingGroup.Member,
+    type: ZONE,
+    whenUnset: 'unchanged, at first none',
+    isServeOnly: true,
+    description: 'Zone or site of this member, written to the member list at each start',
+  },
+  'leader-priority': {
+    group: SettingGroup.Member,
+    type: integer(0, LEADER_PRIORITY_MAX),
+    whenUnset: `unchanged, at first ${LEADER_PRIORITY_DEFAULT}`,
+    isServeOnly: true,
+    description:
+      'Priority of this member, set at each start; the healthy voter with the highest one leads',
   },
   listen: {
     group: SettingGroup.Member,

@@ -44,6 +44,8 @@ const SLOW_FACTOR = 30;
 export class SimNetwork {
   /** Called for every packet sent. */
   onPacket: (channel: Channel, packet: Packet) => void = () => {};
+  /** Returns the one-way delay that the distance between two hosts adds. */
+  distanceMs: (from: Host, to: Host) => number = () => 0;
   readonly #world: World;
   readonly #profile: NetworkProfile;
   readonly #environment: NetworkEnvironment;
@@ -222,7 +224,8 @@ export class SimNetwork {
 
   #delayMs(from: Host, to: Host): number {
     const { latencyMs, jitterMs } = this.#profile;
-    const delayMs = latencyMs + (this.#random.below(1_000) / 1_000) * jitterMs;
+    const delayMs =
+      latencyMs + (this.#random.below(1_000) / 1_000) * jitterMs + this.distanceMs(from, to);
     return this.#slow.has(pathOf(from, to)) ? delayMs * SLOW_FACTOR : delayMs;
   }
 }

@@ -55,6 +55,23 @@ groups:
           remedy: >-
             Check the members' disk latency, CPU and network. On a slow network, raise
             --heartbeat-interval and --election-timeout on all members.
+      - alert: KvorumQuorumDependsOnZone
+        expr: max by (namespace, job) (kvorum_quorum_critical_zones{job=~".*kvorum.*"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The loss of one zone would cost {{ $labels.job }} its quorum.
+          remedy: "`kvorum status` names the zone. Spread the voters over three zones."
+      # Set this threshold to the seconds of writes that you can afford to lose with the first site.
+      - alert: KvorumLearnerLagging
+        expr: max by (namespace, job, learner) (kvorum_learner_lag_seconds{job=~".*kvorum.*"}) > 30
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            Learner {{ $labels.learner }} of {{ $labels.job }} is {{ $value | humanizeDuration }}
+            behind. A failover to it would lose those writes.
+          remedy: Check that it runs, and that its disk and the link to its site keep up.
 
   - name: kvorum-storage
     rules:

@@ -81,13 +81,14 @@ upgraded restarts with the settings of its own revision. `extraEnv` overrides th
 {{- dict "labels" $labels "annotations" $annotations | toYaml }}
 {{- end -}}
 
-{{/* What all pods have in common. */}}
+{{/* What all pods have in common. `spread` replaces the topologySpreadConstraints. */}}
 {{- define "kvorum.podSpec" -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
 {{- /* If this were omitted, Kubernetes would keep the account of the previous revision. */}}
 serviceAccountName: {{ .Values.serviceAccountName | default "default" | quote }}
 {{- $given := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
+{{- with .spread }}{{ $_ := set $given "topologySpreadConstraints" . }}{{ end }}
 {{- range $field, $value := set $given "securityContext" .Values.podSecurityContext }}
 {{- if $value }}
 {{ $field }}: {{ toJson $value }}

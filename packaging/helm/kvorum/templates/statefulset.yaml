@@ -2,14 +2,24 @@
 {{- $name := include "kvorum.name" . }}
 {{- $fixed := dict "kvorum/peers" (include "kvorum.peers" .) "kvorum/persistence" (toJson .Values.persistence) }}
 {{- $delay := ternary .Values.shutdownDelaySeconds 3 (hasKey .Values "shutdownDelaySeconds") | int }}
+{{- $selector := dict "matchLabels" (include "kvorum.selector" . | fromYaml) }}
 {{- $affinity := deepCopy .Values.affinity }}
 {{- if and (ne .Values.antiAffinity "none") (not (hasKey $affinity "podAntiAffinity")) }}
-{{- $selector := dict "matchLabels" (include "kvorum.selector" . | fromYaml) }}
 {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
 {{- $rule := ternary $term (dict "weight" 100 "podAffinityTerm" $term) (eq .Values.antiAffinity "required") }}
 {{- $field := printf "%sDuringSchedulingIgnoredDuringExecution" .Values.antiAffinity }}
 {{- $_ := set $affinity "podAntiAffinity" (dict $field (list $rule)) }}
 {{- end }}
+{{- $zoneLabel := "topology.kubernetes.io/zone" }}
+{{- $spread := .Values.topologySpreadConstraints | default list }}
+{{- $zoneSpread := .Values.zoneSpread | default "preferred" }}
+{{- range $spread }}{{ if eq (toString .topologyKey) $zoneLabel }}{{ $zoneSpread = "none" }}{{ end }}{{ end }}
+{{- if ne $zoneSpread "none" }}
+{{- $otherwise := ternary "DoNotSchedule" "ScheduleAnyway" (eq $zoneSpread "required") }}
+{{- $spread = append $spread (dict "maxSkew" 1 "topologyKey" $zoneLabel "whenUnsatisfiable" $otherwise "labelSelector" $selector) }}
+{{- end }}
+{{- $setsZone := empty (include "kvorum.isOldImage" .) }}
+{{- range .Values.extraEnv }}{{ if eq .name "KVORUM_ZONE" }}{{ $setsZone = false }}{{ end }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -28,7 +38,7 @@ spec:
     metadata:
       {{- include "kvorum.podMetadata" (list . "member") | nindent 6 }}
     spec:
-      {{- include "kvorum.podSpec" . | nindent 6 }}
+      {{- include "kvorum.podSpec" (dict "Values" .Values "spread" $spread) | nindent 6 }}
       terminationGracePeriodSeconds: {{ add 30 $delay }}
       {{- with $affinity }}
       affinity:
@@ -42,6 +52,13 @@ spec:
             - --config=/etc/kvorum/config/$(POD_NAME).yaml
           env:
             {{- include "kvorum.serverEnv" . | nindent 12 }}
+            {{- if $setsZone }}
+            # Kubernetes copies this label from the node since 1.35. Without it, the value is empty.
+            - name: KVORUM_ZONE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['{{ $zoneLabel }}']
+            {{- end }}
             # This and the following variables are for `kubectl exec POD -- kvorum ...`.
             - name: KVORUM_ENDPOINTS
               value: $(POD_NAME).{{ include "kvorum.peerDomain" . }}:7001
