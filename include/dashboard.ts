@@ -134,3 +134,41 @@ export type LoadView = {
   /** Watches, counted by start key (base64). */
   readonly watches: readonly NamedCount[];
 };
+
+/** The space that a prefix uses (include/usage.ts). Here and below, bytes are base64. */
+export type PrefixUsageView = { readonly prefix: string } & Readonly<
+  Record<'keys' | 'liveBytes' | 'historyBytes', number>
+>;
+
+/** A usage report on the keys that have been scanned so far. */
+export type UsageView = {
+  readonly isComplete: boolean;
+  readonly total: PrefixUsageView;
+  readonly prefixes: readonly PrefixUsageView[];
+  readonly omittedCount: number;
+  readonly largest: readonly { readonly key: string; readonly sizeBytes: number }[];
+};
+
+/** How a quota's usage compares with its levels. */
+export type QuotaState = 'counting' | 'ok' | 'warning' | 'full';
+
+/** A quota with its usage (include/quotas.ts). */
+export type QuotaView = {
+  readonly prefix: string;
+  readonly state: QuotaState;
+  readonly isLogOnly: boolean;
+  readonly exceededCount: number;
+} & Readonly<Record<`${'used' | 'soft' | 'hard'}${'Keys' | 'Bytes'}`, number>>;
+
+/** A rate limit (include/quotas.ts). */
+export type RateLimitView = {
+  readonly scope: 'user' | 'prefix';
+  readonly target: string;
+  readonly isLogOnly: boolean;
+} & Readonly<Record<'requestsPerSecond' | 'bytesPerSecond' | 'watchesMax', number>>;
+
+/** The response of `/ui/limits`. */
+export type LimitsView = {
+  readonly quotas: readonly QuotaView[];
+  readonly rateLimits: readonly RateLimitView[];
+};

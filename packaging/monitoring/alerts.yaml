@@ -113,6 +113,28 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota."
           remedy: Delete keys and compact, or raise --quota-bytes on all members.
+      - alert: KvorumPrefixQuotaWarning
+        expr: |
+          max by (namespace, job, prefix, resource) (
+            kvorum_quota_used{job=~".*kvorum.*"} > kvorum_quota_soft_limit{job=~".*kvorum.*"}
+            or kvorum_quota_used{job=~".*kvorum.*"} > 0.9 * kvorum_quota_hard_limit{job=~".*kvorum.*"}
+          )
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The prefix "{{ $labels.prefix }}" of {{ $labels.job }} holds {{ $value | humanize }}
+            {{ $labels.resource }}, which is above its soft level or near its hard level.
+          remedy: See what has grown with `kvorum usage PREFIX`. Delete keys or raise the quota.
+      - alert: KvorumPrefixQuotaRejecting
+        expr: |
+          max by (namespace, job, prefix) (
+            rate(kvorum_quota_exceeded_total{job=~".*kvorum.*", mode="enforce"}[5m])
+          ) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The quota of the prefix "{{ $labels.prefix }}" of {{ $labels.job }} rejects writes.
+          remedy: Find the writer with `kvorum clients load`. Delete keys or raise the quota.
       - alert: KvorumDiskNearlyFull
         expr: |
           kvorum_disk_free_bytes{job=~".*kvorum.*"}

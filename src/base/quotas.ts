@@ -1,5 +1,6 @@
 /** Validates quotas and rate limits, and names the state of a quota (include/quotas.ts). */
 
+import type { QuotaState } from '../../include/dashboard.ts';
 import {
   LIMIT_TARGET_BYTES_MAX,
   type Quota,
@@ -8,9 +9,6 @@ import {
   type QuotaStatus,
   type RateLimit,
 } from '../../include/quotas.ts';
-
-/** How a quota's usage compares with its levels. */
-export type QuotaState = 'counting' | 'ok' | 'warning' | 'full';
 
 /** Returns `full` from a hard level on, and `warning` above a soft level. */
 export function quotaStateOf(quota: QuotaStatus): QuotaState {

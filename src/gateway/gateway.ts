@@ -88,7 +88,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
   const streams: WatchStreams = new Set();
   const { release = etcdRelease(ETCD_VERSION)! } = options;
-  addServices(methods, node, release, hash, streams, options.clock);
+  addServices(methods, node, release, hash, streams, options);
   const v2 = options.hasV2 === true ? new V2Api(node, hash, siblings).serve : undefined;
   const traffic = new ClientTraffic(counts, options.connectionsMax);
   const healthCounts = new HealthCounts(options.clock);
@@ -148,13 +148,13 @@ function addServices(
   release: EtcdRelease,
   hash: HashPassword,
   streams: WatchStreams,
-  clock: GatewayOptions['clock'],
+  { clock, log }: GatewayOptions,
 ): void {
   addKv(methods, node);
   addWatch(methods, node, streams);
   addLease(methods, node);
   addCluster(methods, node);
-  addMaintenance(methods, node, release);
+  addMaintenance(methods, node, release, log);
   addAuth(methods, node, hash);
   addLock(methods, node);
   addElection(methods, node);

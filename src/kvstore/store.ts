@@ -117,16 +117,7 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     session: (id) => findSession(store.state, id),
     visitSessions: (visit) => visitSessions(store.state, visit),
     listSessions: (from) => listSessions(store.state, from),
-    deletions: {
-      count: () => store.state.deletions.length + Number(store.v2.isRemoving()),
-      has: (revision) => store.state.deletions.some(({ main }) => main === revision),
-      sharesRevision: () => store.state.deletions.some(({ sharesRevision }) => sharesRevision),
-      touches: (keys) => touches(store.state, keys),
-      touchesLease: (id) => touchesLease(store.state, id),
-      hasCachedResponse: (sessionHeader) => hasCachedResponse(store.state, sessionHeader),
-      step: () => store.deleteStep(),
-      takeFinished: () => store.takeEndedDeletions(),
-    },
+    deletions: deletionOperations(store),
     auth: createAuth(() => store.state, change),
     quotas: createQuotas(() => store.state, change),
     v2: store.v2,
@@ -155,6 +146,19 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     keyCount: () => store.state.keyCount,
     hash: () => store.hash(),
     close: () => store.close(),
+  };
+}
+
+function deletionOperations(store: OpenStore): Store['deletions'] {
+  return {
+    count: () => store.state.deletions.length + Number(store.v2.isRemoving()),
+    has: (revision) => store.state.deletions.some(({ main }) => main === revision),
+    sharesRevision: () => store.state.deletions.some(({ sharesRevision }) => sharesRevision),
+    touches: (keys) => touches(store.state, keys),
+    touchesLease: (id) => touchesLease(store.state, id),
+    hasCachedResponse: (sessionHeader) => hasCachedResponse(store.state, sessionHeader),
+    step: () => store.deleteStep(),
+    takeFinished: () => store.takeEndedDeletions(),
   };
 }
 

@@ -73,7 +73,7 @@ export async function putJson<Result>(path: string): Promise<Result> {
   return (await send(path, 'PUT')).json() as Promise<Result>;
 }
 
-/** Deletes a v2 path. @throws ApiError */
+/** Sends a DELETE to a web UI endpoint or a v2 path. @throws ApiError */
 export async function sendDelete(path: string): Promise<void> {
   await send(path, 'DELETE');
 }

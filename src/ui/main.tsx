@@ -10,6 +10,7 @@ import { Keys } from './keys/keys.tsx';
 import { hasUnsavedEdits, mayDiscardEdits, route } from './navigation.ts';
 import { Operate } from './operate/operate.tsx';
 import { Overview } from './overview.tsx';
+import { Quotas } from './quotas/quotas.tsx';
 import { LiveRaft } from './raft/live-raft.tsx';
 import { Services } from './services/services.tsx';
 import { Users } from './users.tsx';
@@ -21,6 +22,7 @@ const PAGES: readonly (readonly [path: string, name: string, Page: () => Compone
   ['keys', 'Keys', Keys],
   ['services', 'Services', Services],
   ['clients', 'Clients', Clients],
+  ['quotas', 'Quotas', Quotas],
   ['raft', 'Raft', LiveRaft],
   ['operate', 'Operate', Operate],
   ['users', 'Users', Users],

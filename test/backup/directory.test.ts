@@ -33,6 +33,8 @@ t.test(
     await client.put('/leased', 'x', { lease });
     await operator.succeed('v2 set /old/key two');
     await operator.succeed('role add reader');
+    await operator.succeed('quota set / --bytes 1GB');
+    await operator.succeed('rate-limit set user batch --watches 5');
     await wait();
     const atTime = await stateOf(client);
     const timeMs = Date.now();
@@ -53,11 +55,19 @@ t.test(
     t.strictSame(await operator.restored(`${restore} --time ${time}`, stateOf), atTime);
     const exact = `${restore} --revision ${atRevision.revision}`;
     t.strictSame(await operator.restored(exact, stateOf), atRevision);
+    await operator.succeed(`snapshot save ${home}/quotas.db`);
+    const saved = await operator.restored(`snapshot restore ${home}/quotas.db`, (restored) =>
+      (restored as typeof client).quotas(),
+    );
+    t.match(saved, { quotas: [{ usedKeys: 2, usedBytes: 15 }], rateLimits: [{ watchesMax: 5 }] });
     await operator.restored(restore, async (restored) => {
       t.strictSame(await stateOf(restored), await stateOf(client));
       t.equal((await restored.leaseTimeToLive(lease)).grantedTtlSeconds, 3_000);
       const other = new Operator(home, { KVORUM_ENDPOINTS: restored.endpoints.join() });
       t.equal(await other.succeed('v2 get /old/key'), 'two\n');
+      for (const line of ['quota list', 'rate-limit list']) {
+        t.equal(await other.succeed(line), await operator.succeed(line));
+      }
       t.equal(await other.succeed('role list'), 'reader\n');
     });
     t.match(await list(), [{ ranges: [{ fromRevision: 1, toRevision: revision }] }]);

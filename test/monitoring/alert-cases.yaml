@@ -384,6 +384,49 @@ tests:
       - expr: *KvorumBackupTooOld
         eval_time: 6m
         exp_samples: [{ labels: '{job="kvorum"}', value: 1 }]
+  - name: "KvorumPrefixQuotaWarning: above the soft level, or near the hard one"
+    interval: 1m
+    input_series:
+      - series: kvorum_quota_used{job="kvorum", prefix="a/", resource="keys"}
+        values: 11x10
+      - series: kvorum_quota_soft_limit{job="kvorum", prefix="a/", resource="keys"}
+        values: 10x10
+      - series: kvorum_quota_used{job="kvorum", prefix="b/", resource="bytes"}
+        values: 91x10
+      - series: kvorum_quota_hard_limit{job="kvorum", prefix="b/", resource="bytes"}
+        values: 100x10
+      - series: kvorum_quota_used{job="kvorum", prefix="c/", resource="keys"}
+        values: 90x10
+      - series: kvorum_quota_hard_limit{job="kvorum", prefix="c/", resource="keys"}
+        values: 100x10
+    promql_expr_test:
+      - expr: &KvorumPrefixQuotaWarning >-
+          sum without (alertname, alertstate, severity)
+          (ALERTS{alertname="KvorumPrefixQuotaWarning", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: *KvorumPrefixQuotaWarning
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{job="kvorum", prefix="a/", resource="keys"}', value: 1 }
+          - { labels: '{job="kvorum", prefix="b/", resource="bytes"}', value: 1 }
+  - name: "KvorumPrefixQuotaRejecting: only an enforced quota"
+    interval: 1m
+    input_series:
+      - series: kvorum_quota_exceeded_total{job="kvorum", prefix="a/", mode="enforce"}
+        values: 0x4 1x5
+      - series: kvorum_quota_exceeded_total{job="kvorum", prefix="b/", mode="log-only"}
+        values: 0+1x10
+    promql_expr_test:
+      - expr: &KvorumPrefixQuotaRejecting >-
+          sum without (alertname, alertstate, severity)
+          (ALERTS{alertname="KvorumPrefixQuotaRejecting", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: *KvorumPrefixQuotaRejecting
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{job="kvorum", prefix="a/"}', value: 1 }
   - name: "KvorumBackupSnapshotTooOld: above 26 hours"
     interval: 1m
     input_series:

@@ -15,6 +15,7 @@ const PAGES = [
   ['#keys', 'blue'],
   ['#services', 'To register one'],
   ['#clients', 'Slow requests'],
+  ['#quotas?prefix=app/', 'Hard bytes'],
   ['#raft', 'node-0 is the leader'],
   ['#operate', 'Add a member'],
   ['#operate/diagnostics', 'Log level of all members'],
@@ -88,6 +89,39 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     await page.getByRole('button', { name: 'Unblock' }).click();
     await list('Blocks').getByText('None.').waitFor();
     await client.get('a');
+  });
+
+  await t.test('a large prefix is found and given a quota, and limits are edited', async (t) => {
+    const client = cluster.client();
+    await client.put('<i>\u202e/1', 'x'.repeat(5_000));
+    const page = await openPage(t, browser, `${address}clients`);
+    const press = (name: string) => page.getByRole('button', { name }).last().click();
+    await press('Scan');
+    const row = page.getByRole('row').filter({ hasText: '<i>\\xe2\\x80\\xae/' });
+    await row.getByRole('link', { name: 'Set a quota' }).click();
+    await page.getByLabel('Hard bytes').fill('4KiB');
+    await press('Save');
+    await row.getByText('Full').waitFor();
+    await t.rejects(client.put('<i>\u202e/2', ''), /the limit is 4096/);
+    await press('Edit');
+    await page.getByLabel('Log only').check();
+    await press('Save');
+    await row.getByText('Log only').waitFor();
+    await press('Limit a user');
+    await page.getByLabel('User', { exact: true }).fill('batch');
+    await page.getByLabel('Open watches').fill('7');
+    await press('Save');
+    await page.getByText('user batch').waitFor();
+    t.match(await client.quotas(), {
+      quotas: [{ hardBytes: 4_096, isLogOnly: true }],
+      rateLimits: [{ scope: 'user', watchesMax: 7 }],
+    });
+    for (const deleted of [page.getByText('user batch'), row]) {
+      await press('Delete');
+      await page.getByText('The limit will be lifted.').waitFor();
+      await press('Delete');
+      await deleted.waitFor({ state: 'detached' });
+    }
   });
 
   await t.test('control and bidirectional characters in names are escaped', async (t) => {

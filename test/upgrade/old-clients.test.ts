@@ -43,6 +43,8 @@ async function useLibrary(t: Test, { library }: Unpacked, follower: string): Pro
   t.equal(String((await client.get('b'))?.value), '2!');
   t.equal((await client.members()).members.length, 3);
   await t.rejects(client.revokeLease(1n), { code: old.ErrorCode.LeaseNotFound });
+  await runCommand(['--endpoints', follower, 'quota', 'set', 'full/', '--bytes=1']);
+  await t.rejects(client.put('full/a', ''), { code: old.ErrorCode.NoSpace, message: /"full\/"/ });
 }
 
 async function useCommands(

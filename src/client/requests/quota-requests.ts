@@ -13,8 +13,8 @@ import { checkCount, checkStrictly, invalidArgument, TYPES } from './argument-ch
 import { toBuffer } from './key-requests.ts';
 
 /** The numeric levels of a quota, and of a rate limit. */
-export const QUOTA_LEVELS = ['hardKeys', 'hardBytes', 'softKeys', 'softBytes'] as const;
-export const RATE_LEVELS = ['requestsPerSecond', 'bytesPerSecond', 'watchesMax'] as const;
+const QUOTA_LEVELS = ['hardKeys', 'hardBytes', 'softKeys', 'softBytes'] as const;
+const RATE_LEVELS = ['requestsPerSecond', 'bytesPerSecond', 'watchesMax'] as const;
 
 /** Builds the change that sets a quota. */
 export function setQuotaRequest(prefix: Bytes, levels: QuotaLevels): QuotaChange {

@@ -15,7 +15,7 @@ import { createMetricsPage, type MetricsSources } from './metrics-page.ts';
 /** An HTTP endpoint: its allowed methods and its handler. */
 export type Page = {
   /** The first is the primary method, which a 405 reports in `allow`. */
-  readonly methods: readonly ('GET' | 'HEAD' | 'PUT')[];
+  readonly methods: readonly ('GET' | 'HEAD' | 'PUT' | 'DELETE')[];
   readonly handle: (exchange: Exchange) => void;
 };
 

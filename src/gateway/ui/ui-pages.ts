@@ -13,11 +13,13 @@ import type { WatchStreams } from '../v3/watch.ts';
 import { handleClients } from './clients-page.ts';
 import { ClusterPage } from './cluster-page.ts';
 import { type FaultSwitch, handleFaults } from './faults-page.ts';
+import { handleLimits } from './limits-page.ts';
 import { LivePage } from './live-page.ts';
 import { createLoadPage } from './load-page.ts';
 import { addMember, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
 import { handleTimes } from './times-page.ts';
+import { handleUsage } from './usage-page.ts';
 
 /** The data sources of the web UI. */
 export type UiSources = {
@@ -30,7 +32,7 @@ export type UiSources = {
 };
 
 /** Web UI sections that have a direct URL, such as `/ui/keys`. */
-const NAMES = ['keys', 'services', 'clients', 'raft', 'operate', 'users'] as const;
+const NAMES = ['keys', 'services', 'clients', 'quotas', 'raft', 'operate', 'users'] as const;
 
 /** Creates the web UI's endpoints. `close` stops their background polling. */
 export function createUiPages({ node, callers, streams, siblings, faults }: UiSources): {
@@ -59,6 +61,11 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
     ['/ui/load', get(createLoadPage(node, callers, streams, siblings))],
     ['/ui/callers', { methods: ['GET', 'PUT'], handle: (each) => void handleClients(node, each) }],
     ['/ui/log', { methods: ['GET', 'PUT'], handle: handleLog }],
+    ['/ui/usage', get((exchange) => void handleUsage(node, exchange))],
+    [
+      '/ui/limits',
+      { methods: ['GET', 'PUT', 'DELETE'], handle: (each) => void handleLimits(node, each) },
+    ],
     ['/ui/leader', put((exchange) => void moveLeader(node, exchange))],
     ['/ui/member', put((exchange) => void addMember(node, exchange))],
     ['/ui/session', put((exchange) => handleSession(exchange, isSecure))],

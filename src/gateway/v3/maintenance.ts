@@ -2,6 +2,7 @@
 
 import { DEFRAG_TIMEOUT_MS } from '../../../include/client.ts';
 import type { EtcdRelease } from '../../../include/gateway.ts';
+import type { Log } from '../../../include/log.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { ErrorCode, FrameType, type HashKvReply, KvorumError } from '../../../include/rpc.ts';
 import { MaintenanceService, type StatusResponse } from '../../etcd/schema/maintenance.ts';
@@ -20,7 +21,12 @@ import { streamSnapshot } from './snapshot.ts';
 const HASH_TIMEOUT_MS = 600_000;
 
 /** Registers the Maintenance service. @param release the etcd release that the gateway reports */
-export function addMaintenance(methods: Methods, node: NodeClient, release: EtcdRelease): void {
+export function addMaintenance(
+  methods: Methods,
+  node: NodeClient,
+  release: EtcdRelease,
+  log: Log,
+): void {
   methods.unaryAsync(MaintenanceService.Status, (_request, call) =>
     statusResponse(node, release, call),
   );
@@ -49,7 +55,7 @@ export function addMaintenance(methods: Methods, node: NodeClient, release: Etcd
     return { header: undefined };
   });
   methods.unary(MaintenanceService.Snapshot, (_request, call) =>
-    streamSnapshot(node, release, call),
+    streamSnapshot(node, release, call, log),
   );
   methods.unaryAsync(MaintenanceService.Downgrade, async (request, call) => {
     await checkRoot(node, call);

@@ -8,6 +8,7 @@
 
 import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
 import { type EtcdRelease, STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
+import type { Log } from '../../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { downloadSnapshot } from '../../client/operations/snapshot-download.ts';
 import type { SnapshotResponse } from '../../etcd/schema/maintenance.ts';
@@ -23,8 +24,9 @@ export function streamSnapshot(
   node: NodeClient,
   { version, isBefore36 }: EtcdRelease,
   call: Call<SnapshotResponse>,
+  log: Log,
 ): void {
-  new SnapshotCall(node, isBefore36 ? '' : version, call).run().then(
+  new SnapshotCall(node, isBefore36 ? '' : version, call).run(log).then(
     () => call.end(OK),
     (error) => failCall(call, error),
   );
@@ -50,7 +52,7 @@ class SnapshotCall {
     };
   }
 
-  async run(): Promise<void> {
+  async run(log: Log): Promise<void> {
     // Imported lazily, since most gateways never send a snapshot.
     const { saveDatabase } = await import('../../etcd/store/export.ts');
     const { endpoint, clock, openStream, router } = this.#node;
@@ -58,12 +60,13 @@ class SnapshotCall {
     const dialOptions = { endpoint, clock, openStream, dialTimeoutMs: DIAL_TIMEOUT_MS };
     const from = { ...dialOptions, credentials: router.credentials, principal };
     const { signal } = this.#abort;
-    await saveDatabase(clock, memberIdOf, (format) =>
-      downloadSnapshot(from, (piece) => this.#take(piece, format.databaseBytes), {
+    await saveDatabase(clock, memberIdOf, async (format) => {
+      await downloadSnapshot(from, (piece) => this.#take(piece, format.databaseBytes), {
         signal,
         format,
-      }),
-    );
+      });
+      if (format.dropsQuotas) log.warn("a snapshot in etcd's format drops quotas and rate limits");
+    });
   }
 
   async #take(piece: Buffer, databaseBytes: number): Promise<void> {

@@ -7,7 +7,7 @@
  */
 
 import { ROOT } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, type OwnRequest, sinceVersion } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, type OwnRequest } from '../../../include/rpc.ts';
 import type { Caller } from '../clients/caller.ts';
 import type { Limiter } from '../clients/limiter.ts';
 import { NO_LIMITERS } from '../clients/rate-limits.ts';
@@ -161,14 +161,7 @@ export class ClientGate {
     code: ErrorCode,
     reason: string | undefined,
   ): void {
-    const isOlder = (this.#client.connection.hello?.version ?? 0) < sinceVersion(FrameType.Clients);
     this.#member.clients.load.record(caller, 'rejected', request, 0);
-    this.#client.reject(id, isOlder ? (OLDER_CODES.get(code) ?? code) : code, reason);
+    this.#client.reject(id, code, reason);
   }
 }
-
-/** The codes for a client of an older release, which would disconnect on an unknown one. */
-const OLDER_CODES: ReadonlyMap<ErrorCode, ErrorCode> = new Map<ErrorCode, ErrorCode>([
-  [ErrorCode.RateLimited, ErrorCode.TooManyRequests],
-  [ErrorCode.ClientBlocked, ErrorCode.PermissionDenied],
-]);

@@ -5,7 +5,12 @@
  * the id is reused. A CANCEL that crosses the response therefore has no effect.
  */
 
-import { type Identity, type Principal, STALLED_ALARM_VERSION } from '../../../include/kvstore.ts';
+import {
+  type Identity,
+  type Principal,
+  QUOTAS_VERSION,
+  STALLED_ALARM_VERSION,
+} from '../../../include/kvstore.ts';
 import {
   type LogIndex,
   MEMBER_URLS_VERSION,
@@ -43,6 +48,14 @@ import { ClientAccount } from './client-account.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
+
+/** The codes for a client of a release before 0.4, which would disconnect on an unknown one. */
+const OLDER_CODES: ReadonlyMap<ErrorCode, ErrorCode> = new Map<ErrorCode, ErrorCode>([
+  [ErrorCode.RateLimited, ErrorCode.TooManyRequests],
+  [ErrorCode.ClientBlocked, ErrorCode.PermissionDenied],
+  [ErrorCode.QuotaExceeded, ErrorCode.NoSpace],
+  [ErrorCode.DowngradeHasQuotas, ErrorCode.DowngradeTargetInvalid],
+]);
 
 /** The responder and login state of one client connection. */
 export class ClientResponder implements Responder {
@@ -222,7 +235,8 @@ export class ClientResponder implements Responder {
     this.account.responded(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
     const text = detail ?? describeRejection(code, this.#member.cluster.standing.conflict);
-    writeError(this.connection.writer, id, code, text);
+    const isOlder = (this.connection.hello?.version ?? 0) < QUOTAS_VERSION;
+    writeError(this.connection.writer, id, isOlder ? (OLDER_CODES.get(code) ?? code) : code, text);
   }
 
   redirect(id: number, to: Redirect): void {

@@ -66,7 +66,8 @@ function Download({ revision, attempt }: DownloadProps) {
       <h2>Snapshot</h2>
       <p class="quiet">
         Download a snapshot of all keys, leases, users and roles while the node keeps serving. To
-        create a new cluster from it, run <code>kvorum snapshot restore</code>.
+        create a new cluster from it, run <code>kvorum snapshot restore</code>. The file has etcd's
+        format, which drops quotas and rate limits.
       </p>
       {now === undefined ? (
         <button type="button" class="main" onClick={() => void save()}>

@@ -47,6 +47,9 @@ async function outcomes(client: Client): Promise<Record<string, string>> {
     snapshot: () => client.snapshot(() => {}),
     moveLeader: () => client.moveLeader(0),
     changeMembers: () => client.updateMember(0, { name: 'a' }),
+    usage: () => (client as OperatorClient).usage(),
+    quotas: () => (client as OperatorClient).quotas(),
+    setQuota: () => (client as OperatorClient).setQuota('q', { softKeys: 1 }),
     changeAuth: () => client.changeAuth({ action: AuthAction.RoleAdd, role: 'x' }),
   };
   const answers: Record<string, string> = {};
@@ -79,7 +82,8 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
   const refused = Object.keys(answers).filter((name) => answers[name] !== 'ok');
   t.strictSame(refused, [
     ...['compact', 'sessions', 'hashKv', 'metrics', 'setLogLevel', 'logTail'],
-    ...['clients', 'blockClients', 'snapshot', 'moveLeader', 'changeMembers', 'changeAuth'],
+    ...['clients', 'blockClients', 'snapshot', 'moveLeader', 'changeMembers'],
+    ...['usage', 'quotas', 'setQuota', 'changeAuth'],
   ]);
   t.equal((await (ann as OperatorClient).standing()).dataDir, '', 'only root learns the path');
   t.not((await (root as OperatorClient).standing()).dataDir, '');
