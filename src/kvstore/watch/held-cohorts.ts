@@ -10,7 +10,7 @@
  * A cohort is partitioned in steps, because it may have a million watches.
  *
  * A held cohort is *owed* the revision that it waits for: it was synced, so a compaction does not
- * cancel its watches.
+ * cancel its watches. That ends if a snapshot replaces the store and is compacted past it.
  */
 
 import { Table } from '../../../include/kvstore.ts';
@@ -47,6 +47,10 @@ export class HeldCohorts {
   /** @param onHeld called for each watch that is moved to a held cohort, with its old cohort */
   constructor(onHeld: (watch: Watch, from: Cohort) => void) {
     this.#onHeld = onHeld;
+  }
+
+  get all(): Iterable<Cohort> {
+    return this.#held.values();
   }
 
   /** Holds a watch until a deletion ends. The watch must have received all earlier events. */

@@ -189,6 +189,10 @@ class Hub {
   }
 
   storeReplaced(): void {
+    // The snapshot's sender did not keep the events that this member's held cohorts are owed.
+    for (const cohort of [...this.#held.all, ...this.#lagging.all]) {
+      if (isCompacted(this.#state(), cohort.main)) cohort.wasHeld = false;
+    }
     const previous = this.#live;
     this.#live = createCohort(this.#state().revision + 1, 0);
     if (previous.count > 0) this.#lagging.add(previous);

@@ -30,6 +30,10 @@ export class LaggingCohorts {
     return this.#cohorts.size;
   }
 
+  get all(): Iterable<Cohort> {
+    return this.#cohorts;
+  }
+
   add(cohort: Cohort): void {
     this.#cohorts.add(cohort);
   }

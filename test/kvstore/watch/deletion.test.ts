@@ -7,7 +7,7 @@ import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { deleteOf, delOp, putOf, putOp, txnOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
-import { account, catchUp } from './watched-store.ts';
+import { account, catchUp, replace, sweep } from './watched-store.ts';
 
 /** Limits so low that deleting four keys takes four steps. */
 const LIMITS = { ...STORE_LIMITS, deleteAtOnceKeysMax: 2, deleteStepKeysMax: 1 };
@@ -222,4 +222,17 @@ t.test('every watch receives its events of a transaction that deletes in steps',
   t.equal(store.deletions.count(), 1);
   finish(stage);
   t.match(listener.take().sort(), [/^1: put a1/, '2: delete c1 8']);
+});
+
+t.test('a held watch is cancelled if a snapshot lacks the events that it waits for', async (t) => {
+  const [behind, ahead] = [await createStage(t), await createStage(t)];
+  behind.stream.create(1, watchOf('b', 'c'));
+  for (const { store, apply } of [behind, ahead])
+    apply(() => store.deleteRange(deleteOf('b', 'c')));
+  finish(ahead);
+  ahead.apply(ahead.put('b1'), () => ahead.store.compact({ revision: 9, physical: false }));
+  sweep(ahead.store);
+  await replace(behind.store, ahead.store);
+  catchUp(behind.store);
+  t.equal(behind.stream.count(), 0);
 });
