@@ -70,8 +70,8 @@ async function scrapeCluster(t: Test): Promise<string[]> {
   for (const node of nodes) await node.waitFor(({ event }) => event === 'gateway started');
   const files = [tls.trustedCaFile, tls.certFile, tls.keyFile];
   const [ca, cert, key] = files.map((path) => fs.readFileSync(path!));
-  const request = async (port: number | undefined, path: string, body?: object) => {
-    const options = { host: '127.0.0.1', port, path, ca, cert, key, method: body ? 'POST' : 'GET' };
+  const request = async (port: number | undefined, path: string, body?: object, verb = 'POST') => {
+    const options = { host: '127.0.0.1', port, path, ca, cert, key, method: body ? verb : 'GET' };
     for (; ; await sleep(50)) {
       const sent = https.request({ ...options, agent: false }).end(JSON.stringify(body));
       const [response] = await once(sent, 'response');
@@ -82,6 +82,9 @@ async function scrapeCluster(t: Test): Promise<string[]> {
     }
   };
   const { header } = JSON.parse(await request(ports[0], '/v3/kv/put', { key: 'YQ==' }));
+  for (const limit of ['kind=quota&softKeys=1&hardKeys=2', 'kind=prefix&requestsPerSecond=9']) {
+    await request(ports[0], `/ui/limits?target=${btoa('app')}&${limit}`, {}, 'PUT');
+  }
   const alarm = { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: header.member_id };
   await request(ports[0], '/v3/maintenance/alarm', alarm);
   for (; ; await sleep(200)) {

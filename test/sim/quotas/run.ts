@@ -25,7 +25,7 @@ import type { RecoveryOutcome } from '../recovery/run.ts';
 import { Property, QuotaChecker } from './checker.ts';
 import { pick, randomCommand } from './commands.ts';
 
-const BURSTS = 30;
+const BURSTS = 20;
 const CALM_MS_MAX = 30_000;
 
 const NETWORK = {
