@@ -186,7 +186,16 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} keeps rejecting requests because too many are pending."
-          remedy: Make clients back off, and look for "slow request" in the member's log.
+          remedy: Find the heaviest clients with `kvorum clients load`, and limit or block them.
+      - alert: KvorumRateLimitExceeded
+        expr: rate(kvorum_rate_limit_exceeded_total{job=~".*kvorum.*"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            Clients of {{ $labels.instance }} keep exceeding the rate limit of the
+            {{ $labels.scope }} {{ $labels.target }} (mode {{ $labels.mode }}).
+          remedy: Find the client with `kvorum clients load`, and fix it or raise the limit.
       - alert: KvorumFileDescriptorsNearlyExhausted
         expr: process_open_fds{job=~".*kvorum.*"} / process_max_fds{job=~".*kvorum.*"} > 0.8
         for: 10m

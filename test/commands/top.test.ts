@@ -10,14 +10,16 @@ const LEAVE = '\x1b[?25h\x1b[?1049l';
 t.test('top prints its tables once if stdout is not a TTY', async (t) => {
   const node = await startOneNode(t);
   await node.client.put('jobs/a', '1');
+  const writer = setInterval(() => node.client.put('jobs/a', '1').catch(() => {}), 100);
   const { exitCode, out, err } = await node.run('top --interval 100ms');
+  clearInterval(writer);
   t.equal(exitCode, 0);
   t.equal(err, '');
   t.notMatch(out, '\x1b');
   t.match(out, /\| +ID +\| +ADDRESS +\| +ROLE +\|/);
   t.match(out, new RegExp(`\\| +0 +\\| ${node.endpoint} +\\| leader +\\|`));
-  t.equal(out.split('\n')[5], 'Heaviest clients');
-  t.match(out, /\| +jobs\/ \| +- \| 127\.0\.0\.1 \|/);
+  t.match(out.split('\n')[5], /^PREFIX +USER +ADDRESS +WRITES/);
+  t.match(out, /^jobs\/ +- +\S+ +\d/m);
 });
 
 t.test('top redraws in place, follows a resize, and restores the screen on Ctrl-C', async (t) => {

@@ -298,6 +298,20 @@ tests:
       - expr: *KvorumOverloaded
         eval_time: 12m
         exp_samples: [{ labels: '{job="kvorum", instance="a"}', value: 1 }]
+  - name: "KvorumRateLimitExceeded: a lasting excess, but not one burst"
+    interval: 1m
+    input_series:
+      - { series: 'kvorum_rate_limit_exceeded_total{job="kvorum", target="a"}', values: 0+1x20 }
+      - { series: 'kvorum_rate_limit_exceeded_total{job="kvorum", target="b"}', values: 0x4 90x15 }
+    promql_expr_test:
+      - expr: &KvorumRateLimitExceeded >-
+          sum without (alertname, alertstate, severity)
+          (ALERTS{alertname="KvorumRateLimitExceeded", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: *KvorumRateLimitExceeded
+        eval_time: 12m
+        exp_samples: [{ labels: '{job="kvorum", target="a"}', value: 1 }]
   - name: "KvorumFileDescriptorsNearlyExhausted: above 80 %"
     interval: 1m
     input_series:

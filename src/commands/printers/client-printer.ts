@@ -6,7 +6,7 @@ import { type Columns, clientTables, LOAD_LISTS } from '../../base/client-tables
 import type { Json } from '../../base/go-json.ts';
 import { printable } from '../../base/printable.ts';
 import { type ClientPrinter, hexId, type Output, printLine } from './printer.ts';
-import { drawFoldedTable } from './table.ts';
+import { drawTable } from './table.ts';
 
 type Report = ClientsReport<Buffer>;
 
@@ -16,6 +16,9 @@ const TABLES = clientTables<Buffer>({
   member: hexId,
   bytes: formatByteSize,
 });
+
+/** Columns that the names in a list of load keep on a narrow terminal. */
+const NAME_COLUMNS_MIN = 48;
 
 /** The fields of a report that belong to each part. */
 const FIELDS: Readonly<Record<ClientPart, readonly (keyof Report)[]>> = {
@@ -46,12 +49,32 @@ export function createJsonClientPrinter(print: (value: Json) => void): ClientPri
   };
 }
 
-/** Draws the lists of load. @param columnsMax a wider table is split into several */
-export function drawLoad(report: Report, columnsMax?: number): string {
+/**
+ * Draws the lists of load without borders, so that they fit on one screen.
+ *
+ * @param columnsMax names are shortened to keep the rates within this width
+ */
+export function drawLoad(report: Report, columnsMax: number = Number.POSITIVE_INFINITY): string {
   if (report.callers.length === 0) return 'No client load in the last few seconds\n';
-  return LOAD_LISTS.map(
-    ([list, title]) => `${title}\n${draw(TABLES[list], report[list], columnsMax)}`,
-  ).join('');
+  const lists = LOAD_LISTS.map(([list]) => {
+    const heads = Object.keys(TABLES[list]).map((head) => head.toUpperCase());
+    const rows = [heads, ...cellsOf(TABLES[list], report[list])];
+    const nameCount = heads.indexOf('WRITES/S');
+    const pad = (cell: string, column: number): string => {
+      const width = Math.max(...rows.map((row) => row[column]!.length));
+      return column < nameCount ? cell.padEnd(width) : cell.padStart(width);
+    };
+    return rows
+      .map((row) => row.map(pad))
+      .map((row) => [row.slice(0, nameCount).join('  '), row.slice(nameCount).join(' ')] as const);
+  });
+  const widest = (part: 0 | 1): number => Math.max(...lists.map(([head]) => head![part].length));
+  const width = Math.min(widest(0), Math.max(NAME_COLUMNS_MIN, columnsMax - widest(1) - 1));
+  const line = ([names, rates]: readonly [string, string]): string => {
+    const text = names.trimEnd();
+    return `${text.length > width ? `${text.slice(0, width - 1)}…` : text.padEnd(width)} ${rates}\n`;
+  };
+  return lists.map((rows) => rows.map(line).join('')).join('\n');
 }
 
 function drawPart(report: Report, part: ClientPart): string {
@@ -78,14 +101,11 @@ function drawList<Row>(
 ): string {
   if (rows.length === 0) return `No ${noun}\n`;
   const more = `${rows.length} of ${count} ${noun}; raise --limit or add a filter to see others\n`;
-  return draw(columns, rows) + (count > rows.length ? more : '');
+  return (
+    drawTable(Object.keys(columns), cellsOf(columns, rows)) + (count > rows.length ? more : '')
+  );
 }
 
-function draw<Row>(
-  columns: Columns<Row>,
-  rows: readonly Row[],
-  columnsMax = Number.POSITIVE_INFINITY,
-): string {
-  const cells = rows.map((row) => Object.values(columns).map((cell) => cell(row)));
-  return drawFoldedTable(Object.keys(columns), cells, columnsMax);
+function cellsOf<Row>(columns: Columns<Row>, rows: readonly Row[]): string[][] {
+  return rows.map((row) => Object.values(columns).map((cell) => cell(row)));
 }

@@ -136,6 +136,7 @@ const BEYOND_LIMITS: ReadonlySet<ErrorCode> = new Set([
 /** HTTP statuses for an operator's restrictions. After a 500, a client would try other members. */
 const RESTRICTED: ReadonlyMap<ErrorCode, number> = new Map([
   [ErrorCode.RateLimited, 429],
+  [ErrorCode.TooManyWatches, 429],
   [ErrorCode.ClientBlocked, 403],
 ]);
 
