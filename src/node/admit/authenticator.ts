@@ -322,6 +322,7 @@ export class Authenticator {
   ): void {
     if (!responder.isGateway) {
       responder.identity = identity;
+      responder.account.becomeUser();
       responder.isLoginValid = isValid;
     }
     this.#authenticated.add(responder.connection);

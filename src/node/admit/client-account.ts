@@ -28,7 +28,7 @@ export class ClientAccount {
   readonly #connection: Connection;
   /** The connection itself. For a gateway, it stands for clients that have disconnected. */
   readonly #own: TrackedConnection;
-  readonly #isMember: boolean;
+  #isMember: boolean;
   /** A gateway's client connections by their ids; undefined for any other connection. */
   #relayed: Map<number, TrackedConnection> | undefined;
   /** By request id. kvorum's clients use ids below CLIENT_INFLIGHT_MAX, which never collide. */
@@ -50,6 +50,12 @@ export class ClientAccount {
   becomeGateway(): void {
     this.#relayed ??= new Map();
     this.#clients.connections.delete(this.#own);
+  }
+
+  /** Regards the connection as a client's, whatever its HELLO claimed: members are not users. */
+  becomeUser(): void {
+    if (this.#isMember && !this.#connection.isClosed) this.#clients.connections.add(this.#own);
+    this.#isMember = false;
   }
 
   /** Records and returns the caller of a new request. @param connectionId from its envelope */
