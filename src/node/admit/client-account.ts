@@ -6,7 +6,12 @@
 
 import { type ClientNotice, NoticeKind } from '../../../include/clients.ts';
 import { NO_NODE } from '../../../include/node.ts';
-import { CLIENT_INFLIGHT_MAX, ConnectionRole, type OwnRequest } from '../../../include/rpc.ts';
+import {
+  CLIENT_INFLIGHT_MAX,
+  ConnectionRole,
+  FrameType,
+  type OwnRequest,
+} from '../../../include/rpc.ts';
 import { writeClientNotice } from '../../rpc/codecs/clients.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { type Caller, callerOn, type TrackedConnection } from '../clients/caller.ts';
@@ -14,13 +19,10 @@ import type { Clients } from '../clients/clients.ts';
 import type { Limiter } from '../clients/limiter.ts';
 import { TrackedWatches, type WatchSource } from '../clients/tracked-watches.ts';
 
-/** What is known of the latest request with an id. Slots are reused, so requests allocate none. */
-type Slot = {
-  caller: Caller | undefined;
-  /** Set while a response is to be charged. */
-  request: OwnRequest | undefined;
-  limiters: readonly Limiter[];
-};
+/** Returns a request's array index. The login's id, 2^32 - 1, gets 0 and keeps the arrays dense. */
+function slotOf(id: number): number {
+  return (id + 1) & (CLIENT_INFLIGHT_MAX - 1);
+}
 
 /** The callers on one native connection. */
 export class ClientAccount {
@@ -31,8 +33,11 @@ export class ClientAccount {
   #isMember: boolean;
   /** A gateway's client connections by their ids; undefined for any other connection. */
   #relayed: Map<number, TrackedConnection> | undefined;
-  /** By request id. kvorum's clients use ids below CLIENT_INFLIGHT_MAX, which never collide. */
-  readonly #slots: (Slot | undefined)[] = [];
+  // By request id. kvorum's clients use ids below CLIENT_INFLIGHT_MAX, which never collide.
+  readonly #callers: (Caller | undefined)[] = [];
+  /** The requests whose responses are to be charged, and the limits to charge. */
+  readonly #requests: (OwnRequest | undefined)[] = [];
+  readonly #limiters: (readonly Limiter[])[] = [];
   watches: TrackedWatches | undefined;
 
   constructor(clients: Clients, connection: Connection) {
@@ -58,39 +63,35 @@ export class ClientAccount {
     this.#isMember = false;
   }
 
-  /** Records and returns the caller of a new request. @param connectionId from its envelope */
-  identify(id: number, user: string, connectionId: number | undefined): Caller | undefined {
+  /** Records the caller of a new request. @param connectionId from its envelope */
+  identify(id: number, user: string, connectionId: number | undefined): void {
+    if (this.#isMember) return;
     const connection = this.#connectionOf(connectionId);
-    const caller = connection && callerOn(connection, user);
-    const slot = this.#slots[id % CLIENT_INFLIGHT_MAX];
-    if (slot !== undefined) slot.caller = caller;
-    else if (caller !== undefined) {
-      this.#slots[id % CLIENT_INFLIGHT_MAX] = { caller, request: undefined, limiters: [] };
-    }
-    return caller;
+    this.#callers[slotOf(id)] = connection && callerOn(connection, user);
   }
 
   /** Returns the caller of a request. It stays known until the id is used again. */
   callerOf(id: number): Caller | undefined {
-    return this.#slots[id % CLIENT_INFLIGHT_MAX]?.caller;
+    return this.#callers[slotOf(id)];
   }
 
-  /** Has the response to an identified request charged to its keys and rate limits. */
+  /** Has the response to a request charged to its keys and rate limits, if it can contain data. */
   expectResponse(id: number, request: OwnRequest, limiters: readonly Limiter[]): void {
-    const slot = this.#slots[id % CLIENT_INFLIGHT_MAX]!;
-    slot.request = request;
-    slot.limiters = limiters;
+    if (request.type === FrameType.Put && !request.body.prevKv && limiters.length === 0) return;
+    this.#requests[slotOf(id)] = request;
+    this.#limiters[slotOf(id)] = limiters;
   }
 
   /** Charges a response. @param sizeBytes 0 for an error or a redirect */
   responded(id: number, sizeBytes: number): void {
-    const slot = this.#slots[id % CLIENT_INFLIGHT_MAX];
-    if (slot?.request === undefined) return;
-    const { caller, request, limiters } = slot;
-    slot.request = undefined;
+    const slot = slotOf(id);
+    const request = this.#requests[slot];
+    if (request === undefined) return;
+    this.#requests[slot] = undefined;
+    const caller = this.#callers[slot];
     if (caller === undefined || sizeBytes === 0) return;
     this.#clients.load.record(caller, 'bytes', request, sizeBytes);
-    for (const limiter of limiters) limiter.chargeResponse(sizeBytes);
+    for (const limiter of this.#limiters[slot]!) limiter.chargeResponse(sizeBytes);
   }
 
   /** Returns the connection's watches, which are tracked from the first call on. */
@@ -134,7 +135,6 @@ export class ClientAccount {
   }
 
   #connectionOf(connectionId: number | undefined): TrackedConnection | undefined {
-    if (this.#isMember) return undefined;
     if (this.#relayed === undefined) return this.#own;
     return connectionId === undefined ? undefined : (this.#relayed.get(connectionId) ?? this.#own);
   }

@@ -293,7 +293,10 @@ function decodeForAudit(
   }
 }
 
-/** Decodes and serves one request, authenticated or anonymous. */
+/**
+ * Decodes and serves one request, authenticated or anonymous. It has no closure, whose context
+ * every request would have to allocate.
+ */
 function serveFrame(
   client: Client,
   responder: Responder,
@@ -315,9 +318,9 @@ function serveFrame(
     const kind = isRead ? 'reads' : 'writes';
     const arrival: Arrival | undefined = caller && { id, caller, request, kind, sizeBytes };
     if (!arrival || gate.admitFreely(arrival))
-      serveWrite(client, responder, id, data, command, isRead);
+      serveWrite(client, id, data, command, isRead, responder);
     else
-      gate.restrict(responder, arrival, (as) => serveWrite(client, as, id, data, command, isRead));
+      gate.restrict(responder, arrival, serveWrite.bind(null, client, id, data, command, isRead));
   } else {
     const isWatch = type === FrameType.WatchCreate || type === FrameType.V2Wait;
     const { requestBytesMax } = member.options.limits;
@@ -335,20 +338,20 @@ function serveFrame(
       sizeBytes,
     };
     if (!arrival || gate.admitFreely(arrival))
-      serveUnlogged(client, responder, id, request, sizeBytes);
+      serveUnlogged(client, id, request, sizeBytes, responder);
     else
-      gate.restrict(responder, arrival, (as) => serveUnlogged(client, as, id, request, sizeBytes));
+      gate.restrict(responder, arrival, serveUnlogged.bind(null, client, id, request, sizeBytes));
   }
 }
 
 /** @param isRead the command is a transaction that only reads */
 function serveWrite(
   { member, responder: own }: Client,
-  responder: Responder,
   id: number,
   data: Buffer,
   command: Command | OnceCommand,
   isRead: boolean,
+  responder: Responder,
 ): void {
   if (isRead && command.type === FrameType.Txn) handleRead(member, responder, id, command);
   else handleWrite(member, own.forwarding(responder, command, data.length), id, data, command);
@@ -356,10 +359,10 @@ function serveWrite(
 
 function serveUnlogged(
   client: Client,
-  responder: Responder,
   id: number,
   request: UnloggedRequest,
   sizeBytes: number,
+  responder: Responder,
 ): void {
   const isRedirectable =
     REQUESTS[request.type].servedBy !== 'any' && request.type !== FrameType.Login;
