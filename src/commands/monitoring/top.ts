@@ -29,7 +29,7 @@ const INTERVAL_MS_MIN = 100;
 const LOAD_ROWS = 5;
 
 /** Polls, and returns a function that draws the result for a width. */
-type Poll = () => Promise<(columns: number) => string>;
+type Poll = () => Promise<(columns: number) => readonly [nodes: string, load: string]>;
 
 const TOP_FLAGS = {
   ...DEPTH_FLAGS,
@@ -68,13 +68,14 @@ function createPoll(client: CoreClient, depth: number): Poll {
   clientsRequest(options); // Rejects an invalid depth before the screen opens.
   return async () => {
     const nodes = await monitor.poll();
-    if (nodes.every(({ status }) => !status)) return (columns) => drawTop(nodes, columns);
+    if (nodes.every(({ status }) => !status)) return (columns) => [drawTop(nodes, columns), ''];
     const load = await client.clients(options).catch(messageOf);
-    return (columns) =>
-      drawTop(nodes, columns) +
-      (typeof load === 'string'
+    return (columns) => [
+      drawTop(nodes, columns),
+      typeof load === 'string'
         ? `Cannot show the load of clients: ${load}\n`
-        : describeMissing(load.missing) + drawLoad(load, columns));
+        : describeMissing(load.missing) + drawLoad(load, columns),
+    ];
   };
 }
 
@@ -90,7 +91,8 @@ async function showContinuously(
       while (!signal.aborted) {
         const draw = await Promise.race([poll(), whenAborted(signal)]);
         if (draw === undefined) return;
-        screen.show((columns) => `${draw(columns)}Press Ctrl-C to quit\n`);
+        // The hint precedes the load, which a short terminal cuts off.
+        screen.show((columns) => draw(columns).join('Press Ctrl-C to quit\n'));
         await pause(intervalMs, undefined, { signal }).catch(() => {});
       }
     });
@@ -102,5 +104,5 @@ async function showContinuously(
 async function printOnce(context: CommandContext, poll: Poll, intervalMs: number): Promise<void> {
   await poll();
   await pause(intervalMs);
-  context.terminal.write((await poll())(Number.POSITIVE_INFINITY));
+  context.terminal.write((await poll())(Number.POSITIVE_INFINITY).join(''));
 }
