@@ -83,7 +83,6 @@ const connections = (count: number): string => `${count} connection${count === 1
 const disconnectCommand = defineCommand({
   summary: 'close client connections on all members',
   usage: ['user <name>', 'address <ip>', 'connection <id>'],
-  argumentChoices: CLIENT_SELECTORS,
   examples: ['kvorum clients disconnect connection 2-17  # an ID printed by clients list'],
   run: async (argv, context) => {
     const { selector } = readSelector(argv);
@@ -94,14 +93,11 @@ const disconnectCommand = defineCommand({
   },
 });
 
-const BLOCK_ARGUMENTS = {
-  usage: ['user <name>', 'address <ip>'],
-  argumentChoices: ['user', 'address'],
-};
+const BLOCK_USAGE = ['user <name>', 'address <ip>'];
 
 const blockCommand = defineCommand({
   summary: 'disconnect clients and reject their requests for a time',
-  ...BLOCK_ARGUMENTS,
+  usage: BLOCK_USAGE,
   details:
     'Administration, health checks and users with the root role are never blocked. ' +
     'A member forgets its blocks when it restarts.',
@@ -128,7 +124,7 @@ const blockCommand = defineCommand({
 
 const unblockCommand = defineCommand({
   summary: 'end a block early',
-  ...BLOCK_ARGUMENTS,
+  usage: BLOCK_USAGE,
   examples: ['kvorum clients unblock address 10.0.0.7'],
   run: async (argv, context) => {
     const { selector, named } = readSelector(argv);
