@@ -10,12 +10,17 @@ import {
   type RateLimit,
 } from '../../include/quotas.ts';
 
-/** Returns `full` from a hard level on, and `warning` above a soft level. */
+/** The part of a hard level above which a quota warns. A byte quota rejects before it is full. */
+const NEARLY_FULL = 0.9;
+
+/** Returns `full` from a hard level on, and `warning` near it or above a soft level. */
 export function quotaStateOf(quota: QuotaStatus): QuotaState {
   const { usedKeys, usedBytes, hardKeys, hardBytes, softKeys, softBytes } = quota;
   if (quota.isCounting) return 'counting';
   if (usedKeys >= (hardKeys || Infinity) || usedBytes >= (hardBytes || Infinity)) return 'full';
-  return usedKeys > (softKeys || Infinity) || usedBytes > (softBytes || Infinity)
+  const isHigh = (used: number, soft: number, hard: number): boolean =>
+    used > (soft || Infinity) || used > (NEARLY_FULL * hard || Infinity);
+  return isHigh(usedKeys, softKeys, hardKeys) || isHigh(usedBytes, softBytes, hardBytes)
     ? 'warning'
     : 'ok';
 }

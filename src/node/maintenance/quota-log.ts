@@ -54,7 +54,7 @@ export class QuotaLog {
     const state = quotaStateOf(quota);
     if (state === (previous?.isCounting === false ? quotaStateOf(previous) : 'ok')) return;
     if (state === 'full') log.warn('quota is full', fields);
-    else if (state === 'warning') log.warn('quota is above its soft level', fields);
+    else if (state === 'warning') log.warn('quota usage is high', fields);
     else if (state === 'ok') log.info('quota is within its levels', fields);
   }
 }

@@ -25,7 +25,7 @@ const POLL_MS = 2_000;
 const STATES: Readonly<Record<QuotaState, readonly [style: string, text: string]>> = {
   counting: ['quiet', 'Counting'],
   ok: ['well', 'OK'],
-  warning: ['warning', 'Above soft level'],
+  warning: ['warning', 'Warning'],
   full: ['bad', 'Full'],
 };
 
