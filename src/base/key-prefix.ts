@@ -1,6 +1,6 @@
 /** Prefixes of binary keys. */
 
-/** Returns whether a key starts with a prefix. */
+/** Returns whether a key starts with a prefix. For short keys, a loop beats Buffer.compare. */
 export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
   if (key.length < prefix.length) return false;
   for (let offset = prefix.length - 1; offset >= 0; offset -= 1) {

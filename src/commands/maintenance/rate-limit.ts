@@ -1,7 +1,6 @@
 /** `kvorum rate-limit set|list|delete`: limits the load of a user or on a prefix. */
 
 import type { RateLimitTarget } from '../../../include/client.ts';
-import { RATE_LIMIT_SCOPES } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { commandArguments, type ParsedArguments, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
@@ -10,14 +9,11 @@ import { rejectArguments } from '../line/errors.ts';
 import { byteSizeFlag, sizeFlag } from '../line/flag-values.ts';
 import { checkText } from '../line/process-input.ts';
 
-const TARGET_ARGUMENTS = {
-  usage: ['[flags] user <name>', '[flags] prefix <prefix>'],
-  argumentChoices: RATE_LIMIT_SCOPES,
-};
+const USAGE = ['[flags] user <name>', '[flags] prefix <prefix>'];
 
 const setCommand = defineCommand({
-  ...TARGET_ARGUMENTS,
   summary: 'create a rate limit, or replace all its levels',
+  usage: USAGE,
   details: 'Each member applies the limit to its own clients separately. A level of 0 is not set.',
   flags: {
     requests: {
@@ -69,8 +65,8 @@ const listCommand = defineCommand({
 });
 
 const deleteCommand = defineCommand({
-  ...TARGET_ARGUMENTS,
   summary: 'delete a rate limit',
+  usage: USAGE,
   examples: ['kvorum rate-limit delete user batch'],
   run: async (argv, context) => {
     const target = readTarget(argv);

@@ -9,10 +9,11 @@ import type { KeySpan, RateLimit, Store } from '../../../include/kvstore.ts';
 import type { Log } from '../../../include/log.ts';
 import type { OwnRequest } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
+import { hasPrefix } from '../../base/key-prefix.ts';
 import { printable } from '../../base/printable.ts';
 import type { Caller } from './caller.ts';
 import { type Level, Limiter } from './limiter.ts';
-import { hasPrefix, someRange } from './request-keys.ts';
+import { someRange } from './request-keys.ts';
 
 /** Minimum milliseconds between two log lines about one limit. */
 const LOG_INTERVAL_MS = 10_000;

@@ -7,10 +7,11 @@ import type {
   SlowRequest,
 } from '../../../include/clients.ts';
 import type { ClientsRequest } from '../../../include/rpc.ts';
+import { hasPrefix } from '../../base/key-prefix.ts';
 import { connectionName, type TrackedConnection } from './caller.ts';
 import type { Clients } from './clients.ts';
 import { byLag, byRequests, COSTS, LoadSums } from './merge-reports.ts';
-import { hasPrefix, reportedRange } from './request-keys.ts';
+import { reportedRange } from './request-keys.ts';
 
 type Report = ClientsReport<Buffer>;
 

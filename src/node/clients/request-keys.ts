@@ -57,10 +57,3 @@ export function reportedRange({ key, rangeEnd }: KeySpan): KeySpan {
   const copy = (bytes: Buffer): Buffer => Buffer.from(bytes.subarray(0, REPORTED_KEY_BYTES_MAX));
   return { key: copy(key), rangeEnd: copy(rangeEnd) };
 }
-
-/** Returns whether a key starts with a prefix. For short keys, a loop beats Buffer.compare. */
-export function hasPrefix(key: Buffer, prefix: Buffer): boolean {
-  if (key.length < prefix.length) return false;
-  for (let at = prefix.length - 1; at >= 0; at -= 1) if (key[at] !== prefix[at]) return false;
-  return true;
-}

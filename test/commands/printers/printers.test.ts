@@ -245,15 +245,19 @@ t.test('each format lists the responses that it does not support', async (t) => 
   const output = (): void => {};
   t.strictSame(createSimplePrinter(output, output).unsupported, []);
   t.strictSame(createJsonPrinter(output).unsupported, []);
-  // As etcdctl has it, but for kvorum's own memberChange.
+  // As etcdctl has it, but for kvorum's own responses.
+  const quotas = ['usage', 'quotaList', 'rateLimitList', 'limitChanged'];
+  const clients = ['clients', 'clientControl'];
   const withoutFields = ['memberChange', 'authStatus', 'userList', 'rolesOf', 'moveLeader'];
-  t.strictSame(createFieldsPrinter(output).unsupported, withoutFields);
+  t.strictSame(createFieldsPrinter(output).unsupported, [...quotas, ...clients, ...withoutFields]);
   const { unsupported, ...answers } = createTablePrinter(output);
   const shown = Object.keys(answers).filter(
     (answer) => !unsupported.some((name) => name === answer),
   );
   t.strictSame(shown, [
+    ...quotas,
     'sessionList',
+    ...clients,
     'memberList',
     'snapshotStatus',
     'snapshotHash',
