@@ -49,6 +49,8 @@ export type MemberView = {
   readonly id?: number;
   /** The name in the member list. Empty until the member has started for the first time. */
   readonly name?: string;
+  /** Set if the member list has it as a learner, whether or not it responds. */
+  readonly isLearner?: true;
   /** The zone and the leader priority. Omitted if no member has either. */
   readonly zone?: string;
   readonly leaderPriority?: number;

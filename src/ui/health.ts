@@ -21,7 +21,7 @@ const DAY_SECONDS = 86_400;
 
 /** Returns the cluster's health, reporting the most severe problem. */
 export function assessHealth({ members, atSeconds }: ClusterView): Health {
-  const voters = members.filter(({ role }) => role !== 'learner');
+  const voters = members.filter(({ role, isLearner }) => role !== 'learner' && !isLearner);
   const up = voters.filter(({ error }) => error === '');
   const needed = Math.floor(voters.length / 2) + 1;
   const unreachable = members.filter(({ error }) => error !== '').map(memberName);

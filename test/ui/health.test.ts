@@ -62,3 +62,14 @@ for (const [view, level, text] of cases) {
     t.strictSame(assessHealth(view), { level, text });
   });
 }
+
+t.test('an unreachable learner does not count as a voter', async (t) => {
+  const voters = ['leader', 'follower', 'follower'].map((role) => ({
+    address: 'a',
+    role,
+    error: '',
+  }));
+  const learner = { address: 'b', role: 'unreachable', error: 'down', isLearner: true } as const;
+  const view = { nodeId: 0, clusterId: '1', atSeconds: 0, members: [...voters, learner] };
+  t.match(assessHealth(view).text, 'Any one member can fail');
+});

@@ -162,7 +162,11 @@ export class ClusterPage {
       atSeconds: this.#node.clock.wallMs() / 1_000,
       members: nodes.map((node, slot) => {
         const record = this.#roster.find(({ id }) => id === node.nodeId);
-        const listed = record && { name: record.name, ...(isPlaced && fullPlacement(record)) };
+        const listed = record && {
+          name: record.name,
+          ...(!this.#voters.includes(record) && { isLearner: true as const }),
+          ...(isPlaced && fullPlacement(record)),
+        };
         return { ...memberView(node, rows[slot]!), ...listed };
       }),
     };
