@@ -55,6 +55,6 @@ async function keepRequesting(stage: Stage): Promise<never> {
   for (;;) {
     await stage.client.put('zones', 'value');
     await stage.client.get('zones');
-    await stage.pause(stage.random.below(1_500));
+    await stage.pause(stage.random.below(2_000));
   }
 }

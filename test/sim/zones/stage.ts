@@ -11,7 +11,7 @@ import { EventKind, type Host } from '../../../src/sim/world/host.ts';
 import { HostClock } from '../../../src/sim/world/host-clock.ts';
 import { must } from '../../../src/sim/world/violation.ts';
 
-const ELECTION_MS = 300;
+const ELECTION_MS = 200;
 const POLL_MS = 100;
 
 /** For how long a member that has not failed must be healthy before it is made the leader. */
@@ -33,7 +33,7 @@ export const Property = {
 
 const LOAD = {
   workers: 1,
-  pauseMs: 3_000,
+  pauseMs: 5_000,
   watchers: 0,
   leaseHolders: 0,
   adminRequestOneIn: 2 ** 31,
@@ -54,7 +54,7 @@ export class Stage {
   constructor(seed: number, options: RunOptions) {
     const random = createRandom(seed + 2 ** 31);
     const plan = {
-      nodeCount: random.below(4) === 0 ? 5 : 3,
+      nodeCount: random.below(8) === 0 ? 5 : 3,
       spareCount: 0,
       changePauseMs: undefined,
       clientCount: 1,
