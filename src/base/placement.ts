@@ -108,7 +108,8 @@ export function zoneWarnings(voters: readonly Placement[]): string[] {
   return [...new Set(zones)].sort().flatMap((zone) => {
     const count = zones.filter((each) => each === zone).length;
     if (2 * count < voters.length) return [];
-    const advice = `it has ${count} of ${voters.length} voters. Spread the voters over three zones.`;
-    return `Losing zone ${zone} would lose the quorum: ${advice}`;
+    const share = `it has ${count} of ${voters.length} voters`;
+    const advice = 'Spread the voters over three zones.';
+    return `Losing zone ${zone} would lose the quorum: ${share}. ${advice}`;
   });
 }
