@@ -424,6 +424,14 @@ export type CoreClient = Client & {
    * continues if the call times out. The default timeout is DEFRAG_TIMEOUT_MS.
    */
   readonly defragment: (options?: StatusOptions) => Promise<DefragmentReply>;
+  /** Starts keeping an existing lease alive. */
+  readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
+  /** Sends a raw auth query. */
+  readonly queryAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
+};
+
+/** The requests that find and stop noisy clients. They need the root role. */
+export type AdminRequests = QuotaRequests & {
   /** Reports the load, connections, watches, slow requests and blocks of all members' clients. */
   readonly clients: (options?: ClientsOptions) => Promise<ClientsReply>;
   /** Closes connections on all members, except the one that carries this request. */
@@ -445,11 +453,7 @@ export type CoreClient = Client & {
     selector: ClientSelector,
     options?: CallOptions,
   ) => Promise<ClientControlReply>;
-  /** Starts keeping an existing lease alive. */
-  readonly adoptLease: (id: bigint, options?: CallOptions) => Promise<HeldLease>;
-  /** Sends a raw auth query. */
-  readonly queryAuth: (query: AuthQuery, options?: CallOptions) => Promise<AuthQueryReply>;
-} & QuotaRequests;
+};
 
 /** A CoreClient with the requests of kvorum's own commands, which mocks need not have. */
 export type OperatorClient = CoreClient & {
@@ -457,4 +461,4 @@ export type OperatorClient = CoreClient & {
   readonly standing: (options?: StatusOptions) => Promise<StandingReply>;
   /** Returns the times of revisions, and the revision at a time. It is linearizable. */
   readonly times: (request: TimesRequest, options?: CallOptions) => Promise<TimesReply>;
-};
+} & AdminRequests;

@@ -1,6 +1,7 @@
 /** The client that applications use, its connection options and its transaction builder. */
 
 import type {
+  AdminRequests,
   Bytes,
   CallOptions,
   ClientOptions,
@@ -72,13 +73,16 @@ export type ClientExtensions = AsyncDisposable & {
 };
 
 /**
- * A client with all methods: those of Client, and ClientExtensions. Disposing of it closes it.
+ * A client with the methods of Client and of ClientExtensions. Disposing of it closes it.
  *
  * A wrong argument type, or a misspelled field that would change what a transaction writes, fails
  * with FrameMalformed. Any other unknown option emits one process warning. Results can be passed to
  * JSON.stringify.
  */
 export type ConnectedClient = ClientExtensions & Omit<CoreClient, keyof ClientExtensions>;
+
+/** A ConnectedClient that can also find and stop noisy clients. See `adminClient`. */
+export type AdminClient = ConnectedClient & AdminRequests;
 
 /** A key in a transaction builder: plain, or from `Collection.at`. */
 export type AnyKey = Bytes | Pick<TypedKey<unknown>, 'client' | 'key'>;

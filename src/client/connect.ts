@@ -412,7 +412,7 @@ function clusterRequests({ send }: ClientParts): ClusterRequests {
 }
 
 type ClientRequests = Pick<
-  CoreClient,
+  OperatorClient,
   'clients' | 'disconnectClients' | 'blockClients' | 'unblockClients'
 >;
 

@@ -18,7 +18,7 @@ export { type NodeId, type NodeStatus, Role } from '../../include/node.ts';
 export * from '../../include/recipes.ts';
 export * from '../../include/work-queue.ts';
 export * from './connect.ts';
-export { extendClient } from './extensions/extend-client.ts';
+export { adminClient, extendClient } from './extensions/extend-client.ts';
 export { createBarrier } from './recipes/barrier.ts';
 export { createDoubleBarrier } from './recipes/double-barrier.ts';
 export { createElection } from './recipes/election.ts';

@@ -3,12 +3,12 @@
 import { join } from 'node:path';
 import t from 'tap';
 import { ErrorCode } from '../../include/rpc.ts';
-import { extendClient } from '../../src/client/library.ts';
+import { adminClient } from '../../src/client/library.ts';
 import { startOneNode } from './one-node.ts';
 
 const node = await startOneNode(t);
 const { run } = node;
-const client = extendClient(node.client);
+const client = adminClient(node.client);
 await client.put('app/a/1', 'old');
 await client.put('app/a/1', 'value');
 await client.put('app/\x1b[2J/2', '');

@@ -1,7 +1,11 @@
 /** Builds a ConnectedClient (include/connected-client.ts) on top of any Client. */
 
 import type { Client } from '../../../include/client.ts';
-import type { AcquireOptions, ConnectedClient } from '../../../include/connected-client.ts';
+import type {
+  AcquireOptions,
+  AdminClient,
+  ConnectedClient,
+} from '../../../include/connected-client.ts';
 import { RUNTIME, runtimeOf } from '../operations/runtime.ts';
 import { campaign } from '../recipes/election.ts';
 import { acquireLock, tryAcquireLock } from '../recipes/lock.ts';
@@ -32,6 +36,14 @@ export function extendClient(base: Client): ConnectedClient {
   const client = createClient(base, makeReadable);
   extensions.set(client, client);
   return client;
+}
+
+/**
+ * Like `extendClient`, with a type that also has the methods for usage, quotas, rate limits and
+ * blocks. ConnectedClient does not declare them, so that mocks written for 0.3 keep compiling.
+ */
+export function adminClient(base: Client): AdminClient {
+  return extendClient(base) as AdminClient;
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import type { CoreClient } from '../../../include/client.ts';
+import type { OperatorClient } from '../../../include/client.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import { ClusterMonitor } from '../../client/operations/cluster-monitor.ts';
@@ -62,7 +62,7 @@ export const command: Command = defineCommand({
   },
 });
 
-function createPoll(client: CoreClient, depth: number): Poll {
+function createPoll(client: OperatorClient, depth: number): Poll {
   const monitor = new ClusterMonitor(client, createSystemClock());
   const options = { parts: ['load'], depth, limit: LOAD_ROWS } as const;
   clientsRequest(options); // Rejects an invalid depth before the screen opens.
