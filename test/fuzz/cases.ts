@@ -31,7 +31,8 @@ export async function runCase(
   const slot = number % targets.length;
   const target = targets[slot]!;
   const random = createRandom((seed + Math.imul(number + 1, SEED_STRIDE)) >>> 0);
-  const isValid = random.below(VALID) === 0;
+  // A target's first case is valid, so that it gets one however many targets share the cases.
+  const isValid = random.below(VALID) === 0 || number === slot;
   const valid = target.draw(random);
   const input = isValid ? valid : mutate(random, Buffer.from(valid), target.draw(random));
   const tally = tallies[slot]!;
