@@ -72,7 +72,8 @@ export function drawLoad(report: Report, columnsMax: number = Number.POSITIVE_IN
   const width = Math.min(widest(0), Math.max(NAME_COLUMNS_MIN, columnsMax - widest(1) - 1));
   const line = ([names, rates]: readonly [string, string]): string => {
     const text = names.trimEnd();
-    return `${text.length > width ? `${text.slice(0, width - 1)}…` : text.padEnd(width)} ${rates}\n`;
+    const fitted = text.length > width ? `${text.slice(0, width - 1)}…` : text.padEnd(width);
+    return `${fitted} ${rates}\n`;
   };
   return lists.map((rows) => rows.map(line).join('')).join('\n');
 }

@@ -129,7 +129,9 @@ function readPredecessor(contender: Contender, own: Claim, call: Call<never>): P
  * Deletes a claim's key. A key that an earlier call created stays if it is the oldest: that call
  * may have told its client that it holds the lock.
  */
-function withdraw(contender: Contender, own: Claim): Promise<unknown> {
+function withdraw({ node, principal, origin }: Contender, own: Claim): Promise<unknown> {
+  // Without the client's connection, no block or rate limit can leave the key in others' way.
+  const contender = { node, principal, origin };
   const { prefix, key, createRevision, earlierValue } = own;
   if (earlierValue === undefined)
     return ifCreatedAt(contender, key, createRevision, [deleteOp(key)]);

@@ -3,6 +3,7 @@
 import { connect as connectHttp2 } from 'node:http2';
 import t from 'tap';
 import type { CoreClient } from '../../../include/client.ts';
+import { EventKind } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { runCommand } from '../../commands/fake-terminal.ts';
 import { create } from '../../gateway/watch-client.ts';
@@ -96,6 +97,20 @@ t.test('a block stops every protocol, but not health checks or administration', 
   await client.revokeLease(id);
   member.clients.blocks.expire(member.options.clock.nowMs() + 600_000);
   await client.put('a', '1');
+});
+
+t.test('a blocked client leaves the queue of a lock', async (t) => {
+  const { client, gateways } = await startStage(t);
+  await client.put('lock/holder', '');
+  const lease = String((await client.grantLease(600)).id);
+  const waiting = t.rejects(http(`${gateways[0]}/v3/lock/lock`, { name: btoa('lock'), lease }));
+  await untilReport(client, ({ watchCount }) => watchCount === 1);
+  const deletions = client.watch('lock/', { prefix: true });
+  await deletions.created;
+  await client.blockClients({ address: '127.0.0.1' }, 600);
+  await waiting;
+  const { value } = await deletions[Symbol.asyncIterator]().next();
+  t.equal(value?.events[0]?.kind, EventKind.Delete);
 });
 
 t.test('one member lists and blocks the clients of all, and root stays in', async (t) => {
