@@ -18,6 +18,8 @@ export type Extra = 'gateways' | 'tls' | 'audit' | 'alone' | 'mtls';
 export type Bench = {
   readonly options: Options;
   readonly generator: Generator;
+  /** A directory that is removed at the end of the run. */
+  readonly directory: string;
   /**
    * Starts a fresh cluster of a system. It is destroyed at the end of the run at the latest.
    *

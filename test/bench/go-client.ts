@@ -1,120 +1,134 @@
 /**
  * Compares kvorum with etcd as most programs use them: through etcd's Go client, which spreads its
- * requests over all members. The systems' windows are interleaved. Building the load generator
- * needs Debian's golang-go and golang-etcd-server-dev.
+ * requests over all members. The systems' windows are interleaved.
  */
 
-import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { type Bench, median, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
-import { gatewayServes } from './gateways.ts';
+import { buildGenerator, type GoJob, LIST, QUIET, type RunGo, warmUp } from './go-generator.ts';
 import { cpuMicros, memoryOfLargest } from './proc.ts';
-import type { Line, Window } from './ratios.ts';
+import type { Line } from './ratios.ts';
 
-const run = promisify(execFile);
+const job = (connectionCount, op, clientCount, more = {}): GoJob => ({
+  connectionCount,
+  loads: [{ op, clientCount, ...more }],
+});
 
-/** Where Debian installs the sources of Go libraries. */
-const GOPATH = process.env.GOPATH ?? '/usr/share/gocode';
+const WATCHED = { prefix: 'watched/', keyCount: 1_000, valueBytes: 2_048 };
 
-/** A job of go-client/main.go, without its endpoints and duration. */
-type Load = {
-  readonly isPut: boolean;
-  readonly connectionCount: number;
-  readonly clientCount: number;
-  readonly keyCount?: number;
-  readonly valueBytes?: number;
+/** Groups of rows. Memory is measured after each. A row counts the requests of its first load. */
+const GROUPS: Readonly<Record<string, Record<string, GoJob>>> = {
+  'puts and gets': {
+    'Go puts, 1 client': job(1, 'put', 1),
+    'Go gets, 1 client': job(1, 'get', 1),
+    'Go puts, 100 clients': job(100, 'put', 100),
+    'Go gets, 100 clients': job(100, 'get', 100),
+  },
+  'large values': {
+    'Go puts of 16 kB, 50 clients': job(10, 'put', 50, { keyCount: 2_000, valueBytes: 16_384 }),
+    'Go lists of 10 MB, 4 clients': job(4, 'list', 4, LIST),
+    'Go events of 2 kB, 3 watchers': {
+      connectionCount: 3,
+      loads: [
+        { op: 'watch', clientCount: 3, ...WATCHED },
+        { op: 'put', clientCount: 50, ...WATCHED },
+      ],
+    },
+  },
 };
 
-const ONE = { connectionCount: 1, clientCount: 1 } as const;
-const HUNDRED = { connectionCount: 100, clientCount: 100 } as const;
-const LARGE = { connectionCount: 10, clientCount: 50, keyCount: 2_000, valueBytes: 16_384 };
-
-const LOADS: Readonly<Record<string, Load>> = {
-  'Go puts, 1 client': { isPut: true, ...ONE },
-  'Go gets, 1 client': { isPut: false, ...ONE },
-  'Go puts, 100 clients': { isPut: true, ...HUNDRED },
-  'Go gets, 100 clients': { isPut: false, ...HUNDRED },
-  'Go puts of 16 kB, 50 clients': { isPut: true, ...LARGE },
-};
-
-/** Fills the store and warms the members up, for this many warm-ups. */
-const FILL = { isPut: true, connectionCount: 100, clientCount: 500 } as const;
-const FILL_WARMUPS = 10;
+/** Jobs that leave the cluster almost idle. Each load is a row of latencies. */
+const QUIET_JOBS: readonly GoJob[] = [
+  { connectionCount: 1, loads: QUIET },
+  job(1, 'visible elsewhere', 1, { pauseMs: 3 }),
+  job(1, 'event elsewhere', 1, { pauseMs: 3 }),
+];
 
 /** Pause for the flush after a window. Its CPU time is charged to that window. */
 const SETTLE_MS = 700;
 
-type GoWindow = Window & { readonly p99Micros: number };
-
-/** Runs a load on a cluster for a number of milliseconds. */
-type Drive = (cluster: Cluster, load: Load, windowMs: number) => Promise<GoWindow>;
-
 /** Measures and prints the part `go-client`. Returns no rows if Go or the client is missing. */
 export async function measureGoClient(bench: Bench): Promise<Line[]> {
-  const { systems, warmupMs, windowMs, windowCount } = bench.options;
+  const runGo = await buildGenerator(bench);
+  if (runGo === undefined) return [];
   const clusters: Cluster[] = [];
-  for (const system of systems) clusters.push(await bench.startCluster(system, 'gateways'));
-  try {
-    const drive = await buildGenerator(bench, clusters[0]!.layout.directory);
-    if (drive === undefined) return [];
-    for (const cluster of clusters) {
-      await Promise.all(cluster.etcdPorts.map(gatewayServes));
-      await drive(cluster, FILL, FILL_WARMUPS * warmupMs);
-    }
-    const lines = [];
-    for (const [label, load] of Object.entries(LOADS)) {
-      const cells = new Map(systems.map((name) => [name, { windows: [] as GoWindow[] }]));
-      for (const cluster of clusters) await drive(cluster, load, windowMs);
-      for (let window = 0; window < windowCount; window += 1) {
-        for (const cluster of clusters) {
-          cells.get(cluster.system.name)!.windows.push(await drive(cluster, load, windowMs));
-        }
-      }
+  for (const system of bench.options.systems) {
+    clusters.push(await bench.startCluster(system, 'gateways'));
+    await warmUp(bench, runGo, clusters.at(-1));
+  }
+  const memory = () => new Map(clusters.map((c) => [c.system.name, memoryOfLargest(c.pids)]));
+  const memoryRow = (when) =>
+    pair(`largest member ${when}, anon MiB`, memory(), (m) => m.anonBytes / 2 ** 20, whole);
+  const lines = [];
+  const rows = [headsOf(memory())];
+  for (const [group, jobs] of Object.entries(GROUPS)) {
+    for (const [label, each] of Object.entries(jobs)) {
+      const cells = await measureCells(bench, runGo, clusters, each);
       progress(`${label}: measured`);
       lines.push({ label, cells });
+      rows.push(
+        pair(
+          `${label}, per second`,
+          cells,
+          medianOf((w) => w.perSecond),
+          whole,
+        ),
+        pair(
+          '  p99 ms',
+          cells,
+          medianOf((w) => w.results[0].p99Ms),
+          short,
+        ),
+        pair(
+          "  members' CPU per request, µs",
+          cells,
+          medianOf((w) => w.serverCpuMicros),
+          whole,
+        ),
+      );
     }
-    const rows = lines.flatMap(({ label, cells }) => [
-      pair(`${label}, per second`, cells, medianOf('perSecond'), whole),
-      pair('  p99 ms', cells, medianOf('p99Micros'), (micros) => short(micros / 1_000)),
-      pair("  members' CPU per request, µs", cells, medianOf('serverCpuMicros'), whole),
-    ]);
-    const memory = new Map(
-      clusters.map(({ system, pids }) => [system.name, memoryOfLargest(pids)]),
-    );
-    rows.push(pair('largest member, anon MiB', memory, (m) => m.anonBytes / 2 ** 20, whole));
-    console.log(align([headsOf(memory), ...rows]));
-    return lines;
-  } finally {
-    for (const cluster of clusters) bench.destroyCluster(cluster);
+    rows.push(memoryRow(`after ${group}`));
   }
+  for (const each of QUIET_JOBS) {
+    const cells = await measureCells(bench, runGo, clusters, each);
+    for (const [slot, { op }] of each.loads.entries()) {
+      const row = (label, figure) =>
+        pair(
+          label,
+          cells,
+          medianOf((w) => w.results[slot][figure]),
+          short,
+        );
+      rows.push(row(`quiet ${op}, median ms`, 'p50Ms'), row('  p99 ms', 'p99Ms'));
+      if (op === 'visible elsewhere') rows.push(row('  stale at first, %', 'stalePercent'));
+    }
+  }
+  console.log(align([...rows, memoryRow('after the quiet rows')]));
+  for (const cluster of clusters) bench.destroyCluster(cluster);
+  return lines;
 }
 
-function medianOf(figure: keyof GoWindow): (cell: { windows: GoWindow[] }) => number {
-  return ({ windows }) => median(windows.map((window) => window[figure]));
+function medianOf(figure) {
+  return ({ windows }) => median(windows.map(figure));
 }
 
-async function buildGenerator({ options }: Bench, directory: string): Promise<Drive | undefined> {
-  const program = join(directory, 'go-client');
-  const source = join(import.meta.dirname, 'go-client', 'main.go');
-  const env = { ...process.env, GO111MODULE: 'off', GOPATH };
-  try {
-    await run('go', ['build', '-o', program, source], { env });
-  } catch (error) {
-    progress(`skipping go-client; install golang-go and golang-etcd-server-dev: ${error}`);
-    return undefined;
+/** Runs a job on all clusters in turn. The first round only warms them up. */
+async function measureCells({ options }: Bench, runGo: RunGo, clusters: Cluster[], each: GoJob) {
+  const cells = new Map(clusters.map(({ system }) => [system.name, { windows: [] }]));
+  for (let round = 0; round <= options.windowCount; round += 1) {
+    for (const cluster of clusters) {
+      const beforeMicros = cpuMicros(cluster.pids);
+      const results = await runGo(cluster, each, options.windowMs);
+      if (results.some(({ failedCount }) => failedCount > 0)) {
+        throw new Error(`requests to ${cluster.system.name} failed`);
+      }
+      if (each.loads[0].pauseMs === undefined) await sleep(SETTLE_MS);
+      const { count, perSecond } = results[0];
+      const serverCpuMicros = (cpuMicros(cluster.pids) - beforeMicros) / count;
+      if (round > 0)
+        cells.get(cluster.system.name).windows.push({ perSecond, serverCpuMicros, results });
+    }
   }
-  const { keyCount, valueBytes } = options;
-  return async ({ etcdPorts, pids }, load, windowMs) => {
-    const endpoints = etcdPorts.map((port) => `127.0.0.1:${port}`);
-    const job = JSON.stringify({ endpoints, keyCount, valueBytes, windowMs, ...load });
-    const beforeMicros = cpuMicros(pids);
-    const { stdout } = await run(program, [job], { timeout: windowMs + 60_000 });
-    await sleep(SETTLE_MS);
-    const { count, p99Micros } = JSON.parse(stdout) as { count: number; p99Micros: number };
-    const serverCpuMicros = (cpuMicros(pids) - beforeMicros) / count;
-    return { perSecond: (count / windowMs) * 1_000, p99Micros, serverCpuMicros };
-  };
+  return cells;
 }

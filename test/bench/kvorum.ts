@@ -2,6 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { KUBERNETES_LEASES_PREFIX } from '../../include/fairness.ts';
 import { FROM_KEY } from '../../include/kvstore.ts';
 import { NO_NODE, Role } from '../../include/node.ts';
 import {
@@ -72,10 +73,13 @@ export function createKvorum(options: KvorumOptions): System {
           : ['--join', endpointOf(layout, 0), '--listen', endpointOf(layout, slot)];
       const dataDirectory = dataPath(layout, slot);
       const data = ['--data-dir', dataDirectory];
+      // As under `kvorum etcd`. A baseline may not know the flag.
+      const protect =
+        options.name === 'kvorum' ? ['--protected-prefixes', KUBERNETES_LEASES_PREFIX] : [];
       const audit = options.isAudited ? ['--audit-log', `${dataDirectory}.audit`] : [];
       return command(
         options,
-        ['serve', ...identity, ...data, ...audit, ...tlsFlags(certificates)],
+        ['serve', ...identity, ...data, ...audit, ...protect, ...tlsFlags(certificates)],
         profileFlags(options, slot),
       );
     },

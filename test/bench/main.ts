@@ -27,6 +27,7 @@ import { createKvorum } from './kvorum.ts';
 import { type Large, measureLarge } from './large.ts';
 import { measureManyLeases } from './many-leases.ts';
 import { type ManyWatches, measureManyWatches } from './many-watches.ts';
+import { measureNoisy } from './noisy.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
 import type { Line } from './ratios.ts';
 import { measureRemoval, type Removal } from './removal.ts';
@@ -87,6 +88,7 @@ async function run(options: Options): Promise<void> {
   const bench: Bench = {
     options,
     generator,
+    directory,
     certificates: async () => {
       certificates ??= await makeCertificates(directory);
       return certificates;
@@ -175,6 +177,7 @@ async function measureLines(bench: Bench): Promise<Line[]> {
     lines.push({ label: 'watchers told', cells });
   }
   if (parts.has('go-client')) lines.push(...(await measureGoClient(bench)));
+  if (parts.has('noisy')) console.log(await measureNoisy(bench));
   if (GATEWAY_PARTS.some((part) => parts.has(part))) {
     const rows = await measureGateways(bench);
     console.log(gatewaysTable(rows));

@@ -15,6 +15,7 @@ export const PARTS = [
   'tls-burst',
   'watches',
   'go-client',
+  'noisy',
   'grpc',
   'lists',
   'json',

@@ -1,28 +1,44 @@
-// A closed-loop load on etcd's Go client, for go-client.ts. The only argument is a job in JSON.
-// The result is one line of JSON. Any failed request ends the program.
+// Closed-loop loads on etcd's Go client, for go-generator.ts. The only argument is a job in JSON.
+// The result is one line of JSON, with the figures of each load.
 package main
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"log"
 	"math/rand"
 	"os"
 	"sort"
 	"strconv"
+	"sync"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
+	"google.golang.org/grpc"
 )
 
-type job struct {
+const pageKeys = 500
+
+var background = context.Background()
+
+var job struct {
 	Endpoints       []string
-	IsPut           bool
 	ConnectionCount int
-	ClientCount     int
-	KeyCount        int
-	ValueBytes      int
-	WindowMs        int
+	WindowMs        time.Duration
+	Loads           []*load
+}
+
+type load struct {
+	Op, Prefix                        string
+	ClientCount, KeyCount, ValueBytes int
+	PauseMs, DelayMs                  time.Duration
+
+	mutex                   sync.Mutex
+	tookMs                  []float64
+	failedCount, staleCount int
+	elapsed                 time.Duration
 }
 
 func must(err error) {
@@ -31,46 +47,188 @@ func must(err error) {
 	}
 }
 
-// Sends one request after another until the deadline, and returns their durations in microseconds.
-func (j job) work(client *clientv3.Client, seed int64, deadline time.Time) (micros []int) {
-	random := rand.New(rand.NewSource(seed))
-	value := string(make([]byte, j.ValueBytes))
-	for began := time.Now(); began.Before(deadline); began = time.Now() {
-		key := "go/" + strconv.Itoa(random.Intn(j.KeyCount))
-		request := clientv3.OpGet(key)
-		if j.IsPut {
-			request = clientv3.OpPut(key, value)
-		}
-		_, err := client.Do(context.Background(), request)
-		must(err)
-		micros = append(micros, int(time.Since(began).Microseconds()))
+func connect(endpoints ...string) *clientv3.Client {
+	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints})
+	must(err)
+	// The client connects at its first request.
+	_, err = client.Get(background, "go")
+	must(err)
+	return client
+}
+
+func (l *load) record(began time.Time, err error) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.tookMs = append(l.tookMs, time.Since(began).Seconds()*1000)
+	if err != nil {
+		l.failedCount++
 	}
-	return micros
+}
+
+// Returns one client's operation, which records its own durations.
+func (l *load) operation(client *clientv3.Client, window context.Context) func(time.Time) {
+	key := func() string { return l.Prefix + strconv.Itoa(rand.Intn(l.KeyCount)) }
+	switch l.Op {
+	case "put":
+		value := make([]byte, l.ValueBytes)
+		return func(now time.Time) {
+			binary.LittleEndian.PutUint64(value, uint64(now.UnixMicro()))
+			_, err := client.Put(background, key(), string(value))
+			l.record(now, err)
+		}
+	case "get":
+		return func(now time.Time) {
+			_, err := client.Get(background, key())
+			l.record(now, err)
+		}
+	case "keep-alive":
+		lease, err := client.Grant(background, 120)
+		must(err)
+		return func(now time.Time) {
+			_, err := client.KeepAliveOnce(background, lease.ID)
+			l.record(now, err)
+		}
+	case "list":
+		return func(now time.Time) { l.record(now, l.list(client)) }
+	case "watch":
+		receive := watch(client, window, l.Prefix)
+		return func(time.Time) {
+			for _, event := range receive().GetEvents() {
+				l.record(time.UnixMicro(int64(binary.LittleEndian.Uint64(event.Kv.Value))), nil)
+			}
+		}
+	case "visible elsewhere", "event elsewhere":
+		return l.elsewhere()
+	}
+	panic("unknown operation " + l.Op)
+}
+
+// Opens a watch without the client's own buffer, which would hide a slow reader from the server.
+func watch(client *clientv3.Client, window context.Context, prefix string) func() *pb.WatchResponse {
+	stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(window, grpc.MaxCallRecvMsgSize(1<<30))
+	must(err)
+	create := &pb.WatchCreateRequest{Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))}
+	must(stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}))
+	receive := func() *pb.WatchResponse {
+		response, err := stream.Recv()
+		if window.Err() == nil {
+			must(err)
+		}
+		return response
+	}
+	receive()
+	return receive
+}
+
+// Writes through one member. Records the time from the response until another member serves the
+// write, or from the request until a watcher at another member has it.
+func (l *load) elsewhere() func(time.Time) {
+	var members []*clientv3.Client
+	var watches []func() *pb.WatchResponse
+	for _, endpoint := range job.Endpoints {
+		member := connect(endpoint)
+		members, watches = append(members, member), append(watches, watch(member, background, "event elsewhere"+endpoint))
+	}
+	return func(now time.Time) {
+		order := rand.Perm(len(members))
+		key := l.Op + job.Endpoints[order[1]]
+		written, err := members[order[0]].Put(background, key, "")
+		must(err)
+		if l.Op == "event elsewhere" {
+			watches[order[1]]()
+			l.record(now, nil)
+			return
+		}
+		isStale := func() bool {
+			read, err := members[order[1]].Get(background, key, clientv3.WithSerializable())
+			must(err)
+			return read.Header.Revision < written.Header.Revision
+		}
+		defer l.record(time.Now(), nil)
+		if isStale() {
+			for l.staleCount++; isStale(); {
+			}
+		}
+	}
+}
+
+// Reads the prefix in pages at one revision.
+func (l *load) list(client *clientv3.Client) error {
+	options := []clientv3.OpOption{clientv3.WithRange(clientv3.GetPrefixRangeEnd(l.Prefix)), clientv3.WithLimit(pageKeys)}
+	page, err := client.Get(background, l.Prefix, options...)
+	if err == nil {
+		options = append(options, clientv3.WithRev(page.Header.Revision))
+	}
+	for err == nil && page.More {
+		page, err = client.Get(background, string(page.Kvs[pageKeys-1].Key)+"\x00", options...)
+	}
+	return err
+}
+
+// Writes the objects of a list that do not exist yet.
+func (l *load) fill(client *clientv3.Client) {
+	known, err := client.Get(background, l.Prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+	must(err)
+	var puts []clientv3.Op
+	for number := int(known.Count) + 1; number <= l.KeyCount; number++ {
+		puts = append(puts, clientv3.OpPut(l.Prefix+strconv.Itoa(number), string(make([]byte, l.ValueBytes))))
+		if len(puts) == 50 || number == l.KeyCount {
+			_, err = client.Txn(background).Then(puts...).Commit()
+			must(err)
+			puts = nil
+		}
+	}
+}
+
+func (l *load) figures() map[string]float64 {
+	count := float64(len(l.tookMs))
+	if count == 0 {
+		return map[string]float64{"count": 0, "failedCount": 0}
+	}
+	sort.Float64s(l.tookMs)
+	return map[string]float64{
+		"count": count, "failedCount": float64(l.failedCount), "stalePercent": 100 * float64(l.staleCount) / count,
+		"perSecond": (count - float64(l.failedCount)) / l.elapsed.Seconds(),
+		"p50Ms":     l.tookMs[int(count*0.5)], "p99Ms": l.tookMs[int(count*0.99)],
+	}
 }
 
 func main() {
-	var j job
-	must(json.Unmarshal([]byte(os.Args[1]), &j))
+	must(json.Unmarshal([]byte(os.Args[1]), &job))
 	var connections []*clientv3.Client
-	for len(connections) < j.ConnectionCount {
-		client, err := clientv3.New(clientv3.Config{Endpoints: j.Endpoints})
-		must(err)
-		// The client connects at its first request.
-		_, err = client.Get(context.Background(), "go")
-		must(err)
-		connections = append(connections, client)
+	for len(connections) < job.ConnectionCount {
+		connections = append(connections, connect(job.Endpoints...))
 	}
-	deadline := time.Now().Add(time.Duration(j.WindowMs) * time.Millisecond)
-	results := make(chan []int)
-	for number := 0; number < j.ClientCount; number++ {
-		client, seed := connections[number%len(connections)], deadline.UnixNano()+int64(number)
-		go func() { results <- j.work(client, seed, deadline) }()
+	window, end := context.WithCancel(background)
+	var began time.Time
+	var clients sync.WaitGroup
+	start := make(chan struct{})
+	work := func(l *load, operation func(time.Time)) {
+		defer clients.Done()
+		<-start
+		for time.Sleep(l.DelayMs * time.Millisecond); window.Err() == nil; time.Sleep(l.PauseMs * time.Millisecond) {
+			operation(time.Now())
+		}
+		l.mutex.Lock()
+		defer l.mutex.Unlock()
+		l.elapsed = time.Since(began)
 	}
-	var micros []int
-	for number := 0; number < j.ClientCount; number++ {
-		micros = append(micros, <-results...)
+	for _, l := range job.Loads {
+		if l.Op == "list" {
+			l.fill(connections[0])
+		}
+		for number := 0; number < l.ClientCount; number++ {
+			clients.Add(1)
+			go work(l, l.operation(connections[number%len(connections)], window))
+		}
 	}
-	sort.Ints(micros)
-	result := map[string]int{"count": len(micros), "p99Micros": micros[len(micros)*99/100]}
-	must(json.NewEncoder(os.Stdout).Encode(result))
+	began = time.Now()
+	time.AfterFunc(job.WindowMs*time.Millisecond, end)
+	close(start)
+	clients.Wait()
+	var results []map[string]float64
+	for _, l := range job.Loads {
+		results = append(results, l.figures())
+	}
+	must(json.NewEncoder(os.Stdout).Encode(results))
 }
