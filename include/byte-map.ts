@@ -136,6 +136,8 @@ export type ByteMap = {
   ) => Promise<Buffer | undefined>;
   /** Reads the pages of these keys from disk on another thread. Never rejects. */
   readonly prefetch: (table: Table, keys: readonly Buffer[]) => Promise<void>;
+  /** Returns false once `close` has been called. */
+  readonly isOpen: () => boolean;
   /** Returns whether recent lookups had to wait for the disk. */
   readonly isReadingFromDisk: () => boolean;
   /** Returns the bytes of memory used by writes that no flush has picked up yet. */

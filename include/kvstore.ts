@@ -393,6 +393,10 @@ export type Store = {
   readonly readAhead: () => Promise<void> | undefined;
   /** Reads the records of these keys from disk on another thread. Never rejects. */
   readonly prefetchKeys: (keys: readonly Buffer[]) => Promise<void>;
+  /** The same for the first keys and values of ranges. */
+  readonly prefetchRanges: (ranges: readonly RangeRequest[]) => Promise<void>;
+  /** The same for leases and their keys. */
+  readonly prefetchLeases: (ids: readonly bigint[]) => Promise<void>;
   /** Returns whether recent lookups had to wait for the disk, so that prefetching pays. */
   readonly isReadingFromDisk: () => boolean;
   /**

@@ -31,6 +31,7 @@ import type { ErrorCode } from '../../include/rpc.ts';
 import { assert } from '../base/assert.ts';
 import { createAuth } from './auth/store-auth.ts';
 import { Halt } from './halt-on-corruption.ts';
+import { leaseStages, readStages, runStages } from './prefetch.ts';
 import { countLeasesWithin } from './reads/lease-batch.ts';
 import { leaseKeys } from './reads/live-keys.ts';
 import { saveClusterVersion } from './records/cluster-version.ts';
@@ -173,6 +174,8 @@ function fileOperations(
   | 'corruption'
   | 'scrub'
   | 'prefetchKeys'
+  | 'prefetchRanges'
+  | 'prefetchLeases'
   | 'isReadingFromDisk'
 > {
   return {
@@ -182,6 +185,8 @@ function fileOperations(
     corruption: () => store.state.map.corruption(),
     scrub: (place) => store.state.map.scrub(place),
     prefetchKeys: (keys) => store.state.map.prefetch(Table.Keys, keys),
+    prefetchRanges: (ranges) => runStages(store.state, readStages(store.state, ranges)),
+    prefetchLeases: (ids) => runStages(store.state, leaseStages(store.state, ids)),
     isReadingFromDisk: () => store.state.map.isReadingFromDisk(),
   };
 }

@@ -25,7 +25,7 @@ export async function createBulkLoader(
   path: string,
   isBackground = false,
 ): Promise<LmdbBulkLoader> {
-  await openLmdbTrees(path).root.close();
+  await openLmdbTrees(path, true).root.close();
   return new LmdbBulkLoader(await open(path, 'r+'), isBackground);
 }
 

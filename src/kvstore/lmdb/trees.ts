@@ -122,10 +122,11 @@ export function storedChecksum(bytes: Uint8Array, sizeBytes: number): number {
 /**
  * Opens a store file, and creates it if it is missing.
  *
+ * @param noSync for a caller that syncs the file itself. Creating it would wait for a sync per tree
  * @throws StoreError
  */
-export function openLmdbTrees(path: string): LmdbTrees {
-  return openTrees(path, chooseMapBytes(path, checkLmdbFile(path), mappableBytes()));
+export function openLmdbTrees(path: string, noSync = false): LmdbTrees {
+  return openTrees(path, chooseMapBytes(path, checkLmdbFile(path), mappableBytes()), noSync);
 }
 
 /**
@@ -138,7 +139,7 @@ export function joinLmdbTrees(path: string): LmdbTrees {
   return openTrees(path, checkLmdbFile(path));
 }
 
-function openTrees(path: string, mapBytes: number): LmdbTrees {
+function openTrees(path: string, mapBytes: number, noSync = false): LmdbTrees {
   const lmdbOptions = {
     path,
     noSubdir: true,
@@ -148,7 +149,7 @@ function openTrees(path: string, mapBytes: number): LmdbTrees {
     maxDbs: TREE_NAMES.size + 1,
     permissionsMode: FILE_MODE,
     overlappingSync: false,
-    noSync: false,
+    noSync,
     cache: false,
     // Reads are random, so read-ahead would fill memory with unneeded pages.
     noReadAhead: true,

@@ -69,6 +69,7 @@ export function createLayeredMap(base: MapBase): ByteMap {
     corruption: () => base.corruption(),
     scrub: (place) => map.scrub(place),
     recordCorruption: (what) => base.recordCorruption(what),
+    isOpen: () => !map.isClosed,
     close: () => map.close(),
   };
 }
@@ -87,7 +88,7 @@ class LayeredMap {
   /** Whether the base has long keys; undefined if not checked since the last commit. */
   #baseHasLongKeys: boolean | undefined;
   #scans = 0;
-  #isClosed = false;
+  isClosed = false;
 
   constructor(base: MapBase) {
     this.#base = base;
@@ -113,7 +114,7 @@ class LayeredMap {
 
   write(table: Table, key: Buffer, value: Buffer | undefined): void {
     assert(this.#scans === 0, 'the map is not modified during a scan');
-    assert(!this.#isClosed, 'a closed map is not modified');
+    assert(!this.isClosed, 'a closed map is not modified');
     this.#active.write(table, key, value);
   }
 
@@ -214,7 +215,7 @@ class LayeredMap {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    this.isClosed = true;
     // A failed flush has already reported its error. Close the base regardless.
     await this.#flushing?.catch(() => {});
     await this.#base.close();

@@ -24,6 +24,7 @@ import {
   toKeyValue,
 } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { cacheIdOf } from '../state/value-cache.ts';
 
 /** A key as of some revision. */
 export type Candidate = {
@@ -104,11 +105,11 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
   if (candidate.value !== undefined) return candidate.value;
   const { keyRecord, modRevision } = candidate;
   assert(keyRecord !== undefined, 'a candidate has either its value or its key record');
-  const isFirst = headSub(keyRecord) === 0;
-  candidate.value = isFirst ? state.valueCache.get(modRevision) : undefined;
+  const id = cacheIdOf(modRevision, headSub(keyRecord));
+  candidate.value = id === undefined ? undefined : state.valueCache.get(id);
   if (candidate.value === undefined) {
     candidate.value = storedValue(newestRevision(state, keyRecord));
-    if (isFirst) state.valueCache.add(modRevision, candidate.value);
+    if (id !== undefined) state.valueCache.add(id, candidate.value);
   }
   return candidate.value;
 }

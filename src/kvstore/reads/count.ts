@@ -55,10 +55,11 @@ export function* countKeys(
   ranges: readonly ScanBounds[],
   revision: number,
 ): Steps<number | undefined> {
-  const { counts, revision: newest } = budget.state();
+  const { counts, revision: newest, hasOpenEffects } = budget.state();
   const [range] = ranges;
-  // Do not cache the newest revision: it may belong to a transaction that is still running.
-  if (range === undefined || ranges.length > 1 || isEmptyRange(range) || revision >= newest) {
+  // While an entry is being applied, the newest revision may belong to a running transaction.
+  const isFinal = revision < newest || (revision === newest && !hasOpenEffects);
+  if (range === undefined || ranges.length > 1 || isEmptyRange(range) || !isFinal) {
     return yield* countUncached(budget, ranges, revision);
   }
   const count =

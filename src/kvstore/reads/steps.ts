@@ -15,6 +15,9 @@ const VISIT_BYTES = 2_048;
 /** This many bytes of a long key cost as much as one visit, because it is stored in pieces. */
 const LONG_VISIT_BYTES = 256;
 
+/** Visits per step while each may block the event loop for a disk read. */
+const COLD_VISITS_MAX = 32;
+
 /** A read in progress that ends with a result of type T. */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
@@ -34,7 +37,7 @@ export function beginSteps<T>(
   state: () => StoreState,
   read: (budget: StepBudget) => Steps<T>,
 ): T | { readonly step: () => T | undefined } {
-  const steps = read({ state, visitsLeft: state().limits.readVisitsMax });
+  const steps = read({ state, visitsLeft: stepVisits(state()) });
   const first = steps.next();
   if (first.done === true) return first.value;
   return {
@@ -58,7 +61,12 @@ export function runAll<T>(state: StoreState, read: (budget: StepBudget) => Steps
 export function* yieldIfSpent(budget: StepBudget): Steps<void> {
   if (budget.visitsLeft > 0) return;
   yield;
-  budget.visitsLeft = budget.state().limits.readVisitsMax;
+  budget.visitsLeft = stepVisits(budget.state());
+}
+
+function stepVisits({ limits, map }: StoreState): number {
+  const { readVisitsMax } = limits;
+  return map.isReadingFromDisk() ? Math.min(readVisitsMax, COLD_VISITS_MAX) : readVisitsMax;
 }
 
 /**

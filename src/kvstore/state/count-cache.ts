@@ -2,7 +2,7 @@
  * Caches the key counts of recent ranges. Each page of a paginated list needs the number of
  * remaining keys, which is an earlier page's count minus the keys between the two pages.
  *
- * Only counts at past revisions are cached, and those never change.
+ * Only counts at complete revisions are cached, and those never change.
  *
  * Limit: LISTS_MAX counts, and only for ranges with short bounds. The oldest count is evicted.
  */

@@ -180,7 +180,8 @@ function attachedKey(pair: Buffer): Buffer {
   return pair.subarray(LEASE_BYTES);
 }
 
-function leaseKey(state: Pick<StoreState, 'arena'>, id: bigint): Buffer {
+/** Returns a lease's key in Leases, which also begins its keys in LeaseKeys. It is borrowed. */
+export function leaseKey(state: Pick<StoreState, 'arena'>, id: bigint): Buffer {
   const offset = state.arena.reserve(LEASE_BYTES);
   writeLease(state.arena.view, offset, id);
   return state.arena.piece();

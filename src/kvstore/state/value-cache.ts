@@ -9,7 +9,7 @@
  * that is full it becomes the old one, and the previous old generation is dropped.
  */
 
-import { RECENT_BYTES_MAX } from '../../../include/kvstore.ts';
+import { RECENT_BYTES_MAX, TXN_OPS_MAX } from '../../../include/kvstore.ts';
 
 /** Size of the slabs that values are copied into. Only the cache references these slabs. */
 const SLAB_BYTES = 64 * 1024;
@@ -20,7 +20,14 @@ const VALUE_BYTES_MAX = SLAB_BYTES / 4;
 /** Memory overhead per cached value. */
 const ENTRY_BYTES = 150;
 
-/** A cache of values by main revision. It holds only the first change (sub 0) of each. */
+/** Returns a number that identifies one change of a revision, or undefined if it has none. */
+export function cacheIdOf(main: number, sub: number): number | undefined {
+  if (sub === 0) return main;
+  const id = main * TXN_OPS_MAX + sub;
+  return sub < TXN_OPS_MAX && Number.isSafeInteger(id) ? -id : undefined;
+}
+
+/** A cache of values by `cacheIdOf`. */
 export class ValueCache {
   #new: Map<number, Buffer> = new Map();
   #old: Map<number, Buffer> = new Map();
@@ -29,16 +36,16 @@ export class ValueCache {
   #usedBytes = 0;
 
   /** Returns the cached value of a revision, or undefined. */
-  get(main: number): Buffer | undefined {
-    const value = this.#new.get(main);
+  get(id: number): Buffer | undefined {
+    const value = this.#new.get(id);
     if (value !== undefined) return value;
-    const older = this.#old.get(main);
-    if (older !== undefined) this.add(main, older);
+    const older = this.#old.get(id);
+    if (older !== undefined) this.add(id, older);
     return older;
   }
 
   /** Caches a copy of a value. */
-  add(main: number, value: Buffer): void {
+  add(id: number, value: Buffer): void {
     const { length } = value;
     if (length > VALUE_BYTES_MAX) return;
     if (this.#usedBytes + length > this.#slab.length) {
@@ -48,7 +55,7 @@ export class ValueCache {
     const copy = this.#slab.subarray(this.#usedBytes, this.#usedBytes + length);
     copy.set(value);
     this.#usedBytes += length;
-    this.#new.set(main, copy);
+    this.#new.set(id, copy);
     this.#newBytes += length + ENTRY_BYTES;
     if (this.#newBytes < RECENT_BYTES_MAX / 2) return;
     this.#old = this.#new;

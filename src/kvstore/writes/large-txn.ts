@@ -160,6 +160,7 @@ export function scratchState(state: StoreState): StoreState {
   return {
     ...state,
     map: createScratchMap(state.map),
+    hasOpenEffects: true,
     valueCache: new ValueCache(),
     counts: new CountCache(),
     deletions: [...state.deletions],

@@ -38,7 +38,7 @@ export const PREFETCH_WAIT_MS = 1_000;
 
 /** What a KeyPrefetcher needs from its member. */
 export type KeyPrefetcherOptions = {
-  readonly store: Pick<Store, 'isReadingFromDisk' | 'prefetchKeys'>;
+  readonly store: Pick<Store, 'isReadingFromDisk' | 'prefetchKeys' | 'prefetchLeases'>;
   readonly clock: Pick<Clock, 'after'>;
   /** Returns the committed entry with that index, unless it has been applied. */
   readonly entryAt: (index: LogIndex) => Entry | undefined;
@@ -82,12 +82,13 @@ export class KeyPrefetcher {
     const { store, clock, entryAt, schedulePump } = this.#options;
     const index = this.#nextIndex;
     const keys: Buffer[] = [];
+    const leases: bigint[] = [];
     for (; this.#nextIndex < index + PREFETCH_ENTRIES; this.#nextIndex += 1) {
       const entry = entryAt(this.#nextIndex);
-      if (entry === undefined || keys.length >= PREFETCH_KEYS) break;
-      collectKeys(entry, keys);
+      if (entry === undefined || keys.length + leases.length >= PREFETCH_KEYS) break;
+      collectKeys(entry, keys, leases);
     }
-    if (keys.length === 0) return;
+    if (keys.length + leases.length === 0) return;
 
     const release = (): void => {
       this.#awaited = this.#awaited.filter((other) => other !== index);
@@ -96,7 +97,11 @@ export class KeyPrefetcher {
     const timer = clock.after(PREFETCH_WAIT_MS, release);
     this.#awaited.push(index);
     this.#runningCount += 1;
-    void store.prefetchKeys(keys).then(() => {
+    const reads = [
+      keys.length > 0 && store.prefetchKeys(keys),
+      leases.length > 0 && store.prefetchLeases(leases),
+    ];
+    void Promise.all(reads).then(() => {
       timer.cancel();
       this.#runningCount -= 1;
       release();
@@ -104,10 +109,12 @@ export class KeyPrefetcher {
   }
 }
 
-/** Adds the keys that an entry looks up. Of a range, only the first key is added. */
-function collectKeys({ type, data }: Entry, keys: Buffer[]): void {
+/** Adds the keys that an entry looks up, and the leases it ends. A range adds its first key. */
+function collectKeys({ type, data }: Entry, keys: Buffer[], leases: bigint[]): void {
   if (type !== EntryType.Command) return;
   const command = unwrapCommand(decodeCommand(data));
+  if (command.type === FrameType.LeaseRevoke) leases.push(command.body.id);
+  if (command.type === FrameType.Expire) leases.push(...command.body.leases.map(({ id }) => id));
   if (command.type === FrameType.Txn) collectTxnKeys(command.body, keys);
   if (command.type === FrameType.Put || command.type === FrameType.DeleteRange) {
     keys.push(command.body.key);

@@ -6,13 +6,14 @@
  */
 
 import type { Entry, LogIndex } from '../../../include/node.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { unlessCorrupt } from '../../kvstore/halt-on-corruption.ts';
 import { NO_TERM } from '../leases/lessor.ts';
 import { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
+import { type ColdRead, ColdReads } from './cold-reads.ts';
 import { type Read, type ReadIndexQueue, type Round, UNTIMED } from './read-index-queue.ts';
 import {
   type ReadContext,
@@ -57,6 +58,7 @@ const KEEP_ALIVE_WAIT_MS = 50;
 export class ReadServer {
   readonly #options: ReadServerOptions;
   readonly #context: ReadContext;
+  readonly #cold: ColdReads;
   readonly #pendingLeases = new PendingLeaseChanges();
   /** The completed reads of the round that is being served. */
   readonly #completedReads: Read[] = [];
@@ -65,6 +67,7 @@ export class ReadServer {
 
   constructor(options: ReadServerOptions) {
     this.#options = options;
+    this.#cold = new ColdReads({ ...options, store: options.context.store });
     this.#context = {
       ...options.context,
       onResponded: (read, round, isRejected) => this.#record(read, round, isRejected),
@@ -84,7 +87,7 @@ export class ReadServer {
 
   /** Serves a read from the current state, without a ReadIndex round. */
   serveLocal(read: Read): void {
-    serveRead(this.#context, read, undefined);
+    if (!this.#cold.hold(read, undefined)) serveRead(this.#context, read, undefined);
     if (this.longReadCount > 0) this.#options.schedulePump();
   }
 
@@ -119,16 +122,26 @@ export class ReadServer {
       if (round === undefined) break;
       this.#serveRound(round);
     }
+    this.#cold.run(this.#serveCold);
     const isScanning = unlessCorrupt(() => this.#serveKeepAlives(), false);
     return longReads.step() || isScanning;
   }
+
+  /** Fails the reads that wait for the disk. */
+  stop(): void {
+    this.#cold.drain(({ read }) => read.responder.reject(read.id, ErrorCode.Stopped, undefined));
+  }
+
+  readonly #serveCold = ({ read, round }: ColdRead): void => serveRead(this.#context, read, round);
 
   /** Serves a round's reads. They are timed together: a clock reading costs as much as a read. */
   #serveRound(round: Round): void {
     const { latency, clock } = this.#options;
     const beganMs = clock.nowMs();
     this.#isServingRound = true;
-    for (const read of round.reads) serveRead(this.#context, read, round);
+    for (const read of round.reads) {
+      if (!this.#cold.hold(read, round)) serveRead(this.#context, read, round);
+    }
     this.#isServingRound = false;
     latency.recordReadBatch(this.#completedReads, round, beganMs, clock.nowMs());
     this.#completedReads.length = 0;

@@ -1,6 +1,6 @@
 import t from 'tap';
 import { RECENT_BYTES_MAX } from '../../../include/kvstore.ts';
-import { ValueCache } from '../../../src/kvstore/state/value-cache.ts';
+import { cacheIdOf, ValueCache } from '../../../src/kvstore/state/value-cache.ts';
 
 const VALUE_BYTES = 8_000;
 const MOST = RECENT_BYTES_MAX / VALUE_BYTES;
@@ -31,4 +31,11 @@ t.test('a large value is not cached', async (t) => {
   const recent = new ValueCache();
   recent.add(7, Buffer.alloc(1_000_000));
   t.equal(recent.get(7), undefined);
+});
+
+t.test('no two changes share an id', async (t) => {
+  const mains = [1, 2, 129, 257, 2 ** 46 - 1, 2 ** 50];
+  const ids = mains.flatMap((main) => [0, 1, 2, 127, 128, 129].map((sub) => cacheIdOf(main, sub)));
+  const given = ids.filter((id) => id !== undefined);
+  t.strictSame([given.length, new Set(given).size], [21, 21]);
 });
