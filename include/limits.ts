@@ -31,6 +31,8 @@ export type Limits = {
   readonly slowApplyMs: number;
   /** Memory that limits are sized from; detected if 0 or omitted (--memory-limit-bytes). */
   readonly memoryBytes?: number;
+  /** Prefixes whose requests do not wait behind others (--protected-prefixes). */
+  readonly protectedPrefixes?: readonly string[];
 };
 
 /** The default limits. */

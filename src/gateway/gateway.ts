@@ -150,6 +150,7 @@ function addServices(
   streams: WatchStreams,
   { clock, log }: GatewayOptions,
 ): void {
+  methods.makeRoom = () => node.scheduler.shed();
   addKv(methods, node);
   addWatch(methods, node, streams);
   addLease(methods, node);

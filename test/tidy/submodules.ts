@@ -65,6 +65,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'v3',
     'http2',
     'calls',
+    'fairness',
     'threads',
   ],
   backup: ['restore', 'upload', TOP, 'format', 'target'],

@@ -63,6 +63,7 @@ export const SHARED_SETTINGS: readonly SettingName[] = [
   'max-request-bytes',
   'max-txn-ops',
   'memory-limit-bytes',
+  'protected-prefixes',
   'listen-ui',
   'no-ui',
   'report-version',

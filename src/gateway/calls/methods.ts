@@ -27,6 +27,8 @@ export type Admission = Pick<LeaderMonitor, 'admit' | 'follow'>;
 
 /** The methods of the gateway. */
 export class Methods {
+  /** Ends a waiting call of the heaviest caller in favour of a new one. Returns whether it did. */
+  makeRoom: () => boolean = () => false;
   readonly #admission: Admission;
   readonly #meters: CallMeters;
   readonly #traceCall: TraceCall | undefined;
@@ -68,7 +70,7 @@ export class Methods {
     const meters = this.#meters;
     const admitted = (request: Request, call: Call<Response>): void => {
       meters.callers.record(call);
-      if (meters.counts.hasTooManyCalls) return call.end(TOO_MANY);
+      if (meters.counts.hasTooManyCalls && !this.makeRoom()) return call.end(TOO_MANY);
       this.#admission.admit(call, () => {
         if (!call.isEnded) handle(request, call);
       });

@@ -26,6 +26,8 @@ import { MemberClient, type MemberClientOptions } from '../../client/routing/mem
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { usesPeerTls } from '../../tls/member-tls.ts';
+import { ProtectedKeys } from '../fairness/protected-keys.ts';
+import { Scheduler, type Send } from '../fairness/scheduler.ts';
 import type { Call } from './call.ts';
 import { ClientNotices } from './client-notices.ts';
 import { memberIdOf } from './member-id.ts';
@@ -58,6 +60,7 @@ export class NodeClient extends MemberClient {
   readonly memory: MemoryBudget;
   /** Indicates whether a cached response is still valid; undefined if caching is off. */
   readonly stateVersion: StateVersion | undefined;
+  readonly scheduler: Scheduler<Caller>;
   /** The highest revision seen in a reply. */
   revision = 0;
   #term = 0;
@@ -72,6 +75,12 @@ export class NodeClient extends MemberClient {
     this.memberId = memberIdOf(clusterId, nodeId);
     this.advertised = options.advertised;
     this.memory = memoryBudget(this.limits);
+    this.scheduler = new Scheduler({
+      clock: this.clock,
+      protectedKeys: new ProtectedKeys(this.limits.protectedPrefixes),
+      queuedWorkMax: this.memory.unreadBytesMax,
+      send: this.#sendNow,
+    });
     this.peerScheme = usesPeerTls(tls) ? 'https' : 'http';
     this.clientScheme = tls?.client === undefined ? 'http' : 'https';
     // Auditing disables caching, because the audit log needs a line per response.
@@ -165,16 +174,20 @@ export class NodeClient extends MemberClient {
       this.recordHeader(reply.body);
       resolve(reply.body as Replies[Type]);
     };
-    const pending = this.router.start(
-      this.withCaller(caller, request),
-      undefined,
-      timeoutMs,
-      settle,
-      reject,
-    );
+    return this.scheduler.submit(request, caller, settle, reject, timeoutMs);
+  }
+
+  readonly #sendNow: Send<Caller> = (request, caller, resolve, reject, timeoutMs) => {
+    const wrapped = this.withCaller(caller, request);
+    const pending = this.router.start(wrapped, undefined, timeoutMs, resolve, reject);
     return () => {
       if (pending !== undefined) this.router.cancel(pending);
     };
+  };
+
+  override close(): void {
+    this.scheduler.close();
+    super.close();
   }
 
   /** Returns the local node's status. @param caller defaults to the gateway's own identity */

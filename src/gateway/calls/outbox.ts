@@ -16,6 +16,7 @@
 import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
 import { Bag, type BagItem } from '../../base/bag.ts';
 import type { Clock } from '../../base/clock.ts';
+import { Share } from '../fairness/scheduler.ts';
 
 /** A read request that is subject to backpressure. */
 export type Read = BagItem & {
@@ -29,6 +30,8 @@ export type Read = BagItem & {
 export class Outbox {
   /** The id under which the node knows the connection (client-notices.ts). */
   readonly connectionId: number | undefined;
+  /** The connection's place in the fair queues. */
+  readonly share: Share = new Share();
   readonly #all: Outboxes;
   readonly #disconnect: () => void;
   readonly #inFlight: Bag<Read> = new Bag();

@@ -8,6 +8,7 @@
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
 import type { Sender } from '../../client/routing/member-client.ts';
+import type { Outbox } from './outbox.ts';
 import type { PendingRequests } from './pending-requests.ts';
 
 /** Optional prefix of a token in `authorization`, as recent etcd releases accept. */
@@ -17,6 +18,8 @@ const BEARER = 'Bearer ';
 export type Caller = Sender & {
   /** The call's pending requests, cancelled when it ends. Omit to prevent cancellation. */
   readonly pendingRequests?: PendingRequests;
+  /** The client's connection. A request without one bypasses the fair queues. */
+  readonly outbox?: Outbox;
 };
 
 /** The identity of a connection, independent of the credentials in its requests. */

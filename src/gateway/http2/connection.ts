@@ -50,12 +50,22 @@ class FrameSplitter {
 
   /** Consumes the next chunk. @throws ConnectionError */
   push(chunk: Buffer, onFrame: OnFrame): void {
-    const buffer = this.#rest === undefined ? chunk : Buffer.concat([this.#rest, chunk]);
+    const rest = this.#rest;
+    if (rest === undefined) return void this.#split(chunk, onFrame);
+    // Copy only as much of the chunk as completes the frame.
+    const isSized = this.#hasPreface && rest.length >= FRAME_HEAD_BYTES;
+    const taken = isSized ? FRAME_HEAD_BYTES + rest.readUIntBE(0, 3) - rest.length : chunk.length;
+    const isOpen = this.#split(Buffer.concat([rest, chunk.subarray(0, taken)]), onFrame);
+    if (isOpen && taken < chunk.length) this.#split(chunk.subarray(taken), onFrame);
+  }
+
+  /** Returns false if `onFrame` asked to stop. */
+  #split(buffer: Buffer, onFrame: OnFrame): boolean {
     let at = 0;
     if (!this.#hasPreface) {
       if (buffer.length < PREFACE.length) {
         this.#rest = buffer;
-        return;
+        return true;
       }
       if (!buffer.subarray(0, PREFACE.length).equals(PREFACE)) {
         throw new ConnectionError(H2Error.Protocol, 'invalid connection preface');
@@ -70,11 +80,12 @@ class FrameSplitter {
       if (end > buffer.length) break;
       const streamId = buffer.readUInt32BE(at + 5) & 0x7fff_ffff;
       const payload = buffer.subarray(at + FRAME_HEAD_BYTES, end);
-      if (!onFrame(buffer[at + 3]!, buffer[at + 4]!, streamId, payload)) return;
+      if (!onFrame(buffer[at + 3]!, buffer[at + 4]!, streamId, payload)) return false;
       at = end;
     }
     // Copy the remainder: a view would pin the chunk. The next chunk is appended to it.
     this.#rest = at === buffer.length ? undefined : Buffer.from(buffer.subarray(at));
+    return true;
   }
 }
 

@@ -6,8 +6,8 @@
  * sent with it. A member therefore serves every write that it has acknowledged, also to
  * serializable reads and to watches that start at the current revision.
  *
- * Limits: WRITES_WAITING_MAX requests and FORWARDED_BYTES_MAX, beyond which requests are rejected
- * with TooManyRequests. A response that is held for MEMBER_TIMEOUT_MS becomes TimedOut.
+ * Limits: WRITES_WAITING_MAX requests and FORWARDED_BYTES_MAX, beyond which the heaviest client
+ * gets TooManyRequests. A response that is held for MEMBER_TIMEOUT_MS becomes TimedOut.
  */
 
 import {
@@ -86,7 +86,8 @@ export class Forwarder {
   forward(leader: NodeId, forwarded: Forwarded): void {
     const { responder, id } = forwarded;
     if (this.#member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
-    if (this.#count >= WRITES_WAITING_MAX || this.#sizeBytes >= FORWARDED_BYTES_MAX) {
+    while (this.#count >= WRITES_WAITING_MAX || this.#sizeBytes >= FORWARDED_BYTES_MAX) {
+      if (this.#connections.get(leader)?.shed() === true) continue;
       return responder.reject(id, ErrorCode.TooManyRequests, undefined);
     }
     this.#count += 1;

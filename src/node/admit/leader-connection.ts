@@ -9,6 +9,7 @@
  * with NoLeader, which is safe to retry, and one that was sent with LeaderChanged, which is not.
  */
 
+import { PIPELINE_WORK_MAX, REQUEST_WORK } from '../../../include/fairness.ts';
 import type { LogIndex, NodeId } from '../../../include/node.ts';
 import {
   type AsRequest,
@@ -19,7 +20,7 @@ import {
   LoginMethod,
   type Reply,
 } from '../../../include/rpc.ts';
-import { Ring } from '../../base/ring.ts';
+import { FairQueue, Flow } from '../../base/fair-queue.ts';
 import { decodeCommitted, decodeError, writePing } from '../../rpc/codecs/connection.ts';
 import { decodeReply } from '../../rpc/codecs/reply.ts';
 import { writeRequest } from '../../rpc/codecs/request.ts';
@@ -29,6 +30,9 @@ import type { Responder } from '../respond/responder.ts';
 
 /** Maximum requests in flight. At CLIENT_INFLIGHT_MAX the leader would stop reading pings too. */
 const INFLIGHT_MAX = CLIENT_INFLIGHT_MAX - 64;
+
+/** Bytes in flight at which requests wait here, where a light client can pass a heavy one. */
+const SENT_BYTES_MAX = 2 * PIPELINE_WORK_MAX;
 
 const LOGIN_ID = 0xffff_ffff;
 
@@ -55,6 +59,14 @@ export type LeaderConnectionOwner = {
   readonly onEnded: (leader: NodeId) => void;
 };
 
+/** A request that waits for the connection. Clients take turns. */
+type Unsent = {
+  readonly forwarded: Forwarded;
+  readonly work: number;
+  older: Unsent | undefined;
+  newer: Unsent | undefined;
+};
+
 /** A request in flight, and whether a login preceded it. */
 type Sent = { readonly forwarded: Forwarded; readonly followsLogin: boolean };
 
@@ -63,8 +75,10 @@ export class LeaderConnection {
   readonly #leader: NodeId;
   readonly #owner: LeaderConnectionOwner;
   readonly #connection: Connection;
-  readonly #queue = new Ring<Forwarded>();
+  readonly #queue = new FairQueue<Unsent>();
+  readonly #flows = new WeakMap<Forwarded['responder'], Flow<Unsent>>();
   readonly #sent = new Map<number, Sent>();
+  #sentBytes = 0;
   #lastId = 0;
   #login: 'none' | 'sent' | 'accepted' = 'none';
   #commitIndex: LogIndex = 0;
@@ -89,8 +103,21 @@ export class LeaderConnection {
 
   /** Sends a request, or queues it until the connection is ready and has capacity. */
   send(forwarded: Forwarded): void {
-    this.#queue.push(forwarded);
-    this.#sendQueued();
+    if (this.#queue.count === 0 && this.#hasRoom) return this.#write(forwarded);
+    const flow = this.#flows.get(forwarded.responder) ?? new Flow();
+    const work = REQUEST_WORK + forwarded.sizeBytes;
+    this.#flows.set(forwarded.responder, flow);
+    this.#queue.push(flow, { forwarded, work, older: undefined, newer: undefined });
+  }
+
+  /** Rejects the heaviest client's newest unsent request. Returns false if all have been sent. */
+  shed(): boolean {
+    const flow = this.#queue.heaviest();
+    const newest = flow?.newest;
+    if (flow === undefined || newest === undefined) return false;
+    this.#queue.remove(flow, newest);
+    this.#fail(newest.forwarded, new KvorumError(ErrorCode.TooManyRequests));
+    return true;
   }
 
   /** Pings the leader while responses are expected, and disconnects if it stays silent. */
@@ -105,9 +132,14 @@ export class LeaderConnection {
     this.#connection.close();
   }
 
+  get #hasRoom(): boolean {
+    const isFull = this.#sent.size >= INFLIGHT_MAX || this.#sentBytes >= SENT_BYTES_MAX;
+    return this.#connection.hello !== undefined && !isFull;
+  }
+
   #sendQueued(): void {
-    while (this.#connection.hello !== undefined && this.#sent.size < INFLIGHT_MAX) {
-      const forwarded = this.#queue.shift();
+    while (this.#hasRoom) {
+      const forwarded = this.#queue.shift()?.forwarded;
       if (forwarded === undefined) return;
       if (forwarded.responder.isGone(forwarded.id)) {
         this.#fail(forwarded, new KvorumError(ErrorCode.Cancelled));
@@ -127,6 +159,7 @@ export class LeaderConnection {
     this.#lastId = (this.#lastId % (LOGIN_ID - 1)) + 1;
     try {
       writeRequest(writer, this.#lastId, forwarded.request);
+      this.#sentBytes += forwarded.sizeBytes;
       this.#sent.set(this.#lastId, { forwarded, followsLogin: this.#login !== 'none' });
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
@@ -141,6 +174,7 @@ export class LeaderConnection {
     if (sent === undefined) return;
     // Decode first: a malformed response closes the connection, which then fails the request.
     const outcome = this.#outcomeOf(sent, type, buffer, start, end);
+    this.#sentBytes -= sent.forwarded.sizeBytes;
     this.#sent.delete(id);
     this.#owner.onOutcome(sent.forwarded, outcome, this.#commitIndex);
     this.#sendQueued();
@@ -175,7 +209,7 @@ export class LeaderConnection {
     this.#sent.clear();
     const unsent = this.#noLeader(error?.message ?? 'the connection was closed');
     for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
-      this.#owner.onOutcome(next, unsent, 0);
+      this.#owner.onOutcome(next.forwarded, unsent, 0);
     }
   }
 }

@@ -6,7 +6,7 @@
 
 import { LEASE_CHECKPOINT_SECONDS, type Lease, type Session } from '../../../include/kvstore.ts';
 import type { LogIndex } from '../../../include/node.ts';
-import { type HeapTimer, NO_SLOT } from './timer-heap.ts';
+import { type HeapTimer, NO_SLOT } from '../../base/timer-heap.ts';
 
 /** The timer state of a lease. */
 export type LeaseTimer = HeapTimer & {
@@ -54,7 +54,7 @@ export function startLease(lease: Lease, nowMs: number): LeaseTimer {
     checkpointMs,
     isCheckpointed,
     isExpiring: false,
-    fireMs: Math.min(deadlineMs, checkpointMs),
+    firesAt: Math.min(deadlineMs, checkpointMs),
     slot: NO_SLOT,
   };
 }
@@ -72,7 +72,7 @@ export function startSession(
     deadlineMs,
     lastIndex,
     isExpiring: false,
-    fireMs: deadlineMs,
+    firesAt: deadlineMs,
     slot: NO_SLOT,
   };
 }

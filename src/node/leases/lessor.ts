@@ -41,6 +41,7 @@ import { type Term, TICK_MS } from '../../../include/node.ts';
 import { FrameType, type InternalCommand } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
+import { TimerHeap } from '../../base/timer-heap.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { ExpiryPacer } from './expiry-pacer.ts';
 import { LeaseIndex } from './lease-index.ts';
@@ -54,7 +55,6 @@ import {
   startSession,
 } from './lease-timer.ts';
 import { OverdueSweep } from './overdue-sweep.ts';
-import { TimerHeap } from './timer-heap.ts';
 
 /** The lessor's term while its member is not the leader. */
 export const NO_TERM: Term = 0;
@@ -142,7 +142,7 @@ export class Lessor {
     if (this.#unloaded !== undefined) return 1;
     const earliest = this.#timers.peek();
     if (earliest === undefined) return Number.POSITIVE_INFINITY;
-    const leftMs = earliest.fireMs - this.#options.clock.nowMs();
+    const leftMs = earliest.firesAt - this.#options.clock.nowMs();
     return Math.max(1, Math.ceil(leftMs / TICK_MS));
   }
 
@@ -152,7 +152,7 @@ export class Lessor {
     const { clock, pacer } = this.#options;
     const nowMs = clock.nowMs();
     const earliest = this.#timers.peek();
-    if (earliest !== undefined && earliest.fireMs <= nowMs)
+    if (earliest !== undefined && earliest.firesAt <= nowMs)
       pacer.run((countMax) => this.#proposeDue(countMax, nowMs));
   }
 
@@ -314,9 +314,9 @@ export class Lessor {
     this.#setTimer(timer, timer.deadlineMs);
   }
 
-  #setTimer(timer: ExpiryTimer, fireMs: number): void {
+  #setTimer(timer: ExpiryTimer, firesAt: number): void {
     this.#timers.remove(timer);
-    timer.fireMs = fireMs;
+    timer.firesAt = firesAt;
     this.#timers.add(timer);
   }
 
@@ -327,7 +327,7 @@ export class Lessor {
     let hasSwept = false;
     for (let visited = 0; visited < CHECKPOINT_BATCH_MAX; visited += 1) {
       const timer = this.#timers.peek();
-      if (timer === undefined || timer.fireMs > nowMs) break;
+      if (timer === undefined || timer.firesAt > nowMs) break;
       if (timer.kind === 'session' && this.#isSettled(timer, nowMs)) continue;
       if (timer.deadlineMs <= nowMs) {
         if (capacity <= 0) break;

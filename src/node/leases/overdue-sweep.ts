@@ -5,9 +5,9 @@
  * the highest when it began, so that a stream of ascending IDs cannot keep it from the lower ones.
  */
 
+import { NO_SLOT } from '../../base/timer-heap.ts';
 import { LEASE_ID_MIN, type LeaseIndex } from './lease-index.ts';
 import type { LeaseTimer } from './lease-timer.ts';
-import { NO_SLOT } from './timer-heap.ts';
 
 /** Leases that one step examines, whether or not they are overdue. */
 const SWEEP_SLICE = 1_000;
@@ -30,8 +30,8 @@ export class OverdueSweep {
    * or puts back, are returned again, so a lease with many keys is not passed over.
    */
   step(countMax: number, nowMs: number): readonly LeaseTimer[] {
-    const isOverdue = ({ slot, fireMs, deadlineMs }: LeaseTimer): boolean =>
-      slot !== NO_SLOT && fireMs <= nowMs && deadlineMs <= nowMs;
+    const isOverdue = ({ slot, firesAt, deadlineMs }: LeaseTimer): boolean =>
+      slot !== NO_SLOT && firesAt <= nowMs && deadlineMs <= nowMs;
     const from = this.#found.find(isOverdue)?.id ?? this.#nextId;
     if (from === undefined) this.#lastId = this.#leases.lastId ?? LEASE_ID_MIN;
     this.#nextId = undefined;

@@ -40,6 +40,7 @@ import { encodeCommand } from '../../rpc/codecs/command.ts';
 import { Clients } from '../clients/clients.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import * as core from '../raft/raft.ts';
+import { announceIfIdle } from '../raft/replicate.ts';
 import { LongReads } from '../read/long-reads.ts';
 import { type Read, ReadIndexQueue } from '../read/read-index-queue.ts';
 import { ReadServer } from '../read/read-server.ts';
@@ -185,6 +186,7 @@ export class Member implements MemberLoop {
     this.reads.expire(Number.POSITIVE_INFINITY, ({ responder, id }) =>
       responder.reject(id, ErrorCode.Stopped, undefined),
     );
+    this.readServer.stop();
     cluster.membership.stop();
     background.defragmenter.stop();
     this.options.transport.flush();
@@ -323,6 +325,7 @@ export class Member implements MemberLoop {
       if (this.raft.role === Role.Leader) this.writes.queue.run();
       else this.writes.queue.drain(this.redirect);
       this.#isPumpScheduled = false;
+      announceIfIdle(this.raft);
       this.#processAllReady();
       // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();
@@ -342,7 +345,9 @@ export class Member implements MemberLoop {
   #applyAndRespond(): void {
     const { writes, background, cluster, applying } = this;
     background.expiry.followTerm();
+    const proposalCount = writes.proposals.count;
     unlessCorrupt(() => applying.applier.run(), undefined);
+    if (writes.queue.count > 0 && writes.proposals.count < proposalCount) this.schedulePump();
     const { index } = this.store.applied();
     assert(index <= core.commitIndex(this.raft), 'only committed entries are applied', index);
     background.expiry.observeStalls();

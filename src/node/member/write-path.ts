@@ -1,5 +1,6 @@
 /** The part of a member that takes a write from its admission into the Raft log. */
 
+import { PIPELINE_WORK_MAX, REQUEST_WORK } from '../../../include/fairness.ts';
 import type { Command, ErrorCode, OnceCommand } from '../../../include/rpc.ts';
 import { FlushPacer } from '../apply/flush-pacer.ts';
 import { V2Clock } from '../leases/v2-clock.ts';
@@ -68,6 +69,7 @@ export function createWritePath(
   const queue = new WriteQueue({
     clock,
     admit: (isHeld) =>
+      raft.uncommittedBytes + proposals.count * REQUEST_WORK < PIPELINE_WORK_MAX &&
       flushPacer.admit(raft.uncommittedBytes + proposals.count * WRITE_BYTES, isHeld),
     // These checks come after the wait, during which their outcome may change.
     propose: (responder, id, data, command) => {

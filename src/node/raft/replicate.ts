@@ -44,14 +44,27 @@ export function flushAppends(raft: Raft): void {
 
 /**
  * Schedules an Append for a peer in Replicate that has not been sent the latest commit index. That
- * index normally goes out with the next entries. It is sent alone only if none follow within a tick
- * or a read on the peer waits for it, so a single put costs each follower one exchange, not two.
+ * index goes out with the next entries under load. It is sent alone if none follow within a tick,
+ * if a client of the peer waits for it, or by announceIfIdle.
  */
 export function scheduleCommitUpdate(raft: Raft, progress: Progress): void {
   if (progress.state !== ProgressState.Replicate) return;
   if (progress.commitSent >= raft.log.commitIndex) return;
   progress.isAppendOwed = true;
   raft.areAppendsDue = true;
+}
+
+/**
+ * On a leader: once the whole log is committed, no later message would carry the commit index, so
+ * sends it to every peer. A peer that has all entries gets a heartbeat, which needs no reply.
+ */
+export function announceIfIdle(raft: Raft): void {
+  const { commitIndex } = raft.log;
+  if (raft.role !== Role.Leader || commitIndex < lastIndexOf(raft.log)) return;
+  for (const progress of raft.others) {
+    if (progress.match < commitIndex) scheduleCommitUpdate(raft, progress);
+    else if (progress.commitSent < commitIndex) sendHeartbeat(raft, progress);
+  }
 }
 
 /** On a leader: sends a member the commit index with the next Ready, for a waiting client. */

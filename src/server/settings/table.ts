@@ -11,6 +11,7 @@ import {
   BACKUP_SNAPSHOT_INTERVAL_MS,
 } from '../../../include/backup.ts';
 import { DNS_STALE_MS } from '../../../include/dns.ts';
+import { KUBERNETES_LEASES_PREFIX } from '../../../include/fairness.ts';
 import {
   ETCD_VERSION,
   etcdRelease,
@@ -353,6 +354,12 @@ export const SETTINGS = {
     type: size(MEMORY_LIMIT_BYTES_MIN),
     whenUnset: 'the cgroup limit, or the RAM',
     description: 'Amount of memory from which response and buffer limits are derived',
+  },
+  'protected-prefixes': {
+    group: SettingGroup.Limits,
+    type: listOf(text('a key prefix'), 'a list of key prefixes'),
+    whenUnset: `none; ${KUBERNETES_LEASES_PREFIX} under kvorum etcd`,
+    description: 'Key prefixes whose requests do not wait behind a flood on the same connection',
   },
   'connections-max': {
     group: SettingGroup.Limits,

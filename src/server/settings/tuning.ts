@@ -90,6 +90,7 @@ function readAutoCompaction({ get, label }: ServerSettings): AutoCompaction | un
 }
 
 function readLimits({ get }: ServerSettings): Limits {
+  const protectedPrefixes = get('protected-prefixes');
   const memoryBytes = get('memory-limit-bytes');
   return {
     requestBytesMax: get('max-request-bytes'),
@@ -102,6 +103,7 @@ function readLimits({ get }: ServerSettings): Limits {
     pingAfterMs: get('grpc-keepalive-interval'),
     pingTimeoutMs: get('grpc-keepalive-timeout'),
     slowApplyMs: get('warning-apply-duration'),
+    ...(protectedPrefixes === undefined ? {} : { protectedPrefixes }),
     ...(memoryBytes === undefined ? {} : { memoryBytes }),
   };
 }

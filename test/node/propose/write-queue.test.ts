@@ -1,6 +1,7 @@
 /** Writes that the leader holds back: their order, their limits, and their effect on reads. */
 
 import t from 'tap';
+import { PIPELINE_WORK_MAX } from '../../../include/fairness.ts';
 import type { Identity } from '../../../include/kvstore.ts';
 import { UNCOMMITTED_BYTES_MAX, WRITE_WAIT_MAX_MS } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
@@ -108,4 +109,31 @@ t.test('reads and keep-alives are served while a slow flush holds writes back', 
   const revisions = (await Promise.all(held)).map((result) => result.revision);
   frozenMs = undefined;
   t.strictSame(revisions, [revision + 1, revision + 2]);
+});
+
+t.test('small writes pass large ones, and a full queue rejects the heaviest client', async (t) => {
+  const { clientOf, admit } = start();
+  const [heavy, light] = [clientOf('heavy'), clientOf('light')];
+  for (const id of [1, 2]) heavy.write(id, Buffer.allocUnsafe(UNCOMMITTED_BYTES_MAX / 2));
+  for (const id of [1, 2]) light.write(id);
+  const failed = `heavy2 failed: ${ErrorCode.TooManyRequests}`;
+  t.strictSame(admit(9), [failed, 'light1', 'light2', 'heavy1']);
+});
+
+t.test('a held write is dropped if its client has gone, unless it cleans up', async (t) => {
+  const { queue, clientOf, admit } = start();
+  const { responder, write } = clientOf('a');
+  write(1);
+  queue.add(responder, 2, Buffer.alloc(9), { type: FrameType.LeaseRevoke, body: { id: 1n } });
+  responder.isGone = () => true;
+  t.strictSame(admit(9), [`a1 failed: ${ErrorCode.Cancelled}`, 'a2']);
+});
+
+t.test('a burst of large writes waits in the queue, not in the log', async (t) => {
+  const lone = await LoneMember.start(t);
+  const large = { type: FrameType.Put, body: putOf('a', 'v'.repeat(PIPELINE_WORK_MAX / 8)) };
+  const writes = Array.from({ length: 10 }, () => lone.write(large));
+  t.ok(lone.member.writes.queue.count >= 2);
+  await Promise.allSettled(writes);
+  t.equal(lone.member.writes.queue.count, 0);
 });

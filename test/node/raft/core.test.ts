@@ -36,10 +36,12 @@ import {
   termOf,
   tick,
 } from '../../../src/node/raft/raft.ts';
+import { announceIfIdle } from '../../../src/node/raft/replicate.ts';
 import type { ClusterSettings, Member } from '../../../src/sim/interaction/cluster.ts';
 import {
   createCluster,
   DEFAULT_SETTINGS,
+  deliver,
   memberOf,
   syncMember,
   takeReady,
@@ -329,4 +331,24 @@ t.test('checkRaft detects violated invariants', async (t) => {
     fault(raft);
     t.throws(() => checkRaft(raft), { name: 'AssertionError' }, fault.toString());
   }
+});
+
+t.test('an idle leader announces a commit without a tick, also to a slow disk', async (t) => {
+  const cluster = createCluster(THREE, DEFAULT_SETTINGS);
+  const members = [...cluster.members.values()];
+  const { raft } = members[0];
+  const exchange = (syncing) => {
+    for (let round = 0; round < 10; round += 1) {
+      announceIfIdle(raft);
+      for (const member of members) takeReady(cluster, member);
+      for (const member of syncing) syncMember(cluster, member, member.unsynced.length);
+      for (const envelope of cluster.wire.splice(0)) deliver(cluster, envelope);
+    }
+  };
+  for (; !isLeader(raft); exchange(members)) tick(raft);
+  propose(raft, EntryType.Command, command(1));
+  exchange(members.slice(0, 2));
+  for (const member of members) t.equal(commitIndex(member.raft), lastIndex(raft));
+  announceIfIdle(raft);
+  t.notOk(hasReady(raft), 'it is announced once');
 });

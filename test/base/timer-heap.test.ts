@@ -1,9 +1,9 @@
 import t from 'tap';
-import { createRandom, generateSeed } from '../../../src/base/random.ts';
-import { type HeapTimer, NO_SLOT, TimerHeap } from '../../../src/node/leases/timer-heap.ts';
+import { createRandom, generateSeed } from '../../src/base/random.ts';
+import { type HeapTimer, NO_SLOT, TimerHeap } from '../../src/base/timer-heap.ts';
 
 function timer(ringMs: number): HeapTimer {
-  return { fireMs: ringMs, slot: NO_SLOT };
+  return { firesAt: ringMs, slot: NO_SLOT };
 }
 
 t.test('the earliest timer is first after any additions and removals', async (t) => {
@@ -12,7 +12,7 @@ t.test('the earliest timer is first after any additions and removals', async (t)
   const random = createRandom(seed);
   const heap = new TimerHeap<HeapTimer>();
   const twin = new Set<HeapTimer>();
-  const earliest = (): number => Math.min(...[...twin].map(({ fireMs }) => fireMs));
+  const earliest = (): number => Math.min(...[...twin].map(({ firesAt }) => firesAt));
   for (let step = 0; step < 5_000; step += 1) {
     if (twin.size === 0 || random.below(5) < 3) {
       const added = timer(random.below(200));
@@ -24,7 +24,7 @@ t.test('the earliest timer is first after any additions and removals', async (t)
       twin.delete(taken);
     }
     if (heap.count !== twin.size) t.fail(`${heap.count} timers, expected ${twin.size}`);
-    if (twin.size > 0 && heap.peek()?.fireMs !== earliest())
+    if (twin.size > 0 && heap.peek()?.firesAt !== earliest())
       t.fail('the earliest timer is not first');
     if (twin.size > 100)
       for (const each of [...twin].slice(0, 80)) {

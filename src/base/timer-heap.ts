@@ -5,20 +5,20 @@
  * timer fires before its parent, and `slot` is NO_SLOT outside the heap.
  */
 
-import { assert } from '../../base/assert.ts';
+import { assert } from './assert.ts';
 
 /** The slot of a timer that is not in a heap. */
 export const NO_SLOT = -1;
 
 /** A heap element. Callers extend it with their own fields. */
 export type HeapTimer = {
-  /** When it fires, in monotonic milliseconds. Must not change while it is in a heap. */
-  fireMs: number;
+  /** When it fires, on its owner's clock. Must not change while it is in a heap. */
+  firesAt: number;
   /** The timer's position, maintained by the heap. */
   slot: number;
 };
 
-/** A min-heap of timers, ordered by `fireMs`. */
+/** A min-heap of timers, ordered by `firesAt`. */
 export class TimerHeap<T extends HeapTimer> {
   readonly #timers: T[] = [];
 
@@ -30,6 +30,11 @@ export class TimerHeap<T extends HeapTimer> {
   /** Returns the earliest timer, or undefined if the heap is empty. */
   peek(): T | undefined {
     return this.#timers[0];
+  }
+
+  /** Returns all timers, in no particular order. */
+  all(): T[] {
+    return [...this.#timers];
   }
 
   /** Adds a timer that is in no heap. */
@@ -47,7 +52,7 @@ export class TimerHeap<T extends HeapTimer> {
     timer.slot = NO_SLOT;
     const last = this.#timers.pop()!;
     if (last === timer) return;
-    if (last.fireMs < timer.fireMs) this.#siftUp(last, slot);
+    if (last.firesAt < timer.firesAt) this.#siftUp(last, slot);
     else this.#siftDown(last, slot);
   }
 
@@ -63,7 +68,7 @@ export class TimerHeap<T extends HeapTimer> {
     while (slot > 0) {
       const parent = (slot - 1) >> 1;
       const other = this.#timers[parent]!;
-      if (other.fireMs <= timer.fireMs) break;
+      if (other.firesAt <= timer.firesAt) break;
       this.#place(other, slot);
       slot = parent;
     }
@@ -78,9 +83,10 @@ export class TimerHeap<T extends HeapTimer> {
       let child = slot * 2 + 1;
       if (child >= count) break;
       const right = child + 1;
-      if (right < count && this.#timers[right]!.fireMs < this.#timers[child]!.fireMs) child = right;
+      if (right < count && this.#timers[right]!.firesAt < this.#timers[child]!.firesAt)
+        child = right;
       const other = this.#timers[child]!;
-      if (other.fireMs >= timer.fireMs) break;
+      if (other.firesAt >= timer.firesAt) break;
       this.#place(other, slot);
       slot = child;
     }

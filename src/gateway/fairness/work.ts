@@ -1,0 +1,109 @@
+/** Sorts requests into kinds, and measures their work (include/fairness.ts). */
+
+import { COUNT_WORK, KEY_WORK, REQUEST_WORK } from '../../../include/fairness.ts';
+import {
+  type KeyValue,
+  OpKind,
+  type RangeRequest,
+  type RangeResult,
+  SortTarget,
+  type TxnOp,
+  type TxnRequest,
+  type TxnResult,
+} from '../../../include/kvstore.ts';
+import { FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
+import { isReadTxn } from '../../client/requests/transactions.ts';
+
+/** Kinds of request that do not wait for each other. */
+export const Kind = { Write: 0, Get: 1, List: 2, Protected: 3 } as const;
+/** One of the values of Kind. */
+export type Kind = (typeof Kind)[keyof typeof Kind];
+
+/** Returns a request's kind. Keep-alives, revokes, compaction and administration never wait. */
+export function kindOf(request: OwnRequest): Kind | undefined {
+  switch (request.type) {
+    case FrameType.Put:
+    case FrameType.DeleteRange:
+    case FrameType.LeaseGrant:
+    case FrameType.V2Write:
+      return Kind.Write;
+    case FrameType.Range:
+      return request.body.rangeEnd.length === 0 ? Kind.Get : Kind.List;
+    case FrameType.Txn:
+      return isReadTxn(request.body) ? Kind.List : Kind.Write;
+    case FrameType.V2Read:
+      return request.body.isRecursive ? Kind.List : Kind.Get;
+    default:
+      return undefined;
+  }
+}
+
+/** Returns the work that is known before a request is served. */
+export function requestWork(request: OwnRequest): number {
+  switch (request.type) {
+    case FrameType.Put:
+      return REQUEST_WORK + request.body.key.length + request.body.value.length;
+    case FrameType.Range:
+    case FrameType.DeleteRange:
+      return REQUEST_WORK + request.body.key.length + request.body.rangeEnd.length;
+    case FrameType.Txn:
+      return REQUEST_WORK + txnWork(request.body);
+    case FrameType.V2Write:
+      return REQUEST_WORK + request.body.path.length + request.body.value.length;
+    default:
+      return REQUEST_WORK;
+  }
+}
+
+/** Returns the further work that a reply shows: bytes read, and keys scanned or deleted. */
+export function replyWork(request: OwnRequest, reply: Reply): number {
+  if (reply.type === FrameType.Range && request.type === FrameType.Range) {
+    return rangeWork(reply.body, visitsAll(request.body)) + (reply.body.messages?.length ?? 0);
+  }
+  if (reply.type === FrameType.DeleteRange) return KEY_WORK * reply.body.deleted;
+  return reply.type === FrameType.Txn ? resultsWork(reply.body) : 0;
+}
+
+/** Returns the work of sending one pair. */
+export function pairWork({ key, value }: KeyValue): number {
+  return KEY_WORK + key.length + value.length;
+}
+
+function txnWork({ compares, success, failure }: TxnRequest): number {
+  let work = 0;
+  for (const { key, rangeEnd, value } of compares) {
+    work += KEY_WORK + key.length + rangeEnd.length + value.length;
+  }
+  for (const op of success) work += opWork(op);
+  for (const op of failure) work += opWork(op);
+  return work;
+}
+
+function opWork(op: TxnOp): number {
+  if (op.kind === OpKind.Txn) return txnWork(op.request);
+  const rest = op.kind === OpKind.Put ? op.request.value : op.request.rangeEnd;
+  return KEY_WORK + op.request.key.length + rest.length;
+}
+
+function resultsWork({ results }: TxnResult): number {
+  let work = 0;
+  for (const each of results) {
+    if (each.kind === OpKind.Range) work += rangeWork(each.result, false);
+    else if (each.kind === OpKind.DeleteRange) work += KEY_WORK * each.result.deleted;
+    else if (each.kind === OpKind.Txn) work += resultsWork(each.result);
+  }
+  return work;
+}
+
+function rangeWork({ kvs, count }: RangeResult, isScan: boolean): number {
+  let work = count * (isScan ? KEY_WORK : COUNT_WORK);
+  for (const pair of kvs) work += pairWork(pair);
+  return work;
+}
+
+/** Returns whether a read may visit every key of its range, whatever it returns. */
+function visitsAll(range: RangeRequest): boolean {
+  const bounds =
+    range.minModRevision + range.maxModRevision + range.minCreateRevision + range.maxCreateRevision;
+  return range.sortTarget !== SortTarget.Key || bounds !== 0;
+}
