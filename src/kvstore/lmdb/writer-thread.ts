@@ -3,11 +3,11 @@
  * records, which the thread commits as one LMDB transaction and syncs before it replies.
  */
 
+import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
-import { lowerPriority } from '../../base/priority.ts';
 import { compareBytes, copyInto, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
 import { SortedRecordReader } from '../map/sorted-records.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
@@ -55,7 +55,7 @@ const NESTED_PAGES_MAX = 100_000;
 /** Added to this thread's nice value. Nothing waits for the thread as long as it keeps up. */
 const NICENESS = 5;
 
-lowerPriority(NICENESS);
+lowerPriority();
 const { path, identity } = workerData as LmdbWriterData;
 checkSameFile(path, identity);
 /** Times commits for a metric. Nothing that is stored depends on it. */
@@ -75,6 +75,16 @@ parentPort?.on('message', (request: LmdbWriteRequest) => {
     report({ message, code: codeOf(error) });
   }
 });
+
+/** Lowers this thread's priority, on Linux only: elsewhere the priority is per process. */
+function lowerPriority(): void {
+  if (process.platform !== 'linux') return;
+  try {
+    setPriority(Math.min(getPriority() + NICENESS, constants.priority.PRIORITY_LOW));
+  } catch {
+    // If that is not permitted, keep the normal priority.
+  }
+}
 
 /** Writes one transaction. Returns the milliseconds that its commit took. */
 function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {

@@ -19,15 +19,12 @@
  *   does use memory, so the ballast shrinks with the cgroup's limit.
  * - With a single client, most functions run once per request, and V8 would optimise them only
  *   after tens of thousands of requests. COMPILER_FLAGS lower its thresholds.
- * - Four helper threads compile for up to tens of milliseconds at a time. With few cores, requests
- *   would wait for them, so they get a lower priority.
  */
 
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
-import { lowerPriority } from '../../base/priority.ts';
 
 const MIB = 1024 * 1024;
 
@@ -35,9 +32,6 @@ const MIB = 1024 * 1024;
 export const Ballast = { Node: 32 * MIB, Frontend: 160 * MIB } as const;
 /** One of the values of Ballast. */
 export type Ballast = (typeof Ballast)[keyof typeof Ballast];
-
-/** Added to the nice value of V8's helper threads. */
-const HELPER_NICENESS = 10;
 
 const GROWTH_PERCENT = 35;
 
@@ -86,7 +80,6 @@ const kept: { ballast?: ArrayBuffer } = {};
  */
 export function tuneV8(ballast: Ballast, clock: Pick<Clock, 'after'> = createSystemClock()): void {
   inlineGlobalGetters();
-  lowerPriority(HELPER_NICENESS, 'V8Worker');
   if (!HAS_EXTERNAL_MEMORY_FLAG) return;
   let collectionCount = 0;
   const observer = new PerformanceObserver(() => {
