@@ -108,9 +108,8 @@ export const GATEWAY_CONNECTIONS_PER_ADDRESS_MAX = 5_000;
 export const GATEWAY_THREADS_MAX = 16;
 
 /**
- * Maximum unary calls in flight; further ones fail with `too many requests`. The node accepts up to
- * CLIENT_INFLIGHT_MAX pending requests from its gateway. Four times that is a queue that the node
- * drains in a second or two.
+ * Maximum unary calls in flight, a queue that the node drains in a second or two. For each further
+ * one, the connection with the most queued work has a call fail with `too many requests`.
  */
 export const UNARY_CALLS_MAX = 16_384;
 

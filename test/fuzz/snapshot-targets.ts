@@ -62,12 +62,7 @@ async function read(bytes: Buffer): Promise<boolean> {
  * Validating single records cannot detect broken references between them, so the sender is trusted
  * for those. A node that follows a broken reference fails one of these assertions.
  */
-const CROSS_REFERENCES = [
-  'the newest revision of a key is there',
-  'a chain leads through revisions that are there',
-  'a revision points only to older revisions',
-  'a key that hangs on a lease is there',
-];
+const CROSS_REFERENCES = ['a revision points only to older revisions'];
 
 /** Installs a snapshot in a store, and then uses the store. */
 async function live(bytes: Buffer): Promise<boolean> {

@@ -8,7 +8,7 @@
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
 import type { Sender } from '../../client/routing/member-client.ts';
-import type { Outbox } from './outbox.ts';
+import type { Share } from '../fairness/scheduler.ts';
 import type { PendingRequests } from './pending-requests.ts';
 
 /** Optional prefix of a token in `authorization`, as recent etcd releases accept. */
@@ -18,8 +18,10 @@ const BEARER = 'Bearer ';
 export type Caller = Sender & {
   /** The call's pending requests, cancelled when it ends. Omit to prevent cancellation. */
   readonly pendingRequests?: PendingRequests;
-  /** The client's connection. A request without one bypasses the fair queues. */
-  readonly outbox?: Outbox;
+  /** A request without its connection's share bypasses the fair queues. */
+  readonly outbox?:
+    | { readonly connectionId: number | undefined; readonly share?: Share }
+    | undefined;
 };
 
 /** The identity of a connection, independent of the credentials in its requests. */
@@ -35,7 +37,8 @@ export const GATEWAY_CALLER: Caller = { principal: CLUSTER };
 
 /** Returns a caller's principal and address, for a request that continues if its call ends. */
 export function senderOf({ principal, origin, outbox }: Caller): Sender {
-  return { principal, origin, outbox };
+  // Without a share, so that the release of a lock is never shed.
+  return { principal, origin, outbox: outbox && { connectionId: outbox.connectionId } };
 }
 
 /**

@@ -81,8 +81,10 @@ export type SchedulerOptions<Caller> = {
   readonly send: Send<Caller>;
 };
 
-/** The queues of one gateway thread. Requests of a caller without a connection never wait. */
-export class Scheduler<Caller extends { readonly outbox?: { readonly share: Share } }> {
+/** The queues of one gateway thread. Requests of a caller without a share never wait. */
+export class Scheduler<
+  Caller extends { readonly outbox?: { readonly share?: Share } | undefined },
+> {
   readonly #options: SchedulerOptions<Caller>;
   readonly #lanes: readonly Lane<Ticket>[];
   readonly #throttled: FairQueue<Ticket> = new FairQueue();
