@@ -339,8 +339,8 @@ export const MILESTONES_MAX = 4_096;
 export const LOCAL_READS_PER_SAMPLE = 16;
 
 /**
- * Maximum writes waiting for their entry; further ones are rejected immediately. This is 25 per
- * millisecond for MEMBER_TIMEOUT_MS; additional writes would only wait and then time out.
+ * Maximum writes that a member holds back or forwards; beyond it, the heaviest client loses one.
+ * This is 25 per millisecond for MEMBER_TIMEOUT_MS; more writes would only wait and then time out.
  */
 export const WRITES_WAITING_MAX = 100_000;
 

@@ -5,8 +5,8 @@
  *   consists of ES modules, on first use.
  * - build/kvorum-client/: the `kvorum-client` package, as ES module and as CommonJS.
  *
- * Each folder has its own copy of the declarations, because TypeScript takes their module format
- * from the nearest package.json.
+ * TypeScript takes the module format of declarations from the nearest package.json. A CommonJS
+ * folder therefore has its own copy of them, which an ES module can export again.
  */
 
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -70,7 +70,11 @@ async function writeFolder(
         }),
   });
   writeJson(join(folder, 'package.json'), { type });
-  for (const path of Object.values(entries)) copyDeclarations(`${path}.d.ts`, folder);
+  for (const [name, path] of Object.entries(entries)) {
+    const reexport = `export * from '../../commonjs/${path}.js';\n`;
+    if (type === 'commonjs') copyDeclarations(`${path}.d.ts`, folder);
+    else writeFileSync(join(folder, `src/${name}.d.ts`), reexport);
+  }
 }
 
 /** Copies a declaration file and those that it imports. */
@@ -89,7 +93,7 @@ function copyDeclarations(path: string, folder: string): void {
 
 async function writeClientPackage(folder: string): Promise<void> {
   const files = (format: string) => ({
-    types: `./${format}/${LIBRARY}.d.ts`,
+    types: `./${format}/${format === 'module' ? 'src/kvorum-client' : LIBRARY}.d.ts`,
     default: `./${format}/src/kvorum-client.js`,
   });
   for (const type of ['module', 'commonjs'] as const) {

@@ -180,6 +180,7 @@ t.test('an empty member cannot be forced, and the survivor can', async (t) => {
   const operator = await startOperated(t);
   const { cluster } = operator;
   await operator.wipe(0, 1);
+  await operator.untilLeaderless(2); // as the leader, it would send its log to the empty member
   await operator.start(0);
   await operator.untilStanding(0, ({ isRejoining }) => isRejoining);
   await operator.stop(0);

@@ -192,6 +192,7 @@ t.test('too many requests queued behind a pending watch end the stream', async (
   addWatch(methods, node, new Set());
   let ended: RpcStatus | undefined;
   const call: Partial<Call> = {
+    outbox: {} as Call['outbox'],
     end: (status) => {
       ended = status;
     },

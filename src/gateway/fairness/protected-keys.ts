@@ -2,6 +2,7 @@
 
 import { OpKind, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
 import { FrameType, type Request } from '../../../include/rpc.ts';
+import { hasPrefix } from '../../base/key-prefix.ts';
 
 type Keys = { readonly key: Buffer; readonly rangeEnd?: Buffer };
 
@@ -41,11 +42,7 @@ export class ProtectedKeys {
 
   readonly #coversKeys = ({ key, rangeEnd }: Keys): boolean => {
     if (rangeEnd !== undefined && rangeEnd.length > 0) return false;
-    for (const prefix of this.#prefixes) {
-      let at = 0;
-      while (at < prefix.length && at < key.length && key[at] === prefix[at]) at += 1;
-      if (at === prefix.length) return true;
-    }
+    for (const prefix of this.#prefixes) if (hasPrefix(key, prefix)) return true;
     return false;
   };
 }

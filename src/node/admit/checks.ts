@@ -6,12 +6,7 @@
 
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { LARGER_REQUESTS_VERSION, LIMITS } from '../../../include/limits.ts';
-import {
-  APPLY_BACKLOG_MAX,
-  READS_WAITING_MAX,
-  Role,
-  WRITES_WAITING_MAX,
-} from '../../../include/node.ts';
+import { APPLY_BACKLOG_MAX, READS_WAITING_MAX, Role } from '../../../include/node.ts';
 import {
   type Command,
   ErrorCode,
@@ -154,10 +149,6 @@ export function rejectIfDenied(
 }
 
 /** Returns whether the member is so overloaded that another write would only time out. */
-function isOverloaded({ applying, writes, isWriteOverdue }: Member): boolean {
-  return (
-    isWriteOverdue ||
-    writes.proposals.count >= WRITES_WAITING_MAX ||
-    applying.applier.backlog >= APPLY_BACKLOG_MAX
-  );
+function isOverloaded({ applying, isWriteOverdue }: Member): boolean {
+  return isWriteOverdue || applying.applier.backlog >= APPLY_BACKLOG_MAX;
 }

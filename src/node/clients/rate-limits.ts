@@ -6,6 +6,7 @@
  */
 
 import type { KeySpan, RateLimit, Store } from '../../../include/kvstore.ts';
+import type { Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import type { OwnRequest } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -32,7 +33,7 @@ export type RateLimitsOptions = {
   readonly clock: Clock;
   readonly log: Log;
   readonly store: Pick<Store, 'quotas'>;
-  readonly limits: object & { readonly protectedPrefixes?: readonly string[] };
+  readonly limits: Pick<Limits, 'protectedPrefixes'>;
   readonly isStoreOpen: () => boolean;
 };
 

@@ -1,6 +1,7 @@
 /** An overloaded member rejects excess requests at once. */
 
 import t from 'tap';
+import { PIPELINE_WORK_MAX, REQUEST_WORK } from '../../../include/fairness.ts';
 import { NO_LOG } from '../../../include/log.ts';
 import {
   APPLY_BACKLOG_MAX,
@@ -38,18 +39,24 @@ function createCounter() {
 }
 
 t.test('a write above the limit is rejected at once, and the others are not', async (t) => {
-  const lone = await LoneMember.start(t);
+  // Time runs slowly, so that no write waits too long on a busy machine.
+  const clock = createSystemClock();
+  const slow = { ...clock, nowMs: () => clock.nowMs() / 100 };
+  const lone = await LoneMember.start(t, { clock: slow, log: NO_LOG });
   const { responder, told } = createCounter();
   const data = encodeCommand(put);
-  for (let count = 0; count < WRITES_WAITING_MAX; count += 1) {
+  const { queue, proposals } = lone.member.writes;
+  let count = 0;
+  for (; count < WRITES_WAITING_MAX + proposals.count; count += 1) {
     handleWrite(lone.member, responder, count, data, put);
   }
   t.strictSame(told.refused, []);
-  handleWrite(lone.member, responder, WRITES_WAITING_MAX, data, put);
+  t.equal(queue.count, WRITES_WAITING_MAX);
+  t.ok(proposals.count <= PIPELINE_WORK_MAX / REQUEST_WORK, 'the others are in the pipeline');
+  handleWrite(lone.member, responder, count, data, put);
   t.strictSame(told.refused, [ErrorCode.TooManyRequests]);
-  while (told.answered + told.refused.length <= WRITES_WAITING_MAX) await nextTick();
-  // On a slow machine, writes that are not applied in time fail with TimedOut.
-  t.ok(told.refused.slice(1).every((code) => code === ErrorCode.TimedOut));
+  while (told.answered + told.refused.length <= count) await nextTick();
+  t.equal(told.answered, count);
 });
 
 t.test('writes are rejected while the apply backlog is too long', async (t) => {
@@ -57,7 +64,9 @@ t.test('writes are rejected while the apply backlog is too long', async (t) => {
   const { responder, told } = createCounter();
   const data = encodeCommand(put);
   const count = APPLY_BACKLOG_MAX + 10 * APPLY_SLICE_ENTRIES;
-  for (let id = 0; id < count; id += 1) handleWrite(lone.member, responder, id, data, put);
+  // Clients cannot cause such a backlog, but a new leader can inherit one.
+  const { proposer } = lone.member.writes;
+  for (let id = 0; id < count; id += 1) proposer.proposeFor(responder, id, data, put);
   while (lone.member.applying.applier.backlog < APPLY_BACKLOG_MAX) await nextTick();
   await t.rejects(lone.write(put), { code: ErrorCode.TooManyRequests });
   while (lone.member.applying.applier.backlog >= APPLY_BACKLOG_MAX) await nextTick();

@@ -347,7 +347,7 @@ t.test('a forced member without a history number follows no leader while it wait
 });
 
 /** Shows a member a peer that it does not know, and that has committed a later configuration. */
-function introduceLaterMember({ incarnationGuard }, position, more = {}) {
+function introduceLaterMember({ cluster: { incarnationGuard } }, position, more = {}) {
   const own = incarnationGuard.introduce(9);
   const later = { generation: own.evidence.generation + 2, relation: Relation.Listed };
   const evidence = { ...own.evidence, ...later, ...position };
