@@ -13,13 +13,13 @@ export const KEY_WORK = 64;
 export const COUNT_WORK = 2;
 
 /** The smallest window: work of one kind that a gateway thread may always have at its node. */
-export const WINDOW_WORK_MIN = 256 * 1024;
+export const WINDOW_WORK_MIN = 512 * 1024;
 
 /** The largest window. It fits CLIENT_INFLIGHT_MAX small requests. */
 export const WINDOW_WORK_MAX = 8 * 1024 * 1024;
 
 /** Milliseconds by which a window may let requests exceed twice their shortest recent duration. */
-export const WINDOW_DELAY_MS = 8;
+export const WINDOW_DELAY_MS = 16;
 
 /** Work of unanswered writes in the log at which the leader holds further ones back. */
 export const PIPELINE_WORK_MAX = 8 * 1024 * 1024;

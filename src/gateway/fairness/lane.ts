@@ -13,8 +13,8 @@ import { Window } from './window.ts';
 /** The most work of a request that counts as small. */
 const SMALL_WORK = 4 * REQUEST_WORK;
 
-/** The most that one request occupies of a window. With two in flight, their stages overlap. */
-const OCCUPIED_MAX = WINDOW_WORK_MIN / 2;
+/** The most that one request occupies of a window. With four in flight, their stages overlap. */
+const OCCUPIED_MAX = WINDOW_WORK_MIN / 4;
 
 /** The factor by which each small reply lowers what the next is expected to cost. */
 const FORGET_FACTOR = 4;
