@@ -21,7 +21,7 @@ export type Background = {
   readonly defragmenter: Defragmenter;
 };
 
-/** Creates the background work. @param servedCount counts the reads and writes so far */
+/** Creates the background work. @param servedCount changes with each read and write */
 export function createBackground(
   { options, schedulePump, isStoreOpen: isOpen }: MemberLoop,
   { proposer, flushPacer, v2Clock }: WritePath,

@@ -17,6 +17,7 @@ import {
   type CoreMessage,
   type CoreReady,
   DEADLINE_CHECK_MS,
+  MessageType,
   NO_NODE,
   type NodeId,
   Role,
@@ -83,6 +84,8 @@ export class Member implements MemberLoop {
   #newestTicket = 0;
   #isPumpScheduled = false;
   #isReadRejected = false;
+  /** The leader's latest round of reads and keep-alives. They wait for this member too. */
+  #leaderRound = 0;
   #isStopped = false;
   #progressTimer: Timer | undefined;
   #deadlinesCheckedMs = 0;
@@ -110,7 +113,8 @@ export class Member implements MemberLoop {
         this.checkIntact(command) || this.background.fitness.admit(command, sizeBytes),
     );
     this.writes = writes;
-    const servedCount = (): number => store.applied().index + this.readServer.servedCount;
+    const servedCount = (): number =>
+      store.applied().index + this.readServer.servedCount + this.#leaderRound;
     const background = createBackground(this, writes, this.reads, servedCount);
     this.background = background;
     this.cluster = createCluster(this, writes.versions, background.maintenance);
@@ -235,6 +239,7 @@ export class Member implements MemberLoop {
   receive(message: CoreMessage): void {
     if (this.#isStopped) return;
     this.ticker.catchUp();
+    if (message.type === MessageType.Heartbeat) this.#leaderRound = message.context;
     core.step(this.raft, message);
     this.schedulePump();
   }

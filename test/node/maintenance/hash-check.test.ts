@@ -152,3 +152,24 @@ t.test('healthy members raise no alarm across compactions, joins and restarts', 
   for (const reply of hashes) t.match(reply, { hash: hashes[0]!.hash, hashRevision: revision });
   t.strictSame((await client.alarms()).alarms, []);
 });
+
+t.test("a follower throttles its hash while it confirms the leader's keep-alives", async (t) => {
+  const cluster = await GrowingCluster.start(t, { electionMs: 5_000 });
+  const client = cluster.client([0]);
+  await cluster.addVoter(client);
+  const { id } = await client.grantLease(200);
+  const { background, options } = cluster.nodes.get(1)!.member;
+  const { after } = options.clock;
+  const step = (): void => {};
+  let pauseCount = 0;
+  options.clock.after = (ms, next) => {
+    if (next === step) pauseCount += 1;
+    return after(ms, next);
+  };
+  for (let round = 0; round < 10; round += 1) {
+    await new Promise((resolve) => after(20, resolve));
+    await client.keepAliveLease(id);
+    background.throttle.after(1, step);
+  }
+  t.equal(pauseCount, 10);
+});
