@@ -140,7 +140,9 @@ for (const [path, target, finding] of wrongImports) {
 }
 
 t.test('canary: a file outside of all modules', async (t) => {
-  t.strictSame(findDirections(sources(['src/loose.ts', ''])), ['src/loose.ts: lies in no module']);
+  t.strictSame(findDirections(sources(['src/loose.ts', ''])), [
+    'src/loose.ts: belongs to no module',
+  ]);
 });
 
 t.test('canary: an import from a higher layer, and an unlisted submodule', async (t) => {

@@ -56,6 +56,7 @@ t.test('a wiped pair founds no cluster beside a survivor that nodes.conf lacks',
   await cluster.node(2).ended;
   await operator.untilVoters([0, 1, 3]);
   await operator.wipe(0, 1);
+  await operator.untilLeaderless(3);
   await operator.start(0, 1);
   for (const id of [0, 1]) await operator.untilStanding(id, ({ isRejoining }) => isRejoining);
   await operator.checkRefuses(0);

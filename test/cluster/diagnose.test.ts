@@ -135,6 +135,7 @@ t.test('members of kvorum etcd get commands with its flags', async (t) => {
   await operator.untilVoters();
   await operator.put('old');
   await operator.wipe(0, 1);
+  await operator.untilLeaderless(2);
   await Promise.all([0, 1].map(start));
   for (const id of [0, 1]) await operator.untilStanding(id, ({ isRejoining }) => isRejoining);
 

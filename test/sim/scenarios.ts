@@ -95,7 +95,7 @@ export const SCENARIOS: ReadonlyMap<string, NamedScenario> = new Map<string, Nam
       load: BUSY,
       faults: ['kill', 'power failure', 'power failure of all'],
       enablesAuth: true,
-      expectedEvents: ['users count', 'guest refused', 'kill', 'power failure'],
+      expectedEvents: ['authentication enabled', 'guest refused', 'kill', 'power failure'],
     },
   ],
 ]);

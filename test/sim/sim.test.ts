@@ -39,8 +39,8 @@ const EXPECTED_EVENTS = [
   ...['bit of a store flipped', 'store damaged'],
   ...['healing a corrupt member', 'replacing a corrupt state', 'corrupt member healed'],
   ...['member named', 'keys prefetched'],
-  ...['runs out of v2', 'told of v2', 'reads granted by lease'],
-  ...['stranger refused: AlreadyConnected', 'stranger refused: FrameMalformed'],
+  ...['v2 expiry', 'v2 event delivered', 'reads granted by lease'],
+  ...['non-member refused: AlreadyConnected', 'non-member refused: FrameMalformed'],
 ];
 
 const known = readFileSync(new URL('./seeds.txt', import.meta.url), 'utf8')

@@ -98,7 +98,7 @@ export function findDirections(sources: readonly Source[]): string[] {
   for (const source of sources.filter(({ path }) => /^(src|include)\//.test(path))) {
     const from = moduleOf(source.path);
     if (from === undefined) {
-      findings.push(`${source.path}: lies in no module`);
+      findings.push(`${source.path}: belongs to no module`);
       continue;
     }
     for (const { target, isOurs, line } of importsOf(source)) {

@@ -107,7 +107,7 @@ function impersonateMember(targets: FaultTargets, node: SimNode, random: Random)
     const reader = new FrameReader(0xffff_ffff, (type, _flags, _id, buffer, start, end) => {
       if (type !== FrameType.Error) return;
       const facts = ERRORS.get(decodeError(buffer, start, end).code);
-      world.counters.count(`stranger refused: ${facts?.name}`);
+      world.counters.count(`non-member refused: ${facts?.name}`);
     });
     wire.on('error', () => {});
     wire.on('data', (chunk: Buffer) => reader.read(chunk));

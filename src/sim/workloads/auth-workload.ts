@@ -96,7 +96,7 @@ export class AuthWorkload {
 
   async #work(): Promise<void> {
     for (const request of SETUP_REQUESTS) await this.#change(request);
-    this.#options.world.counters.count('users count');
+    this.#options.world.counters.count('authentication enabled');
     void this.#write().catch((cause: unknown) => this.#options.world.fail(cause));
     while (!this.isStopping) {
       await this.#pause();

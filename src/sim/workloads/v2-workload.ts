@@ -107,7 +107,7 @@ export class V2Workload {
     for (let index = 1; index <= truth.index; index += 1) {
       const { event, fastestMs } = truth.changeAt(index)!;
       if (event.action !== 'expire') continue;
-      world.counters.count('runs out of v2');
+      world.counters.count('v2 expiry');
       ended.set(`${event.node.key} ${event.prevNode?.modifiedIndex}`, fastestMs);
     }
     for (const { key, modifiedIndex, ttlMs, requestedMs } of this.#guarantees) {
@@ -239,7 +239,7 @@ export class V2Workload {
     must(expected === modifiedIndex, 'a watch gets each event once, in order', () => {
       return `the watch of ${path} in v2: ${modifiedIndex}, not ${expected}`;
     });
-    world.counters.count('told of v2');
+    world.counters.count('v2 event delivered');
     this.#watched.set(path, modifiedIndex);
   }
 

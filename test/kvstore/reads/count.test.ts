@@ -1,13 +1,13 @@
 /** Each page of a list reports the remaining key count without visiting all remaining keys. */
 
 import t from 'tap';
-import type { Store } from '../../../include/kvstore.ts';
+import { OpKind, type Store } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { CountCache } from '../../../src/kvstore/state/count-cache.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { deleteOf, putOf, rangeOf } from '../store-requests.ts';
+import { deleteOf, putOf, putOp, rangeOf, txnOf } from '../store-requests.ts';
 
 const KEYS = 1_000;
 
@@ -36,6 +36,22 @@ t.test('a later page does not visit the remaining keys, even after many changes'
   const [first, later] = [page(store, 0, KEYS, revision), page(store, 30, KEYS, revision)];
   t.strictSame([first.count, later.count], [KEYS, KEYS - 30]);
   t.ok(later.turns < first.turns / 5, 'a later page takes few steps', { first, later });
+});
+
+t.test('a later page does not visit the remaining keys at the newest revision', async (t) => {
+  const store = await createFilled();
+  store.setApplied({ index: 1, term: 1 });
+  const [first, later] = [page(store, 0, KEYS, 0), page(store, 10, KEYS, 0)];
+  t.strictSame([first.count, later.count], [KEYS, KEYS - 10]);
+  t.ok(later.turns < first.turns / 2, 'a later page takes few steps', { first, later });
+});
+
+t.test('a transaction counts its own changes each time', async (t) => {
+  const store = await createFilled();
+  store.setApplied({ index: 1, term: 1 });
+  const count = { kind: OpKind.Range, request: rangeOf('k', 'l', { limit: 1 }) };
+  const { results } = store.txn(txnOf([], [putOp('ka', ''), count, putOp('kb', ''), count]));
+  t.strictSame([results[1].result.count, results[3].result.count], [KEYS + 1, KEYS + 2]);
 });
 
 t.test('counts are correct for pages in any order, at several revisions and ends', async (t) => {
