@@ -10,6 +10,7 @@ import { putOf, putOp, rangeOf, txnOf, txnOp } from '../../kvstore/store-request
 import { ManualClock } from '../../rpc/manual-clock.ts';
 
 const TIMEOUT_MS = 7_000;
+/** The smallest window takes four requests of this size. */
 const LARGE = WINDOW_WORK_MIN;
 
 const put = (key, bytes = 1) => ({ type: FrameType.Put, body: putOf(key, 'v'.repeat(bytes)) });
@@ -56,7 +57,7 @@ t.test('a quiet client passes a flood, whose writes keep their order', async (t)
   const flood = connect();
   times(20, (at) => flood(put(`f${at}`, at < 10 ? LARGE : 1)));
   connect()(put('quiet'));
-  t.strictSame(sent(), ['f0', 'f1', 'quiet']);
+  t.strictSame(sent(), ['f0', 'f1', 'f2', 'f3', 'quiet']);
   const order = times(21, () => respond()).filter((name) => name !== 'quiet');
   t.strictSame(
     order,
@@ -76,7 +77,7 @@ t.test('protected requests and reads pass a flood on their own connection', asyn
     const inner = txnOp([], [putOp(key, 'v')]);
     send({ type: Txn, body: txnOf([], [putOp('leases/c', 'v')], [inner]) });
   }
-  t.strictSame(sent().slice(2), [...types, 'leases/a', 'read', Txn].map(String));
+  t.strictSame(sent().slice(4), [...types, 'leases/a', 'read', Txn].map(String));
 });
 
 t.test('a flood of a protected prefix is queued too', async (t) => {
@@ -84,7 +85,7 @@ t.test('a flood of a protected prefix is queued too', async (t) => {
   const send = connect();
   times(5, () => send(put('leases/a', LARGE)));
   send(put('other'));
-  t.strictSame(sent(), ['leases/a', 'leases/a', 'other']);
+  t.strictSame(sent(), [...times(4, () => 'leases/a'), 'other']);
 });
 
 t.test('busy connections get equal bytes, not equal requests', async (t) => {
@@ -105,20 +106,20 @@ t.test('scanned keys and watch events count against a reader', async (t) => {
   scheduler.chargeEvents(watcher, [{ kv }]);
   const bodyOf = (name) => ({ kvs: [], count: name === 'scans' ? 1_000_000 : 1 });
   const served = times(200, () => respond(bodyOf));
-  t.strictSame([...new Set(served.slice(10))], ['light']);
+  t.strictSame([...new Set(served.slice(18))], ['light'], 'after the first window');
 });
 
 t.test('the heaviest caller is rejected first, from its newest request', async (t) => {
   const { scheduler, connect, failed } = start(4.5 * LARGE);
   t.equal(scheduler.shed(), false);
   const flood = connect();
-  times(6, (at) => flood(put(`f${at}`, LARGE)));
+  times(8, (at) => flood(put(`f${at}`, LARGE)));
   t.strictSame(failed, []);
   connect()(put('other', LARGE));
   t.equal(scheduler.shed(), true);
   t.strictSame(
     failed,
-    ['f5', 'f4'].map((name) => [name, ErrorCode.TooManyRequests]),
+    ['f7', 'f6'].map((name) => [name, ErrorCode.TooManyRequests]),
   );
 });
 
@@ -137,7 +138,7 @@ t.test('requests without a response do not block the queue, and the rest time ou
   const send = connect();
   times(100, () => send(put('f', LARGE)));
   clock.advance(500);
-  t.equal(sent().length, 4);
+  t.equal(sent().length, 8);
   clock.advance(TIMEOUT_MS);
   t.strictSame(
     failed,

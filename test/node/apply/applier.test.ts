@@ -115,7 +115,7 @@ t.test('an entry is applied once its key has been read from disk', async (t) => 
   t.equal(applier.backlog, 1);
   t.notOk(applier.canRun, 'the member does not spin meanwhile');
   read.resolve();
-  await read.promise;
+  await new Promise(setImmediate);
   applier.run();
   t.strictSame(told, ['pump', '1 answered']);
 });
