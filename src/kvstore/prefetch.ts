@@ -1,6 +1,6 @@
 /**
  * Brings the pages that a read or the end of a lease needs into memory, on other threads. A stage
- * looks at the pages of the one before, to find the next. No result depends on any of this.
+ * finds its keys in the pages that the previous stage fetched. Prefetching changes no result.
  */
 
 import { type ByteMap, type RangeRequest, Table } from '../../include/kvstore.ts';
