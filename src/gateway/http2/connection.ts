@@ -39,6 +39,7 @@ import { HEADER_LIST_BYTES_MAX, HpackError, HpackReader } from './hpack.ts';
 import { areRequestHeaders } from './request-headers.ts';
 import { Sender } from './sender.ts';
 import { adjustSendWindow, Http2Stream, type StreamOwner } from './stream.ts';
+import { WindowProbe } from './window-probe.ts';
 
 /** Receives a frame whose payload is a view of the socket's chunk. Returns false to stop. */
 type OnFrame = (type: number, flags: number, streamId: number, payload: Buffer) => boolean;
@@ -109,6 +110,7 @@ export class Http2Connection implements StreamOwner {
   readonly #options: Http2Options;
   readonly #socket: Duplex;
   readonly #sender: Sender;
+  readonly #probe: WindowProbe;
   readonly #splitter: FrameSplitter = new FrameSplitter();
   readonly #hpack: HpackReader = new HpackReader();
   readonly #block: HeaderBlock = new HeaderBlock();
@@ -134,6 +136,7 @@ export class Http2Connection implements StreamOwner {
       socket,
     );
     this.#sender = new Sender(socket, options.flushQueue, this.#guard);
+    this.#probe = new WindowProbe(options.clock, (payload) => this.#sender.pingAck(payload));
     readSocket(socket, (chunk) => this.#onChunk(chunk));
     socket.allowHalfOpen = true; // or Node would close it without waiting for the queue
     socket.on('end', () => options.closeQueue.add(() => this.#close()));
@@ -177,7 +180,9 @@ export class Http2Connection implements StreamOwner {
   }
 
   sendData(stream: Http2Stream, bytes: Buffer): number {
-    return this.#sender.data(stream, bytes);
+    const sentBytes = this.#sender.data(stream, bytes);
+    this.#probe.onData(sentBytes);
+    return sentBytes;
   }
 
   sendEnd(stream: Http2Stream): void {
@@ -375,7 +380,7 @@ export class Http2Connection implements StreamOwner {
     if (payload.length !== 8) throw new ConnectionError(H2Error.FrameSize, 'PING');
     if ((flags & H2Flag.Ack) !== 0) return;
     this.#guard.countPing(this.#streams.size > 0);
-    this.#sender.pingAck(payload);
+    this.#probe.onPing(payload);
   }
 
   #onWindowUpdate(streamId: number, payload: Buffer): void {
@@ -444,6 +449,7 @@ export class Http2Connection implements StreamOwner {
   #onClose(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#probe.cancel();
     const streams = this.#streams.values();
     this.#streams.clear();
     this.outbox.close();
