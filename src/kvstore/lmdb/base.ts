@@ -121,10 +121,16 @@ class LmdbBase implements LmdbFileBase {
   };
 
   readonly has = (table: Table, key: Buffer): boolean => this.#view.has(table, key);
-  readonly cursor = (table: Table, bounds: ScanBounds): PairCursor =>
-    this.#view.cursor(table, bounds);
-  readonly countSome = (table: Table, bounds: ScanBounds, countMax: number): PartialCount =>
-    this.#view.countSome(table, bounds, countMax);
+  readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
+    // A list of cached values makes no other lookup, and must still show that the faults are over.
+    this.#faults.countLookup();
+    return this.#view.cursor(table, bounds);
+  };
+
+  readonly countSome = (table: Table, bounds: ScanBounds, countMax: number): PartialCount => {
+    this.#faults.countLookup();
+    return this.#view.countSome(table, bounds, countMax);
+  };
 
   readonly readAhead: MapBase['readAhead'] = async (table, bounds, countMax) => {
     const keys = this.#view.keys(table, bounds, countMax + 1);
@@ -208,9 +214,15 @@ class LmdbBase implements LmdbFileBase {
    * @returns the commit's milliseconds
    */
   async #commit(writer: LmdbWriter, records: SharedRecords): Promise<number> {
-    const { count, sizeBytes } = records;
+    const { count, sizeBytes, tailBytes } = records;
     const { dbSizeBytes, dbSizeInUseBytes } = this.size();
-    const addedBytes = transactionBytesMax(this.#pageBytes, dbSizeInUseBytes, count, sizeBytes);
+    const addedBytes = transactionBytesMax(
+      this.#pageBytes,
+      dbSizeInUseBytes,
+      count,
+      sizeBytes,
+      tailBytes,
+    );
     const endBytes = dbSizeBytes + addedBytes;
     checkMapGrowth(this.#path, this.#mapBytes, endBytes);
     await this.#retryOnFullDisk(() => reserve(this.#path, endBytes));

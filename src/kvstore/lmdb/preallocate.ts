@@ -8,6 +8,7 @@
  */
 
 import { type FileHandle, open } from 'node:fs/promises';
+import { VALUE_HEAD_BYTES } from '../map/slabs.ts';
 import { needsWriteBack, withWriteBack } from './write-back.ts';
 
 /** A retry policy: runs an operation that may fail on a full disk, and may retry it. */
@@ -34,21 +35,27 @@ const ZEROS = Buffer.alloc(1024 * 1024);
  * Returns an upper bound on the bytes that a transaction adds to a file. LMDB copies every page
  * that it changes (one leaf and some branches per pair), and stores new data in new pages.
  *
+ * A value longer than a page fills pages of its own, so only its head needs the SPLIT_FACTOR. The
+ * bound should be tight, because zeros that the transaction does not overwrite reach the disk.
+ *
  * @param pageBytes the file's page size
  * @param usedBytes size of the pages in use; free pages are never copied
  * @param pairCount pairs written or deleted
  * @param pairBytes bytes of these pairs
+ * @param tailBytes see SharedRecords
  */
 export function transactionBytesMax(
   pageBytes: number,
   usedBytes: number,
   pairCount: number,
   pairBytes: number,
+  tailBytes: number = 0,
 ): number {
   const usedPages = Math.ceil(usedBytes / pageBytes);
   const branches = Math.min(BRANCHES_MAX * pairCount, Math.ceil(usedPages / BRANCH_FANOUT_MIN));
   const copied = Math.min(usedPages, pairCount + branches);
-  const added = SPLIT_FACTOR * Math.ceil(pairBytes / pageBytes);
+  const filled = pageBytes <= VALUE_HEAD_BYTES ? Math.floor(tailBytes / pageBytes) : 0;
+  const added = filled + SPLIT_FACTOR * (Math.ceil(pairBytes / pageBytes) - filled);
   return (copied + added + PAGES_MIN) * pageBytes;
 }
 

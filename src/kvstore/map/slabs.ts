@@ -48,6 +48,9 @@ const LOOP_BYTES_MAX = 24;
  */
 const FILL_BYTES_MIN = 192;
 
+/** The first bytes of a value, which `SharedRecords.tailBytes` leaves out. */
+export const VALUE_HEAD_BYTES = 4_096;
+
 /** Records in the form that is passed to another thread. */
 export type SharedRecords = {
   /** The number of records, including stale ones. */
@@ -56,6 +59,8 @@ export type SharedRecords = {
   readonly deletionCount: number;
   /** Total size of the records. */
   readonly sizeBytes: number;
+  /** The part of that size which lies beyond the first VALUE_HEAD_BYTES of a value. */
+  readonly tailBytes?: number;
   readonly slabs: readonly SharedArrayBuffer[];
   /** The number of words in use, per slab. */
   readonly usedWords: readonly number[];
@@ -70,6 +75,7 @@ export class Records {
   readonly #slabs: Slab[] = [];
   readonly #usedWords: number[] = [];
   #usedBytes = 0;
+  #tailBytes = 0;
   #count = 0;
   #deletionCount = 0;
   /** Buffer in which `visitAt` reassembles a value that spans slabs. */
@@ -108,6 +114,7 @@ export class Records {
     const word = this.#usedWords[slot]!;
     this.#use(slot, word + recordWords);
     this.#usedBytes += recordWords * WORD_BYTES;
+    this.#tailBytes += Math.max(0, valueBytes - VALUE_HEAD_BYTES);
     this.#count += 1;
     if (value === undefined) this.#deletionCount += 1;
     const { words, bytes } = this.#slabs[slot]!;
@@ -233,6 +240,7 @@ export class Records {
   share(): SharedRecords {
     return {
       count: this.#count,
+      tailBytes: this.#tailBytes,
       deletionCount: this.#deletionCount,
       sizeBytes: this.sizeBytes,
       slabs: this.#slabs.map(({ memory }) => memory),
@@ -247,6 +255,7 @@ export class Records {
     this.#usedWords.length = 0;
     this.#usedBytes = 0;
     this.#count = 0;
+    this.#tailBytes = 0;
     this.#deletionCount = 0;
   }
 

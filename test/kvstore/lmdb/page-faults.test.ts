@@ -1,12 +1,20 @@
 /** When page faults count as frequent, and how often they are checked. */
 
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
+import { Table } from '../../../include/kvstore.ts';
+import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
 import {
   CHECK_MS,
   LOOKUPS_PER_FAULT,
   PageFaults,
   SCORE_MAX,
 } from '../../../src/kvstore/lmdb/page-faults.ts';
+import { NO_RETRY } from '../../../src/kvstore/lmdb/preallocate.ts';
+import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
+import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
+import { temporaryDirectory } from '../map/map-homes.ts';
 
 function createFaults() {
   const state = { nowMs: 0, faultCount: 5_000, readCount: 0 };
@@ -55,4 +63,21 @@ t.test('the count is read once per interval', async (t) => {
   state.nowMs += 1;
   faults.areFrequent();
   t.equal(state.readCount, readCount + 1);
+});
+
+t.test('a store that is only scanned or counted also forgets its faults', async (t) => {
+  const usage = { majorPageFault: 0 };
+  t.capture(process, 'resourceUsage', () => usage);
+  const path = join(await temporaryDirectory(t), 'store.lmdb');
+  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
+  const scan = () => base.cursor(Table.Keys, ALL_PAIRS).close();
+  for (const read of [scan, () => base.countSome(Table.Keys, ALL_PAIRS, 1)]) {
+    usage.majorPageFault += SCORE_MAX;
+    await sleep(2 * CHECK_MS);
+    t.ok(base.isReadingFromDisk());
+    for (let count = 0; count < SCORE_MAX; count += 1) read();
+    await sleep(2 * CHECK_MS);
+    t.notOk(base.isReadingFromDisk());
+  }
+  await base.close();
 });

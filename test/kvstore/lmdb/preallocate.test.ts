@@ -1,6 +1,6 @@
 /** A flush preallocates disk space before LMDB writes, and can wait for free space. */
 
-import { statSync } from 'node:fs';
+import { statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
@@ -27,7 +27,7 @@ const noRoom = (): Error => Object.assign(new Error('ENOSPC: no space'), { code:
 function drawOverlay(random: Random): Overlay {
   const overlay = new Overlay();
   const pairs = 1 + random.below(random.below(3) === 0 ? 3_000 : 100);
-  const valueBytes = [10, 300, 1_500, 6_000][random.below(4)]!;
+  const valueBytes = [10, 300, 1_500, 6_000, 20_000][random.below(5)]!;
   const keyBytes = [4, 30, 966, 1_800][random.below(4)]!;
   for (let count = 0; count < pairs; count += 1) {
     const key = `${random.below(20_000)}`.padStart(keyBytes, '0');
@@ -38,19 +38,49 @@ function drawOverlay(random: Random): Overlay {
   return overlay;
 }
 
+/** Opens a new file. `write` returns the preallocated bytes that its transaction left unused. */
+async function openMeasured(t) {
+  const path = join(await temporaryDirectory(t), 'store.lmdb');
+  let reservedBytes = 0;
+  const base = createLmdbBase(path, openLmdbTrees(path), async (reserve) => {
+    await reserve();
+    reservedBytes = statSync(path).size;
+  });
+  const write = async (overlay) => {
+    // What an earlier transaction left over would hide a bound that is too low.
+    truncateSync(path, base.size().dbSizeBytes);
+    await base.write(overlay.share());
+    base.refresh();
+    return reservedBytes - base.size().dbSizeBytes;
+  };
+  return { path, base, write };
+}
+
+t.test('large values get enough space, and few spare pages each', async (t) => {
+  for (const [count, keyBytes, valueBytes] of [
+    [1_000, 8, 4_097],
+    [1_000, 8, 8_192],
+    [1_000, 1_800, 8_192],
+    [20, 8, 262_144],
+  ]) {
+    const { base, write } = await openMeasured(t);
+    const overlay = new Overlay();
+    for (let at = 0; at < count; at += 1) {
+      overlay.write(Table.Keys, Buffer.from(`${at}`.padStart(keyBytes)), Buffer.alloc(valueBytes));
+    }
+    const sparePages = (await write(overlay)) / 4_096;
+    t.ok(sparePages >= 0 && sparePages < 300 + 2 * count, `${valueBytes}: ${sparePages} pages`);
+    await base.close();
+  }
+});
+
 t.test('no transaction grows the file beyond its preallocated size', async (t) => {
   const random = createRandom(8);
-  const path = join(await temporaryDirectory(t), 'store.lmdb');
-  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
-  let reservedBytes = 0;
+  const { path, base, write } = await openMeasured(t);
   for (let round = 0; round < 60; round += 1) {
-    await base.write(drawOverlay(random).share());
-    base.refresh();
-    const { size } = statSync(path);
-    if (base.size().dbSizeBytes > size) t.fail(`round ${round}: beyond ${size}`);
-    reservedBytes = Math.max(reservedBytes, size - base.size().dbSizeBytes);
+    const spareBytes = await write(drawOverlay(random));
+    t.ok(spareBytes > 0, `round ${round}: ${spareBytes}`);
   }
-  t.ok(reservedBytes > 0);
   await base.close();
   const again = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   t.ok(again.size().dbSizeBytes > 0, 'the zeros at the end do no harm');
