@@ -4,7 +4,7 @@
  *
  * Only counts at complete revisions are cached, and those never change.
  *
- * Limit: LISTS_MAX counts, and only for ranges with short bounds. The oldest count is evicted.
+ * Limit: PAGES_MAX counts for each of LISTS_MAX lists with short bounds. The oldest are evicted.
  */
 
 import { OLD_KEY_BYTES_MAX, type ScanBounds } from '../../../include/kvstore.ts';
@@ -12,28 +12,38 @@ import { OLD_KEY_BYTES_MAX, type ScanBounds } from '../../../include/kvstore.ts'
 /** Number of concurrent paginated lists whose counts are cached. */
 const LISTS_MAX = 64;
 
+/** Counts per list. Clients that start it at the same revision are soon at different pages. */
+export const PAGES_MAX = 16;
+
+/** The key is a string, because a small Buffer would retain its whole allocation pool. */
+type Page = { readonly from: string; readonly count: number };
+
 /** The number of keys between `from` and the end of a range. */
 export type CachedCount = { readonly from: Buffer; readonly count: number };
 
-/** The latest count of each list. A list is identified by its revision and range end. */
+/** The latest counts of each list. A list is identified by its revision and range end. */
 export class CountCache {
-  /** Keys are stored as strings, because a small Buffer would retain its whole allocation pool. */
-  readonly #lists: Map<string, { readonly from: string; readonly count: number }> = new Map();
+  readonly #lists: Map<string, readonly Page[]> = new Map();
 
-  /** Returns the cached count of a range with the same end and the same or an earlier start. */
+  /** Returns the count of the nearest range with the same end and the same or an earlier start. */
   find(range: ScanBounds, revision: number): CachedCount | undefined {
-    const known = isShort(range) ? this.#lists.get(listOf(range, revision)) : undefined;
-    if (known === undefined) return undefined;
-    const from = Buffer.from(known.from, 'latin1');
-    return from.compare(range.from) <= 0 ? { from, count: known.count } : undefined;
+    if (!isShort(range)) return undefined;
+    const from = range.from.toString('latin1');
+    let nearest: Page | undefined;
+    for (const page of this.#lists.get(listOf(range, revision)) ?? []) {
+      if (page.from <= from && page.from >= (nearest?.from ?? '')) nearest = page;
+    }
+    return nearest && { from: Buffer.from(nearest.from, 'latin1'), count: nearest.count };
   }
 
   /** Caches the count of a range. The bounds are borrowed. */
   add(range: ScanBounds, revision: number, count: number): void {
     if (!isShort(range)) return;
     const list = listOf(range, revision);
+    const from = range.from.toString('latin1');
+    const others = this.#lists.get(list)?.filter((page) => page.from !== from) ?? [];
     this.#lists.delete(list);
-    this.#lists.set(list, { from: range.from.toString('latin1'), count });
+    this.#lists.set(list, [...others, { from, count }].slice(-PAGES_MAX));
     const [oldest = list] = this.#lists.keys();
     if (this.#lists.size > LISTS_MAX) this.#lists.delete(oldest);
   }
