@@ -85,7 +85,8 @@ export const HANDSHAKE_LIMITS: ConnectionLimits = {
 /** The limits between members that no flag changes. */
 const MEMBER_LIMITS: Omit<ConnectionLimits, 'stallTicksMax' | 'silenceTicksMax'> = {
   readLengthMax: PEER_FRAME_LENGTH_MAX,
-  preallocatedBytes: PREALLOCATED_BYTES_MIN,
+  // Members are few, and a buffer that grows with an Append would copy it several times.
+  preallocatedBytes: CLIENT_FRAME_LENGTH_MAX,
   writeLengthMax: PEER_FRAME_LENGTH_MAX,
   tooLong: ErrorCode.FrameTooLong,
   queuedBytesPause: PEER_QUEUED_BYTES_MAX,
