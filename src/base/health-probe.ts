@@ -1,9 +1,13 @@
-/** The read with which a gateway checks the health of its node. */
+/** The reads with which gateways and clients check the health of a node. */
 
 import { NO_RANGE_END, type RangeRequest, SortOrder, SortTarget } from '../../include/kvstore.ts';
+import { FrameType, type OwnRequest } from '../../include/rpc.ts';
 
 /** The key that etcd's own health checks read. */
 const HEALTH_KEY: Buffer = Buffer.from('health');
+
+/** The keys that the health checks of etcdctl and of kube-apiserver read. */
+const HEALTH_KEYS: readonly Buffer[] = [HEALTH_KEY, Buffer.from('/registry/health')];
 
 /** Returns the probe's request. */
 export function healthProbe(serializable: boolean): RangeRequest {
@@ -29,4 +33,11 @@ export function healthProbe(serializable: boolean): RangeRequest {
 /** Returns whether a read is the probe. No etcd client can send it, because it is uncounted. */
 export function isHealthProbe({ key, rangeEnd, keysOnly, uncounted }: RangeRequest): boolean {
   return keysOnly && uncounted && rangeEnd.length === 0 && key.equals(HEALTH_KEY);
+}
+
+/** Returns whether a request reads one of the keys that clients use as a health check. */
+export function isHealthCheck(request: OwnRequest): boolean {
+  if (request.type !== FrameType.Range || request.body.rangeEnd.length > 0) return false;
+  const { key } = request.body;
+  return HEALTH_KEYS.some((each) => each.length === key.length && each.equals(key));
 }

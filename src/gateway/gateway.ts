@@ -83,7 +83,9 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const counts = new SharedCounters(place);
   const siblings = new Siblings(place, options.clock);
   const meters = new CallMeters(options.clock, counts);
-  const methods = new Methods(leaderMonitor, meters, tracer?.traceCall);
+  const methods = new Methods(leaderMonitor, meters, tracer?.traceCall, () =>
+    node.scheduler.shed(),
+  );
   const passwords = new Passwords();
   const hash: HashPassword = (password) => passwords.hash(password, options.bcryptCost);
   const streams: WatchStreams = new Set();
@@ -150,7 +152,6 @@ function addServices(
   streams: WatchStreams,
   { clock, log }: GatewayOptions,
 ): void {
-  methods.makeRoom = () => node.scheduler.shed();
   addKv(methods, node);
   addWatch(methods, node, streams);
   addLease(methods, node);

@@ -27,8 +27,7 @@ export type Admission = Pick<LeaderMonitor, 'admit' | 'follow'>;
 
 /** The methods of the gateway. */
 export class Methods {
-  /** Ends a waiting call of the heaviest caller in favour of a new one. Returns whether it did. */
-  makeRoom: () => boolean = () => false;
+  readonly #makeRoom: () => boolean;
   readonly #admission: Admission;
   readonly #meters: CallMeters;
   readonly #traceCall: TraceCall | undefined;
@@ -36,7 +35,14 @@ export class Methods {
   readonly #byHttpPath: Map<string, MethodEntry> = new Map();
   readonly #services: Set<string> = new Set();
 
-  constructor(admission: Admission, meters: CallMeters, traceCall?: TraceCall) {
+  /** @param makeRoom ends a waiting call of the heaviest caller, and returns whether it did */
+  constructor(
+    admission: Admission,
+    meters: CallMeters,
+    traceCall?: TraceCall,
+    makeRoom = (): boolean => false,
+  ) {
+    this.#makeRoom = makeRoom;
     this.#traceCall = traceCall;
     this.#admission = admission;
     this.#meters = meters;
@@ -70,7 +76,7 @@ export class Methods {
     const meters = this.#meters;
     const admitted = (request: Request, call: Call<Response>): void => {
       meters.callers.record(call);
-      if (meters.counts.hasTooManyCalls && !this.makeRoom()) return call.end(TOO_MANY);
+      if (meters.counts.hasTooManyCalls && !this.#makeRoom()) return call.end(TOO_MANY);
       this.#admission.admit(call, () => {
         if (!call.isEnded) handle(request, call);
       });

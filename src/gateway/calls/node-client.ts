@@ -22,11 +22,11 @@ import {
 import { assert } from '../../base/assert.ts';
 import { NOT_IN_BAG } from '../../base/bag.ts';
 import { memoryBudget } from '../../base/memory.ts';
+import { ProtectedKeys } from '../../base/protected-keys.ts';
 import { MemberClient, type MemberClientOptions } from '../../client/routing/member-client.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { usesPeerTls } from '../../tls/member-tls.ts';
-import { ProtectedKeys } from '../fairness/protected-keys.ts';
 import { Scheduler, type Send } from '../fairness/scheduler.ts';
 import type { Call } from './call.ts';
 import { ClientNotices } from './client-notices.ts';

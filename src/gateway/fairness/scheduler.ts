@@ -17,8 +17,8 @@ import type { WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError, type OwnRequest, type Reply } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { FairQueue, Flow } from '../../base/fair-queue.ts';
+import type { ProtectedKeys } from '../../base/protected-keys.ts';
 import { Account, Lane } from './lane.ts';
-import type { ProtectedKeys } from './protected-keys.ts';
 import { Kind, kindOf, pairWork, replyWork, requestWork } from './work.ts';
 
 /** Milliseconds between checks of the waiting requests. */

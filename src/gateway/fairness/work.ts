@@ -12,6 +12,7 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import { FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
+import { isHealthCheck } from '../../base/health-probe.ts';
 import { isReadTxn } from '../../client/requests/transactions.ts';
 
 /** Kinds of request that do not wait for each other. */
@@ -28,6 +29,7 @@ export function kindOf(request: OwnRequest): Kind | undefined {
     case FrameType.V2Write:
       return Kind.Write;
     case FrameType.Range:
+      if (isHealthCheck(request)) return Kind.Protected;
       return request.body.rangeEnd.length === 0 ? Kind.Get : Kind.List;
     case FrameType.Txn:
       return isReadTxn(request.body) ? Kind.List : Kind.Write;

@@ -8,6 +8,7 @@
 
 import { ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type OwnRequest } from '../../../include/rpc.ts';
+import { isHealthCheck } from '../../base/health-probe.ts';
 import type { Caller } from '../clients/caller.ts';
 import type { Limiter } from '../clients/limiter.ts';
 import { NO_LIMITERS } from '../clients/rate-limits.ts';
@@ -16,9 +17,6 @@ import type { Member } from '../member/member.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 import type { ClientResponder } from './client-responder.ts';
-
-/** The keys that the health checks of etcdctl and of kube-apiserver read. */
-const HEALTH_KEYS: readonly Buffer[] = [Buffer.from('health'), Buffer.from('/registry/health')];
 
 /** A decoded request of a client. */
 export type Arrival = {
@@ -52,12 +50,6 @@ function restrictionOf({ type }: OwnRequest): 'block-and-rate' | 'block' | 'none
     default:
       return undefined;
   }
-}
-
-function isHealthCheck(request: OwnRequest): boolean {
-  if (request.type !== FrameType.Range || request.body.rangeEnd.length > 0) return false;
-  const { key } = request.body;
-  return HEALTH_KEYS.some((each) => each.length === key.length && each.equals(key));
 }
 
 /** Returns whether authentication is enabled and a user has the root role. */

@@ -12,6 +12,7 @@ import type { OwnRequest } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { hasPrefix } from '../../base/key-prefix.ts';
 import { printable } from '../../base/printable.ts';
+import { ProtectedKeys } from '../../base/protected-keys.ts';
 import type { Caller } from './caller.ts';
 import { type Level, Limiter } from './limiter.ts';
 import { someRange } from './request-keys.ts';
@@ -41,7 +42,7 @@ export type RateLimitsOptions = {
 export class RateLimits {
   readonly #options: RateLimitsOptions;
   readonly #recountWatches: () => void;
-  readonly #protected: readonly Buffer[];
+  readonly #protected: ProtectedKeys;
   #stored: readonly RateLimit[] = [];
   #all = NO_LIMITERS;
   #limitsWatches = false;
@@ -50,7 +51,7 @@ export class RateLimits {
   constructor(options: RateLimitsOptions, recountWatches: () => void) {
     this.#options = options;
     this.#recountWatches = recountWatches;
-    this.#protected = (options.limits.protectedPrefixes ?? []).map((each) => Buffer.from(each));
+    this.#protected = new ProtectedKeys(options.limits.protectedPrefixes);
   }
 
   /** The current limits. */
@@ -129,12 +130,8 @@ export class RateLimits {
     { key, rangeEnd }: KeySpan,
   ): boolean {
     if (limited === undefined ? !hasPrefix(key, target) : limited !== user) return false;
-    if (rangeEnd.length > 0 || !this.#isProtected(key)) return true;
-    return limited === undefined && this.#isProtected(target);
-  }
-
-  #isProtected(key: Buffer): boolean {
-    return this.#protected.some((prefix) => hasPrefix(key, prefix));
+    if (rangeEnd.length > 0 || !this.#protected.has(key)) return true;
+    return limited === undefined && this.#protected.has(target);
   }
 
   #follow(stored: readonly RateLimit[]): void {

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { THROTTLE_MS_MAX, WINDOW_WORK_MAX, WINDOW_WORK_MIN } from '../../../include/fairness.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
-import { ProtectedKeys } from '../../../src/gateway/fairness/protected-keys.ts';
+import { ProtectedKeys } from '../../../src/base/protected-keys.ts';
 import { Scheduler, Share } from '../../../src/gateway/fairness/scheduler.ts';
 import { Window } from '../../../src/gateway/fairness/window.ts';
 import { putOf, putOp, rangeOf, txnOf, txnOp } from '../../kvstore/store-requests.ts';
@@ -78,6 +78,14 @@ t.test('protected requests and reads pass a flood on their own connection', asyn
     send({ type: Txn, body: txnOf([], [putOp('leases/c', 'v')], [inner]) });
   }
   t.strictSame(sent().slice(4), [...types, 'leases/a', 'read', Txn].map(String));
+});
+
+t.test('health checks pass a flood of gets on their own connection', async (t) => {
+  const { connect, sent } = start();
+  const send = connect();
+  times(10_000, () => send(get('flood')));
+  for (const key of ['healthy', 'health', '/registry/health']) send(get(key));
+  t.strictSame(sent().slice(-3), ['flood', 'health', '/registry/health']);
 });
 
 t.test('a flood of a protected prefix is queued too', async (t) => {

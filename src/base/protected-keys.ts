@@ -1,8 +1,8 @@
 /** Decides whether a request is protected from floods by `--protected-prefixes`. */
 
-import { OpKind, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
-import { FrameType, type Request } from '../../../include/rpc.ts';
-import { hasPrefix } from '../../base/key-prefix.ts';
+import { OpKind, type TxnOp, type TxnRequest } from '../../include/kvstore.ts';
+import { FrameType, type Request } from '../../include/rpc.ts';
+import { hasPrefix } from './key-prefix.ts';
 
 type Keys = { readonly key: Buffer; readonly rangeEnd?: Buffer };
 
@@ -12,6 +12,12 @@ export class ProtectedKeys {
 
   constructor(prefixes: readonly string[] = []) {
     this.#prefixes = prefixes.map((prefix) => Buffer.from(prefix));
+  }
+
+  /** Returns whether a key is under a protected prefix. */
+  has(key: Buffer): boolean {
+    for (const prefix of this.#prefixes) if (hasPrefix(key, prefix)) return true;
+    return false;
   }
 
   /** Returns whether a request names only single keys, all under protected prefixes. */
@@ -40,9 +46,5 @@ export class ProtectedKeys {
   readonly #coversOp = (op: TxnOp): boolean =>
     op.kind === OpKind.Txn ? this.#coversTxn(op.request) : this.#coversKeys(op.request);
 
-  readonly #coversKeys = ({ key, rangeEnd }: Keys): boolean => {
-    if (rangeEnd !== undefined && rangeEnd.length > 0) return false;
-    for (const prefix of this.#prefixes) if (hasPrefix(key, prefix)) return true;
-    return false;
-  };
+  readonly #coversKeys = ({ key, rangeEnd }: Keys): boolean => !rangeEnd?.length && this.has(key);
 }
