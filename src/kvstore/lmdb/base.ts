@@ -120,7 +120,11 @@ class LmdbBase implements LmdbFileBase {
     return this.#view.get(table, key);
   };
 
-  readonly has = (table: Table, key: Buffer): boolean => this.#view.has(table, key);
+  readonly has = (table: Table, key: Buffer): boolean => {
+    this.#faults.countLookup();
+    return this.#view.has(table, key);
+  };
+
   readonly cursor = (table: Table, bounds: ScanBounds): PairCursor => {
     // A list of cached values makes no other lookup, and must still show that the faults are over.
     this.#faults.countLookup();

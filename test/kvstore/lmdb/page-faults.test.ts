@@ -65,13 +65,18 @@ t.test('the count is read once per interval', async (t) => {
   t.equal(state.readCount, readCount + 1);
 });
 
-t.test('a store that is only scanned or counted also forgets its faults', async (t) => {
+t.test('every kind of lookup makes a store forget its faults', async (t) => {
   const usage = { majorPageFault: 0 };
   t.capture(process, 'resourceUsage', () => usage);
   const path = join(await temporaryDirectory(t), 'store.lmdb');
   const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
-  const scan = () => base.cursor(Table.Keys, ALL_PAIRS).close();
-  for (const read of [scan, () => base.countSome(Table.Keys, ALL_PAIRS, 1)]) {
+  const reads = [
+    () => base.get(Table.Keys, Buffer.from('key')),
+    () => base.has(Table.Keys, Buffer.from('key')),
+    () => base.cursor(Table.Keys, ALL_PAIRS).close(),
+    () => base.countSome(Table.Keys, ALL_PAIRS, 1),
+  ];
+  for (const read of reads) {
     usage.majorPageFault += SCORE_MAX;
     await sleep(2 * CHECK_MS);
     t.ok(base.isReadingFromDisk());
