@@ -55,7 +55,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'monitoring/*',
     'gateway/certificate-user',
     'node/standing/mistaken-ids',
-    'kvstore/lmdb/{address-limit,defragment-full-disk,preallocate}',
+    'kvstore/lmdb/{address-limit,bulk-load-syncs,defragment-full-disk,preallocate}',
     'rpc/connections/check-tls-role',
     'tls/{credentials,acceptor,handshake-pacer,names,trust-anchors}',
   ],
