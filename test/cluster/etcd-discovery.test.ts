@@ -56,14 +56,15 @@ t.test(
     const size = new URLSearchParams({ value: '3' });
     await fetch(`${url}/_config/size`, { method: 'PUT', body: size });
     const flags = ['--discovery', url, '--discovery-fallback=exit'];
-    const names = ['m0', 'm1', 'm2'];
-    const members = await Promise.all(names.map((name) => startMember(t, name, flags)));
-    await Promise.all(members.map(({ node }) => node.waitFor(isServing)));
-    const [{ client, node, again }, second] = members as [(typeof members)[0], (typeof members)[0]];
+    // Only a member that has to wait reports progress, so the first one starts alone.
+    const { client, node, again } = await startMember(t, 'm0', flags);
+    await node.untilTold(/registered\n/);
+    t.match(node.errorOutput, /^discovery: 1 of 3 members have registered$/m);
+    const second = await startMember(t, 'm1', flags);
+    const third = await startMember(t, 'm2', flags);
+    await Promise.all([node, second.node, third.node].map((each) => each.waitFor(isServing)));
     await ask(client, 'kv/put', { key: 'YQ==', value: 'MQ==' });
     t.match(await ask(second.client, 'kv/range', { key: 'YQ==' }), { count: '1' });
-    const told = members.map((member) => member.node.errorOutput).join('');
-    t.match(told, /^discovery: [12] of 3 members have registered$/m);
 
     const fourth = await startMember(t, 'm3', flags);
     t.match(await fourth.node.ended, { code: 1 });

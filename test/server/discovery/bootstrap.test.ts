@@ -76,6 +76,17 @@ t.test('all members get the same list in registration order; a late one fails', 
   await t.rejects(join('z', 'http://[::1]:3'), /^discovery: found duplicate id: a=http/);
 });
 
+t.test('members that register at the same time agree without waiting', async (t) => {
+  const { join, told } = createRegistry('2');
+  const clusters = await Promise.all([join('a', 'http://h:1'), join('b', 'http://h:2')]);
+  const cluster = [
+    { name: 'a', address: 'h', port: 1 },
+    { name: 'b', address: 'h', port: 2 },
+  ];
+  t.strictSame(clusters, [cluster, cluster]);
+  t.strictSame(told, []);
+});
+
 const refused: readonly (readonly [what: string, size: string | undefined, RegExp, string[]])[] = [
   ['whose size is not set', undefined, /^discovery: size key not found: /, []],
   ['whose size is not a number', 'three', /^discovery: size key is bad: "three" is not/, []],
