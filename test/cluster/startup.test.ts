@@ -93,6 +93,7 @@ t.test('dev runs all nodes in one process and shuts down gracefully', async (t) 
   await dev.waitFor((line) => line.event === 'leader elected');
   await cluster.leader();
   t.equal((await cluster.client([1]).put('a', '1')).revision, 2);
+  for (const id of [0, 1, 2]) await dev.waitFor((line) => line.node === id);
   t.strictSame([...new Set(dev.lines.map((line) => line.node))].sort(), [0, 1, 2]);
   dev.kill('SIGTERM');
   t.strictSame(await dev.ended, { code: 0, signal: null });

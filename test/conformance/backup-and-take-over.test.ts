@@ -162,6 +162,7 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
     const node = new NodeProcess(0, `127.0.0.1:${peer}`, flagsFor(path), directory);
     t.teardown(() => stop(node));
     await node.waitFor((line) => line.event === 'gateway started');
+    await node.untilTold(/^Imported .*\n/m);
     t.match(node.errorOutput, /^Imported .*\/member at revision 13; etcd's files are left/m);
     return node;
   };
