@@ -26,7 +26,7 @@ export const HELLO_MAGIC = 0x4b56_524d;
  * allows rolling upgrades between adjacent releases. frame-types.ts lists the version that
  * introduced each frame.
  */
-export const PROTOCOL_VERSION = 7;
+export const PROTOCOL_VERSION = 8;
 
 /** The oldest supported protocol version. */
 export const PROTOCOL_VERSION_MIN = 1;
