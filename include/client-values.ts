@@ -137,8 +137,9 @@ export type Collection<T> = {
    * written if it throws or the value stays the same. An existing key keeps its lease; `lease` and
    * `ttlSeconds` apply only when the key is created.
    *
-   * JSON that `change` leaves alone is stored as it was, including fields that the schema does not
-   * know. Changing a part that the schema transforms throws InvalidValueError.
+   * JSON that `change` leaves alone is stored as it was, and the rest as by `put`. Fields that the
+   * schema does not know stay with the very object that `change` received, and with an object under
+   * the same field name outside any array. A new object in an array inherits nothing.
    */
   readonly update: (
     key: string,

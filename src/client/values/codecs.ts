@@ -11,9 +11,9 @@ import {
 import { readText } from '../../base/text.ts';
 import { checkType, TYPES } from '../requests/argument-checks.ts';
 import { toBuffer } from '../requests/key-requests.ts';
-import { type Base, hasHiddenData, merge, traceOrigins } from './json-merge.ts';
-import { parseSource } from './json-source.ts';
-import { isSameValue, stringify } from './json-values.ts';
+import { mergeValue, traceOrigins } from './json-merge.ts';
+import { parseSource, roundedIntegers } from './json-source.ts';
+import { fieldOf, isContainer, isSameValue, stringify } from './json-values.ts';
 
 /** Stores strings as UTF-8. */
 export const TEXT_CODEC: Codec<string> = {
@@ -37,6 +37,9 @@ type JsonCodec<T> = Codec<T> & {
   readonly [DRAFT]: (stored: Buffer | undefined) => Promise<Draft<T>>;
 };
 
+/** Stands for the value of a text that the schema rejects. */
+const INVALID = Symbol('invalid');
+
 /** Returns a codec that stores values as JSON, and validates them if there is a schema. */
 export function jsonCodec<T>(schema: Schema<T> | undefined): Codec<T> {
   const parse = async (text: string): Promise<T> => {
@@ -46,60 +49,59 @@ export function jsonCodec<T>(schema: Schema<T> | undefined): Codec<T> {
     if (result.issues === undefined) return result.value;
     throw new Error(result.issues.map(describeIssue).join('; '), { cause: result.issues });
   };
+  const encode = async (value: T): Promise<string> => {
+    const text = required(stringify(value), value);
+    // Validating the stored form guarantees that it can be read back.
+    if (schema) await parse(text);
+    return text;
+  };
   const codec: JsonCodec<T> = {
-    encode: async (value) => {
-      const text = required(stringify(value), value);
-      // Validating the stored form guarantees that it can be read back.
-      if (schema) await parse(text);
-      return text;
-    },
+    encode,
     decode: (bytes) => parse(decodeText(bytes)),
-    [DRAFT]: async (stored) => {
-      const text = stored && decodeText(stored);
-      const read = async () => (text === undefined ? undefined : await parse(text));
-      // The application may modify its copy in place.
-      const [value, current] = [await read(), await read()];
-      const base = { source: text === undefined ? undefined : parseSource(text), value };
-      const origins = traceOrigins(base, current);
-      const encode = async (next: T): Promise<Buffer> => {
-        const merged = required(merge(base, next, origins), next);
-        if (stored !== undefined && merged === base.source?.text) return stored;
-        return Buffer.from(schema ? await checkMerged(base, merged, next, parse) : merged);
-      };
-      return { current, encode };
-    },
+    [DRAFT]: (stored) => draftJson(stored, parse, encode),
   };
   return codec;
 }
 
 /**
- * Returns the text to store for `next`, which is in the form of the schema's output. A schema has
- * no inverse, so a changed part must be valid input that means the same. It may be normalized, as
- * by trimming, if normalizing it again changes nothing.
+ * Starts an update of stored JSON. It stores the merged text, unless that would read back as
+ * something that the application did not return: a schema may sort an array, or give a hidden field
+ * a meaning. Then it stores what `put` would.
  */
-async function checkMerged<T>(
-  base: Base,
-  merged: string,
-  next: T,
+async function draftJson<T>(
+  stored: Buffer | undefined,
   parse: (text: string) => Promise<T>,
-): Promise<string> {
-  const read = await parse(merged);
-  if (isSameValue(read, next)) return merged;
-  const reread = async (value: T): Promise<T> => await parse(required(stringify(value), value));
-  try {
-    const normal = await reread(next);
-    // Two reads differ if the schema generates defaults, such as random IDs.
-    const isAsIntended = isSameValue(read, normal) || !isSameValue(read, await parse(merged));
-    const isStable = isSameValue(await reread(normal), normal);
-    if (isStable && isAsIntended) return merged;
-    // The merge misplaces the items of an array that the schema sorts.
-    if (isStable && !hasHiddenData(base)) return required(stringify(next), next);
-  } catch {
-    // The schema's output is not valid input.
+  encodeAsPut: (value: T) => Promise<string>,
+): Promise<Draft<T>> {
+  if (stored === undefined) {
+    return { current: undefined, encode: async (next) => Buffer.from(await encodeAsPut(next)) };
   }
-  throw new Error(
-    'the schema transforms a part that update changed, so it would read back as another value: ' +
-      'update it through a collection without the transform, or with a codec that reverses it',
+  const text = decodeText(stored);
+  // The application may modify its copy in place.
+  const [value, current] = [await parse(text), await parse(text)];
+  const base = { source: parseSource(text), value };
+  const known = { origins: traceOrigins(base, current), digits: roundedIntegers(base.source) };
+  const readBack = (json: Promise<string>): Promise<unknown> =>
+    json.then(parse).catch(() => INVALID);
+  const encode = async (next: T): Promise<Buffer> => {
+    const asPut = encodeAsPut(next);
+    const readAsPut = await readBack(asPut);
+    // A default that the schema transforms would be transformed again by the next read.
+    const merge = { ...known, storesDefaults: isSameValue(readAsPut, next) };
+    const merged = required(mergeValue(merge, base, next), next);
+    if (merged === base.source.text) return stored;
+    const read = await readBack(Promise.resolve(merged));
+    return Buffer.from(read !== INVALID && isMixOf(read, next, readAsPut) ? merged : await asPut);
+  };
+  return { current, encode };
+}
+
+/** Returns true if each part of a value equals the same part of one of two others. */
+function isMixOf(value: unknown, one: unknown, other: unknown): boolean {
+  if (isSameValue(value, one) || isSameValue(value, other)) return true;
+  if (!isContainer(value) || !isContainer(one) || !isContainer(other)) return false;
+  return Object.keys({ ...value, ...one, ...other }).every((name) =>
+    isMixOf(fieldOf(value, name), fieldOf(one, name), fieldOf(other, name)),
   );
 }
 

@@ -38,6 +38,18 @@ export function parseSource(text: string): Source {
   return readValue();
 }
 
+/** Returns the digits of the integers above 2^53, by the number that JavaScript rounds them to. */
+export function roundedIntegers(
+  source: Source | undefined,
+  found: Map<number, Set<string>> = new Map(),
+): Map<number, Set<string>> {
+  if (source === undefined) return found;
+  for (const part of source.items ?? source.fields?.values() ?? []) roundedIntegers(part, found);
+  const value = /^-?\d+$/.test(source.text) ? Number(source.text) : 0;
+  if (Number.isSafeInteger(value)) return found;
+  return found.set(value, new Set(found.get(value)).add(source.text));
+}
+
 const SEPARATORS = /[\s,:]*/y;
 const LITERAL = /[^\s,\]}]*/y;
 

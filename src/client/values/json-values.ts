@@ -6,8 +6,13 @@ import { isDeepStrictEqual } from 'node:util';
 export type JsonRecord = Readonly<Record<string, unknown>>;
 
 /** Returns true for an object that JSON stores field by field. */
-export function isRecord(value: unknown): value is JsonRecord {
+function isRecord(value: unknown): value is JsonRecord {
   return Object.prototype.toString.call(value) === '[object Object]' && !hasToJson(value);
+}
+
+/** Returns true for a record, and for an array, whose fields are its items. */
+export function isContainer(value: unknown): value is JsonRecord {
+  return Array.isArray(value) || isRecord(value);
 }
 
 /** Returns a record's own field, so that a name such as `constructor` is only data. */
