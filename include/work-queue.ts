@@ -90,7 +90,7 @@ export type WorkOptions<T> = WaitOptions & {
 
 /** A job that will not be delivered again. Its key is the job's ID. */
 export type DeadLetter = Entry<unknown> & {
-  /** Why its last attempt failed. Missing if a worker of release 0.3 gave the job up. */
+  /** Why its last attempt failed. Missing if it did not fit, or the worker was of release 0.3. */
   readonly reason?: string;
 };
 

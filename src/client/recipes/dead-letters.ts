@@ -53,8 +53,9 @@ export async function bury(
   try {
     await commit([...burial, { put: keys.reason, value: reason.slice(0, DEAD_REASON_LENGTH_MAX) }]);
   } catch (error) {
-    // A job of almost the maximum size leaves no space for the reason.
-    if (!hasCode(error, ErrorCode.RequestTooLarge)) throw error;
+    // A job of almost the maximum size, or a full quota, leaves no space for the reason.
+    const isTooLarge = hasCode(error, ErrorCode.RequestTooLarge);
+    if (!isTooLarge && !hasCode(error, ErrorCode.QuotaExceeded)) throw error;
     await commit(burial);
   }
 }

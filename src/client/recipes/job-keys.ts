@@ -7,6 +7,8 @@
  *   attempts/ID   written at each delivery, so its version counts them; names the worker's lease
  *   dead/ID       the value of a job that will not be delivered again
  *   reasons/ID    why, as text; written together with dead/ID, except by release 0.3
+ *
+ * A full quota admits the claim, delay and attempts of a job (kvstore/writes/job-markers.ts).
  */
 
 import type { Operation } from '../../../include/client.ts';

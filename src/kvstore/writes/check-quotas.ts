@@ -4,6 +4,10 @@
  * All members decide alike, although their counters differ during a stepped deletion. A counter is
  * then too high, so a write that fits it also fits the true usage. Any other write waits
  * (awaitsDeletion) until it fits or the counter is exact.
+ *
+ * A write exceeds a quota if its net change raises the usage above a hard level, unless it would
+ * add nothing without its job markers (job-markers.ts). Removing a marker therefore pays for no
+ * other key. Otherwise a queue whose jobs add further jobs could grow without end.
  */
 
 import {
@@ -23,10 +27,16 @@ import type { Amount, StoredQuota } from '../records/quotas.ts';
 import { hasLeaseKeys } from '../state/lease-table.ts';
 import { type QuotaTable, quotasOf } from '../state/quota-table.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { isAdmittedMarker, jobOfMarker } from './job-markers.ts';
 import { changeOf, pairBytes } from './quota-counters.ts';
 
+/** A write's change of a quota's usage: in full, and without job markers. */
+type Change = { readonly net: Amount; readonly charged: Amount };
+
 /** The change of each active quota that a write puts keys into. */
-type Changes = Map<StoredQuota, Amount>;
+type Changes = Map<StoredQuota, Change>;
+
+const NOTHING: Readonly<Amount> = { keys: 0, bytes: 0 };
 
 /** Returns QuotaExceeded or 0 for the operations of a write that is applied in one step. */
 export function checkQuotas(state: StoreState, ops: readonly TxnOp[]): ErrorCode | 0 {
@@ -48,7 +58,15 @@ export function* checkQuotasInSteps(
     const quotas = quotasOf(table, op.request.key);
     if (quotas.length === 0) continue;
     const isDeletedLater = deleted.some((bounds) => isWithin(bounds, op.request.key));
-    addChange(changes, quotas, changeOfPut(state, op.request, isDeletedLater));
+    const net = changeOfPut(state, op.request, isDeletedLater);
+    const job = jobOfMarker(state, op.request.key);
+    for (const quota of quotas) {
+      if (job === undefined) addChange(changes, quota, net, net);
+      else {
+        const isAdmitted = isAdmittedMarker(state, op.request, job, quota.levels.prefix);
+        addChange(changes, quota, net, isAdmitted ? NOTHING : growthOf(net));
+      }
+    }
   }
   let message: string | undefined;
   for (const [quota, change] of changes) {
@@ -70,8 +88,8 @@ export function awaitsDeletion(state: StoreState, puts: readonly PutRequest[]): 
   for (const request of puts) {
     const quotas = quotasOf(state.quotaTable, request.key);
     if (quotas.length === 0) continue;
-    const { keys, bytes } = changeOfPut(state, request, false);
-    addChange(changes, quotas, { keys, bytes: Math.max(bytes, 0) });
+    const growth = growthOf(changeOfPut(state, request, false));
+    for (const quota of quotas) addChange(changes, quota, growth, growth);
   }
   for (const [quota, change] of changes) {
     if (quota.levels.isLogOnly || excessOf(quota, change) === undefined) continue;
@@ -88,23 +106,32 @@ function isBeingDeleted(state: StoreState, bounds: ScanBounds): boolean {
 
 function changeOfPut(state: StoreState, request: PutRequest, isDeletedLater: boolean): Amount {
   const { key, value, ignoreValue } = request;
-  if (ignoreValue && !isDeletedLater) return { keys: 0, bytes: 0 };
+  if (ignoreValue && !isDeletedLater) return NOTHING;
   return changeOf(state, key, state.map.get(Table.Keys, key), isDeletedLater ? undefined : value);
 }
 
-function addChange(changes: Changes, quotas: readonly StoredQuota[], change: Amount): void {
-  for (const quota of quotas) {
-    if (!quota.isActive) continue;
-    const { keys = 0, bytes = 0 } = changes.get(quota) ?? {};
-    changes.set(quota, { keys: keys + change.keys, bytes: bytes + change.bytes });
-  }
+function growthOf({ keys, bytes }: Amount): Amount {
+  return { keys: Math.max(keys, 0), bytes: Math.max(bytes, 0) };
+}
+
+function addChange(changes: Changes, quota: StoredQuota, net: Amount, charged: Amount): void {
+  if (!quota.isActive) return;
+  const change = changes.get(quota) ?? { net: { ...NOTHING }, charged: { ...NOTHING } };
+  add(change.net, net);
+  add(change.charged, charged);
+  changes.set(quota, change);
+}
+
+function add(total: Amount, { keys, bytes }: Amount): void {
+  total.keys += keys;
+  total.bytes += bytes;
 }
 
 /** Returns the counter that a change would raise to above its hard level, if any. */
-function excessOf({ levels, keys, bytes }: StoredQuota, change: Amount): keyof Amount | undefined {
-  const { hardKeys, hardBytes } = levels;
-  if (change.keys > 0 && hardKeys > 0 && keys + change.keys > hardKeys) return 'keys';
-  if (change.bytes > 0 && hardBytes > 0 && bytes + change.bytes > hardBytes) return 'bytes';
+function excessOf(quota: StoredQuota, { net, charged }: Change): keyof Amount | undefined {
+  const { hardKeys, hardBytes } = quota.levels;
+  if (charged.keys > 0 && hardKeys > 0 && quota.keys + net.keys > hardKeys) return 'keys';
+  if (charged.bytes > 0 && hardBytes > 0 && quota.bytes + net.bytes > hardBytes) return 'bytes';
   return undefined;
 }
 
@@ -115,7 +142,7 @@ function excessOf({ levels, keys, bytes }: StoredQuota, change: Amount): keyof A
 function* subtractDeleted(
   budget: StepBudget,
   quota: StoredQuota,
-  change: Amount,
+  change: Change,
   deleted: readonly ScanBounds[],
   ops: readonly TxnOp[],
 ): Steps<void> {
@@ -126,8 +153,9 @@ function* subtractDeleted(
     if (putKeys.has(key.toString('latin1'))) return;
     const sizeBytes = pairBytes(budget.state(), record);
     spendBytes(budget, sizeBytes);
-    change.keys -= 1;
-    change.bytes -= sizeBytes;
+    const freed = { keys: -1, bytes: -sizeBytes };
+    add(change.net, freed);
+    if (jobOfMarker(budget.state(), key) === undefined) add(change.charged, freed);
   };
   for (const bounds of disjointWithin(deleted, boundsOfPrefix(quota.levels.prefix))) {
     let from: Buffer | undefined = bounds.from;
@@ -154,11 +182,11 @@ function disjointWithin(ranges: readonly ScanBounds[], outer: ScanBounds): ScanB
   return parts;
 }
 
-function describeExcess(quota: StoredQuota, change: Amount, unit: keyof Amount): string {
+function describeExcess(quota: StoredQuota, { charged }: Change, unit: keyof Amount): string {
   const { prefix, hardKeys, hardBytes } = quota.levels;
   const limit = unit === 'keys' ? hardKeys : hardBytes;
   return (
     `kvorum: prefix quota exceeded: "${printable(prefix)}" holds ${quota[unit]} ${unit}, the ` +
-    `write adds ${change[unit]}, and the limit is ${limit}; delete keys or raise the quota`
+    `write adds ${charged[unit]}, and the limit is ${limit}; delete keys or raise the quota`
   );
 }

@@ -3,10 +3,12 @@
 import t from 'tap';
 import {
   DowngradeAction,
+  JOB_MARKERS_VERSION,
   PREFIX_QUOTAS_MAX,
   QUOTAS_VERSION,
   type Store,
   Table,
+  type TxnOp,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import {
@@ -18,7 +20,7 @@ import { decodeQuotas, encodeQuotas, QUOTAS_KEY } from '../../../src/kvstore/rec
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { deleteOf, delOp, putOf, txnOf } from '../store-requests.ts';
+import { deleteOf, delOp, putOf, putOp, txnOf } from '../store-requests.ts';
 
 const LIMITS = { ...STORE_LIMITS, quotaStepBytesMax: 20, readVisitsMax: 2 };
 
@@ -60,6 +62,26 @@ t.test('a new quota counts in steps, and rejects nothing until it is activated',
   applied(store, store.quotas.activate({ id }));
   t.match(store.quotas.list()[0], { usedKeys: 10, usedBytes: 82, isCounting: false });
   t.equal(store.put(putOf('y', '')), ErrorCode.QuotaExceeded);
+});
+
+t.test('a full quota admits the markers of a job, and nothing in their place', async (t) => {
+  const store = await openFull();
+  const write = (...ops: TxnOp[]) => {
+    const result = applied(store, store.txn(txnOf([], ops)));
+    return typeof result === 'number' ? result : 0;
+  };
+  const full = ErrorCode.QuotaExceeded;
+  const claim = putOp('a/claims/0/f-1', '');
+  t.equal(write(delOp('a/1'), putOp('a/jobs/0/f-1', '')), 0);
+  t.equal(write(claim), full, 'members of release 0.4 decide alike');
+  applied(store, store.raiseClusterVersion(JOB_MARKERS_VERSION));
+  t.equal(write(claim, putOp('a/attempts/0/f-1', 'f'.repeat(16)), putOp('a/delays/0/f-1', '')), 0);
+  t.match(store.quotas.list(), [{ usedKeys: 11 }]);
+  t.equal(write(putOp('a/claims/0/f-2', '')), full, 'there is no such job');
+  t.equal(write(delOp('a/claims/0/f-1'), putOp('a/9', '')), full);
+  t.equal(write(delOp('a/claims/0/f-1')), 0);
+  t.equal(write(putOp('a/claims/0/f-1', 'v'.repeat(100))), full);
+  t.equal(write(delOp('a/jobs/0/f-1'), putOp('a/dead/0/f-1', '')), 0);
 });
 
 t.test('every kind of deletion reads a bounded number of bytes per step', async (t) => {

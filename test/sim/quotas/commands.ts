@@ -15,8 +15,8 @@ import { type Command, FrameType } from '../../../include/rpc.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { compareOf, deleteOf, putOf, txnOf } from '../../kvstore/store-requests.ts';
 
-const FOLDERS = ['a/', 'a/x/', 'a/y/', 'b/', '\xff'];
-const PREFIXES = ['', 'a/', 'a/x/1', ...FOLDERS];
+const FOLDERS = ['a/', 'a/jobs/', 'a/claims/', 'b/', '\xff'];
+const PREFIXES = ['', 'a/', 'a/jobs/1', ...FOLDERS];
 
 export function pick<T>(random: Random, choices: readonly T[]): T {
   return choices[random.below(choices.length)]!;

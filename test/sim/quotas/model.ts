@@ -47,9 +47,10 @@ export class QuotaModel {
     for (const [prefix, { levels, isActive }] of this.quotas) {
       if (!isActive || levels.isLogOnly) continue;
       const [old, now] = [this.usage(prefix), this.usage(prefix, after)];
-      if (now.keys > Math.max(old.keys, levels.hardKeys || Infinity))
+      const charged = this.usage(prefix, this.#withoutMarkerChanges(prefix, after));
+      if (charged.keys > old.keys && now.keys > (levels.hardKeys || Infinity))
         return ErrorCode.QuotaExceeded;
-      if (now.bytes > Math.max(old.bytes, levels.hardBytes || Infinity))
+      if (charged.bytes > old.bytes && now.bytes > (levels.hardBytes || Infinity))
         return ErrorCode.QuotaExceeded;
     }
     this.#pairs = after;
@@ -83,6 +84,22 @@ export class QuotaModel {
       if (quota.id === id) this.quotas.set(prefix, { ...quota, isActive: true });
     }
     return 0;
+  }
+
+  /** Takes back the changes of claims, except for growth that the quota does not admit. */
+  #withoutMarkerChanges(prefix: string, after: Pairs): Pairs {
+    const pairs = new Map(after);
+    for (const key of new Set([...this.#pairs.keys(), ...after.keys()])) {
+      if (!key.startsWith('a/claims/')) continue;
+      const [old, sizeBytes] = [this.#pairs.get(key), after.get(key)?.sizeBytes ?? 0];
+      const job = key.replace('claims', 'jobs');
+      const isAdmitted =
+        sizeBytes <= key.length + 17 && job.startsWith(prefix) && this.#pairs.has(job);
+      if (!isAdmitted && sizeBytes > (old?.sizeBytes ?? 0)) continue;
+      if (old === undefined) pairs.delete(key);
+      else pairs.set(key, old);
+    }
+    return pairs;
   }
 
   #run({ kind, request }: TxnOp, pairs: Pairs): ErrorCode | 0 {
