@@ -3,7 +3,7 @@
 import { closeSync, existsSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { type SnapshotMeta, WAL_BLOCK_BYTES } from '../../../include/node.ts';
-import { createSystemDisk } from '../disk/disk.ts';
+import { createSystemDisk, type Disk } from '../disk/disk.ts';
 import { type Recovered, readShortestLog } from './recover.ts';
 import { decodeSegmentHeader, type LogOwner, ownerOf, segmentSequence } from './segment-header.ts';
 
@@ -16,10 +16,10 @@ export function inspectLog(
   directory: string,
   owner: LogOwner,
   applied: SnapshotMeta,
+  disk: Disk = createReadOnlyDisk(),
 ): Recovered | undefined {
-  const names = segmentNames(directory);
+  const names = segmentNames(disk, directory);
   if (names.length === 0) return undefined;
-  const disk = { ...createSystemDisk(), openNow: (path: string) => openSync(path, 'r') };
   const initial = { ...applied, index: 0, term: 0 };
   return readShortestLog({ ...owner, disk, directory, applied, initial }, names).recovered;
 }
@@ -30,7 +30,7 @@ export function inspectLog(
  * @throws NodeFault LogCorrupt, LogNewer; system errors
  */
 export function inspectOwner(directory: string): LogOwner | undefined {
-  const [name] = segmentNames(directory);
+  const [name] = segmentNames(createReadOnlyDisk(), directory);
   if (name === undefined) return undefined;
   const path = join(directory, name);
   const header = Buffer.alloc(WAL_BLOCK_BYTES);
@@ -43,7 +43,17 @@ export function inspectOwner(directory: string): LogOwner | undefined {
   return decodeSegmentHeader(header, path, name, ownerOf(header));
 }
 
-function segmentNames(directory: string): string[] {
-  const names = existsSync(directory) ? readdirSync(directory) : [];
-  return names.filter((name) => segmentSequence(name) > 0).sort();
+function createReadOnlyDisk(): Disk {
+  return {
+    ...createSystemDisk(),
+    listNow: (directory) => (existsSync(directory) ? readdirSync(directory) : []),
+    openNow: (path) => openSync(path, 'r'),
+  };
+}
+
+function segmentNames(disk: Disk, directory: string): string[] {
+  return disk
+    .listNow(directory)
+    .filter((name) => segmentSequence(name) > 0)
+    .sort();
 }

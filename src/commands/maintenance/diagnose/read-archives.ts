@@ -3,7 +3,7 @@
 import type { TargetConfig } from '../../../../include/backup.ts';
 import { chainFrom, readHeads, readTimeline, type Timeline } from '../../../backup/catalog.ts';
 import { openTarget } from '../../../backup/target/open-target.ts';
-import type { Environment } from '../../../backup/target/target.ts';
+import type { Environment, Target } from '../../../backup/target/target.ts';
 import { readSnapshotState } from '../../backups/snapshot/open-snapshot.ts';
 import {
   BLANK_SOURCE,
@@ -18,25 +18,32 @@ import {
 /** Reads and verifies a snapshot in kvorum's or etcd's format. Never rejects. */
 export async function readSnapshot(location: string): Promise<Findings> {
   try {
-    const { clusterId, applied, revision } = await readSnapshotState(location);
-    const source: Source = {
-      ...BLANK_SOURCE,
-      kind: 'snapshot',
-      location,
-      clusterId: clusterText(clusterId),
-      history: historyText(applied?.configuration.incarnations?.cluster),
-      configuration: applied?.configuration,
-      lastIndex: applied?.index ?? 0,
-      lastTerm: applied?.term,
-      commitIndex: applied?.index ?? 0,
-      revision,
-      hasData: true,
-    };
+    const source = describeSnapshot(location, await readSnapshotState(location));
     return { sources: [source], unreadable: [] };
   } catch (cause) {
     if (!(cause instanceof Error)) throw cause;
     return unreadablePath(location, cause.message.replace(`${location}: `, ''));
   }
+}
+
+/** Returns the source for a snapshot file with this content. */
+export function describeSnapshot(
+  location: string,
+  { clusterId, applied, revision }: Awaited<ReturnType<typeof readSnapshotState>>,
+): Source {
+  return {
+    ...BLANK_SOURCE,
+    kind: 'snapshot',
+    location,
+    clusterId: clusterText(clusterId),
+    history: historyText(applied?.configuration.incarnations?.cluster),
+    configuration: applied?.configuration,
+    lastIndex: applied?.index ?? 0,
+    lastTerm: applied?.term,
+    commitIndex: applied?.index ?? 0,
+    revision,
+    hasData: true,
+  };
 }
 
 /**
@@ -54,17 +61,25 @@ export async function readBackup(
   try {
     const target = await openTarget(config, environment);
     try {
-      const all: Findings[] = [];
-      for (const head of await readHeads(target)) {
-        all.push(describeTimeline(location, await readTimeline(target, head)));
-      }
-      return all.length === 0 ? undefined : mergeFindings(all);
+      return await describeTarget(location, target);
     } finally {
       target.close();
     }
   } catch (cause) {
     return unreadablePath(location, cause);
   }
+}
+
+/** Returns the timelines of an open target, or undefined if it has none. @throws BackupError */
+export async function describeTarget(
+  location: string,
+  target: Target,
+): Promise<Findings | undefined> {
+  const all: Findings[] = [];
+  for (const head of await readHeads(target)) {
+    all.push(describeTimeline(location, await readTimeline(target, head)));
+  }
+  return all.length === 0 ? undefined : mergeFindings(all);
 }
 
 function describeTimeline(location: string, timeline: Timeline): Findings {

@@ -2,7 +2,9 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import type { Ancestor, Conflict } from '../../../../include/node.ts';
 import { isDirectoryLocked } from '../../../node/disk/directory-lock.ts';
+import type { OwnIncarnation } from '../../../node/standing/own-incarnation.ts';
 import { type Identity, readIdentity } from '../../../node/start/data-directory.ts';
 import { hasFiles } from '../../../node/start/directory-files.ts';
 import { readIncarnationFile } from '../../../node/start/incarnation-file.ts';
@@ -28,6 +30,16 @@ import {
   unreadablePath,
 } from './facts.ts';
 import { readState } from './read-state.ts';
+
+/** What a directory records besides its WAL and its store. */
+type SmallFiles = {
+  readonly identity: Identity;
+  readonly own: OwnIncarnation | undefined;
+  readonly conflict: Conflict | undefined;
+  readonly ancestors: readonly Ancestor[];
+  /** The timeline that it was restored from, or empty. */
+  readonly timeline: string;
+};
 
 const ASIDE_PREFIX = 'set-aside-';
 
@@ -106,28 +118,36 @@ async function readNodeDir(nodeDir: string, blank: Source): Promise<Source> {
   if (isInUse && state.walFault + state.storeFault !== '') {
     throw new Error('its member is changing it: query that member with --endpoints, or stop it');
   }
-  const own = readIncarnationFile(nodeDir)?.own;
-  const conflict = readConflictFile(nodeDir);
+  const timelineFile = join(nodeDir, TIMELINE_NAME);
+  const files = {
+    identity,
+    own: readIncarnationFile(nodeDir)?.own,
+    conflict: readConflictFile(nodeDir),
+    ancestors: readAncestorsFile(nodeDir),
+    timeline: existsSync(timelineFile) ? readFileSync(timelineFile, 'utf8') : '',
+  };
+  return { ...blank, ...state, ...describeFiles(files), isInUse };
+}
+
+/** Returns the facts that come from a directory's small files. */
+export function describeFiles(files: SmallFiles): Partial<Source> {
+  const { identity, own, conflict } = files;
   return {
-    ...blank,
-    ...state,
     clusterId: clusterText(identity.clusterId),
     bornId: clusterText(identity.bornId),
     nodeId: identity.nodeId,
-    ancestors: readAncestors(nodeDir),
+    ancestors: ancestorsOf(files),
     claim: own && { incarnation: own.incarnation, isRejoining: own.isRejoining },
     conflict: conflict && { ...conflict, history: historyText(conflict.history) },
-    isInUse,
   };
 }
 
-function readAncestors(nodeDir: string): Source['ancestors'] {
-  const recorded = readAncestorsFile(nodeDir).map(({ history, index }) => ({
+function ancestorsOf({ ancestors, timeline }: SmallFiles): Source['ancestors'] {
+  const recorded = ancestors.map(({ history, index }) => ({
     history: historyText(history),
     index,
   }));
-  const file = join(nodeDir, TIMELINE_NAME);
-  const [history = ''] = existsSync(file) ? readFileSync(file, 'utf8').split('-') : [];
+  const [history = ''] = timeline.split('-');
   const isKnown = history === '' || recorded.some((each) => each.history === history);
   return isKnown ? recorded : [{ history, index: undefined }, ...recorded];
 }

@@ -24,18 +24,32 @@ import {
 } from './facts.ts';
 import { homeOfNodeDir } from './read-directory.ts';
 
+/** Returns a client of one member, which logs in unless it is anonymous. */
+type OpenMember = (endpoint: string, isAnonymous: boolean) => OperatorClient;
+
 const NO_LOGIN =
   'it runs, but cannot verify a login without a quorum. Authenticate with a client certificate ' +
   'or a token, or run kvorum diagnose on its data directory, which needs no login';
 
 /** Returns one source per member that responds. @throws KvorumError for invalid settings */
-export async function readMembers(
+export function readMembers(
   context: CommandContext,
   given: Settings,
   endpoints: readonly string[],
 ): Promise<Findings> {
   // The endpoints that members list have no scheme.
   const settings = { ...given, tls: usesTls(given) ? (given.tls ?? {}) : undefined };
+  const anonymous = { ...settings, login: undefined, token: undefined };
+  return queryMembers(endpoints, (endpoint, isAnonymous) =>
+    openClient(context, isAnonymous ? anonymous : settings, [endpoint]),
+  );
+}
+
+/** Like `readMembers`, with the caller's clients. */
+export async function queryMembers(
+  endpoints: readonly string[],
+  open: OpenMember,
+): Promise<Findings> {
   const all: Findings[] = [];
   const queried = new Set<string>();
   let wave = endpoints.map((endpoint) => parseEndpoint(endpoint).name);
@@ -44,7 +58,7 @@ export async function readMembers(
     const batch = fresh.slice(0, DISCOVERED_MAX - queried.size);
     for (const endpoint of batch) queried.add(endpoint);
     // Each member has its own client, because they may belong to different clusters.
-    const found = await Promise.all(batch.map((each) => readMember(context, settings, each)));
+    const found = await Promise.all(batch.map((each) => readMember(open, each)));
     all.push(...found);
     wave = mergeFindings(found).sources.flatMap(({ configuration, nodeId }) => {
       const members = configuration?.roster?.members ?? [];
@@ -54,12 +68,8 @@ export async function readMembers(
   return mergeFindings(all);
 }
 
-async function readMember(
-  context: CommandContext,
-  settings: Settings,
-  endpoint: string,
-): Promise<Findings> {
-  const client = openClient(context, settings, [endpoint]);
+async function readMember(open: OpenMember, endpoint: string): Promise<Findings> {
+  const client = open(endpoint, false);
   try {
     const status = await client.status({ endpoint });
     const hasStanding = status.protocolVersion >= STANDING_VERSION;
@@ -67,10 +77,7 @@ async function readMember(
     return { sources: [{ ...fromStatus(endpoint, status), ...details }], unreadable: [] };
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
-    const anonymous = { ...settings, login: undefined, token: undefined };
-    const failure = await explain(cause, () =>
-      openClient(context, anonymous, [endpoint]).status({ endpoint }),
-    );
+    const failure = await explain(cause, () => open(endpoint, true).status({ endpoint }));
     return { sources: [], unreadable: [{ kind: 'endpoint', location: endpoint, ...failure }] };
   }
 }

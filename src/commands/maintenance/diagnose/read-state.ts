@@ -12,6 +12,7 @@ import { openReadOnly, type ReadOnlyStore } from '../../../kvstore/lmdb/read-onl
 import { storeFileOf } from '../../../kvstore/lmdb/store-directory.ts';
 import { NOTHING_APPLIED } from '../../../kvstore/state/store-state.ts';
 import { openStore } from '../../../kvstore/store.ts';
+import type { Disk } from '../../../node/disk/disk.ts';
 import { createConfigurations, latestConfiguration } from '../../../node/raft/configurations.ts';
 import { isStoreBlank } from '../../../node/standing/evidence.ts';
 import { holdsEntry } from '../../../node/start/reconcile.ts';
@@ -63,16 +64,35 @@ export async function readState(
       if (!(cause instanceof CorruptPageError)) throw cause;
       store = { fault: `the store is corrupt: ${cause.message}` };
     }
-    const applied = store.value?.applied() ?? NOTHING_APPLIED;
-    return combine(store, applied, readLog(nodeDir, owner, applied));
+    return stateOf(store, nodeDir, owner);
   } finally {
     file?.close();
   }
 }
 
-function readLog(nodeDir: string, owner: LogOwner, applied: SnapshotMeta): Part<Recovered> {
+/**
+ * Reads the WAL that continues an open store, and applies it to that store in memory.
+ *
+ * @param disk holds the WAL; by default the file system
+ */
+export function stateOf(
+  store: Part<Store>,
+  nodeDir: string,
+  owner: LogOwner,
+  disk?: Disk,
+): StoredState {
+  const applied = store.value?.applied() ?? NOTHING_APPLIED;
+  return combine(store, applied, readLog(nodeDir, owner, applied, disk));
+}
+
+function readLog(
+  nodeDir: string,
+  owner: LogOwner,
+  applied: SnapshotMeta,
+  disk?: Disk,
+): Part<Recovered> {
   try {
-    const value = inspectLog(join(nodeDir, 'wal'), owner, applied);
+    const value = inspectLog(join(nodeDir, 'wal'), owner, applied, disk);
     return value === undefined ? { fault: 'the WAL is missing' } : { value, fault: '' };
   } catch (cause) {
     if (!(cause instanceof NodeFault) || cause.kind !== FaultKind.LogCorrupt) throw cause;
