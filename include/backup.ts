@@ -64,7 +64,7 @@ export const BACKUP_KEEP_COUNT = 50;
 /** Milliseconds between the timestamps in a backup, and so the precision of a restore time. */
 export const BACKUP_TIME_PRECISION_MS = 100;
 
-/** Milliseconds for which a leader may stall before the times of its writes count as uncertain. */
+/** Milliseconds for which a leader may stall before only stamps date its writes. */
 export const BACKUP_UNOBSERVED_MS_MAX = 5_000;
 
 /** Maximum periods with known write times in a timeline. Older ones restore only by revision. */

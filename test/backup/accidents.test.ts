@@ -121,7 +121,32 @@ t.test('a restart with a clock that is ahead is not taken for a time without wri
   cluster.start();
   await site.wait(cluster);
   cluster.put('key');
-  await t.rejects(site.restore({ timeMs: await site.pass(1_000) }), /uncertain/);
+  const timeMs = await site.pass(1_000);
+  await t.rejects(site.restore({ timeMs }), /uncertain/);
+  cluster.aheadMs = 0;
+  await site.pass(1_000);
+  cluster.kill();
+  site.stall(2 * HOUR_MS);
+  await t.rejects(site.restore({ timeMs }), /uncertain/, 'nor later, if the clock was corrected');
+});
+
+t.test('a time in a downtime or a stall has the writes before it, and none after', async (t) => {
+  const { site, cluster } = await setUp(t);
+  for (const isRestarted of [true, false]) {
+    for (const hasWrites of [false, true]) {
+      cluster.put('early');
+      await site.wait(cluster);
+      // These writes are too close to the gap for a span to cover them.
+      const { hash } = hasWrites ? cluster.put('last') : cluster.latest;
+      if (isRestarted) cluster.kill();
+      const timeMs = site.stall(10_000);
+      site.stall(10_000);
+      if (isRestarted) cluster.start();
+      if (hasWrites) cluster.put('first');
+      await site.wait(cluster);
+      t.equal(await site.restore({ timeMs }), hash, JSON.stringify({ isRestarted, hasWrites }));
+    }
+  }
 });
 
 t.test('a time in an outage is refused only if the times of writes were lost', async (t) => {
@@ -136,14 +161,15 @@ t.test('a time in an outage is refused only if the times of writes were lost', a
     return site.restore({ timeMs });
   };
   t.equal(await restoreOutage(() => cluster.put('a'), false), cluster.latest.hash);
-  await t.rejects(
-    restoreOutage(() => cluster.put('b'), true),
-    /between revisions 2 and 3/,
-  );
-  await t.rejects(
-    restoreOutage(() => cluster.addRole('c'), true),
-    /revisions 3 and 3.*@6 or .*@9/,
-  );
+  t.equal(await restoreOutage(() => cluster.put('b'), true), cluster.latest.hash);
+  const inNewTerm = (write: () => void) => (): void => {
+    cluster.start();
+    cluster.isStamping = false;
+    write();
+  };
+  const [put, addRole] = [() => cluster.put('c'), () => cluster.addRole('d')];
+  await t.rejects(restoreOutage(inNewTerm(put), true), /between revisions 3 and 4/);
+  await t.rejects(restoreOutage(inNewTerm(addRole), true), /revisions 4 and 4.*@9 or .*@12/);
 });
 
 for (const aheadMs of [0, 5_000, -5_000]) {

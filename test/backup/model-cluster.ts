@@ -71,6 +71,8 @@ export class ModelCluster {
   /** The leader is killed after this many more requests to the target. */
   requestsLeft: number = Number.POSITIVE_INFINITY;
   progress: BackupProgress | undefined;
+  /** While false, writes get no stamps, as with a leader of 0.3. */
+  isStamping = true;
   readonly #site: Site;
   readonly #store: Store;
   readonly #log: Log;
@@ -143,7 +145,7 @@ export class ModelCluster {
   }
 
   #write(command: LoggedCommand): Moment {
-    this.#stamper?.stampBefore(command);
+    if (this.isStamping) this.#stamper?.stampBefore(command);
     while (this.history.length < lastIndexOf(this.#log)) {
       this.#apply(entryAt(this.#log, this.history.length + 1));
     }

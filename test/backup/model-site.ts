@@ -110,7 +110,8 @@ export class ModelSite implements Site {
     id?: string,
     reader: Reader = this.reader,
   ): Promise<number> {
-    const plan = await planRestore(reader, await requireTimeline(reader, id, goal.timeMs), goal);
+    const timeline = await requireTimeline(reader, id, goal.timeMs);
+    const plan = await planRestore(reader, timeline, { ...goal, nowMs: this.clock.wallMs() });
     const map = await fillFromPlan(reader, plan)(await createMemoryLocation().createIncoming(), '');
     return (await openStore(locationOfMap(map, ''))).hash();
   }

@@ -123,10 +123,8 @@ t.test("commands for a running cluster use only that cluster's own timeline", as
     err: /restores revision 2, but the cluster backed up 3/,
   });
   await moveTimeline(shared, own.timeline);
-  t.match(await atProduction.run(`backup restore-prefix ${shared} --prefix db`), {
-    exitCode: 6,
-    err: /--timeline/,
-  });
+  const copy = `backup restore-prefix ${shared} --prefix db --dry-run`;
+  t.match(await atProduction.succeed(copy), '1 updated', "the only timeline is another cluster's");
   await moveTimeline(shared, other.timeline, own.timeline);
   t.match(await atProduction.run(`backup drill ${shared}`), {
     exitCode: 6,

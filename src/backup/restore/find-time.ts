@@ -1,8 +1,8 @@
 /**
  * Finds the log entry that was the last at a time. That is known if a span covers it, and all
- * such spans agree. If a leader ended before it could store its span, its stamps in the log count
- * instead. A gap without writes proves nothing: it looks the same as a restart with a clock that is
- * ahead.
+ * such spans agree. Between two spans, the stamps in the log date the writes, and a gap without
+ * writes has one state. A restart with a clock that is ahead looks like such a gap, so a gap counts
+ * only if its end has passed and no span shows that the clock was set back into it.
  */
 
 import {
@@ -18,7 +18,14 @@ import type { BackupFile } from '../format/names.ts';
 import { type Reader, readFile } from '../format/stored-file.ts';
 import { formatPoint, formatTime } from './point.ts';
 import { StampSearch } from './stamp-search.ts';
-import { type Bounds, covers, gapsBetween, trustedSpans, UNKNOWN_TERM } from './time-spans.ts';
+import {
+  type Bounds,
+  covers,
+  type Gap,
+  gapsBetween,
+  trustedSpans,
+  UNKNOWN_TERM,
+} from './time-spans.ts';
 
 /**
  * Returns the last entry at a time, or undefined if the time is outside the timeline.
@@ -29,6 +36,7 @@ export async function findIndexAt(
   reader: Reader,
   timeline: Timeline,
   timeMs: number,
+  nowMs: number = Number.POSITIVE_INFINITY,
 ): Promise<LogIndex | undefined> {
   const spans = trustedSpans(timeline);
   // Nothing else shows on which side of a jump a snapshot was taken.
@@ -44,7 +52,7 @@ export async function findIndexAt(
   }
   const isCovered = found.length > 0;
   const gaps = isCovered ? [] : gapsBetween(spans).filter((gap) => covers(gap, timeMs));
-  if (gaps.length === 1 && gaps[0]!.isLeaderChange) {
+  if (gaps.length === 1 && gaps[0]!.isSteady && gaps[0]!.to.timeMs <= nowMs) {
     const index = await searchGap(reader, timeline, gaps[0]!, timeMs);
     if (index !== undefined) return index;
   }
@@ -93,12 +101,13 @@ async function searchSpan(
 async function searchGap(
   reader: Reader,
   { changes }: Timeline,
-  gap: Bounds,
+  gap: Gap,
   timeMs: number,
 ): Promise<LogIndex | undefined> {
-  const search = new StampSearch(gap, UNKNOWN_TERM, timeMs);
+  const search = new StampSearch(gap, gap.term, timeMs);
   for (const file of changes) {
     if (file.index <= gap.from.index || file.firstIndex > gap.to.index) continue;
+    if (file.isStart) return undefined;
     await readBatches(reader, file, ({ entries }) => {
       for (const entry of entries) search.read(entry);
     });

@@ -45,7 +45,7 @@ export async function planRestore(
   const index =
     timeMs === undefined
       ? (goal.index ?? latestIndex(timeline, chains))
-      : await findIndexAt(reader, timeline, timeMs);
+      : await findIndexAt(reader, timeline, timeMs, goal.nowMs);
   if (index === undefined) throw unreachable(url, timeline, goal);
   const chain = chains.findLast(
     ({ snapshot, end }) => snapshot.index <= index && index <= end.index,

@@ -13,6 +13,8 @@ export type RestorePoint = {
 /** What to restore: a point, a time, or the latest state if none is set. */
 export type RestoreGoal = RestorePoint & {
   readonly timeMs?: number | undefined;
+  /** The present. A leader that recorded a later time had a wrong clock. */
+  readonly nowMs?: number;
   /** Only the keys are needed, which are the same in all states with one revision. */
   readonly isKeysOnly?: boolean;
 };

@@ -15,7 +15,8 @@ export class StampSearch {
   #readIndex: LogIndex;
   #stamp: { readonly term: Term; readonly timeMs: number };
   #isPast = false;
-  #isEnclosed = false;
+  /** Whether a write without a stamp may be on either side of the time. */
+  #hasUndated = false;
   #isInOrder = true;
 
   /** @param term the term whose clock is known to run on from the first mark, or 0 */
@@ -27,10 +28,12 @@ export class StampSearch {
     this.#timeMs = timeMs;
   }
 
-  /** Whether two stamps of one leader enclose the time, and all entries show no clock jump. */
+  /** Whether every write is known to be before or after the time, and no stamp shows a jump. */
   get isCertain(): boolean {
     const endsInOrder = this.#stamp.timeMs <= this.#to.timeMs + STAMP_SKEW_MS;
-    return this.#isEnclosed && this.#isInOrder && endsInOrder && this.#readIndex === this.#to.index;
+    return (
+      !this.#hasUndated && this.#isInOrder && endsInOrder && this.#readIndex === this.#to.index
+    );
   }
 
   /** Reads an entry, if it is the next one. */
@@ -40,9 +43,9 @@ export class StampSearch {
     this.#readIndex = index;
     const timeMs = stampTimeOf(entry);
     if (timeMs !== undefined) return this.#readStamp(entry, timeMs);
-    if (this.#isPast || type !== EntryType.Command || term !== this.#stamp.term) return;
-    const isBefore = this.#stamp.timeMs + STAMP_INTERVAL_MS <= this.#timeMs;
-    if (isBefore && isDated(decodeCommand(data))) this.index = index;
+    if (this.#isPast || type !== EntryType.Command || !isDated(decodeCommand(data))) return;
+    if (term !== this.#stamp.term) this.#hasUndated = true;
+    else if (this.#stamp.timeMs + STAMP_INTERVAL_MS <= this.#timeMs) this.index = index;
   }
 
   #readStamp({ index, term }: Entry, timeMs: number): void {
@@ -51,7 +54,8 @@ export class StampSearch {
     if (timeMs < previous.timeMs - STAMP_SKEW_MS) this.#isInOrder = false;
     if (this.#isPast) return;
     this.#isPast = timeMs > this.#timeMs;
-    if (this.#isPast) this.#isEnclosed = term === previous.term;
-    else this.index = index - 1;
+    if (this.#isPast) return;
+    this.index = index - 1;
+    this.#hasUndated = false;
   }
 }

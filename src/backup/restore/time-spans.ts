@@ -1,6 +1,7 @@
 /** Decides in which periods the times of a timeline's writes can be trusted. Pure. */
 
 import type { TimeMark, TimeSpan } from '../../../include/backup.ts';
+import type { Term } from '../../../include/raft.ts';
 import type { Timeline } from '../catalog.ts';
 import { byIndex } from '../format/names.ts';
 
@@ -10,22 +11,32 @@ export const UNKNOWN_TERM = 0;
 /** Two positions between which the times of writes are unknown. */
 export type Bounds = Pick<TimeSpan, 'from' | 'to'>;
 
-/** The period between two spans. Under one leader, it is a stall or a jump of the clock. */
-export type Gap = Bounds & { readonly isLeaderChange: boolean };
+/** The period between two spans: a restart, a failover, a stall or a jump of the clock. */
+export type Gap = Bounds & {
+  /** The term of the span before it. */
+  readonly term: Term;
+  /** No span shows a jump of the clock in it or into it, so the stamps of its writes count. */
+  readonly isSteady: boolean;
+};
+
+/** A span whose times count. Its `jumpMs` includes the jumps of the spans dropped before it. */
+export type TrustedSpan = TimeSpan & { readonly isAfterJump?: boolean };
 
 /** Returns the trusted spans in log order. They overlap in time if a clock was set back. */
-export function trustedSpans(timeline: Timeline): TimeSpan[] {
+export function trustedSpans(timeline: Timeline): TrustedSpan[] {
   const spans = [...withoutExcursions(timeline.head.spans), ...impliedSpans(timeline)];
   return spans.sort((one, other) => one.from.index - other.from.index);
 }
 
 /** Returns what lies between each span and the next. */
-export function gapsBetween(spans: readonly TimeSpan[]): Gap[] {
-  return spans.slice(1).map((span, slot) => ({
-    from: spans[slot]!.to,
-    to: span.from,
-    isLeaderChange: spans[slot]!.term !== span.term,
-  }));
+export function gapsBetween(spans: readonly TrustedSpan[]): Gap[] {
+  return spans.slice(1).map(({ from: to, isAfterJump }, slot) => {
+    const { to: from, term } = spans[slot]!;
+    const isRepeated =
+      to.timeMs < from.timeMs ||
+      spans.some((span) => span.from.timeMs < to.timeMs && from.timeMs < span.to.timeMs);
+    return { from, to, term, isSteady: !isAfterJump && !isRepeated };
+  });
 }
 
 /** Returns whether a time is within two marks. */
@@ -34,8 +45,8 @@ export function covers({ from, to }: Bounds, timeMs: number): boolean {
 }
 
 /** Drops the spans between a jump of the clock and later ones that mostly undo it. */
-function withoutExcursions(spans: readonly TimeSpan[]): TimeSpan[] {
-  const trusted: TimeSpan[] = [];
+function withoutExcursions(spans: readonly TimeSpan[]): TrustedSpan[] {
+  const trusted: TrustedSpan[] = [];
   for (const span of spans) {
     let { jumpMs } = span;
     let netMs = jumpMs;
@@ -45,7 +56,7 @@ function withoutExcursions(spans: readonly TimeSpan[]): TimeSpan[] {
       trusted.length = slot;
       jumpMs = netMs;
     }
-    trusted.push({ ...span, jumpMs });
+    trusted.push({ ...span, jumpMs, isAfterJump: span.jumpMs !== 0 });
   }
   return trusted;
 }

@@ -11,7 +11,7 @@ import {
   type Timeline,
 } from '../../../backup/catalog.ts';
 import { formatTime } from '../../../backup/restore/point.ts';
-import { gapsBetween, trustedSpans } from '../../../backup/restore/time-spans.ts';
+import { gapsBetween, trustedSpans, UNKNOWN_TERM } from '../../../backup/restore/time-spans.ts';
 import { verifyTimeline } from '../../../backup/restore/verify.ts';
 import type { Target } from '../../../backup/target/target.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
@@ -94,9 +94,13 @@ function recordOf(timeline: Timeline) {
   };
 }
 
-/** Returns the periods that no leader's clock covers, or that a clock repeated. */
+/** Returns the periods that a clock skipped or repeated, or whose writes have no stamps. */
 function uncertainRanges(timeline: Timeline): RestoreRange[] {
-  return gapsBetween(trustedSpans(timeline)).map(({ from, to }) => ({
+  const gaps = gapsBetween(trustedSpans(timeline)).filter(
+    ({ from, to, term, isSteady }) =>
+      !isSteady || (term === UNKNOWN_TERM && from.revision < to.revision),
+  );
+  return gaps.map(({ from, to }) => ({
     fromRevision: from.revision,
     toRevision: to.revision,
     fromMs: Math.min(from.timeMs, to.timeMs),

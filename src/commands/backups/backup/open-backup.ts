@@ -108,5 +108,5 @@ export function noBackups(url: string): BackupError {
 function readGoal(revision: number | undefined, time: string | undefined): RestoreGoal {
   if (time === undefined) return { revision };
   if (revision !== undefined) rejectArguments('give --revision or --time, not both');
-  return { timeMs: readTimeFlag(time) };
+  return { timeMs: readTimeFlag(time), nowMs: Date.now() };
 }

@@ -1,4 +1,4 @@
-/** Finds the timeline of a running cluster, so that another cluster's data never reaches it. */
+/** Finds the timeline of a running cluster, among those of its copies and of other clusters. */
 
 import type { OperatorClient } from '../../../../include/client.ts';
 import { ErrorCode } from '../../../../include/rpc.ts';
@@ -10,25 +10,26 @@ import { createSystemClock } from '../../../base/clock.ts';
 import { hasCode } from '../../../base/errors.ts';
 import { backupViewOf } from '../../../client/operations/backup-view.ts';
 import { ClusterMonitor } from '../../../client/operations/cluster-monitor.ts';
-import { noBackups } from './open-backup.ts';
 
 /**
  * Returns the timeline that the leader reports. Without that, as for a user who may not read
  * metrics, it is the only timeline of the cluster's history.
  *
- * @throws BackupError if the target has no such timeline, or several; KvorumError
+ * @returns undefined if the target has no backup of this cluster
+ * @throws BackupError if the target has several such timelines; KvorumError
  */
-export async function findOwnTimeline(client: OperatorClient, target: Target): Promise<string> {
+export async function findOwnTimeline(
+  client: OperatorClient,
+  target: Target,
+): Promise<string | undefined> {
   const view = backupViewOf(await new ClusterMonitor(client, createSystemClock()).poll());
-  if (view?.timeline !== undefined) return view.timeline;
   const heads = await readHeads(target);
-  if (heads.length === 0) throw noBackups(target.url);
+  if (heads.some(({ id }) => id === view?.timeline)) return view?.timeline;
   const { clusterId } = await client.status();
   const history = await readHistory(client);
   const candidates = history === undefined ? heads : timelinesOf(history, heads);
   const own = candidates.filter(({ head }) => head.clusterId === clusterId.toString(16));
-  if (own.length === 1) return own[0]!.id;
-  if (own.length === 0) throw timelineNeeded(`${target.url} has no backup of this cluster`, heads);
+  if (own.length <= 1) return own[0]?.id;
   throw timelineNeeded(`several timelines in ${target.url} may be this cluster's`, own);
 }
 

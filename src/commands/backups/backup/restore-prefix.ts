@@ -36,7 +36,7 @@ export async function restorePrefix(context: CommandContext, argv: ArgumentsCame
     const probe = client.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true });
     await untilAborted(probe, signal);
     const chosen = id || (await findOwnTimeline(client, reader.target));
-    const timeline = await requireTimeline(reader, chosen);
+    const timeline = await requireTimeline(reader, chosen, goal.timeMs);
     const plan = await planRestore(reader, timeline, { ...goal, isKeysOnly: true });
     await withRestoredStore(readerFor(plan.sizeBytes), plan, tmpdir(), async (store) => {
       line.clear();
