@@ -144,6 +144,17 @@ t.test('a setting changes only the pod template, and keeps its text', async (t) 
   t.strictSame(overridden, ['LOG_LEVEL","value":"debug"}']);
 });
 
+t.test('the objects that earlier charts named are still there', async (t) => {
+  const objects = render(OWN_TLS, 'config.log-level=warn');
+  const settings = parse(objects['ConfigMap/db-kvorum'].data['db-kvorum-2.yaml']);
+  t.has(settings, { replicas: 3, 'client-port': 2379, 'log-level': 'warn' });
+  const hookOf = (job: string) => objects[`Job/${job}`].metadata.annotations['helm.sh/hook'];
+  t.strictSame(['db-kvorum-scale', 'db-kvorum-scale-1'].map(hookOf), [
+    'pre-upgrade',
+    'pre-rollback',
+  ]);
+});
+
 t.test('with gitOps there are no hooks, and two renders are equal', async (t) => {
   const objects = render(OWN_TLS, GIT_OPS);
   t.strictSame(render(OWN_TLS, GIT_OPS), objects);

@@ -9,7 +9,7 @@ import { needsHistory, ROOT } from '../upgrade/releases.ts';
 import { exec, expectMembers, follow, startWriter, THREE, UPGRADE } from './release.ts';
 import { REPOSITORY, runSteps } from './stage.ts';
 
-const OLD_SETTINGS = `kubectl get configmap kvorum --ignore-not-found -o jsonpath='{.data}'`;
+const OLD_SETTINGS = `kubectl get configmap kvorum -o jsonpath='{.data}'`;
 const VERSION = 'kubectl exec kvorum-0 -- kvorum version';
 
 async function buildOldImage(directory: string): Promise<void> {
@@ -38,7 +38,7 @@ await runSteps(
       t.notMatch(await run(VERSION), '0.3.0');
       t.equal(await run(OLD_SETTINGS), settings);
       await run(`${UPGRADE} --wait`);
-      t.equal(await run(OLD_SETTINGS), '');
+      t.match(await run('kubectl get configmap kvorum -o yaml'), 'kvorum/copy');
     },
 
     'a rollback returns to 0.3 after the downgrade is enabled': async (t) => {

@@ -1,14 +1,28 @@
-{{- /* Pods of chart 0.3 read all settings from this. It stays unchanged while one may restart. */}}
+{{- /*
+The settings of each pod, under the name and keys that chart 0.3 used. Only pods of that chart read
+them, so what it wrote stays unchanged while one of its pods may restart.
+*/}}
 {{- $name := include "kvorum.name" . }}
-{{- $data := (lookup "v1" "ConfigMap" .Release.Namespace $name).data | default dict }}
+{{- $found := lookup "v1" "ConfigMap" .Release.Namespace $name }}
 {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $isOld := dig "spec" "template" "metadata" "annotations" "checksum/settings" "" $set }}
 {{- $isRolling := ne (dig "status" "currentRevision" "" $set) (dig "status" "updateRevision" "" $set) }}
-{{- if and (hasKey $data (printf "%s-0.yaml" $name)) (or $isOld $isRolling) }}
+{{- $isCopy := dig "metadata" "annotations" "kvorum/copy" "" $found }}
 apiVersion: v1
 kind: ConfigMap
+{{- if and $found.data (not $isCopy) (or $isOld $isRolling) }}
 metadata:
   {{- include "kvorum.metadata" (dict "root" .) | nindent 2 }}
 data:
-  {{- toYaml $data | nindent 2 }}
+  {{- toYaml $found.data | nindent 2 }}
+{{- else }}
+metadata:
+  {{- $note := dict "kvorum/copy" "No pod reads this. Change the values of the chart instead." }}
+  {{- include "kvorum.metadata" (dict "root" . "annotations" $note) | nindent 2 }}
+data:
+  {{- range $pod := include "kvorum.pods" . | splitList "," }}
+  {{ $pod }}.yaml: |
+    replicas: {{ $.Values.replicas }}
+    {{- include "kvorum.settings" $ | nindent 4 }}
+  {{- end }}
 {{- end }}

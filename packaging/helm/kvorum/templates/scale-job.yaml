@@ -4,17 +4,21 @@ still run. If it fails, the upgrade or rollback stops. Pods never add or remove 
 */}}
 {{- if not .Values.gitOps }}
 {{- $name := include "kvorum.name" . }}
-{{- $events := ternary "pre-upgrade,pre-rollback" "pre-upgrade" (empty .Values.forceNewCluster) }}
+{{- /* With the upgrade's name, an automatic rollback would delete the failed Job's log. */}}
+{{- $jobs := dict "pre-upgrade" "scale" "pre-rollback" (printf "scale-%d" .Release.Revision) }}
+{{- if .Values.forceNewCluster }}{{ $jobs = omit $jobs "pre-rollback" }}{{ end }}
 {{- /* An upgrade that enables a subchart installs it. The first lookup is empty without a cluster. */}}
 {{- if and (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") (not (lookup "v1" "Service" .Release.Namespace (printf "%s-peers" $name))) }}
-{{- $events = "pre-rollback" }}
+{{- $jobs = omit $jobs "pre-upgrade" }}
 {{- end }}
-{{- $hook := dict "helm.sh/hook" $events "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{- range $event, $suffix := $jobs }}
+{{- with $ }}
+{{- $hook := dict "helm.sh/hook" $event "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- /* With one name for all revisions, an automatic rollback would delete the failed Job's log. */}}
-  {{- include "kvorum.metadata" (dict "root" . "suffix" (printf "scale-%d" .Release.Revision) "component" "scale" "annotations" $hook) | nindent 2 }}
+  {{- include "kvorum.metadata" (dict "root" . "suffix" $suffix "component" "scale" "annotations" $hook) | nindent 2 }}
 spec:
   {{- /* The command retries by itself. The deadline is below Helm's default timeout. */}}
   backoffLimit: 0
@@ -35,4 +39,6 @@ spec:
       containers:
         {{- include "kvorum.scaleContainer" . | nindent 8 }}
       {{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
