@@ -102,10 +102,15 @@ export function voterRecords({ roster, voters }: Configuration): MemberRecord[] 
   return roster?.members.filter(({ id }) => voters.includes(id)) ?? [];
 }
 
-/** Returns a warning for each zone without which the other voters are no majority. */
+/**
+ * Returns a warning for each zone without which the other voters are no majority. A cluster whose
+ * voters name only one zone does not try to survive its loss, and gets none.
+ */
 export function zoneWarnings(voters: readonly Placement[]): string[] {
   const zones = voters.flatMap(({ zone }) => zone ?? []);
-  return [...new Set(zones)].sort().flatMap((zone) => {
+  const names = [...new Set(zones)].sort();
+  if (names.length === 1) return [];
+  return names.flatMap((zone) => {
     const count = zones.filter((each) => each === zone).length;
     if (2 * count < voters.length) return [];
     const share = `it has ${count} of ${voters.length} voters`;

@@ -40,9 +40,9 @@ t.test('a restored member inherits by address, not by id', async (t) => {
   );
 });
 
-t.test('a zone is critical if it has at least half of the voters', async (t) => {
-  const cases = { abc: '', aab: 'a', aabb: 'ab', aabc: 'a', aabbc: '', 'a--': '', '---': '' };
-  for (const [zones, expected] of Object.entries(cases)) {
+t.test('a zone is critical if it has at least half of the voters, but not alone', async (t) => {
+  const cases = { abc: '', aab: 'a', aabb: 'ab', aabc: 'a', aabbc: '', 'ab-': '', '---': '' };
+  for (const [zones, expected] of Object.entries({ ...cases, a: '', aaa: '', 'aa-': '' })) {
     const warnings = zoneWarnings([...zones].map((zone) => (zone === '-' ? {} : { zone })));
     t.equal(warnings.map((text) => text.split(' ')[2]).join(''), expected, zones);
   }

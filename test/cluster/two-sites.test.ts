@@ -114,6 +114,7 @@ t.test('priority brings the leader to the first site, and no request fails', asy
 
 t.test('the commands show zones, priorities, round-trip times and the risk', async (t) => {
   const warning = 'Warning: Losing zone east would lose the quorum: it has 3 of 4 voters.';
+  t.match((await kvorum('member', 'update', '0', '--zone', 'east')).err, warning);
   const { out } = await kvorum('status');
   t.match(out, warning);
   t.match(out, /east \| +2 \|/);
@@ -147,7 +148,7 @@ t.test('a client reads and watches in its zone, and elsewhere once that is gone'
     return page.includes('\netcd_debugging_mvcc_watcher_total 1');
   });
   const { err } = await kvorum('member', 'remove', String(WEST_VOTER));
-  t.match(err, 'Warning: Losing zone east would lose the quorum: it has 3 of 3 voters.');
+  t.equal(err, '', 'one zone is not a warning');
   await cluster.node(WEST_VOTER).ended;
   t.ok(EAST.includes((await western.range('k')).nodeId));
   await client.put('watched', 'again');

@@ -37,10 +37,12 @@ t.test('the overview reports health and fault tolerance', needsBrowser(), async 
   await page.getByText(/^\d+ s ago, from node-\d$/).waitFor();
 
   const zones = page.getByRole('region', { name: 'Zones' });
-  await cluster.client().changeMembers([0, 1].map((update) => ({ update, zone: 'east' })));
+  await cluster
+    .client()
+    .changeMembers(['east', 'east', 'west'].map((zone, update) => ({ update, zone })));
   await zones.getByText('Losing zone east would lose the quorum').waitFor();
   await zones.getByRole('row', { name: /^node-0 east 1 [\d.]+ m?s [\d.]+ m?s$/ }).waitFor();
-  await cluster.client().changeMembers([0, 1].map((update) => ({ update, zone: '' })));
+  await cluster.client().changeMembers([0, 1, 2].map((update) => ({ update, zone: '' })));
   await zones.waitFor({ state: 'detached' });
 
   await cluster.client().put('a', '1');
