@@ -11,8 +11,10 @@ t.test('top prints its tables once if stdout is not a TTY', async (t) => {
   const node = await startOneNode(t);
   await node.client.put('jobs/a', '1');
   const writer = setInterval(() => node.client.put('jobs/a', '1').catch(() => {}), 100);
-  const { exitCode, out, err } = await node.run('top --interval 100ms');
+  const { exitCode, out, err } = await node.run('top --interval 100ms --load');
   clearInterval(writer);
+  const plain = await node.run('top --interval 100ms');
+  t.match(plain.out, /^([+|].*\n){5}$/, 'without --load, only the table of nodes');
   t.equal(exitCode, 0);
   t.equal(err, '');
   t.notMatch(out, '\x1b');

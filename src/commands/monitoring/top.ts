@@ -1,6 +1,6 @@
 /**
  * `kvorum top`: polls every node and redraws tables of their activity and of the heaviest
- * clients in place. If stdout is not a TTY, prints them once, after one interval.
+ * clients in place. If stdout is not a TTY, prints the nodes' table once, after one interval.
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -33,6 +33,7 @@ type Poll = () => Promise<(columns: number) => readonly [nodes: string, load: st
 
 const TOP_FLAGS = {
   ...DEPTH_FLAGS,
+  load: { type: 'boolean', describe: 'print the heaviest clients in a pipe too' },
   interval: {
     type: 'string',
     valueType: 'duration',
@@ -56,19 +57,22 @@ export const command: Command = defineCommand({
       throw new CommandError(ExitCode.Error, what);
     }
     const { client } = await openInvocation(context, argv, undefined);
-    const poll = createPoll(client, argv.depth);
-    if (isTtyStream(context.terminal.output)) await showContinuously(context, poll, intervalMs);
+    const isTty = isTtyStream(context.terminal.output);
+    const poll = createPoll(client, argv.depth, argv.load ?? isTty);
+    if (isTty) await showContinuously(context, poll, intervalMs);
     else await printOnce(context, poll, intervalMs);
   },
 });
 
-function createPoll(client: OperatorClient, depth: number): Poll {
+function createPoll(client: OperatorClient, depth: number, showsLoad: boolean): Poll {
   const monitor = new ClusterMonitor(client, createSystemClock());
   const options = { parts: ['load'], depth, limit: LOAD_ROWS } as const;
   clientsRequest(options); // Rejects an invalid depth before the screen opens.
   return async () => {
     const nodes = await monitor.poll();
-    if (nodes.every(({ status }) => !status)) return (columns) => [drawTop(nodes, columns), ''];
+    if (!showsLoad || nodes.every(({ status }) => !status)) {
+      return (columns) => [drawTop(nodes, columns), ''];
+    }
     const load = await client.clients(options).catch(messageOf);
     return (columns) => [
       drawTop(nodes, columns),

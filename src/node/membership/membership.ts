@@ -43,7 +43,14 @@ import type { Versions } from '../peers/versions.ts';
 import * as core from '../raft/raft.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../respond/responder.ts';
 import type { LeaderTransfers } from './leader-transfers.ts';
-import { type Health, nextStep, offlineJoiners, type Plan, planChange } from './plan-change.ts';
+import {
+  type Health,
+  hasReadyJoiner,
+  nextStep,
+  offlineJoiners,
+  type Plan,
+  planChange,
+} from './plan-change.ts';
 
 /**
  * Milliseconds for which an offline new member delays the promotion of others. Members that are
@@ -98,6 +105,8 @@ export class Membership {
   #learners: readonly NodeId[];
   /** On the leader, since when each joining learner has been offline. */
   #offlineSinceMs: ReadonlyMap<NodeId, number> = new Map();
+  /** The members that were last logged as delaying a promotion, comma-separated. */
+  #loggedBlockers = '';
   #zoneWarnings: readonly string[] = [];
 
   constructor(options: MembershipOptions) {
@@ -216,7 +225,9 @@ export class Membership {
       this.#offlineSinceMs = new Map();
     if (raft.role !== Role.Leader || !this.#isSettled) return;
     const health = this.#health();
-    const absent = this.#trackAbsent(offlineJoiners(this.#current, health), nowMs);
+    const offline = offlineJoiners(this.#current, health);
+    this.#logBlockers(offline.length > 0 && hasReadyJoiner(this.#current, health) ? offline : []);
+    const absent = this.#trackAbsent(offline, nowMs);
     const target = nextStep(this.#current, health, absent);
     if (target === undefined) return;
     const successor = this.#successorIn(target);
@@ -225,6 +236,15 @@ export class Membership {
     if (!isBegun || absent.length === 0) return;
     const remedy = 'start them or remove them; until then, running members that are replaced stay';
     log.warn('promotion skips offline members', { offline: absent, remedy });
+  }
+
+  /** Explains once why a member that has caught up is not promoted yet. */
+  #logBlockers(offline: readonly NodeId[]): void {
+    if (offline.join() === this.#loggedBlockers) return;
+    this.#loggedBlockers = offline.join();
+    if (offline.length === 0) return;
+    const remedy = 'new voters are promoted together: start these members or remove them';
+    this.#options.log.warn('promotion waits for offline members', { offline, remedy });
   }
 
   /** Records which joining learners are offline, and returns those not worth waiting for. */

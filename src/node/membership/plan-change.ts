@@ -127,6 +127,14 @@ export function nextStep(
   return checkQuorumRisk(configuration, target, false, health) === undefined ? target : undefined;
 }
 
+/** Returns whether a joining learner has caught up. */
+export function hasReadyJoiner(
+  configuration: Configuration & { readonly roster: Roster },
+  { isInSync }: Health,
+): boolean {
+  return joiningOf(draftOf(configuration)).some(isInSync);
+}
+
 /** Returns the joining learners that are offline. */
 export function offlineJoiners(
   configuration: Configuration & { readonly roster: Roster },

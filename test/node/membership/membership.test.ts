@@ -299,7 +299,9 @@ t.test('a client that knows only the leader survives its removal or shutdown', a
 
 t.test('a member that never started does not block a later promotion', async (t) => {
   const blockers = Promise.withResolvers<unknown>();
+  const awaited: unknown[] = [];
   const warn: Log['warn'] = (event, fields) => {
+    if (event === 'promotion waits for offline members') awaited.push(fields?.offline);
     if (event === 'promotion skips offline members') blockers.resolve(fields?.offline);
   };
   const cluster = await GrowingCluster.start(t, { log: { ...NO_LOG, warn } });
@@ -311,6 +313,7 @@ t.test('a member that never started does not block a later promotion', async (t)
   const [absent = 0] = added;
   await cluster.add(client);
   t.strictSame(await blockers.promise, [absent]);
+  t.strictSame(awaited.at(-1), [absent], 'the wait is logged before it ends');
   await cluster.until(client, ({ members }) =>
     members.every(({ id, isLearner }) => isLearner === (id === absent)),
   );
