@@ -1,7 +1,7 @@
 /** Reads everything that a cluster stores, as JSON, with the client of any release. */
 
-import type { Client } from '../../include/client.ts';
-import type { ReleaseName } from './releases.ts';
+import type { AdminRequests, Client } from '../../include/client.ts';
+import { type ReleaseName, releasesSince } from './releases.ts';
 
 /** The logins in the recorded data of releases that have authentication. */
 export const ROOT_LOGIN = { user: 'root', password: 'root password' };
@@ -23,7 +23,9 @@ export async function readContents(client: Client, release: ReleaseName): Promis
     leases.push({ id, grantedTtlSeconds, keys });
   }
   const common = { revision, keys: kvs, history: await readHistory(client, revision), leases };
-  return toJson(release === '0.1' ? common : { ...common, ...(await readNewerParts(client)) });
+  if (release === '0.1') return toJson(common);
+  const limits = releasesSince('0.4').includes(release) && (await readLimits(client));
+  return toJson({ ...common, ...(await readNewerParts(client)), ...limits });
 }
 
 /** Converts buffers and bigints. */
@@ -60,4 +62,9 @@ async function readNewerParts(client: Client): Promise<Contents> {
     v2: (await client.v2.get('/', { recursive: true })).events.map(({ node }) => node),
     sessions: (await client.sessions()).sessions,
   };
+}
+
+async function readLimits(client: Client): Promise<Contents> {
+  const { quotas, rateLimits } = await (client as Client & AdminRequests).quotas();
+  return { quotas, rateLimits };
 }

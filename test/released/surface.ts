@@ -46,7 +46,7 @@ const VARIABLE_IN_SOURCE =
 /** Lists the surface. */
 export async function describeSurface(subject: Subject): Promise<Surface> {
   const { directory, clientEndpoints, variablesRead } = subject;
-  const source = readAll(directory, '{src,include}/**/*.ts').replace(/\/\*[\s\S]*?\*\/\n/g, '');
+  const source = readSource(directory);
   const inSource = (pattern: RegExp): string[] => [...source.matchAll(pattern)].map((m) => m[1]!);
   const constants = new Set(inSource(/\bconst ([A-Z_]+)\b/g));
   const variables = [...variablesRead, ...inSource(VARIABLE_IN_SOURCE)];
@@ -62,6 +62,11 @@ export async function describeSurface(subject: Subject): Promise<Surface> {
     ]),
     exports: sorted(await listExports(directory)),
   };
+}
+
+/** Returns the source of the program, without block comments. */
+export function readSource(directory: string): string {
+  return readAll(directory, '{src,include}/**/*.ts').replace(/\/\*[\s\S]*?\*\/\n/g, '');
 }
 
 function sorted(names: readonly string[]): string[] {

@@ -25,7 +25,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'node/{raft/chaos,wal/corruption,wal/torn-write}',
   ],
   kubernetes: ['kubeadm/*', 'conformance/kubernetes', 'conformance/kubernetes-storage/*'],
-  upgrade: ['upgrade/*'],
+  upgrade: ['upgrade/*', 'released/output'],
   backup: ['backup/{directory,failing-target,launchers,s3,s3-credentials,s3-seaweedfs,timelines}'],
   lifecycle: ['lifecycle/*'],
   browser: [

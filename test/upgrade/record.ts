@@ -3,15 +3,23 @@
  *
  *   node test/upgrade/record.ts 0.2
  *
- * Run it once for each release. Everything recorded is produced by that release's own code.
+ * Everything recorded is produced by that release's own code. An existing record is never replaced.
  */
 
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { PermissionType } from '../../include/auth.ts';
 import type { Client } from '../../include/client.ts';
 import { createCluster } from '../cluster/processes.ts';
@@ -21,6 +29,8 @@ import {
   ROOT_LOGIN,
   readContents,
 } from '../released/contents.ts';
+import { loggedEvents } from '../released/log-events.ts';
+import { pipedOutput } from '../released/piped-output.ts';
 import { RELEASE_NAMES, RELEASES, recordPath, releasesSince } from '../released/releases.ts';
 import { runningSurface } from '../released/running-surface.ts';
 import { ROOT, unpackRelease } from './releases.ts';
@@ -43,6 +53,15 @@ function save(name: string, content: string | Buffer): void {
   const path = recordPath(release!, name);
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, content);
+}
+
+function saveJson(name: string, value: unknown): void {
+  save(name, `${JSON.stringify(value, null, 2)}\n`);
+}
+
+/** Creates a file or folder of the record, unless it exists. */
+function record(name: string, create: (t: Test) => Promise<void>): void {
+  if (!existsSync(recordPath(release!, name))) t.test(name, create);
 }
 
 /** Data files are mostly zeros. */
@@ -85,16 +104,23 @@ async function writeNewerParts(client: Client): Promise<void> {
 
 t.setTimeout(900_000);
 
-t.test('the surface', async (t) => {
+record('surface.json', async (t) => {
   const { runCommand } = await import(join(directory, 'test/commands/fake-terminal.ts'));
   const surface = await runningSurface(t, program, {
     directory,
     run: async (args) => (await runCommand(args)).out,
   });
-  save('surface.json', `${JSON.stringify(surface, null, 2)}\n`);
+  saveJson('surface.json', surface);
 });
 
-t.test('data directories, backups and an export', async (t) => {
+record('events.json', async () => saveJson('events.json', loggedEvents(directory)));
+
+record('piped.json', async (t) => {
+  const { commands } = JSON.parse(readFileSync(recordPath(release, 'surface.json'), 'utf8'));
+  saveJson('piped.json', await pipedOutput(t, program, (word) => commands.includes(word)));
+});
+
+record('files', async (t) => {
   const cluster = await createCluster(t, { size: 1 });
   const { directory: cwd, endpoints } = cluster;
   await cluster.start(0, hasBackups ? ['--backup-target', join(cwd, 'live')] : [], {}, program);
@@ -107,6 +133,11 @@ t.test('data directories, backups and an export', async (t) => {
   if (hasBackups) await run(['--endpoints', endpoints.join(), 'backup', 'wait'], cwd);
   await writeKeys(client);
   if (hasAuth) await writeNewerParts(client);
+  if (releasesSince('0.4').includes(release)) {
+    await run([...flags, 'quota', 'set', 'app/', '--keys=100', '--soft-bytes=1MB'], cwd);
+    await run([...flags, 'rate-limit', 'set', 'user', 'reader', '--requests=1000'], cwd);
+    await run([...flags, 'member', 'update', '0', '--zone=east'], cwd);
+  }
 
   await run([...flags, 'snapshot', 'save', 'backup'], cwd);
   if (hasAuth) await run([...flags, 'snapshot', 'save', '--format', 'etcd', 'backup-etcd'], cwd);
@@ -127,7 +158,8 @@ t.test('data directories, backups and an export', async (t) => {
   save('files/contents.json.gz', gzipSync(JSON.stringify({ saved, crashed })));
 });
 
-t.test('sample programs', async () => {
+record('programs', async () => {
+  if (!releasesSince('0.3').includes(release)) return;
   const input = execFileSync('git', ['archive', RELEASES[release].commit, 'examples'], {
     cwd: ROOT,
   });

@@ -1,13 +1,13 @@
-/** A cluster of the real 0.3 is upgraded, downgraded and upgraded again, while a client writes. */
+/** A cluster of an earlier release is upgraded, downgraded and upgraded again, under load. */
 
 import { readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { DowngradeAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { findLost, startLoad } from '../cluster/load.ts';
 import { createCluster, nextPoll, runCommand } from '../cluster/processes.ts';
-import { RELEASES } from '../released/releases.ts';
+import { RELEASES, type ReleaseName, releasesSince } from '../released/releases.ts';
 import { needsHistory, unpackRelease } from './releases.ts';
 
 const IDS = [0, 1, 2];
@@ -17,9 +17,9 @@ const REQUEST_MS = 120_000;
 
 t.setTimeout(900_000);
 
-t.test('a round trip from 0.3 keeps every write and the history', needsHistory(), async (t) => {
-  const { program: older } = await unpackRelease('0.3');
-  const { protocolVersion } = RELEASES['0.3'];
+async function roundTrip(t: Test, release: ReleaseName): Promise<void> {
+  const { program: older } = await unpackRelease(release);
+  const { protocolVersion } = RELEASES[release];
   const cluster = await createCluster(t, { flags: ['--backup-target', 'backups'] });
   await Promise.all(IDS.map((id) => cluster.start(id, [], {}, older)));
   await cluster.untilVersion(IDS, protocolVersion);
@@ -73,4 +73,10 @@ t.test('a round trip from 0.3 keeps every write and the history', needsHistory()
   await load.stop();
   t.strictSame(load.failures, [], 'no write failed');
   for (const id of IDS) t.strictSame(await findLost(cluster.client([id], REQUEST_MS), load), []);
-});
+}
+
+for (const release of releasesSince('0.3')) {
+  t.test(`a round trip from ${release} keeps every write and the history`, needsHistory(), (t) =>
+    roundTrip(t, release),
+  );
+}
