@@ -455,7 +455,12 @@ export type AdminRequests = QuotaRequests & {
   ) => Promise<ClientControlReply>;
 };
 
-/** A CoreClient with the requests of kvorum's own commands, which mocks need not have. */
+/**
+ * A CoreClient with the requests of kvorum's own commands. The library returns no such client, so
+ * the reference omits it.
+ *
+ * @unlisted
+ */
 export type OperatorClient = CoreClient & {
   /** Returns one node's history, log position and conflict. It needs no quorum. */
   readonly standing: (options?: StatusOptions) => Promise<StandingReply>;

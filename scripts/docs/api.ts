@@ -55,7 +55,9 @@ function emitDeclarations(directory: string): void {
 }
 
 function moduleBlocks(prefix: string, exports: Exports): string[] {
-  const names = [...exports.keys()].sort();
+  const names = [...exports.keys()]
+    .filter((name) => !exports.get(name)![0]!.docstring.includes('@unlisted'))
+    .sort();
   const link = (name: string): string => `[${code(name)}](#${prefix}.${name})`;
   const sections = SECTIONS.map(([heading, kinds]) => ({
     heading,

@@ -33,27 +33,15 @@ function roundHalfToEven(tenths: number): number {
 }
 
 /** The prefixes of the units in settings, in ascending powers of 1000 or 1024. */
-const PREFIXES = ['', 'K', 'M', 'G', 'T'];
-
-/**
- * Parses a size such as `1048576`, `100MB`, `1.5 GiB` or `8Gi`, in any case. As in Kubernetes, a
- * unit with an `i` is a power of 1024, and any other is a power of 1000.
- *
- * @returns whole bytes, or undefined if the text is not a size
- */
-export function parseByteSize(text: string): number | undefined {
-  const match = /^(?:(\d+)(?: ?B)?|(\d+(?:\.\d+)?) ?([KMGT])(I?)B?)$/.exec(text.toUpperCase());
-  if (match === null) return undefined;
-  const [, bare, count = bare, prefix = '', binary] = match;
-  const bytes = Math.round(Number(count) * (binary ? 1024 : 1000) ** PREFIXES.indexOf(prefix));
-  return Number.isSafeInteger(bytes) ? bytes : undefined;
-}
+export const SIZE_PREFIXES: readonly string[] = ['', 'K', 'M', 'G', 'T'];
 
 /** Formats a size without rounding, in the largest unit that divides it: `64GiB`, `100MB`. */
 export function formatExactByteSize(sizeBytes: number): string {
-  for (let power = PREFIXES.length - 1; power > 0 && sizeBytes > 0; power -= 1) {
-    if (sizeBytes % 1024 ** power === 0) return `${sizeBytes / 1024 ** power}${PREFIXES[power]}iB`;
-    if (sizeBytes % 1000 ** power === 0) return `${sizeBytes / 1000 ** power}${PREFIXES[power]}B`;
+  for (let power = SIZE_PREFIXES.length - 1; power > 0 && sizeBytes > 0; power -= 1) {
+    if (sizeBytes % 1024 ** power === 0)
+      return `${sizeBytes / 1024 ** power}${SIZE_PREFIXES[power]}iB`;
+    if (sizeBytes % 1000 ** power === 0)
+      return `${sizeBytes / 1000 ** power}${SIZE_PREFIXES[power]}B`;
   }
   return String(sizeBytes);
 }

@@ -83,13 +83,3 @@ function decimal(value: number, unit: number, digits: number): string {
     .replace(/0+$/, '');
   return fraction === '' ? String(whole) : `${whole}.${fraction}`;
 }
-
-/** Like parseGoDuration, but returns undefined if the text is invalid. */
-export function parseDuration(given: string): number | undefined {
-  if (/^0+$/.test(given)) return 0;
-  try {
-    return parseGoDuration(given);
-  } catch {
-    return undefined;
-  }
-}

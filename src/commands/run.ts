@@ -27,6 +27,7 @@ import {
 } from './line/process-input.ts';
 import { COMMON_FLAGS, type Flags } from './line/settings.ts';
 import { loadCommand, loadTable } from './table/commands.ts';
+import { withJsonMessages } from './terminal/json-messages.ts';
 import { createTerminal, withEnvironment } from './terminal/terminal.ts';
 
 /** Exit code when stdout's reader has closed the pipe: 128 + SIGPIPE, as for a C program. */
@@ -131,7 +132,24 @@ async function runLine(line: readonly string[], context: CommandContext): Promis
     throw word === 'help' ? new HelpRequest(rest) : unknownCommand(word);
   }
   if ('subcommands' in command) rejectSubcommand(argv, command);
-  if ('run' in command) await command.run(argv, context, loadTable);
+  if ('run' in command) await command.run(argv, withFormat(context, command, argv), loadTable);
+}
+
+/**
+ * Applies `-w json` to a command without a JSON form. The variable is only a default for the other
+ * commands, and etcdctl ignores the flag here.
+ */
+function withFormat(
+  context: CommandContext,
+  { json, words }: NamedCommand,
+  argv: Readonly<Record<string, unknown>>,
+): CommandContext {
+  if (json === undefined || argv['write-out'] !== 'json' || context.isEtcdctl) return context;
+  if (json === 'messages') return { ...context, terminal: withJsonMessages(context.terminal) };
+  throw new CommandError(
+    ExitCode.BadFeature,
+    `${words.join(' ')} has no JSON output: omit -w json`,
+  );
 }
 
 /** Returns the subcommand or else the command that a line names, if any. */

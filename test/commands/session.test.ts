@@ -36,6 +36,6 @@ t.test('session', async (t) => {
     t.match((await run('session and')).err, 'unknown command "and" for "kvorum session"');
     t.match((await run('session list a')).err, 'session list command accepts no arguments');
     t.match((await run('session end')).err, 'session end command needs a session ID as argument');
-    t.match((await run('session end x')).err, 'bad session ID (');
+    t.match((await run('session end x')).err, 'bad session ID "x": expected a number');
   });
 });

@@ -6,9 +6,8 @@ import {
   type TlsClientSettings,
 } from '../../../include/client.ts';
 import type { ConnectOptions, Endpoints } from '../../../include/connected-client.ts';
-import { parseByteSize } from '../../base/byte-size.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
-import { parseDuration } from '../../base/go-duration.ts';
+import { parseByteSize, parseDuration } from '../../base/quantities.ts';
 import {
   checkOptions,
   checkStrictly,

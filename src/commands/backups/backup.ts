@@ -1,7 +1,7 @@
 /** `kvorum backup list|verify|wait|drill|restore|restore-prefix`: works with continuous backups. */
 
 import { type Command, defineCommand } from '../line/command.ts';
-import { durationFlag, integerFlag } from '../line/flag-values.ts';
+import { countFlag, durationFlag } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 import { flagsOf } from '../server/flags.ts';
 import { SNAPSHOT_RESTORE_FLAGS } from './snapshot.ts';
@@ -39,7 +39,7 @@ const POINT_FLAGS: Flags = {
     type: 'string',
     valueType: 'integer',
     requiresArg: true,
-    coerce: integerFlag('revision'),
+    coerce: countFlag('revision'),
     describe: 'restore the state at this revision',
     defaultDescription: 'the latest',
   },
@@ -92,6 +92,7 @@ export const command: Command = defineCommand({
       summary: 'read every file in a backup target, and report missing or corrupt ones',
       ...WITH_TARGET,
       flags: BACKUP_VERIFY_FLAGS,
+      json: 'messages',
       examples: ['kvorum backup verify /mnt/backups'],
       run: async (argv, context) =>
         (await import('./backup/inspect.ts')).verifyBackups(context, argv),
@@ -100,6 +101,7 @@ export const command: Command = defineCommand({
       summary: 'wait until every write so far is in the backup',
       usage: '[flags]',
       flags: BACKUP_WAIT_FLAGS,
+      json: 'messages',
       examples: ['kvorum backup wait --timeout 1m'],
       run: async (argv, context) => (await import('./backup/wait.ts')).waitForBackup(context, argv),
     },
@@ -107,6 +109,7 @@ export const command: Command = defineCommand({
       summary: 'restore the latest backup temporarily, and compare it with the running cluster',
       ...WITH_TARGET,
       flags: BACKUP_DRILL_FLAGS,
+      json: 'messages',
       examples: ['kvorum backup drill /mnt/backups'],
       run: async (argv, context) => (await import('./backup/drill.ts')).drillBackup(context, argv),
     },
@@ -114,6 +117,7 @@ export const command: Command = defineCommand({
       summary: 'restore a backup into the data directory of a member of a new cluster',
       ...WITH_TARGET,
       flags: BACKUP_RESTORE_FLAGS,
+      json: 'messages',
       examples: ['kvorum backup restore /mnt/backups --revision 1200 --id 0 --data-dir new'],
       run: async (argv, context) =>
         (await import('./backup/restore.ts')).restoreBackup(context, argv),
@@ -122,6 +126,7 @@ export const command: Command = defineCommand({
       summary: 'restore the keys under a prefix from a backup into a running cluster',
       ...WITH_TARGET,
       flags: BACKUP_PREFIX_FLAGS,
+      json: 'messages',
       examples: ['kvorum backup restore-prefix /mnt/backups --prefix /app/ --time 15m --dry-run'],
       run: async (argv, context) =>
         (await import('./backup/restore-prefix.ts')).restorePrefix(context, argv),

@@ -3,11 +3,12 @@
 import type { Client } from '../../../include/client.ts';
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
+import { COUNT_FORM, parseCount } from '../../base/quantities.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { integerFlag } from '../line/flag-values.ts';
+import { ownFlag } from '../line/flag-values.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
@@ -37,7 +38,7 @@ export const command: Command = defineCommand({
   examples: ['kvorum export --prefix app/ > app.jsonl'],
   run: async (argv, context) => {
     if (commandArguments(argv).length > 0) rejectArguments('export command accepts no arguments');
-    const revision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
+    const revision = argv.rev === undefined ? 0 : ownFlag('rev', parseCount, COUNT_FORM)(argv.rev);
     const prefix = textToBytes(argv.prefix ?? '');
     const { client } = await openInvocation(context, argv, undefined);
     await untilInterrupted(context, (signal) =>

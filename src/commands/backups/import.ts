@@ -68,6 +68,7 @@ export const command: Command = defineCommand({
   usage: '[flags] [file]',
   details: DETAILS,
   flags: IMPORT_FLAGS,
+  json: 'messages',
   examples: [
     'kvorum export --prefix app/ > app.jsonl',
     'kvorum import --dry-run app.jsonl',

@@ -94,6 +94,7 @@ export const command: Command = defineCommand({
   usage: '[flags] <destination>',
   details: DETAILS,
   flags: MAKE_MIRROR_FLAGS,
+  json: 'messages',
   examples: ['kvorum make-mirror --prefix app/ 10.0.1.10:7001,10.0.1.11:7001'],
   run: async (argv, context) => {
     const args = commandArguments(argv);

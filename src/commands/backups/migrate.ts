@@ -84,6 +84,7 @@ export const command: Command = defineCommand({
   usage: '[flags] --from <endpoints> | --to <endpoints>',
   details: DETAILS,
   flags: MIGRATE_FLAGS,
+  json: 'messages',
   examples: [
     'kvorum migrate --from http://10.0.0.9:2379',
     'kvorum migrate --from http://10.0.0.9:2379 --verify',

@@ -115,6 +115,7 @@ const saveCommand = defineCommand({
   summary: 'save a snapshot of one node to a file, or to stdout with -',
   usage: '<file> [flags]',
   flags: SNAPSHOT_SAVE_FLAGS,
+  json: 'messages',
   examples: [
     'kvorum snapshot save backup.db',
     'kvorum snapshot save - > backup.db',
@@ -160,6 +161,7 @@ const restoreCommand = defineCommand({
   ],
   details: RESTORE_DETAILS,
   flags: SNAPSHOT_RESTORE_FLAGS,
+  json: 'messages',
   examples: ['kvorum snapshot restore backup.db --id 0 --conf nodes.conf --data-dir new'],
   run: async (argv, context) => {
     const path = onlyPath(argv, 'restore');

@@ -7,7 +7,7 @@ import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
-import { integerFlag } from '../line/flag-values.ts';
+import { secondsFlag } from '../line/flag-values.ts';
 import { whenAborted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import { runChild } from '../terminal/child-command.ts';
@@ -43,7 +43,7 @@ export const command: Command = defineCommand({
     if (name === undefined) {
       return rejectArguments('lock takes a lock name argument and an optional command to execute');
     }
-    const ttlSeconds = integerFlag('ttl')(argv.ttl ?? '10');
+    const ttlSeconds = secondsFlag('ttl')(argv.ttl ?? '10');
     const invocation = await openInvocation(context, argv, 'range');
     const lock = createLock(invocation.client, textToBytes(name), { ttlSeconds });
     // Keep an interrupt handler installed until the lock is released. Otherwise an interrupt

@@ -3,6 +3,7 @@
 import { networkInterfaces } from 'node:os';
 import type { InferredOptionTypes } from 'yargs';
 import { SERVICES_PREFIX, type ServiceEndpoints } from '../../../include/recipes.ts';
+import { parseTimeIn } from '../../base/quantities.ts';
 import { countServices, resolveService, watchService } from '../../client/recipes/services.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import {
@@ -13,7 +14,7 @@ import {
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
-import { durationFlag, integerFlag, readPort } from '../line/flag-values.ts';
+import { countFlag, durationFlag, ownFlag, readPort } from '../line/flag-values.ts';
 import { untilInterrupted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import { printLine } from '../printers/printer.ts';
@@ -145,12 +146,12 @@ function readRegistration(name: string, argv: RegisterFlags): Omit<KeepOptions, 
   if (intervalMs < INTERVAL_MIN_MS || intervalMs > INTERVAL_MAX_MS) {
     rejectArguments(`--interval ${argv.interval}: expected 10ms to 24h`);
   }
-  const weight = argv.weight === undefined ? undefined : integerFlag('weight')(argv.weight);
+  const weight = argv.weight === undefined ? undefined : countFlag('weight')(argv.weight);
   return {
     title: name,
     name: `${SERVICES_PREFIX}${name}`,
     endpoint: { address, metadata: { tags, weight } },
-    ttlSeconds: integerFlag('ttl')(argv.ttl ?? '10'),
+    ttlSeconds: readTtl(argv.ttl ?? '10'),
     checks: checksOf({ http, tcp, line }, port),
     intervalMs,
     deregisterAfterMs: durationFlag('deregister-after')(argv['deregister-after'] ?? '0s'),
@@ -197,6 +198,12 @@ async function runRegistered(
   });
   if (failure !== undefined) throw new CommandError(failure.exitCode, failure.text);
 }
+
+const readTtl = ownFlag(
+  'ttl',
+  (text) => parseTimeIn(1_000, text),
+  'seconds, or a duration such as 1m',
+);
 
 const listCommand = defineCommand({
   summary: 'list all services with their number of instances',

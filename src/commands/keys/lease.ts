@@ -6,7 +6,7 @@ import { commandArguments, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, failAsConnection, rejectArguments } from '../line/errors.ts';
-import { parseInteger, parseLeaseArgument } from '../line/flag-values.ts';
+import { parseLeaseArgument, parseSeconds } from '../line/flag-values.ts';
 import { untilInterrupted, whenAborted } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 
@@ -125,7 +125,7 @@ async function keepAlive(
 /** Parses a lease TTL in seconds. The server raises a TTL that is below its minimum. */
 function readSeconds(text: string): number {
   try {
-    return parseInteger(text);
+    return parseSeconds(text);
   } catch (error) {
     return rejectArguments(`bad TTL (${messageOf(error)})`);
   }

@@ -34,7 +34,8 @@ async function run(
   context: CommandContext,
 ): Promise<void> {
   const { v2Error, EXIT_REJECTED, readFormat } = await import('./v2/responses.ts');
-  const format = readFormat(String(argv.output ?? 'simple'));
+  const isJson = argv['write-out'] === 'json';
+  const format = readFormat(String(argv.output ?? (isJson ? 'json' : 'simple')));
   const { client } = await openInvocation(context, argv, undefined);
   const { terminal } = context;
   const line = { args: commandArguments(argv, 2), argv, format, client, terminal };

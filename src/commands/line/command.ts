@@ -39,6 +39,11 @@ export type Description<F extends Flags = Flags> = {
   readonly keyCount?: number;
   /** The completions of the first argument. */
   readonly argumentChoices?: readonly string[];
+  /**
+   * What `-w json` does in a command that has no JSON form of its own: it prints each line as a
+   * `message`, or is rejected. Default: the parent's.
+   */
+  readonly json?: 'messages' | 'rejected' | undefined;
   /** True if the command cannot run inside `kvorum shell`. */
   readonly isStandalone?: boolean;
 };
@@ -77,6 +82,7 @@ export function subcommandsOf(parent: NamedCommand): Map<string, NamedCommand> {
       word,
       {
         byteArguments: parent.byteArguments,
+        json: parent.json,
         ...command,
         words: [...parent.words, word],
         flags: { ...command.flags, ...parent.flags },

@@ -1,45 +1,68 @@
 /**
- * Parses flag and argument values as strictly as etcdctl, with the same error messages. All such
- * flags are declared to yargs as strings, because its number parsing turns `x` into NaN and loses
- * digits.
+ * Parses flag and argument values. Those that etcdctl has fail with its messages, and the others
+ * say what they expect. All such flags are declared to yargs as strings, because its number parsing
+ * turns `x` into NaN and loses digits.
  */
 
-import { parseByteSize } from '../../base/byte-size.ts';
 import { messageOf } from '../../base/errors.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
+import {
+  COUNT_FORM,
+  DURATION_FORM,
+  parseByteSize,
+  parseCount,
+  parseDuration,
+  parseTimeIn,
+  SIZE_FORM,
+} from '../../base/quantities.ts';
 import { CommandError, ExitCode, rejectArguments, UsageError } from './errors.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** Returns a yargs `coerce` for an integer flag. kvorum has no values over 2^53; they fail. */
+/** Returns a yargs `coerce` for an integer flag of etcdctl. Values over 2^53 fail. */
 export function integerFlag(name: string): (text: string) => number {
   return (text) => readFlag(name, text, () => parseInteger(text));
 }
 
-/** Returns a yargs `coerce` for a non-negative integer flag. */
-export function sizeFlag(name: string): (text: string) => number {
-  return (text) =>
-    readFlag(name, text, () => {
-      const size = parseInteger(text);
-      if (size < 0) throw new Error('a size must not be negative');
-      return size;
-    });
+/** Returns a yargs `coerce` for a TTL flag of etcdctl: seconds, or a duration. */
+export function secondsFlag(name: string): (text: string) => number {
+  return (text) => readFlag(name, text, () => parseSeconds(text));
+}
+
+/** Returns a yargs `coerce` that converts a duration flag of etcdctl to milliseconds. */
+export function timeoutFlag(name: string): (text: string) => number {
+  return (text) => readFlag(name, text, () => parseDuration(text) ?? parseGoDuration(text));
+}
+
+/** Returns a yargs `coerce` for a non-negative count such as `10k`. */
+export function countFlag(name: string): (text: string) => number {
+  const parse = (text: string) => (text.startsWith('-') ? undefined : parseCount(text));
+  return ownFlag(name, parse, COUNT_FORM);
 }
 
 /** Returns a yargs `coerce` that converts a size such as `100MB` to bytes. */
 export function byteSizeFlag(name: string): (text: string) => number {
-  return (text) =>
-    readFlag(name, text, () => {
-      const sizeBytes = parseByteSize(text);
-      if (sizeBytes === undefined) throw new Error('expected a size such as 4096, 100MB or 2GiB');
-      return sizeBytes;
-    });
+  return ownFlag(name, parseByteSize, SIZE_FORM);
 }
 
 /** Returns a yargs `coerce` that converts a duration such as `5s` to milliseconds. */
 export function durationFlag(name: string): (text: string) => number {
-  return (text) => readFlag(name, text, () => parseGoDuration(text));
+  return ownFlag(name, parseDuration, DURATION_FORM);
+}
+
+/** Returns a yargs `coerce` for a flag that etcdctl lacks. @param form follows "expected" */
+export function ownFlag<T>(
+  name: string,
+  parse: (text: string) => T | undefined,
+  form: string,
+): (text: string) => T {
+  return (text) =>
+    readFlag(name, text, () => {
+      const value = parse(text);
+      if (value === undefined) throw new Error(`expected ${form}`);
+      return value;
+    });
 }
 
 /** Parses a boolean from a flag or an environment variable, like Go's strconv.ParseBool. */
@@ -49,14 +72,19 @@ export function parseBoolean(text: string): boolean {
   throw new Error(`strconv.ParseBool: parsing ${JSON.stringify(text)}: invalid syntax`);
 }
 
-/** Reads a decimal integer. Throws Error with Go's text. */
+/** Reads a count. Throws Error with Go's text. */
 export function parseInteger(text: string): number {
-  const fail = (reason: string): never => {
-    throw new Error(`strconv.ParseInt: parsing ${JSON.stringify(text)}: ${reason}`);
-  };
-  if (!/^[+-]?\d+$/.test(text)) return fail('invalid syntax');
-  const value = Number(text);
-  return Number.isSafeInteger(value) ? value : fail('value out of range');
+  return parseCount(text) ?? rejectInteger(text);
+}
+
+/** Reads seconds, or a duration of whole seconds. Throws Error with Go's text. */
+export function parseSeconds(text: string): number {
+  return parseTimeIn(1_000, text) ?? rejectInteger(text);
+}
+
+function rejectInteger(text: string): never {
+  const reason = /^[+-]?\d+$/.test(text) ? 'value out of range' : 'invalid syntax';
+  throw new Error(`strconv.ParseInt: parsing ${JSON.stringify(text)}: ${reason}`);
 }
 
 /** Reads the port that a flag gives; undefined if it is not set. @throws CommandError */

@@ -8,9 +8,9 @@ import { DIAL_TIMEOUT_MS, ENDPOINT_DEFAULT } from '../../../include/client.ts';
 import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../include/rpc.ts';
 import type { TlsClientSettings } from '../../../include/tls.ts';
-import { parseByteSize } from '../../base/byte-size.ts';
+import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { CommandError, ExitCode } from './errors.ts';
-import { durationFlag, parseBoolean, readFlag, sizeFlag } from './flag-values.ts';
+import { byteSizeFlag, ownFlag, timeoutFlag } from './flag-values.ts';
 import { readTls, TLS_FLAGS } from './tls-flags.ts';
 
 /** A flag's definition, as yargs takes it. Commands parse the values themselves, from strings. */
@@ -150,11 +150,11 @@ export function readSettings(
     if (typeof flag === 'boolean') return flag;
     const fromEnvironment = text(name);
     if (fromEnvironment === undefined) return false;
-    return readFlag(name, fromEnvironment, () => parseBoolean(fromEnvironment));
+    return ownFlag(name, parseGoBoolean, 'true or false')(fromEnvironment);
   };
   const duration = (name: 'dial-timeout' | 'command-timeout', defaultMs: number): number => {
     const given = text(name);
-    return given === undefined ? defaultMs : durationFlag(name)(given);
+    return given === undefined ? defaultMs : timeoutFlag(name)(given);
   };
   const given = text(MAX_REQUEST_BYTES_FLAG);
 
@@ -168,9 +168,7 @@ export function readSettings(
     hasDefaultTimeout: text('command-timeout') === undefined,
     // Servers read the same variable, so it may have a unit.
     requestBytesMax:
-      given === undefined
-        ? REQUEST_BYTES_MAX
-        : (parseByteSize(given) ?? sizeFlag(MAX_REQUEST_BYTES_FLAG)(given)),
+      given === undefined ? REQUEST_BYTES_MAX : byteSizeFlag(MAX_REQUEST_BYTES_FLAG)(given),
     tls: readTls((name) => {
       const flag = argv[name];
       if (typeof flag === 'string' || typeof flag === 'boolean') return flag;

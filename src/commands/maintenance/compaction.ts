@@ -18,6 +18,7 @@ export const command: Command = defineCommand({
   summary: 'discard the key history before a revision',
   usage: '[flags] <revision>',
   flags: COMPACTION_FLAGS,
+  json: 'messages',
   examples: [
     'rev=$(kvorum get any -w fields | awk \'/"Revision"/ {print $3}\')',
     'kvorum compaction "$rev"',

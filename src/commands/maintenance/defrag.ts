@@ -30,6 +30,7 @@ export const command: Command = defineCommand({
   summary: 'return free space to the file system while the members keep serving',
   usage: '[flags]',
   flags: DEFRAG_FLAGS,
+  json: 'messages',
   examples: ['kvorum defrag --cluster'],
   run: async (argv, context) => {
     rejectPositionals(argv);

@@ -5,7 +5,7 @@ import { commandArguments, type ParsedArguments, rejectPositionals } from '../li
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { byteSizeFlag, sizeFlag } from '../line/flag-values.ts';
+import { byteSizeFlag, countFlag } from '../line/flag-values.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
 
@@ -18,7 +18,7 @@ const setCommand = defineCommand({
   flags: {
     keys: {
       type: 'string',
-      coerce: sizeFlag('keys'),
+      coerce: countFlag('keys'),
       describe: 'reject writes that raise the number of keys above this',
     },
     bytes: {
@@ -28,7 +28,7 @@ const setCommand = defineCommand({
     },
     'soft-keys': {
       type: 'string',
-      coerce: sizeFlag('soft-keys'),
+      coerce: countFlag('soft-keys'),
       describe: 'warn above this number of keys',
     },
     'soft-bytes': {

@@ -6,8 +6,9 @@ import { commandArguments, type ParsedArguments, rejectPositionals } from '../li
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { byteSizeFlag, sizeFlag } from '../line/flag-values.ts';
+import { byteSizeFlag, countFlag } from '../line/flag-values.ts';
 import { checkText } from '../line/process-input.ts';
+import { warnOfUnknownUser } from '../line/unknown-names.ts';
 
 const USAGE = ['[flags] user <name>', '[flags] prefix <prefix>'];
 
@@ -18,7 +19,7 @@ const setCommand = defineCommand({
   flags: {
     requests: {
       type: 'string',
-      coerce: sizeFlag('requests'),
+      coerce: countFlag('requests'),
       describe: 'maximum requests per second on each member',
     },
     bytes: {
@@ -28,7 +29,7 @@ const setCommand = defineCommand({
     },
     watches: {
       type: 'string',
-      coerce: sizeFlag('watches'),
+      coerce: countFlag('watches'),
       describe: 'maximum open watches on each member',
     },
     'log-only': {
@@ -50,6 +51,7 @@ const setCommand = defineCommand({
       isLogOnly: argv.logOnly ?? false,
     });
     printer.limitChanged(reply, 'Rate limit set', target);
+    if ('user' in target) await warnOfUnknownUser(context.terminal, client, target.user);
   },
 });
 

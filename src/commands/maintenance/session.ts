@@ -3,12 +3,11 @@
 import type { Client } from '../../../include/client.ts';
 import type { SessionInfo } from '../../../include/kvstore.ts';
 import type { SessionListReply } from '../../../include/rpc.ts';
-import { messageOf } from '../../base/errors.ts';
+import { parseCount } from '../../base/quantities.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, failAsConnection, rejectArguments } from '../line/errors.ts';
-import { parseInteger } from '../line/flag-values.ts';
 
 const sessionListCommand = defineCommand({
   summary: 'list all sessions with the number and size of their cached responses',
@@ -53,11 +52,8 @@ async function listAll(client: Client): Promise<SessionListReply> {
 }
 
 function readSession(text: string): number {
-  try {
-    return parseInteger(text);
-  } catch (error) {
-    return rejectArguments(`bad session ID (${messageOf(error)})`);
-  }
+  const expected = 'expected a number that `kvorum session list` printed';
+  return parseCount(text) ?? rejectArguments(`bad session ID ${JSON.stringify(text)}: ${expected}`);
 }
 
 export const command: Command = defineCommand({

@@ -38,6 +38,7 @@ const ACTIONS: Readonly<Record<Subcommand, DowngradeAction>> = {
 export const command: Command = defineCommand({
   summary: 'downgrade the cluster to an earlier release',
   usage: '<command>',
+  json: 'messages',
   examples: [`kvorum downgrade validate ${PREVIOUS_RELEASE}`],
   subcommands: {
     validate: actionCommand('validate', 'check whether the cluster can be downgraded'),

@@ -222,6 +222,7 @@ function printVerdict(times: PutStats, perSecond: number, write: (text: string) 
 export const command: Command = defineCommand({
   summary: 'measure write performance and memory use',
   usage: '<command>',
+  json: 'messages',
   examples: ['kvorum check perf'],
   subcommands: { perf: checkPerfCommand, datascale: checkDatascaleCommand },
 });

@@ -7,8 +7,9 @@ import { commandArguments, type ParsedArguments, rejectPositionals } from '../li
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
-import { durationFlag, sizeFlag } from '../line/flag-values.ts';
+import { countFlag, durationFlag } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
+import { warnOfUnknownUser } from '../line/unknown-names.ts';
 import { hexId } from '../printers/printer.ts';
 
 const TEXT = { type: 'string', requiresArg: true } as const;
@@ -18,7 +19,12 @@ const LIST_FLAGS = {
   'of-user': { ...TEXT, describe: 'show only this user' },
   address: { ...TEXT, describe: 'show only this IP address' },
   prefix: { ...TEXT, describe: 'show only keys with this prefix' },
-  limit: { ...COUNT, describe: 'maximum rows per table', default: '10', coerce: sizeFlag('limit') },
+  limit: {
+    ...COUNT,
+    describe: 'maximum rows per table',
+    default: '10',
+    coerce: countFlag('limit'),
+  },
 } as const satisfies Flags;
 
 /** The flag that `kvorum top` shares. */
@@ -27,7 +33,7 @@ export const DEPTH_FLAGS = {
     ...COUNT,
     describe: 'path segments by which keys are grouped into prefixes',
     default: '2',
-    coerce: sizeFlag('depth'),
+    coerce: countFlag('depth'),
   },
 } as const satisfies Flags;
 
@@ -57,6 +63,7 @@ function listCommand(
       const { client, printer } = await openInvocation(context, argv, 'clients');
       const report = await client.clients({ parts: [part], user, address, prefix, depth, limit });
       printer.clients(report, part);
+      await warnOfUnknownUser(context.terminal, client, user);
       context.terminal.writeError(describeMissing(report.missing));
     },
   });
@@ -89,6 +96,7 @@ const disconnectCommand = defineCommand({
     const { client, printer } = await openInvocation(context, argv, 'clientControl');
     const reply = await client.disconnectClients(selector);
     printer.clientControl(reply, `Closed ${connections(reply.disconnected)}`);
+    if ('user' in selector) await warnOfUnknownUser(context.terminal, client, selector.user);
     failIfMissing(context, reply.missing);
   },
 });
@@ -118,6 +126,7 @@ const blockCommand = defineCommand({
     const reply = await client.blockClients(selector, seconds);
     const done = `Blocked ${named} for ${formatGoDuration(seconds * 1_000)}`;
     printer.clientControl(reply, `${done}, and closed ${connections(reply.disconnected)}`);
+    if ('user' in selector) await warnOfUnknownUser(context.terminal, client, selector.user);
     failIfMissing(context, reply.missing);
   },
 });

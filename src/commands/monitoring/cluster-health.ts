@@ -31,6 +31,7 @@ export const command: Command = defineCommand({
   summary: 'check the health of every member',
   usage: '[flags]',
   flags: CLUSTER_HEALTH_FLAGS,
+  json: 'messages',
   examples: ['kvorum cluster-health'],
   run: async (argv, context) => {
     const invocation = await openInvocation(context, argv, undefined);

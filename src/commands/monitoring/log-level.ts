@@ -12,6 +12,7 @@ export const command: Command = defineCommand({
   summary: 'change the log level of running nodes until they restart',
   usage: `<${LOG_LEVELS.join('|')}> [--cluster]`,
   flags: ENDPOINT_FLAGS,
+  json: 'messages',
   examples: ['kvorum log-level debug --cluster'],
   run: async (argv, context) => {
     const [word, ...more] = commandArguments(argv);

@@ -48,6 +48,7 @@ export const command: Command = defineCommand({
   summary: 'show live throughput and latency per node, and the heaviest clients',
   usage: '[--interval 1s]',
   flags: TOP_FLAGS,
+  json: 'rejected',
   examples: ['kvorum top --interval 2s'],
   run: async (argv, context) => {
     rejectPositionals(argv);

@@ -7,7 +7,7 @@ import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { sizeFlag } from '../line/flag-values.ts';
+import { countFlag } from '../line/flag-values.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
 import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
 
@@ -21,7 +21,7 @@ export const command: Command = defineCommand({
   flags: {
     depth: {
       type: 'string',
-      coerce: sizeFlag('depth'),
+      coerce: countFlag('depth'),
       defaultDescription: String(USAGE_DEFAULTS.depth),
       describe: 'number of prefix levels to report',
     },
@@ -37,13 +37,13 @@ export const command: Command = defineCommand({
     },
     limit: {
       type: 'string',
-      coerce: sizeFlag('limit'),
+      coerce: countFlag('limit'),
       defaultDescription: String(USAGE_DEFAULTS.limit),
       describe: 'number of prefixes to list',
     },
     largest: {
       type: 'string',
-      coerce: sizeFlag('largest'),
+      coerce: countFlag('largest'),
       defaultDescription: String(USAGE_DEFAULTS.largest),
       describe: 'number of largest keys to list',
     },

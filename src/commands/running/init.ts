@@ -22,6 +22,7 @@ export const command: Command = defineCommand({
   summary: 'write a commented nodes.conf for three nodes',
   usage: '[flags]',
   flags: INIT_FLAGS,
+  json: 'messages',
   examples: ['kvorum init --conf nodes.conf'],
   isStandalone: true,
   run: (argv, { terminal }) => {

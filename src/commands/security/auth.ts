@@ -12,6 +12,7 @@ import { rejectArguments } from '../line/errors.ts';
 const enableCommand = defineCommand({
   summary: 'enable authentication and RBAC; the user root must exist',
   usage: '[flags]',
+  json: 'messages',
   examples: ['kvorum user add root', 'kvorum auth enable'],
   run: async (argv, context) => {
     rejectAnyArguments(argv, 'enable');
@@ -38,6 +39,7 @@ async function enable(client: Client): Promise<void> {
 const disableCommand = defineCommand({
   summary: 'disable authentication, which gives every client full access',
   usage: '[flags]',
+  json: 'messages',
   examples: ['kvorum auth disable --user root'],
   run: async (argv, context) => {
     rejectAnyArguments(argv, 'disable');

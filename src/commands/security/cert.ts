@@ -6,10 +6,11 @@ import {
   CERTIFICATE_DAYS_MAX,
   CERTIFICATE_WARNING_DAYS,
 } from '../../../include/certificates.ts';
+import { parseTimeIn } from '../../base/quantities.ts';
 import { commandArguments, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { UsageError } from '../line/errors.ts';
-import { parseInteger, readFlag } from '../line/flag-values.ts';
+import { ownFlag } from '../line/flag-values.ts';
 import { type Flags, readSettings } from '../line/settings.ts';
 
 const DIRECTORY_DEFAULT = 'certs';
@@ -103,6 +104,7 @@ const initCommand = defineCommand({
   summary: 'create a private certificate authority (CA)',
   usage: '[flags]',
   flags: CERT_INIT_FLAGS,
+  json: 'messages',
   examples: ["kvorum cert init --dir certs --name 'Example CA'"],
   run: async (argv, { terminal }) => {
     rejectPositionals(argv, 2);
@@ -117,6 +119,7 @@ const issueCommand = defineCommand({
   summary: 'issue certificates for the nodes in nodes.conf, or for a client',
   usage: '[flags]',
   flags: CERT_ISSUE_FLAGS,
+  json: 'messages',
   examples: [
     'kvorum cert issue --conf nodes.conf --hosts kvorum.example.com',
     'kvorum cert issue --client alice',
@@ -135,6 +138,7 @@ const renewCommand = defineCommand({
   usage: '[name…] [flags]',
   details: RENEW_DETAILS,
   flags: CERT_RENEW_FLAGS,
+  json: 'messages',
   examples: ['kvorum cert renew --due', 'kvorum cert renew alice --days 90'],
   run: async (argv, { terminal }) => {
     const names = commandArguments(argv, 2);
@@ -157,8 +161,10 @@ const showCommand = defineCommand({
   },
 });
 
+const DAY_MS = 86_400_000;
+
 function readDays(text: string): number {
-  const count = readFlag('days', text, () => parseInteger(text));
+  const count = ownFlag('days', (days) => parseTimeIn(DAY_MS, days), 'a number of days')(text);
   if (count >= 1 && count <= CERTIFICATE_DAYS_MAX) return count;
   throw new UsageError(`--days ${count}: expected a number from 1 to ${CERTIFICATE_DAYS_MAX}`);
 }

@@ -8,6 +8,7 @@ import { type Command, defineCommand } from '../line/command.ts';
 export const command: Command = defineCommand({
   summary: 'print the kvorum, protocol and Node.js versions',
   usage: '',
+  json: 'messages',
   examples: ['kvorum version'],
   run: (argv, context) => {
     rejectPositionals(argv);

@@ -7,7 +7,7 @@ import type { LimitsView } from '../../../include/dashboard.ts';
 import { GrpcCode } from '../../../include/gateway.ts';
 import type { QuotaChange, QuotaReport } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { parseByteSize } from '../../base/byte-size.ts';
+import { COUNT_FORM, parseByteSize, parseCount, SIZE_FORM } from '../../base/quantities.ts';
 import { quotaStateOf } from '../../base/quotas.ts';
 import {
   deleteLimitRequest,
@@ -59,14 +59,15 @@ function readChange({ method, search }: Exchange): QuotaChange {
   if (method === 'DELETE') {
     return kind === 'quota' ? deleteQuotaRequest(prefix) : deleteLimitRequest(subject);
   }
-  const numbers = Object.entries(texts).map(([name, text]) => [name, readLevel(text)]);
+  const numbers = Object.entries(texts).map(([name, text]) => [name, readLevel(name, text)]);
   const levels = { ...Object.fromEntries(numbers), isLogOnly: isLogOnly === 'true' };
   return kind === 'quota' ? setQuotaRequest(prefix, levels) : setLimitRequest(subject, levels);
 }
 
-function readLevel(text: string): number {
-  const level = parseByteSize(text.trim() || '0');
+function readLevel(name: string, text: string): number {
+  const isSize = /bytes/i.test(name);
+  const level = (isSize ? parseByteSize : parseCount)(text.trim() || '0');
   if (level !== undefined) return level;
-  const expected = 'is not a whole number or a size such as 100MiB';
+  const expected = `is not ${isSize ? SIZE_FORM : COUNT_FORM}`;
   throw new RpcError(GrpcCode.InvalidArgument, `${JSON.stringify(text)} ${expected}`);
 }

@@ -4,7 +4,7 @@
  */
 
 import { type JwtConfig, ServerError } from '../../../include/server.ts';
-import { parseDuration } from '../../base/go-duration.ts';
+import { parseDuration } from '../../base/quantities.ts';
 
 /** Default JWT lifetime, as in etcd. */
 const TTL_DEFAULT = '5m';

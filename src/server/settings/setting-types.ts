@@ -3,10 +3,11 @@
 import { ETCD_VERSION, type EtcdRelease, etcdRelease } from '../../../include/gateway.ts';
 import { QUOTA_BYTES, QUOTA_BYTES_MAX } from '../../../include/kvstore.ts';
 import type { ServerUrl } from '../../../include/server.ts';
-import { formatExactByteSize, parseByteSize } from '../../base/byte-size.ts';
+import { formatExactByteSize } from '../../base/byte-size.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
-import { formatGoDuration, parseDuration } from '../../base/go-duration.ts';
+import { DURATION_MS_MAX, formatGoDuration } from '../../base/go-duration.ts';
 import { isZone, ZONE_FORM } from '../../base/placement.ts';
+import { parseByteSize, parseCount, parseDuration, parseTimeIn } from '../../base/quantities.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { formatUrl, secureIf } from '../urls.ts';
 
@@ -57,7 +58,7 @@ export function choice<const T extends string>(words: readonly T[]): SettingType
   };
 }
 
-/** A decimal integer from `min` to `max`. @param what starts the `expected` phrase */
+/** A count from `min` to `max`. @param what starts the `expected` phrase */
 export function integer(
   min: number,
   max: number = UNBOUNDED,
@@ -66,14 +67,16 @@ export function integer(
   return {
     kind: 'integer',
     expected: `${what} ${rangeOf(min, max)}`,
-    parse: (given) => within(/^\d+$/.test(given) ? Number(given) : undefined, min, max),
+    parse: (given) => within(parseCount(given), min, max),
     format: String,
   };
 }
 
-/** A time that etcd's flags give as a bare integer. */
+/** A time that etcd's flags give as a bare integer. A duration is accepted too. */
 export function timeIn(unit: 'milliseconds' | 'seconds', min: number): SettingType<number> {
-  return { ...integer(min, UNBOUNDED, `${unit}, a whole number`), unit };
+  const unitMs = unit === 'seconds' ? 1_000 : 1;
+  const parse = (given: string) => within(parseTimeIn(unitMs, given), min, UNBOUNDED);
+  return { ...integer(min, UNBOUNDED, `${unit}, a whole number`), unit, parse };
 }
 
 /** A size in bytes, with an optional unit. */
@@ -99,12 +102,13 @@ export const QUOTA: SettingType<number> = {
   },
 };
 
-/** A duration in Go's notation, such as `1h30m`. The value is in milliseconds. */
-export function duration(minMs = 0): SettingType<number> {
+/** A duration such as `1h30m`. The value is in milliseconds. */
+export function duration(minMs = 0, maxMs: number = DURATION_MS_MAX): SettingType<number> {
+  const form = minMs === 0 ? 'a time such as 300ms or 5m' : `a time such as 5s, from ${minMs} ms`;
   return {
     kind: 'duration',
-    expected: minMs === 0 ? 'a time such as 300ms or 5m' : `a time such as 5s, from ${minMs} ms`,
-    parse: (given) => within(parseDuration(given), minMs, UNBOUNDED),
+    expected: maxMs === DURATION_MS_MAX ? `${form}, up to 24d` : form,
+    parse: (given) => within(parseDuration(given, maxMs), minMs, UNBOUNDED),
     format: (ms) => formatGoDuration(ms).replace(/(?<=m)0s$|(?<=h)0m0s$/, ''),
   };
 }

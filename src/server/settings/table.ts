@@ -581,7 +581,7 @@ export const SETTINGS = {
   },
   'backup-keep-age': {
     group: SettingGroup.Backup,
-    type: duration(),
+    type: duration(0, Number.MAX_SAFE_INTEGER),
     default: BACKUP_KEEP_MS,
     description: 'How far back restore points are kept in the backup target',
   },

@@ -12,7 +12,7 @@ import {
 } from '../../../include/server.ts';
 import type { Tracing } from '../../../include/tracing.ts';
 import { WATCH_PROGRESS_MS } from '../../../include/watch.ts';
-import { parseDuration } from '../../base/go-duration.ts';
+import { parseCount, parseDuration } from '../../base/quantities.ts';
 import { readAuthToken } from './auth-token.ts';
 import { readBackup } from './backup.ts';
 import { ADDRESS } from './setting-types.ts';
@@ -77,14 +77,14 @@ export function checkElectionTimeout(label: string, electionMs: number, heartbea
 function readAutoCompaction({ get, label }: ServerSettings): AutoCompaction | undefined {
   const mode = get('auto-compaction-mode');
   const text = get('auto-compaction-retention');
-  const count = /^\d{1,15}$/.test(text) ? Number(text) : undefined;
+  const count = /^\d/.test(text) ? parseCount(text) : undefined;
   const invalid = (expected: string): ServerError =>
     new ServerError(`${label('auto-compaction-retention')} "${text}": expected ${expected}`);
   if (mode === 'revision') {
     if (count === undefined) throw invalid('the number of revisions to retain');
     return count === 0 ? undefined : { mode, retention: count };
   }
-  const retentionMs = count === undefined ? parseDuration(text) : count * HOUR_MS;
+  const retentionMs = /^\d{1,15}$/.test(text) ? Number(text) * HOUR_MS : parseDuration(text);
   if (retentionMs === undefined || retentionMs < 0) throw invalid('a time such as 5m');
   return retentionMs === 0 ? undefined : { mode, retentionMs };
 }

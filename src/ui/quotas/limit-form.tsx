@@ -43,14 +43,18 @@ export function LimitForm({ draft, attempt, onClose }: LimitFormProps) {
     <form class="card fields" onSubmit={submit}>
       <label class="long">
         {draft.kind === 'user' ? 'User' : 'Prefix (empty for all keys)'}
-        <input ref={target} required={draft.kind === 'user'} defaultValue={String(draft.target)} />
+        <input
+          ref={target}
+          required={draft.kind === 'user'}
+          defaultValue={String(draft.target ?? '')}
+        />
       </label>
       {Object.entries(isQuota ? QUOTA_LEVELS : RATE_LEVELS).map(([name, label]) => (
         <label key={name}>
           {label}
           <input
             name={name}
-            placeholder={/bytes/i.test(name) ? 'None, or 10MiB' : 'None'}
+            placeholder={/bytes/i.test(name) ? 'None, or 10MiB' : 'None, or 10k'}
             defaultValue={String(draft[name] || '')}
           />
         </label>

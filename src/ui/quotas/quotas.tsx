@@ -46,7 +46,7 @@ export function Quotas() {
   const error = <ErrorAlert text={errorMessage.value || polled.errorMessage.value} />;
   if (view === undefined) return <main>{error}</main>;
   const isQuota = draft.value?.kind === 'quota';
-  // A link names only the prefix, which may have levels already.
+  // A link or a row names only the prefix, which may have levels. A new quota names none.
   const known = isQuota && view.quotas.find(({ prefix }) => nameOf(prefix) === draft.value?.target);
   const form = draft.value && (
     <LimitForm
@@ -57,7 +57,7 @@ export function Quotas() {
     />
   );
   const button = (label: string, values: Draft) => (
-    <button type="button" onClick={edit({ target: '', ...values })}>
+    <button type="button" onClick={edit(values)}>
       {label}
     </button>
   );

@@ -33,7 +33,8 @@ export async function drillBackup(context: CommandContext, argv: ArgumentsCamelC
       const id = view.timeline ?? (await findOwnTimeline(client, reader.target));
       const plan = await planRestore(reader, await requireTimeline(reader, id), {});
       const { revision } = plan.changes.at(-1) ?? plan.snapshot;
-      const what = `timeline ${plan.timeline} of ${reader.target.url} restores revision ${revision}`;
+      const { url } = reader.target;
+      const what = `timeline ${plan.timeline} of ${url} restores revision ${revision}`;
       if (revision < (view.revision ?? 0)) {
         const remedy = `check that it is the cluster's target, ${view.target}`;
         throw new BackupError(`${what}, but the cluster backed up ${view.revision}: ${remedy}`);

@@ -51,13 +51,13 @@ export async function openDestination(terminal: Terminal, path: string): Promise
   };
 }
 
-function openStdout({ output, write, drained }: Terminal): Destination {
+function openStdout({ output, drained }: Terminal): Destination {
   if (isTtyStream(output)) rejectArguments('a snapshot is binary: redirect stdout, or name a file');
   return {
     isStdout: true,
     write: (piece) => {
-      // The terminal may keep the bytes for longer than the caller does.
-      write(Buffer.from(piece));
+      // The stream may keep the bytes for longer than the caller does.
+      output.write(Buffer.from(piece));
       return drained();
     },
     commit: drained,

@@ -4,7 +4,7 @@ import type { Client } from '../../../../include/client.ts';
 import type { V2Reply } from '../../../../include/rpc.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
 import { ExitCode, ReportedFailure } from '../../line/errors.ts';
-import { integerFlag } from '../../line/flag-values.ts';
+import { integerFlag, secondsFlag } from '../../line/flag-values.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 import { eventOf, printNames, printResult, type V2Format, v2Error } from './responses.ts';
 import type { V2Command } from './subcommands.ts';
@@ -94,7 +94,8 @@ async function readValue({ args, terminal }: V2Invocation): Promise<Buffer> {
 /** Returns a flag's integer value, or undefined if it is unset or not positive. */
 export function numberOf(flags: V2Invocation['argv'], name: string): number | undefined {
   const text = flags[name];
-  const number = typeof text === 'string' ? integerFlag(name)(text) : 0;
+  const read = name === 'ttl' ? secondsFlag : integerFlag;
+  const number = typeof text === 'string' ? read(name)(text) : 0;
   return number > 0 ? number : undefined;
 }
 

@@ -20,13 +20,15 @@ export type WatchEnding = 'closed' | 'cancelled';
  */
 export async function printWatch(
   { terminal }: CommandContext,
-  { printer, style }: Invocation,
+  { printer, style, settings, isEtcdctl }: Invocation,
   watcher: Watcher,
   command: readonly string[],
 ): Promise<WatchEnding> {
   try {
     for await (const response of watcher) {
-      if (response.events.length === 0) terminal.write(`progress notify: ${response.revision}\n`);
+      const isJson = settings.format === 'json' && !isEtcdctl;
+      if (response.events.length === 0 && !isJson)
+        terminal.write(`progress notify: ${response.revision}\n`);
       printer.watch(response, style);
       await terminal.drained();
       if (command.length === 0) continue;

@@ -1,0 +1,16 @@
+/** Warns about a name that matches nothing, but is accepted because it may exist later. */
+
+import type { Client } from '../../../include/client.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+
+/** Warns if there is no such user. It says nothing if the caller may not list the users. */
+export async function warnOfUnknownUser(
+  terminal: Terminal,
+  client: Pick<Client, 'users'>,
+  user: string | undefined,
+): Promise<void> {
+  if (!user) return;
+  const reply = await client.users().catch(() => undefined);
+  if (reply === undefined || reply.names.includes(user)) return;
+  terminal.writeError(`Warning: there is no user ${JSON.stringify(user)}: see kvorum user list\n`);
+}

@@ -1,0 +1,65 @@
+/** Flags accept what people type, unknown names get a warning, and `-w json` is never ignored. */
+
+import { join } from 'node:path';
+import t from 'tap';
+import { loadTable } from '../../src/commands/table/commands.ts';
+import { startOneNode } from './one-node.ts';
+
+const node = await startOneNode(t);
+
+t.test('a flag accepts a readable number, or says what it expects', async (t) => {
+  await node.run('quota set a/ --keys 10,000 --soft-keys 8k');
+  t.match((await node.run('quota list')).out, / 8000 +10000 /);
+  t.match((await node.run('lease grant 1d')).out, 'TTL(86400s)');
+  t.match(await node.run('get a --limit 1,000 --command-timeout 1d'), { exitCode: 0 });
+  for (const line of [
+    ...['quota set a/ --keys x', 'clients block user a --for x', 'export --rev x', 'session end x'],
+    ...['backup restore a --revision x', 'cert issue --days x', 'get a --time x'],
+  ]) {
+    t.match((await node.run(line)).err, /: expected a /, line);
+  }
+});
+
+t.test('a user that does not exist gets a warning', async (t) => {
+  await node.run('user add ann:secret');
+  for (const line of [
+    ...['rate-limit set user NAME --requests 1k', 'clients list --of-user NAME'],
+    ...['clients disconnect user NAME', 'clients block user NAME'],
+  ]) {
+    const warned = { exitCode: 0, err: /^Warning: there is no user "nan"/ };
+    t.match(await node.run(line.replace('NAME', 'nan')), warned, line);
+    t.equal((await node.run(line.replace('NAME', 'ann'))).err, '', line);
+  }
+});
+
+t.test('with -w json, every line is JSON or the flag is rejected', async (t) => {
+  const saved = join(t.testdir(), 'saved');
+  for (const line of [
+    ...['put a 1', 'get a', 'history a', 'export', 'del a', 'compaction 2', 'defrag', 'version'],
+    ...['v2 set /d/a 1', 'v2 get /d/a', 'v2 ls /d', 'v2 mkdir /e', 'v2 rm /d/a', 'log-level info'],
+    ...[
+      'member list',
+      'member update 0 --zone a',
+      'lease list',
+      'status',
+      'endpoint health',
+      'usage',
+    ],
+    ...['alarm list', 'alarm disarm', 'auth status', 'auth disable', 'role add r', 'session list'],
+    ...['downgrade validate 0.4', `snapshot save ${saved}`, `snapshot status ${saved}`],
+    ...['clients unblock user ann', 'quota delete a/', 'service list'],
+  ]) {
+    const { exitCode, out, err } = await node.run(`${line} -w json`);
+    t.equal(exitCode, 0, `${line} ${err}`);
+    t.doesNotThrow(() => out.split('\n').map((each) => each && JSON.parse(each)), `${line} ${out}`);
+  }
+  t.equal(
+    (await node.run('log-level info -w json')).out,
+    `{"message":"${node.endpoint}: log level set to info"}\n`,
+  );
+  t.match((await node.run('snapshot save - -w json')).out, /^kvorumSN/, 'a snapshot stays binary');
+  for (const [name, command] of await loadTable()) {
+    if (!('json' in command) || command.json !== 'rejected') continue;
+    t.match(await node.run(`${name} -w json`), { exitCode: 4, err: /has no JSON output/ }, name);
+  }
+});
