@@ -51,7 +51,8 @@ const refusals: readonly (readonly [line: string, exitCode: number, ...lines: st
   [
     'put a b --max-request-bytes=-1',
     1,
-    'invalid argument "-1" for "--max-request-bytes" flag: expected a size such as 4096, 100MB or 2GiB',
+    'invalid argument "-1" for "--max-request-bytes" flag: ' +
+      'expected a size such as 4096, 100MB or 2GiB',
     helpOf('put'),
   ],
   ['serve my.conf --id 0', 128, 'serve accepts flags only, not "my.conf"'],

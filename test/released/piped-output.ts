@@ -1,4 +1,4 @@
-/** Runs commands of any release with their output in a pipe, and returns the form of that output. */
+/** Runs commands of any release in a pipe, and returns the form of their output. */
 
 import type { Test } from 'tap';
 import { createCluster, runCommand } from '../cluster/processes.ts';

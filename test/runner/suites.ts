@@ -29,7 +29,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   backup: ['backup/{directory,failing-target,launchers,s3,s3-credentials,s3-seaweedfs,timelines}'],
   lifecycle: ['lifecycle/*'],
   browser: [
-    'ui/{every-page,lab,operate,overview,users}',
+    'ui/{every-page,lab,operate,overview,quotas,users}',
     'ui/keys/{bad-input,pages}',
     'ui/raft/live-raft',
     'examples/voting',

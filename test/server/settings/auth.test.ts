@@ -18,7 +18,7 @@ t.test('the bcrypt cost and token TTL have the same defaults as in etcd', async 
 
 t.test('the bcrypt cost must be from 4 to 31', async (t) => {
   t.strictSame([readBcryptCost('4'), readBcryptCost('31')], [4, 31]);
-  for (const text of ['3', '32', ' ', '1e1', 'high']) {
+  for (const text of ['3', '32', ' ', '4.5', 'high']) {
     t.throws(() => readBcryptCost(text), {
       message: /--bcrypt-cost ".*": expected a whole number/,
     });
@@ -26,8 +26,8 @@ t.test('the bcrypt cost must be from 4 to 31', async (t) => {
 });
 
 t.test('the token TTL must be a whole number of seconds, at least 1', async (t) => {
-  t.equal(readTokenTtlMs('1'), 1_000);
-  for (const text of ['0', '-1', '1.5', '5m']) {
+  t.strictSame([readTokenTtlMs('1'), readTokenTtlMs('5m')], [1_000, 300_000]);
+  for (const text of ['0', '-1', '1.5', '1.5s']) {
     t.throws(() => readTokenTtlMs(text), { message: /--auth-token-ttl ".*": expected seconds/ });
   }
 });
