@@ -3,6 +3,11 @@
  * bytes: a request costs its size, and its other work is converted to the bytes that take as long.
  */
 
+/** The queues of a gateway: kinds of request that do not wait for each other. */
+export const Kind = { Write: 0, Get: 1, List: 2, Protected: 3, Health: 4 } as const;
+/** One of the values of Kind. */
+export type Kind = (typeof Kind)[keyof typeof Kind];
+
 /** The work of a request, apart from its keys and values. */
 export const REQUEST_WORK = 2_048;
 
@@ -27,5 +32,5 @@ export const PIPELINE_WORK_MAX = 8 * 1024 * 1024;
 /** Milliseconds for which a gateway delays a request that exceeds a rate limit before it fails. */
 export const THROTTLE_MS_MAX = 5_000;
 
-/** The prefix that `kvorum etcd` protects by default. Kubernetes' elections write there. */
+/** The prefix that is protected by default. Kubernetes' elections write there. */
 export const KUBERNETES_LEASES_PREFIX = '/registry/leases/';

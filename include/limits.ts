@@ -3,6 +3,7 @@
  * node and its gateway share them. All members of a cluster should use the same values.
  */
 
+import { KUBERNETES_LEASES_PREFIX } from './fairness.ts';
 import { REQUEST_BYTES_MAX, TXN_OPS_MAX, TXN_PARTS_MAX } from './kvstore.ts';
 import { SLOW_APPLY_MS } from './node.ts';
 import { LEARNERS_MAX, PEER_SILENCE_MAX_MS } from './rpc.ts';
@@ -32,7 +33,9 @@ export type Limits = {
   /** Memory that limits are sized from; detected if 0 or omitted (--memory-limit-bytes). */
   readonly memoryBytes?: number;
   /** Prefixes whose requests do not wait behind others (--protected-prefixes). */
-  readonly protectedPrefixes?: readonly string[];
+  readonly protectedPrefixes: readonly string[];
+  /** What identifies a quota or rate limit in metrics (--metrics-limit-labels). */
+  readonly limitLabels: 'name' | 'position';
 };
 
 /** The default limits. */
@@ -47,6 +50,8 @@ export const LIMITS: Limits = {
   pingAfterMs: 2 * 3_600_000,
   pingTimeoutMs: 20_000,
   slowApplyMs: SLOW_APPLY_MS,
+  protectedPrefixes: [KUBERNETES_LEASES_PREFIX],
+  limitLabels: 'name',
 };
 
 /**

@@ -106,7 +106,11 @@ export type LeaseTimeToLiveRequest = {
 };
 
 /** Starts a watch; `watchId` is chosen by the client, from 1, unique on the connection. */
-export type WatchCreateRequest = WatchRequest & { readonly watchId: number };
+export type WatchCreateRequest = WatchRequest & {
+  readonly watchId: number;
+  /** It continues a watch that was accepted before, so no rate limit on open watches rejects it. */
+  readonly isResumed?: boolean;
+};
 
 /**
  * Waits for a v2 event. The node replies immediately with any matching events in its history. If

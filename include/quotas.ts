@@ -18,6 +18,9 @@ export const QUOTAS_VERSION = 7;
 /** The first cluster version in which a full quota admits the claims of a work queue's jobs. */
 export const JOB_MARKERS_VERSION = 8;
 
+/** The first protocol version in which a watch can be marked as resumed. */
+export const RESUMED_WATCH_VERSION = 8;
+
 /** Maximum prefix quotas in a cluster. */
 export const PREFIX_QUOTAS_MAX = 1_000;
 

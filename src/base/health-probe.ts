@@ -1,7 +1,6 @@
 /** The reads with which gateways and clients check the health of a node. */
 
 import { NO_RANGE_END, type RangeRequest, SortOrder, SortTarget } from '../../include/kvstore.ts';
-import { FrameType, type OwnRequest } from '../../include/rpc.ts';
 
 /** The key that etcd's own health checks read. */
 const HEALTH_KEY: Buffer = Buffer.from('health');
@@ -36,8 +35,7 @@ export function isHealthProbe({ key, rangeEnd, keysOnly, uncounted }: RangeReque
 }
 
 /** Returns whether a request reads one of the keys that clients use as a health check. */
-export function isHealthCheck(request: OwnRequest): boolean {
-  if (request.type !== FrameType.Range || request.body.rangeEnd.length > 0) return false;
-  const { key } = request.body;
+export function isHealthCheck({ key, rangeEnd }: RangeRequest): boolean {
+  if (rangeEnd.length > 0) return false;
   return HEALTH_KEYS.some((each) => each.length === key.length && each.equals(key));
 }

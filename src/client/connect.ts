@@ -210,7 +210,8 @@ function createLifetime(
 
 type KeyRequests = Pick<Client, 'put' | 'get' | 'range' | 'delete' | 'pages'>;
 
-function keyRequests({ send }: ClientParts): KeyRequests {
+function keyRequests(parts: ClientParts): KeyRequests {
+  const { send } = parts;
   return {
     put: (key, value, callOptions = {}) =>
       send(callOptions, () => ({ type: FrameType.Put, body: putRequest(key, value, callOptions) })),
@@ -228,7 +229,7 @@ function keyRequests({ send }: ClientParts): KeyRequests {
         type: FrameType.DeleteRange,
         body: deleteRequest(key, callOptions),
       })),
-    pages: (key, callOptions = {}) => readPages(send, key, callOptions),
+    pages: (key, callOptions = {}) => readPages(parts, key, callOptions),
   };
 }
 

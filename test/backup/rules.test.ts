@@ -107,7 +107,11 @@ t.test('`backup restore-prefix` reports only the keys that it has written', asyn
     return { succeeded: when.every(({ key }) => `${key}` !== 'd') };
   };
   const done: string[] = [];
-  const writes = new GuardedWrites({ txn } as unknown as Client, ({ key }) => done.push(`${key}`));
+  const writes = new GuardedWrites(
+    { txn } as unknown as Client,
+    ({ key }) => done.push(`${key}`),
+    new AbortController().signal,
+  );
   for (const key of 'abcde') {
     await writes.add({ kind: 'delete', key: Buffer.from(key), saved: undefined, modRevision: 1 });
   }

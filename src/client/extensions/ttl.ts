@@ -7,6 +7,8 @@ import type {
   PutOptions,
   Transaction,
 } from '../../../include/client.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { checkCount, invalidArgument } from '../requests/argument-checks.ts';
 
 /** Returns the client's write methods with support for `ttlSeconds`. */
@@ -14,21 +16,54 @@ export function expiringWrites(client: Client): Pick<Client, 'put' | 'compareAnd
   return {
     put: (key, value, options) =>
       options !== undefined && hasTtl(options)
-        ? withLease(client, options, options).then((leased) => client.put(key, value, leased))
+        ? leasing(client, options, async (grant) =>
+            client.put(key, value, await withLease(grant, options)),
+          )
         : client.put(key, value, options),
     compareAndSwap: async (key, expected, value, options = {}) => {
       if (!hasTtl(options)) return client.compareAndSwap(key, expected, value, options);
-      const leased = await withLease(client, options, options);
-      const reply = await client.compareAndSwap(key, expected, value, leased);
-      // If revoking fails, the unused lease expires by itself.
-      if (!reply.succeeded) await client.revokeLease(leased.lease, callOf(options)).catch(() => {});
-      return reply;
+      return leasing(client, options, async (grant) => {
+        const leased = await withLease(grant, options);
+        const reply = await client.compareAndSwap(key, expected, value, leased);
+        if (!reply.succeeded) await revoke(client, [leased.lease], options);
+        return reply;
+      });
     },
     txn: (transaction, options) =>
       operationsOf(transaction).some(needsLease)
-        ? withLeases(client, transaction, options ?? {}).then((each) => client.txn(each, options))
+        ? leasing(client, options ?? {}, async (grant) =>
+            client.txn(await withLeases(grant, transaction), options),
+          )
         : client.txn(transaction, options),
   };
+}
+
+type Grant = (ttlSeconds: number) => Promise<bigint>;
+
+/** Runs a write that grants leases, and revokes them if a quota or a rate limit rejects it. */
+async function leasing<T>(
+  client: Client,
+  options: CallOptions,
+  write: (grant: Grant) => Promise<T>,
+): Promise<T> {
+  const ids: bigint[] = [];
+  try {
+    return await write(async (ttlSeconds) => {
+      const { id } = await client.grantLease(ttlSeconds, callOf(options));
+      ids.push(id);
+      return id;
+    });
+  } catch (error) {
+    const isLimit =
+      hasCode(error, ErrorCode.QuotaExceeded) || hasCode(error, ErrorCode.RateLimited);
+    if (isLimit) await revoke(client, ids, options);
+    throw error;
+  }
+}
+
+/** Revokes unused leases. If that fails, they expire by themselves. */
+function revoke(client: Client, ids: readonly bigint[], options: CallOptions): Promise<unknown> {
+  return Promise.allSettled(ids.map((id) => client.revokeLease(id, callOf(options))));
 }
 
 function hasTtl({ ttlSeconds }: PutOptions): boolean {
@@ -46,28 +81,22 @@ function operationsOf({ then = [], otherwise = [] }: Transaction): Operation[] {
 
 /** Replaces `ttlSeconds` with a new lease. */
 async function withLease<Put extends PutOptions>(
-  client: Client,
+  grant: Grant,
   { ttlSeconds = 0, ...put }: Put,
-  options: CallOptions,
 ): Promise<Omit<Put, 'ttlSeconds'> & { readonly lease: bigint }> {
   checkCount('ttlSeconds', ttlSeconds, 1);
   if (put.lease || put.ignoreLease) {
     throw invalidArgument('ttlSeconds grants a new lease, so it excludes lease and ignoreLease');
   }
-  const { id } = await client.grantLease(ttlSeconds, callOf(options));
-  return { ...put, lease: id };
+  return { ...put, lease: await grant(ttlSeconds) };
 }
 
 /** Grants a lease for each put with a TTL. Those of the branch that does not run expire unused. */
-async function withLeases(
-  client: Client,
-  transaction: Transaction,
-  options: CallOptions,
-): Promise<Transaction> {
+async function withLeases(grant: Grant, transaction: Transaction): Promise<Transaction> {
   const convert = async (operation: Operation): Promise<Operation> => {
-    if ('txn' in operation) return { txn: await withLeases(client, operation.txn, options) };
+    if ('txn' in operation) return { txn: await withLeases(grant, operation.txn) };
     const isLeased = 'put' in operation && hasTtl(operation);
-    return isLeased ? withLease(client, operation, options) : operation;
+    return isLeased ? withLease(grant, operation) : operation;
   };
   const [then, otherwise] = await Promise.all([
     Promise.all((transaction.then ?? []).map(convert)),

@@ -8,19 +8,20 @@ import type { RangeRequest } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
 import type { SendRequest } from '../routing/send-request.ts';
+import { outwaitRateLimit } from './retry.ts';
 
 const ONE_ZERO: Buffer = Buffer.from([0]);
 
-/** Reads a range page by page. */
+/** Reads a range page by page. A rate limit can reject the first page, and delays the others. */
 export async function* readPages(
-  send: SendRequest,
+  client: { readonly send: SendRequest },
   key: Bytes,
   options: PageOptions,
 ): AsyncGenerator<Page> {
   const paging = { pageBytes: PAGE_BYTES, uncounted: true };
   const first = rangeRequest(key, { ...options, ...paging });
   const readPage = (request: RangeRequest) =>
-    send(options, () => ({ type: FrameType.Range, body: request }));
+    client.send(options, () => ({ type: FrameType.Range, body: request }));
 
   let reply = await readPage(first);
   const revision = first.revision > 0 ? first.revision : reply.revision;
@@ -30,7 +31,8 @@ export async function* readPages(
     if (first.limit > 0 && left <= 0) return;
     const start = Buffer.concat([last.key, ONE_ZERO]);
     const limit = first.limit > 0 ? left : 0;
-    reply = await readPage({ ...first, key: start, limit, revision });
+    const next = { ...first, key: start, limit, revision };
+    reply = await outwaitRateLimit(client, options.signal, () => readPage(next));
     left -= reply.kvs.length;
     yield { revision, kvs: reply.kvs };
   }

@@ -74,6 +74,8 @@ export type ResumableWatchOptions = {
   readonly principal?: ForwardedPrincipal | undefined;
   /** The gateway's id for its client's connection. */
   readonly connectionId?: number | undefined;
+  /** It takes the place of a watch that has ended, so no rate limit on open watches rejects it. */
+  readonly isResumed?: boolean;
   /** The only node to use; undefined for any node. */
   readonly only: Endpoint | undefined;
   /** Returns a watch ID that is unique within this client. */
@@ -105,12 +107,14 @@ export class ResumableWatch implements WatchListener<Link> {
   #isResumed = false;
   /** An array because it is almost always empty, and an empty Set takes 120 bytes. */
   #progressRequests: readonly ProgressRequest[] = [];
+  #wasAccepted: boolean;
   #hasEnded = false;
 
   constructor(options: ResumableWatchOptions) {
     this.#options = options;
     this.#next = options.request.startRevision;
     this.#history = options.router.history;
+    this.#wasAccepted = options.isResumed ?? false;
   }
 
   /** Starts the watch. Call it once; it may call the sink's `onFailed` synchronously. */
@@ -243,7 +247,12 @@ export class ResumableWatch implements WatchListener<Link> {
   #create(): void {
     const { router, request, principal, only, nextWatchId, sink } = this.#options;
     this.#watchId = nextWatchId();
-    const body = { ...request, watchId: this.#watchId, startRevision: this.#next };
+    const body = {
+      ...request,
+      watchId: this.#watchId,
+      startRevision: this.#next,
+      isResumed: this.#wasAccepted,
+    };
     const create = { type: FrameType.WatchCreate, body } as const;
     this.#call = router.start(
       withPrincipal(sink.resumesAs?.() ?? principal, create, this.#options.connectionId),
@@ -260,6 +269,7 @@ export class ResumableWatch implements WatchListener<Link> {
   #onAccepted(link: Link, header: ReplyHeader): void {
     this.#call = undefined;
     this.#link = link;
+    this.#wasAccepted = true;
     if (this.#hasEnded) {
       this.#cancel();
       return;

@@ -2,6 +2,8 @@
 
 import { ErrorCode, KvorumError, Retry } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
+import { hasCode } from '../../base/errors.ts';
+import { retry } from '../../base/retry.ts';
 import { backoffMs, RETRY } from '../routing/backoff.ts';
 import { DeadlineTimer } from '../routing/deadline-timer.ts';
 import { runtimeOf } from './runtime.ts';
@@ -36,6 +38,18 @@ export async function persist<T>(
     }
     await backOff(failedCount, signal, client);
   }
+}
+
+/** Repeats a step that a rate limit rejects, because its operation has already been admitted. */
+export async function outwaitRateLimit<T>(
+  client: object,
+  signal: AbortSignal | undefined,
+  attempt: () => Promise<T>,
+): Promise<T> {
+  return retry(attempt, (error, failedCount) => {
+    if (!hasCode(error, ErrorCode.RateLimited)) throw error;
+    return backOff(failedCount, signal, client);
+  });
 }
 
 /**

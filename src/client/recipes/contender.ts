@@ -114,7 +114,7 @@ async function enter(holding: Holding, name: Bytes, value: Buffer): Promise<Queu
     then: [{ put: key, value, lease: lease.id }, first],
     otherwise: [{ get: key }, first],
   };
-  const reply = await client.txn(transaction, { signal });
+  const reply = await holding.create(client.txn(transaction, { signal }));
   const { succeeded: isNew, revision } = reply;
   const known = isNew ? undefined : rangeResultAt(reply, 0).kvs[0];
   const token = known?.createRevision ?? revision;

@@ -21,7 +21,7 @@ import type {
 } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { unlessAborted, withAnySignal } from '../../base/abort.ts';
-import { persist } from '../operations/retry.ts';
+import { outwaitRateLimit, persist } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
 import { HOLD_FIELDS } from '../requests/option-fields.ts';
@@ -90,14 +90,17 @@ async function tryEnter(barrier: Barrier, holding: Holding): Promise<boolean> {
   const when = [{ key: ready, createRevision: 0 }];
   const count = { get: waiters, prefix: true, countOnly: true };
   const then = [{ put: key, lease: lease.id }, count, { get: key }];
-  const reply = await client.txn({ when, then }, { signal });
+  const reply = await holding.create(client.txn({ when, then }, { signal }));
   if (!reply.succeeded) return false;
   const waiterCount = rangeResultAt(reply, 1).count;
   // A party is surplus if the last one has not yet created `ready`.
   const isSurplus = waiterCount > partyCount;
   if (!isSurplus) holding.watchKey(rangeResultAt(reply, 2).kvs[0]!.createRevision, reply.revision);
   if (waiterCount < partyCount) await awaitReady(barrier, reply.revision, signal);
-  else await client.txn({ when, then: [{ put: ready }] }, { signal });
+  else
+    await outwaitRateLimit(client, signal, () =>
+      client.txn({ when, then: [{ put: ready }] }, { signal }),
+    );
   if (isSurplus) await client.delete(key, { signal });
   return !isSurplus;
 }
@@ -145,7 +148,7 @@ async function clearRound(barrier: Barrier, signal: AbortSignal | undefined): Pr
 /**
  * Waits until every party that was inside at `revision` has left. No party can enter meanwhile.
  *
- * @returns false if compaction may have hidden a deletion; the caller must read again
+ * @returns false if a deletion may have been missed; the caller must read again
  */
 async function awaitEmpty(
   { client, waiters }: Barrier,

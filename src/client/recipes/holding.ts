@@ -16,6 +16,7 @@ import { onAbort, unlessAborted } from '../../base/abort.ts';
 import type { Timer } from '../../base/clock.ts';
 import { hasCode } from '../../base/errors.ts';
 import { cleanUp } from '../operations/clean-up.ts';
+import { outwaitRateLimit } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { SharedKey } from './shared-lease.ts';
 import { awaitDeletion } from './watch-events.ts';
@@ -132,6 +133,16 @@ export class Holding {
     if (kvs.length === 0) this.own();
   }
 
+  /** Awaits the write that creates the key. If it is denied, so would be every removal. */
+  async create<T>(write: Promise<T>): Promise<T> {
+    try {
+      return await write;
+    } catch (error) {
+      if (hasCode(error, ErrorCode.PermissionDenied)) this.#shared?.disown();
+      throw error;
+    }
+  }
+
   /** Records that the key is this holder's to delete. */
   own(): void {
     this.#shared?.own();
@@ -201,7 +212,8 @@ export class Holding {
 
   #remove(): Promise<unknown> {
     if (this.#shared === undefined) return this.lease.release();
-    return this.client.txn({ when: [this.#condition], then: [{ delete: this.key }] });
+    const removal = { when: [this.#condition], then: [{ delete: this.key }] };
+    return outwaitRateLimit(this.client, undefined, () => this.client.txn(removal));
   }
 
   /** Returns false if the holding had ended before. */

@@ -13,8 +13,11 @@ import { type KeyValue, OpKind } from '../../../include/kvstore.ts';
 import { PRIORITY_MAX, type Queue, type QueueItem } from '../../../include/recipes.ts';
 import { ErrorCode, KvorumError, type RangeReply, type TxnReply } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
+import { hasCode } from '../../base/errors.ts';
 import { createRandom, generateSeed, type Random } from '../../base/random.ts';
+import { retry } from '../../base/retry.ts';
 import { reversibly } from '../operations/clean-up.ts';
+import { backOff } from '../operations/retry.ts';
 import { childKey, copyBytes } from './recipe-key.ts';
 import { awaitEvent, freshReads } from './watch-events.ts';
 
@@ -115,9 +118,20 @@ async function takeFirst(
     client,
     options.signal,
     async (unsent) => takenBy(await client.txn(taking, { ...options, signal: unsent })),
-    async (pair, call) => pair && (await client.put(pair.key, pair.value, call)),
+    async (pair, call) => pair && (await putBack(client, pair, call)),
   );
   return taken && itemOf(taken, prefix);
+}
+
+/** Waits for space if the queue has filled its quota meanwhile, because the item would be lost. */
+function putBack(client: Client, { key, value }: KeyValue, call: CallOptions): Promise<unknown> {
+  return retry(
+    () => client.put(key, value, call),
+    (error, failedCount) => {
+      if (!hasCode(error, ErrorCode.QuotaExceeded)) throw error;
+      return backOff(failedCount, call.signal, client);
+    },
+  );
 }
 
 /** Builds a transaction that deletes the first of the keys that still exists. */

@@ -3,6 +3,7 @@
  * the layout of etcd's gRPC naming. See include/recipes.ts.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
 import type {
@@ -47,10 +48,8 @@ export async function registerService(
     const { lease, lost, ended: signal } = holding;
     const isReadable = await mayRead(holding);
     holding.own();
-    const { revision } = await client.put(key, textOf({ address, metadata }), {
-      lease: lease.id,
-      signal,
-    });
+    const value = textOf({ address, metadata });
+    const { revision } = await holding.create(client.put(key, value, { lease: lease.id, signal }));
     const reason = 'its key was deleted or is registered by another instance';
     if (isReadable) holding.loseAfter(awaitRemoval(holding, revision), reason);
     return {
@@ -101,9 +100,11 @@ export async function* watchService(
 ): AsyncGenerator<ServiceEndpoints, void> {
   const prefix = childKey(name, '');
   const read = () => readEndpoints(client, prefix, signal);
-  for await (let { endpoints, revision } of freshReads(client, signal, read)) {
+  let endpoints: ServiceEndpoints | undefined;
+  for await (const { endpoints: current, revision } of freshReads(client, signal, read)) {
     const history = runtimeOf(client).history();
-    yield endpoints;
+    if (!isDeepStrictEqual(current, endpoints)) yield current;
+    endpoints = current;
     if (history.aborted) continue;
     const changes = { prefix: true, startRevision: revision + 1 };
     for await (const events of watchEvents(client, prefix, changes, signal)) {

@@ -31,6 +31,7 @@ export class SharedKey {
   readonly #name: string;
   readonly #leaseState: LeaseState;
   readonly #state: KeyState;
+  readonly #wasOurs: boolean;
 
   /** Takes over a key that is being removed, so that the removal cannot delete it later. */
   constructor(client: Client, lease: HeldLease, key: Buffer) {
@@ -42,6 +43,7 @@ export class SharedKey {
     const { keys } = this.#leaseState;
     this.#state = keys.get(this.#name) ?? { userCount: 0, isOurs: false, removal: undefined };
     keys.set(this.#name, this.#state);
+    this.#wasOurs = this.#state.isOurs || this.#state.userCount > 0;
     this.#state.userCount += 1;
     this.#state.removal?.abort();
   }
@@ -60,6 +62,11 @@ export class SharedKey {
   /** Makes this process responsible for deleting the key. */
   own(): void {
     this.#state.isOurs = true;
+  }
+
+  /** Takes `own` back, unless another handle may have created the key. */
+  disown(): void {
+    if (this.#state.userCount === 1) this.#state.isOurs = this.#wasOurs;
   }
 
   /** Ends this use. The last one deletes the key in the background, unless it is gone. */

@@ -1,6 +1,7 @@
 /**
  * Watch helpers for recipes. Each watches from just after a read until an event arrives or the
- * caller aborts. If the event may be in compacted history, the caller reads again.
+ * caller aborts. If the event may be in compacted history, the caller reads again. It does so too
+ * while a limit on open watches is reached, so that the limit takes no lock or job away.
  */
 
 import type { Bytes, Client, WatchOptions } from '../../../include/client.ts';
@@ -8,7 +9,10 @@ import type { WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, type RangeReply } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
 import { hasCode } from '../../base/errors.ts';
-import { persist } from '../operations/retry.ts';
+import { pause, persist } from '../operations/retry.ts';
+
+/** Milliseconds between the reads of a recipe that gets no watch. */
+const POLL_MS = 1_000;
 
 /** Watch options. `startRevision` is the revision of the preceding read plus one. */
 export type WatchFrom = WatchOptions & { readonly startRevision: number };
@@ -17,8 +21,8 @@ export type WatchFrom = WatchOptions & { readonly startRevision: number };
 export type CreatedKey = { readonly key: Buffer; readonly createRevision: number };
 
 /**
- * Yields batches of events from complete revisions. Ends when `signal` aborts, or when the next
- * revision is compacted or the cluster restored, in which case the caller must read again.
+ * Yields batches of events from complete revisions. Ends when `signal` aborts. After a compaction,
+ * a restore or a rejection for too many watches it ends too, and the caller must read again.
  */
 export async function* watchEvents(
   client: Client,
@@ -37,7 +41,11 @@ export async function* watchEvents(
       if (next.value.events.length > 0) yield next.value.events;
     }
   } catch (error) {
-    if (!hasCode(error, ErrorCode.Compacted)) throw error;
+    if (hasCode(error, ErrorCode.TooManyWatches)) {
+      await pause(client, POLL_MS, signal).catch((cause: unknown) => {
+        if (cause !== signal?.reason) throw cause;
+      });
+    } else if (!hasCode(error, ErrorCode.Compacted)) throw error;
   } finally {
     stopListening?.();
     close();
@@ -47,7 +55,7 @@ export async function* watchEvents(
 /**
  * Waits for one event.
  *
- * @returns false if compaction may have hidden the event; the caller must read again
+ * @returns false if the event may have been missed; the caller must read again
  * @throws the reason of `signal` if it aborts
  */
 export async function awaitEvent(

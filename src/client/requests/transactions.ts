@@ -81,12 +81,6 @@ export function swapReply(reply: TxnReply): SwapReply {
   return { succeeded: reply.succeeded, revision: reply.revision, current };
 }
 
-/** Returns true if a transaction is read-only. As in etcd, a nested one counts as a write. */
-export function isReadTxn(txn: TxnRequest): boolean {
-  const isRange = (op: TxnOp): boolean => op.kind === OpKind.Range;
-  return txn.success.every(isRange) && txn.failure.every(isRange);
-}
-
 function buildTxn(transaction: Transaction, path: string, depth: number): TxnRequest {
   if (depth > TXN_DEPTH_MAX) {
     const reason = `transactions can be nested at most ${TXN_DEPTH_MAX} levels deep`;

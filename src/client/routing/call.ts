@@ -23,8 +23,8 @@ import {
   Retry,
 } from '../../../include/rpc.ts';
 import { type BagItem, NOT_IN_BAG } from '../../base/bag.ts';
+import { isReadTxn } from '../../rpc/codecs/request-columns.ts';
 import { REQUESTS } from '../../rpc/codecs/request-table.ts';
-import { isReadTxn } from '../requests/transactions.ts';
 import type { Session } from './session.ts';
 
 /** Maximum time before a call's deadline at which an unresponsive node's status is probed. */
@@ -68,7 +68,7 @@ export type Call<LinkType> = BagItem & {
   /** The wire request. For a write in a session, it includes the sequence number. */
   request: Request;
   /** The write to number in a session; undefined if the request needs no sequence number. */
-  readonly write: Command | undefined;
+  write: Command | undefined;
   readonly kind: CallKind;
   /** The only node to use; undefined for any node. */
   readonly only: LinkType | undefined;
@@ -121,6 +121,13 @@ export function withSequenceNumber(
 ): Request {
   const once = { type: FrameType.Once, sessionHeader, command } as const;
   return request.type === FrameType.As ? { ...request, request: once } : once;
+}
+
+/** Undoes withSequenceNumber, if it was applied. */
+export function withoutSequenceNumber(request: Request): Request {
+  if (request.type === FrameType.Once) return request.command;
+  if (request.type !== FrameType.As || request.request.type !== FrameType.Once) return request;
+  return { ...request, request: request.request.command };
 }
 
 /** Returns a write's session and sequence number, or undefined if it has none. */

@@ -2,11 +2,13 @@
 
 import { MEMBER_URLS_VERSION } from '../../../include/node.ts';
 import { PLACEMENT_VERSION } from '../../../include/placement.ts';
+import { RESUMED_WATCH_VERSION } from '../../../include/quotas.ts';
 import {
   ErrorCode,
   FrameType,
   KvorumError,
   type MemberChangeRequest,
+  type OwnRequest,
   type Request,
   sinceVersion,
 } from '../../../include/rpc.ts';
@@ -36,12 +38,19 @@ export function adaptRequest(connection: Connection, request: Request): Request 
   const version = connection.hello?.version ?? 0;
   const isPlaced = own.type === FrameType.MemberChange && own.body.steps.some(hasPlacement);
   if (isPlaced && version < PLACEMENT_VERSION) throw new KvorumError(ErrorCode.ClusterTooOld);
+  const adapted = withKnownFields(own, version);
+  if (request.type !== FrameType.As || !supportsFrame(connection, FrameType.As)) return adapted;
+  return adapted === own ? request : ({ ...request, request: adapted } as Request);
+}
+
+function withKnownFields(own: OwnRequest, version: number): OwnRequest {
   if (own.type === FrameType.MemberChange && version < MEMBER_URLS_VERSION) {
-    const older = { type: own.type, body: withAddressesOnly(own.body) };
-    const isWrapped = request.type === FrameType.As && supportsFrame(connection, FrameType.As);
-    return isWrapped ? { ...request, request: older } : older;
+    return { type: own.type, body: withAddressesOnly(own.body) };
   }
-  return supportsFrame(connection, FrameType.As) ? request : own;
+  if (own.type === FrameType.WatchCreate && version < RESUMED_WATCH_VERSION) {
+    return { type: own.type, body: { ...own.body, isResumed: false } };
+  }
+  return own;
 }
 
 /** @throws KvorumError ClusterTooOld if a peer URL other than the first would be lost */

@@ -15,7 +15,7 @@ import {
   type Reply,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
-import { CallState, sessionHeaderOf, withSequenceNumber } from './call.ts';
+import { CallState, sessionHeaderOf, withoutSequenceNumber, withSequenceNumber } from './call.ts';
 import type { LinkCall } from './link.ts';
 import { Session } from './session.ts';
 
@@ -143,7 +143,15 @@ export class Sessions {
 
   #onFailed(error: KvorumError): void {
     this.#opening = undefined;
-    for (const call of this.#release()) this.#owner.fail(call, error);
+    for (const call of this.#release()) {
+      if (error.code !== ErrorCode.ClientBlocked) this.#owner.fail(call, error);
+      else {
+        // A block lets administration and revokes pass, and rejects any other write by itself.
+        call.request = withoutSequenceNumber(call.request);
+        call.write = undefined;
+        this.#owner.proceed(call);
+      }
+    }
   }
 
   #release(): readonly LinkCall[] {

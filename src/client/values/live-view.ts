@@ -89,6 +89,14 @@ class View<T> extends Map<string, T> implements LiveView<T> {
       }
     }
     this.#follow().catch((error: unknown) => this.#lose(error));
+    // `#follow` handles any other failure of the first watch.
+    const refusal = this.#watcher?.created.catch((error: unknown) => {
+      if (hasCode(error, ErrorCode.TooManyWatches)) throw error;
+    });
+    await unlessAborted(call.signal, refusal).catch((error: unknown) => {
+      void this.close();
+      throw error;
+    });
   }
 
   onChange(listener: Listener<T>): () => void {
@@ -156,7 +164,7 @@ class View<T> extends Map<string, T> implements LiveView<T> {
         if (!isLoaded) await this.#load({ signal });
         await this.#watch();
       } catch (error) {
-        if (!isTransient(error)) throw error;
+        if (!isTransient(error) && !hasCode(error, ErrorCode.TooManyWatches)) throw error;
       }
       isLoaded = false;
       await backOff(failedCount, signal, this.#source.client);

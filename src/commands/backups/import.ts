@@ -7,12 +7,13 @@
  */
 
 import type { InferredOptionTypes } from 'yargs';
-import type { Client } from '../../../include/client.ts';
+import type { Client, OperatorClient } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/errors.ts';
 import { REQUEST_BYTES_MAX, TXN_OPS_MAX } from '../../../include/kvstore.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { hasCode } from '../../base/errors.ts';
 import { encodingNamed } from '../../base/user-text.ts';
+import { outwaitRateLimit } from '../../client/operations/retry.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -21,6 +22,7 @@ import { untilInterrupted } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { checkEndState, freeingSpace, shrinking } from './transfer/fit-quotas.ts';
 import {
   type ImportedPair,
   type ImportOptions,
@@ -142,39 +144,63 @@ async function dryRun(job: ImportJob): Promise<void> {
   writeError(`would import ${count} keys; nothing was written\n`);
 }
 
-async function importPairs(job: ImportJob, client: Client): Promise<void> {
+async function importPairs(job: ImportJob, client: OperatorClient): Promise<void> {
   const { terminal, input, options, signal } = job;
-  const importer = new Importer(client);
   const line = new ProgressLine(terminal);
+  const pairs = async function* (): AsyncGenerator<ImportedPair> {
+    for await (const some of new ImportReader(options).read(input.again())) {
+      signal.throwIfAborted();
+      yield* some;
+    }
+  };
+  let importer = new Importer(client, signal);
+  const write = (): Promise<void> => {
+    importer = new Importer(client, signal);
+    return writePairs(job, importer, line).finally(() => importer.settle());
+  };
+  const free = async (): Promise<number> => {
+    const freeing = new Importer(client, signal);
+    for await (const pair of shrinking(client, pairs(), signal)) await freeing.add(pair, pair.line);
+    await freeing.finish();
+    return freeing.writtenCount;
+  };
   try {
     const { largest } = await checkInput(job, true);
     if (largest !== undefined && sizeOf(largest) > BATCH_BYTES) await checkSize(client, largest);
-    const progress = new Progress(line);
-    let readBytes = 0;
-    const counted = async function* (): AsyncGenerator<Buffer> {
-      for await (const chunk of input.again()) {
-        readBytes += chunk.length;
-        yield chunk;
-      }
-    };
-    let nextReportCount = PROGRESS_KEYS;
-    for await (const pairs of new ImportReader(options).read(counted())) {
-      for (const pair of pairs) {
-        signal.throwIfAborted();
-        await importer.add(pair, pair.line);
-      }
-      if (readBytes > 0) progress.show(readBytes, input.sizeBytes, formatByteSize);
-      if (line.isTty || importer.writtenCount < nextReportCount) continue;
-      terminal.writeError(`imported ${importer.writtenCount} keys so far\n`);
-      nextReportCount += PROGRESS_KEYS;
-    }
-    await importer.finish();
+    await checkEndState(client, pairs());
+    await freeingSpace(write, free);
   } finally {
-    await importer.settle();
     const { writtenCount, batchCount } = importer;
     line.end();
     terminal.writeError(`imported ${writtenCount} keys in ${batchCount} transactions\n`);
   }
+}
+
+async function writePairs(
+  { terminal, input, options, signal }: ImportJob,
+  importer: Importer,
+  line: ProgressLine,
+): Promise<void> {
+  const progress = new Progress(line);
+  let readBytes = 0;
+  const counted = async function* (): AsyncGenerator<Buffer> {
+    for await (const chunk of input.again()) {
+      readBytes += chunk.length;
+      yield chunk;
+    }
+  };
+  let nextReportCount = PROGRESS_KEYS;
+  for await (const pairs of new ImportReader(options).read(counted())) {
+    for (const pair of pairs) {
+      signal.throwIfAborted();
+      await importer.add(pair, pair.line);
+    }
+    if (readBytes > 0) progress.show(readBytes, input.sizeBytes, formatByteSize);
+    if (line.isTty || importer.writtenCount < nextReportCount) continue;
+    terminal.writeError(`imported ${importer.writtenCount} keys so far\n`);
+    nextReportCount += PROGRESS_KEYS;
+  }
+  await importer.finish();
 }
 
 /** Tests a pair against the cluster's request limit, in a transaction branch that never runs. */
@@ -196,6 +222,7 @@ class Importer {
   writtenCount = 0;
   batchCount = 0;
   readonly #client: Client;
+  readonly #signal: AbortSignal;
   readonly #inFlight: Set<PendingTxn> = new Set();
   readonly #leases: Map<bigint, Promise<void>> = new Map();
   #batch: WriteBatch = newBatch();
@@ -205,8 +232,9 @@ class Importer {
   #lastLine = 0;
   #failure: unknown;
 
-  constructor(client: Client) {
+  constructor(client: Client, signal: AbortSignal) {
     this.#client = client;
+    this.#signal = signal;
   }
 
   /** Adds a pair to the current batch. May reject with the failure of an earlier batch. */
@@ -242,7 +270,7 @@ class Importer {
     this.#granted = [];
     while (this.#inFlight.size >= BATCHES_MAX) await this.#awaitOne();
     const ended = Promise.all(granted)
-      .then(() => batch.write(this.#client))
+      .then(() => outwaitRateLimit(this.#client, this.#signal, () => batch.write(this.#client)))
       .then(
         () => {
           this.writtenCount += batch.count;
@@ -266,7 +294,8 @@ class Importer {
   #ensureLease({ id, ttlSeconds }: RecordLease, lineNumber: number): Promise<void> {
     let granted = this.#leases.get(id);
     if (granted === undefined) {
-      granted = this.#client.grantLease(ttlSeconds, { id }).then(
+      const grant = () => this.#client.grantLease(ttlSeconds, { id });
+      granted = outwaitRateLimit(this.#client, this.#signal, grant).then(
         () => {},
         (error: unknown) => {
           const alreadyExists = hasCode(error, ErrorCode.LeaseExists);
@@ -290,5 +319,5 @@ function linesText(first: number, last: number): string {
 
 function explainFailure(error: unknown, place: string): unknown {
   if (!(error instanceof KvorumError)) return error;
-  return new CommandError(exitCodeOf(error), `${place}: ${error.message}`);
+  return new CommandError(exitCodeOf(error), `${place}: ${error.message}`, { cause: error });
 }

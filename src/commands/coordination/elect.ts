@@ -9,7 +9,7 @@ import { type CommandContext, type Invocation, openInvocation } from '../line/co
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
-import { cancelled } from './lock.ts';
+import { cancelled, readHeld } from './lock.ts';
 
 const ELECT_FLAGS = {
   listen: {
@@ -74,9 +74,12 @@ async function lead(
   const leadership = await campaign.catch((error: unknown) => {
     throw signal.aborted ? cancelled() : error;
   });
-  printer.range(await client.range(leadership.key), style);
-  terminal.flush();
-  await whenAborted(AbortSignal.any([signal, leadership.lost]));
-  if (!signal.aborted) throw new CommandError(ExitCode.Error, 'elect: session expired');
-  await leadership.resign();
+  try {
+    printer.range(await readHeld(client, leadership.key, signal), style);
+    terminal.flush();
+    await whenAborted(AbortSignal.any([signal, leadership.lost]));
+    if (!signal.aborted) throw new CommandError(ExitCode.Error, 'elect: session expired');
+  } finally {
+    if (!leadership.lost.aborted) await leadership.resign();
+  }
 }

@@ -1,7 +1,10 @@
 /** `kvorum lock <name> [command...]`: holds a lock until interrupted, or while a command runs. */
 
+import type { Client } from '../../../include/client.ts';
 import type { HeldLock } from '../../../include/recipes.ts';
+import type { RangeReply } from '../../../include/rpc.ts';
 import { textToBytes } from '../../base/byte-text.ts';
+import { outwaitRateLimit } from '../../client/operations/retry.ts';
 import { createLock } from '../../client/recipes/lock.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
@@ -63,6 +66,13 @@ export function cancelled(): CommandError {
   return new CommandError(ExitCode.Error, 'context canceled');
 }
 
+/** Reads the key of a lock or leadership, which a rate limit must not take away again. */
+export function readHeld(client: Client, key: Buffer, signal: AbortSignal): Promise<RangeReply> {
+  return outwaitRateLimit(client, signal, () => client.range(key)).catch((error: unknown) => {
+    throw signal.aborted ? cancelled() : error;
+  });
+}
+
 async function hold(
   { terminal }: CommandContext,
   { client, printer, style }: Invocation,
@@ -70,7 +80,7 @@ async function hold(
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    printer.range(await client.range(held.key), style);
+    printer.range(await readHeld(client, held.key, signal), style);
     terminal.flush();
     await whenAborted(AbortSignal.any([signal, held.lost]));
     if (!signal.aborted) throw new CommandError(ExitCode.Error, 'session expired');

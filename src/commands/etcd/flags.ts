@@ -64,6 +64,7 @@ export const SHARED_SETTINGS: readonly SettingName[] = [
   'max-txn-ops',
   'memory-limit-bytes',
   'protected-prefixes',
+  'metrics-limit-labels',
   'listen-ui',
   'no-ui',
   'report-version',

@@ -1,6 +1,5 @@
 /** Builds the configuration of `kvorum etcd` from etcd's flags, with etcd's defaults and errors. */
 
-import { KUBERNETES_LEASES_PREFIX } from '../../../include/fairness.ts';
 import { CORRUPT_CHECK_MS } from '../../../include/node.ts';
 import type { Bootstrap, ServerConfig, ServerTuning, ServerUrl } from '../../../include/server.ts';
 import { parseGoDuration } from '../../base/go-duration.ts';
@@ -104,7 +103,6 @@ function readEtcdTuning(given: GivenFlags, settings: ServerSettings): ServerTuni
   const { maintenance, gateway } = shared;
   return {
     ...shared,
-    limits: { protectedPrefixes: [KUBERNETES_LEASES_PREFIX], ...shared.limits },
     heartbeatMs,
     electionMs,
     logEntriesKept: Number(option('snapshot-count')),

@@ -29,8 +29,8 @@ export class CommandError extends Error {
   override readonly name = 'CommandError';
   readonly exitCode: ExitCode;
 
-  constructor(exitCode: ExitCode, text: string) {
-    super(text);
+  constructor(exitCode: ExitCode, text: string, options?: ErrorOptions) {
+    super(text, options);
     this.exitCode = exitCode;
   }
 }

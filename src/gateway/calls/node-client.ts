@@ -22,9 +22,9 @@ import {
 import { assert } from '../../base/assert.ts';
 import { NOT_IN_BAG } from '../../base/bag.ts';
 import { memoryBudget } from '../../base/memory.ts';
-import { ProtectedKeys } from '../../base/protected-keys.ts';
 import { MemberClient, type MemberClientOptions } from '../../client/routing/member-client.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
+import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
 import { StateVersion, type StateVersionMemory } from '../../rpc/connections/state-version.ts';
 import { usesPeerTls } from '../../tls/member-tls.ts';
 import { Scheduler, type Send } from '../fairness/scheduler.ts';

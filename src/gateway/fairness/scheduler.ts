@@ -7,19 +7,20 @@
  *                          throttled
  *
  * A throttled request waits apart from its connection's other requests, which may name keys that
- * have no limit. One per connection is tried again at each tick, and two after each success.
+ * have another limit or none. One per connection and limit is tried again at each tick, and two
+ * after each success.
  *
  * Limit: beyond `queuedWorkMax`, the connection with the most queued work loses its newest request.
  */
 
-import { REQUEST_WORK, THROTTLE_MS_MAX } from '../../../include/fairness.ts';
+import { Kind, REQUEST_WORK, THROTTLE_MS_MAX } from '../../../include/fairness.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError, type OwnRequest, type Reply } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { FairQueue, Flow } from '../../base/fair-queue.ts';
-import type { ProtectedKeys } from '../../base/protected-keys.ts';
+import type { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
 import { Account, Lane } from './lane.ts';
-import { Kind, kindOf, pairWork, replyWork, requestWork } from './work.ts';
+import { kindOf, pairWork, replyWork, requestWork } from './work.ts';
 
 /** Milliseconds between checks of the waiting requests. */
 const TICK_MS = 25;
@@ -41,12 +42,26 @@ export type Send<Caller> = (
 
 /** What a scheduler keeps for one connection. */
 export class Share {
-  readonly accounts: (Account<Ticket> | undefined)[] = [undefined, undefined, undefined, undefined];
-  readonly throttled: Flow<Ticket> = new Flow();
+  readonly accounts: (Account<Ticket> | undefined)[] = Object.values(Kind).map(() => undefined);
+  /** The throttled requests by their error message, which names the limit. */
+  #throttled: Map<string, Flow<Ticket>> | undefined = undefined;
 
   accountOf(kind: Kind): Account<Ticket> {
     this.accounts[kind] ??= new Account(kind === Kind.List ? FIRST_LIST_WORK : 0);
     return this.accounts[kind];
+  }
+
+  /** Returns the flow of the requests that wait for the limit which an error names. */
+  throttledBy({ message }: KvorumError): Flow<Ticket> {
+    this.#throttled ??= new Map();
+    const known = this.#throttled.get(message);
+    if (known !== undefined) return known;
+    for (const [name, { oldest }] of this.#throttled) {
+      if (oldest === undefined) this.#throttled.delete(name);
+    }
+    const flow = new Flow<Ticket>();
+    this.#throttled.set(message, flow);
+    return flow;
   }
 }
 
@@ -108,7 +123,7 @@ export class Scheduler<
   readonly submit: Send<Caller> = (request, caller, resolve, reject, timeoutMs) => {
     const { send, protectedKeys, clock } = this.#options;
     const share = caller.outbox?.share;
-    const kind = protectedKeys.covers(request) ? Kind.Protected : kindOf(request);
+    const kind = kindOf(request, protectedKeys);
     if (share === undefined || kind === undefined) {
       return send(request, caller, resolve, reject, timeoutMs);
     }
@@ -117,7 +132,7 @@ export class Scheduler<
       ticket.state = State.Done;
       lane.finish(ticket, replyWork(request, reply));
       resolve(reply);
-      if (ticket.limitError !== undefined) this.#retry(share.throttled, 2);
+      if (ticket.limitError !== undefined) this.#retry(share.throttledBy(ticket.limitError), 2);
       lane.run();
     };
     const start = (): void => {
@@ -194,7 +209,7 @@ export class Scheduler<
     if (error.code === ErrorCode.RateLimited) ticket.limitError = error;
     if (ticket.limitError === error && !isOverdue(ticket, this.#options.clock.nowMs())) {
       ticket.state = State.Throttled;
-      this.#hold(this.#throttled, share.throttled, ticket);
+      this.#hold(this.#throttled, share.throttledBy(error), ticket);
     } else {
       ticket.state = State.Done;
       ticket.reject(error);
@@ -214,7 +229,8 @@ export class Scheduler<
     const { state, lane } = ticket;
     ticket.state = State.Done;
     if (state === State.Queued) lane.queue.remove(ticket.account, ticket);
-    else if (state === State.Throttled) this.#throttled.remove(ticket.share.throttled, ticket);
+    else if (state === State.Throttled)
+      this.#throttled.remove(ticket.share.throttledBy(ticket.limitError!), ticket);
     else if (state === State.InFlight) {
       // The next reply or tick uses the room. A connection that is closing cancels its requests one
       // by one, and each would otherwise start the next.

@@ -1,6 +1,6 @@
 /** Sorts requests into kinds, and measures their work (include/fairness.ts). */
 
-import { COUNT_WORK, KEY_WORK, REQUEST_WORK } from '../../../include/fairness.ts';
+import { COUNT_WORK, KEY_WORK, Kind, REQUEST_WORK } from '../../../include/fairness.ts';
 import {
   type KeyValue,
   OpKind,
@@ -12,32 +12,15 @@ import {
   type TxnResult,
 } from '../../../include/kvstore.ts';
 import { FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
-import { isHealthCheck } from '../../base/health-probe.ts';
-import { isReadTxn } from '../../client/requests/transactions.ts';
+import type { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
+import { rowOf } from '../../rpc/codecs/request-table.ts';
 
-/** Kinds of request that do not wait for each other. */
-export const Kind = { Write: 0, Get: 1, List: 2, Protected: 3 } as const;
-/** One of the values of Kind. */
-export type Kind = (typeof Kind)[keyof typeof Kind];
-
-/** Returns a request's kind. Keep-alives, revokes, compaction and administration never wait. */
-export function kindOf(request: OwnRequest): Kind | undefined {
-  switch (request.type) {
-    case FrameType.Put:
-    case FrameType.DeleteRange:
-    case FrameType.LeaseGrant:
-    case FrameType.V2Write:
-      return Kind.Write;
-    case FrameType.Range:
-      if (isHealthCheck(request)) return Kind.Protected;
-      return request.body.rangeEnd.length === 0 ? Kind.Get : Kind.List;
-    case FrameType.Txn:
-      return isReadTxn(request.body) ? Kind.List : Kind.Write;
-    case FrameType.V2Read:
-      return request.body.isRecursive ? Kind.List : Kind.Get;
-    default:
-      return undefined;
-  }
+/** Returns the queue of a request, or undefined if it never waits. */
+export function kindOf(request: OwnRequest, protectedKeys: ProtectedKeys): Kind | undefined {
+  const queue = rowOf(request.type)?.queue as ((request: OwnRequest) => Kind) | undefined;
+  const kind = queue?.(request);
+  if (kind === undefined || kind === Kind.Health) return kind;
+  return protectedKeys.covers(request) ? Kind.Protected : kind;
 }
 
 /** Returns the work that is known before a request is served. */

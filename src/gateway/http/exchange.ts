@@ -65,6 +65,14 @@ export const CORS_HEADERS: HttpHeaders = {
   'access-control-allow-origin': '*',
 };
 
+/** A rate limit admits requests again within a second, unless a large response holds it back. */
+const TOO_MANY_HEADERS: HttpHeaders = { ...CORS_HEADERS, 'retry-after': '1' };
+
+/** Returns the headers that every response with this status has. */
+export function headersOfStatus(status: number): HttpHeaders {
+  return status === 429 ? TOO_MANY_HEADERS : CORS_HEADERS;
+}
+
 /** Sends a complete response. */
 export function respondWith(
   exchange: Exchange,
@@ -76,7 +84,11 @@ export function respondWith(
   const sizeBytes = isText
     ? Buffer.byteLength(body)
     : body.reduce((sum, { length }) => sum + length, 0);
-  exchange.respond(status, { ...CORS_HEADERS, ...headers, 'content-length': String(sizeBytes) });
+  exchange.respond(status, {
+    ...headersOfStatus(status),
+    ...headers,
+    'content-length': String(sizeBytes),
+  });
   if (isText) {
     if (body !== '') exchange.write(body);
   } else {

@@ -21,9 +21,9 @@ import { principalFromToken } from '../calls/principal.ts';
 import { deadlineMs } from '../grpc/timeout.ts';
 import { cookieToken } from '../http/cookie.ts';
 import {
-  CORS_HEADERS,
   type Exchange,
   type ExchangeListener,
+  headersOfStatus,
   respondText,
   respondWith,
 } from '../http/exchange.ts';
@@ -269,7 +269,7 @@ export class JsonCall implements Call, ExchangeListener {
   #begin(status: number): void {
     if (this.#hasHead) return;
     this.#hasHead = true;
-    this.#exchange.respond(status, { ...CORS_HEADERS, ...JSON_HEADERS });
+    this.#exchange.respond(status, { ...headersOfStatus(status), ...JSON_HEADERS });
   }
 
   #settle(code: GrpcCode): void {

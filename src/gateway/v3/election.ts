@@ -17,6 +17,7 @@ import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { pairOf } from './kv-responses.ts';
 import {
+  admitted,
   type Contender,
   claim,
   deleteOp,
@@ -109,14 +110,14 @@ async function observe(
   const prefix = prefixOf(Buffer.from(name));
   const send = (header: ReplyHeader['revision'], kv: KeyValue): void =>
     call.send({ header: contender.node.headerAt(header), kv });
-  while (!call.isEnded) {
-    const reply = await readOldest(contender, prefix, call);
+  for (let isResumed = false; !call.isEnded; isResumed = true) {
+    const reply = await readOldest(contender, prefix, isResumed ? admitted(call) : call);
     const found = reply.kvs[0];
     const { revision } = reply;
     const key = found?.key;
     if (found !== undefined) send(revision, pairOf(found));
     const end = key === undefined ? prefixEnd(prefix) : NO_RANGE_END;
-    const watch = watchFrom(contender, Buffer.from(key ?? prefix), end, revision + 1);
+    const watch = watchFrom(contender, Buffer.from(key ?? prefix), end, revision + 1, isResumed);
     call.onEnded = () => void watch.close();
     if (call.isEnded) await watch.close();
     for await (const { events } of watch) {

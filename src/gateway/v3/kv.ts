@@ -14,13 +14,13 @@ import {
   type RangeReply,
   type TxnReply,
 } from '../../../include/rpc.ts';
-import { isReadTxn } from '../../client/requests/transactions.ts';
 import {
   KVService,
   type RangeRequest,
   type RangeResponse,
   type RangeStreamResponse,
 } from '../../etcd/schema/kv.ts';
+import { isReadTxn } from '../../rpc/codecs/request-columns.ts';
 import { type Call, failCall, OK, RpcError } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';

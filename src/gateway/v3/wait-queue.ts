@@ -32,6 +32,7 @@ import { prefixEnd } from '../../client/requests/key-requests.ts';
 import type { Sender } from '../../client/routing/member-client.ts';
 import { type Call, RpcError, statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import type { Caller } from '../calls/principal.ts';
 
 /** TTL of the lease granted to a contender that has none. It is never renewed. */
 const LEASE_SECONDS = 60;
@@ -93,13 +94,20 @@ export async function waitUntilOldest(
   lostMessage: string,
 ): Promise<ReplyHeader | undefined> {
   try {
-    while (!call.isEnded) {
+    for (let isResumed = false; !call.isEnded; isResumed = true) {
       const reply = await readPredecessor(contender, own, call);
       if (call.isEnded) break;
       if (!reply.succeeded) throw new RpcError(GrpcCode.Unknown, lostMessage);
       const predecessor = firstPairOf(reply);
       if (predecessor === undefined) return reply;
-      await waitForDeletion(contender, predecessor.key, reply.revision + 1, call);
+      const watch = watchFrom(
+        contender,
+        Buffer.from(predecessor.key),
+        NO_RANGE_END,
+        reply.revision + 1,
+        isResumed,
+      );
+      await waitForDeletion(watch, call);
     }
   } catch (error) {
     void withdraw(contender, own).catch(() => undefined); // expires with its lease instead
@@ -122,7 +130,12 @@ function readPredecessor(contender: Contender, own: Claim, call: Call<never>): P
   });
   const success = [{ kind: OpKind.Range, request }];
   const body = { compares: [createdAt(key, createRevision)], success, failure: [] };
-  return contender.node.request({ type: FrameType.Txn, body }, call);
+  return contender.node.request({ type: FrameType.Txn, body }, admitted(call));
+}
+
+/** Returns the caller for a further read of a call that its rate limits have already admitted. */
+export function admitted({ principal, origin, pendingRequests }: Call<never>): Caller {
+  return { principal, origin, pendingRequests };
 }
 
 /**
@@ -152,10 +165,10 @@ function firstPairOf({ results: [first] }: TxnReply): KeyValue | undefined {
 export async function readOldest(
   contender: Contender,
   prefix: Buffer,
-  call: Call<never>,
+  caller: Caller,
 ): Promise<RangeReply> {
   const body = firstByCreation(prefix, { sortOrder: SortOrder.Ascend });
-  return contender.node.request({ type: FrameType.Range, body }, call);
+  return contender.node.request({ type: FrameType.Range, body }, caller);
 }
 
 /** Runs a transaction conditional on a key's create revision. 0 means that the key is absent. */
@@ -199,12 +212,16 @@ export function deleteOp(key: Buffer): TxnOp {
   return { kind: OpKind.DeleteRange, request };
 }
 
-/** Watches a key or range from a revision. The caller must close the watch. */
+/**
+ * Watches a key or range from a revision. The caller must close the watch.
+ * @param isResumed the call has had a watch before
+ */
 export function watchFrom(
   contender: Contender,
   key: Buffer,
   rangeEnd: Buffer,
   startRevision: number,
+  isResumed: boolean,
 ): IterableWatch {
   const kinds = { prevKv: false, noPut: false, noDelete: false, progressNotify: false };
   const { principal, node } = contender;
@@ -212,6 +229,7 @@ export function watchFrom(
     router: node.router,
     principal,
     connectionId: contender.outbox?.connectionId,
+    isResumed,
     only: node.endpoint,
     nextWatchId: node.nextWatchId,
     request: { key, rangeEnd, startRevision, ...kinds },
@@ -232,13 +250,7 @@ export function runAsContender(
   );
 }
 
-async function waitForDeletion(
-  contender: Contender,
-  key: Buffer,
-  revision: number,
-  call: Call<never>,
-): Promise<void> {
-  const watch = watchFrom(contender, Buffer.from(key), NO_RANGE_END, revision);
+async function waitForDeletion(watch: IterableWatch, call: Call<never>): Promise<void> {
   call.onEnded = () => void watch.close();
   for await (const { events } of watch) {
     if (events.some((event) => event.kind === EventKind.Delete)) break;

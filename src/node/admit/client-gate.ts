@@ -8,11 +8,13 @@
 
 import { ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type OwnRequest } from '../../../include/rpc.ts';
-import { isHealthCheck } from '../../base/health-probe.ts';
+import { healthProbe, isHealthCheck } from '../../base/health-probe.ts';
+import { checkRequest } from '../../kvstore/writes/check-request.ts';
+import { firstRange } from '../../rpc/codecs/request-keys.ts';
+import { rowOf } from '../../rpc/codecs/request-table.ts';
 import type { Caller } from '../clients/caller.ts';
 import type { Limiter } from '../clients/limiter.ts';
 import { NO_LIMITERS } from '../clients/rate-limits.ts';
-import { firstRange } from '../clients/request-keys.ts';
 import type { Member } from '../member/member.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
@@ -28,33 +30,19 @@ export type Arrival = {
   readonly sizeBytes: number;
 };
 
-/** What may stop a type of request. Administration is not even counted as load. */
-function restrictionOf({ type }: OwnRequest): 'block-and-rate' | 'block' | 'none' | undefined {
-  switch (type) {
-    case FrameType.Put:
-    case FrameType.Range:
-    case FrameType.Txn:
-    case FrameType.DeleteRange:
-    case FrameType.LeaseGrant:
-    case FrameType.LeaseTimeToLive:
-    case FrameType.LeaseList:
-    case FrameType.V2Read:
-    case FrameType.V2Write:
-      return 'block-and-rate';
-    case FrameType.LeaseKeepAlive:
-    case FrameType.WatchCreate:
-    case FrameType.V2Wait:
-      return 'block';
-    case FrameType.LeaseRevoke:
-      return 'none';
-    default:
-      return undefined;
-  }
-}
-
 /** Returns whether authentication is enabled and a user has the root role. */
 export function hasRootRole({ store: { auth } }: Member, user: string): boolean {
   return auth.status().isEnabled && auth.user(user)?.roles.includes(ROOT) === true;
+}
+
+/**
+ * Returns whether a gateway's read is a later page of a RangeStream, which its limits have admitted
+ * as one request. An etcd client cannot set these fields.
+ */
+function continuesStream(request: OwnRequest): boolean {
+  if (request.type !== FrameType.Range) return false;
+  const { pageBytes, uncounted, revision } = request.body;
+  return pageBytes > 0 && uncounted && revision > 0;
 }
 
 /** The gate of one connection. */
@@ -71,11 +59,12 @@ export class ClientGate {
 
   /** Admits a request if nothing is restricted. Otherwise it must go through `restrict`. */
   admitFreely(arrival: Arrival): boolean {
-    const restriction = restrictionOf(arrival.request);
-    if (restriction === undefined) return true;
+    const { request } = arrival;
     const { blocks, limits, delayed } = this.#member.clients;
     const isRestricted = blocks.count > 0 || limits.all.length > 0 || delayed.has(this);
-    if (isRestricted && restriction !== 'none' && !isHealthCheck(arrival.request)) return false;
+    if (isRestricted && !(request.type === FrameType.Range && isHealthCheck(request.body))) {
+      return false;
+    }
     this.#account(arrival, NO_LIMITERS);
     return true;
   }
@@ -83,21 +72,23 @@ export class ClientGate {
   /** Serves a request now or later, or rejects it. */
   restrict(responder: Responder, arrival: Arrival, serve: (responder: Responder) => void): void {
     const { clients, options } = this.#member;
-    const { id, caller, request, sizeBytes } = arrival;
+    const { id, caller, request, kind, sizeBytes } = arrival;
     // This keeps the response out of the gateways' caches, whose hits would bypass the gate.
     if (request.type === FrameType.V2Read) options.stateVersion.increment();
     const block = clients.blocks.check(caller, options.clock);
-    if (block !== undefined && !hasRootRole(this.#member, caller.user)) {
+    if (block !== undefined && !this.#passesBlock(responder, arrival)) {
       clients.blockedCount += 1;
       return this.#reject(arrival, ErrorCode.ClientBlocked, block);
     }
-    if (restrictionOf(request) === 'block') {
-      this.#account(arrival, NO_LIMITERS);
+    const isLimited = rowOf(request.type)?.load === 'limited';
+    const limiters = isLimited ? this.#limitersOf(responder, arrival) : NO_LIMITERS;
+    if (!isLimited || (this.#client.isGateway && continuesStream(request))) {
+      this.#account(arrival, limiters);
       return serve(responder);
     }
-    const limiters = this.#limitersOf(responder, arrival);
-    const isBehindOthers = clients.delayed.has(this);
-    if (!isBehindOthers && this.#take(arrival, limiters, true)) return serve(responder);
+    const place = { connection: this, limiters, write: kind === 'writes' ? request : undefined };
+    const isBehindOthers = clients.delayed.isBehindOthers(place);
+    if (!isBehindOthers && this.#take(responder, arrival, limiters, true)) return serve(responder);
     if (this.#client.isGateway) return this.#reject(arrival, ErrorCode.RateLimited, this.#reason);
     const fixed = withFixedPrincipal(responder);
     let isFirst = isBehindOthers;
@@ -105,17 +96,19 @@ export class ClientGate {
       const isCounted = isFirst;
       isFirst = false;
       if (fixed.isGone(id)) fixed.reject(id, ErrorCode.Cancelled, undefined);
-      else if (this.#take(arrival, this.#limitersOf(fixed, arrival), isCounted)) serve(fixed);
+      else if (this.#take(fixed, arrival, this.#limitersOf(fixed, arrival), isCounted))
+        serve(fixed);
       else if (isOverdue) this.#reject(arrival, ErrorCode.RateLimited, this.#reason);
       else return false;
       return true;
     };
-    if (clients.delayed.add(this, sizeBytes, attempt)) return;
+    if (clients.delayed.add(place, sizeBytes, attempt)) return;
     this.#reject(arrival, ErrorCode.RateLimited, this.#reason);
   }
 
-  /** Rejects a watch or v2 wait that exceeds a limit on open watches. Returns whether it did. */
+  /** Rejects a new watch or v2 wait beyond a limit on open watches. Returns whether it did. */
   rejectIfTooManyWatches(id: number, caller: Caller, request: OwnRequest): boolean {
+    if (request.type === FrameType.WatchCreate && request.body.isResumed === true) return false;
     const { limits } = this.#member.clients;
     const reason = limits.limitsWatches
       ? limits.checkWatch(caller, firstRange(request))
@@ -123,6 +116,29 @@ export class ClientGate {
     if (reason !== undefined)
       this.#reject({ id, caller, request }, ErrorCode.TooManyWatches, reason);
     return reason !== undefined;
+  }
+
+  /** A blocked client's write passes only if it can take effect, so that it cannot fill the log. */
+  #passesBlock(responder: Responder, { caller, request, kind }: Arrival): boolean {
+    const isBlocked = rowOf(request.type)?.isBlocked ?? true;
+    if (!isBlocked && kind === 'reads') return true;
+    if (hasRootRole(this.#member, caller.user)) return true;
+    if (isBlocked) return false;
+    if (request.type === FrameType.LeaseRevoke) return this.#freesSpace(responder, request);
+    return !this.#member.store.auth.status().isEnabled;
+  }
+
+  /** Returns whether a request would remove a lease or a key, and return none of the data. */
+  #freesSpace({ principal }: Responder, request: OwnRequest): boolean {
+    const { store, isStoreOpen } = this.#member;
+    if (request.type !== FrameType.LeaseRevoke && request.type !== FrameType.DeleteRange)
+      return false;
+    if (!isStoreOpen() || authorize(store.auth, principal, request) !== 0) return false;
+    if (request.type === FrameType.LeaseRevoke) return store.lease(request.body.id) !== undefined;
+    const { key, rangeEnd, prevKv } = request.body;
+    if (prevKv || checkRequest(request) !== 0) return false;
+    const found = store.range({ ...healthProbe(true), key, rangeEnd, limit: 1 });
+    return typeof found !== 'number' && found.kvs.length > 0;
   }
 
   /** A client without permission for a prefix must not use up the rate of those who have it. */
@@ -134,15 +150,23 @@ export class ClientGate {
     return limiters.filter(({ user }) => user !== undefined);
   }
 
-  #take(arrival: Arrival, limiters: readonly Limiter[], isFirstAttempt: boolean): boolean {
-    const { caller, sizeBytes } = arrival;
-    const reason = this.#member.clients.limits.take(limiters, caller, sizeBytes, isFirstAttempt);
-    if (reason === undefined) this.#account(arrival, limiters);
+  #take(
+    responder: Responder,
+    arrival: Arrival,
+    limiters: readonly Limiter[],
+    isFirstAttempt: boolean,
+  ): boolean {
+    const { caller, request, sizeBytes } = arrival;
+    const charged =
+      limiters.length > 0 && this.#freesSpace(responder, request) ? NO_LIMITERS : limiters;
+    const reason = this.#member.clients.limits.take(charged, caller, sizeBytes, isFirstAttempt);
+    if (reason === undefined) this.#account(arrival, charged);
     else this.#reason = reason;
     return reason === undefined;
   }
 
   #account({ id, caller, request, kind, sizeBytes }: Arrival, limiters: readonly Limiter[]): void {
+    if (rowOf(request.type)?.load === 'free') return;
     caller.connection.requestCount += 1;
     this.#member.clients.load.record(caller, kind, request, sizeBytes);
     this.#client.account.expectResponse(id, request, limiters);

@@ -136,7 +136,7 @@ export function handleStatus(member: Member, responder: Responder, id: number): 
 export function handleMetrics(member: Member, responder: Responder, id: number): void {
   const families = [
     ...memberFamilies(member, statusOf(member)),
-    ...clientFamilies(member.clients),
+    ...clientFamilies(member.clients, member.options.limits.limitLabels),
     ...member.options.collectExternalMetrics(),
   ];
   const body = { ...member.header(member.store.revision()), families };

@@ -1,14 +1,22 @@
 /** The metrics of rate limits and blocks. Only configured users and prefixes become labels. */
 
+import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
-import { bytesToText } from '../../base/byte-text.ts';
 import { counter, gauge } from '../../base/metrics.ts';
-import { printable } from '../../base/printable.ts';
+import { limitLabel } from '../metrics/quota-families.ts';
 import type { Clients } from './clients.ts';
 import type { Limiter } from './limiter.ts';
 
 /** Returns the metric families about a member's clients. */
-export function clientFamilies({ limits, blocks, blockedCount }: Clients): MetricFamily[] {
+export function clientFamilies(
+  { limits, blocks, blockedCount }: Clients,
+  labels: Limits['limitLabels'],
+): MetricFamily[] {
+  const labelsOf = (limiter: Limiter): (readonly [string, string])[] => [
+    ['scope', limiter.limit.scope],
+    ['target', limitLabel(limiter.limit.target, limits.all.indexOf(limiter), labels)],
+    ['mode', limiter.limit.isLogOnly ? 'log-only' : 'enforce'],
+  ];
   const exceeded = limits.all.map((each) => ({
     labels: labelsOf(each),
     value: each.exceededCount,
@@ -29,14 +37,5 @@ export function clientFamilies({ limits, blocks, blockedCount }: Clients): Metri
       'Requests rejected because their client is blocked.',
       blockedCount,
     ),
-  ];
-}
-
-function labelsOf({ limit }: Limiter): (readonly [string, string])[] {
-  return [
-    ['scope', limit.scope],
-    // Doubling backslashes keeps the labels of different targets distinct.
-    ['target', printable(bytesToText(limit.target).replaceAll('\\', '\\\\'))],
-    ['mode', limit.isLogOnly ? 'log-only' : 'enforce'],
   ];
 }

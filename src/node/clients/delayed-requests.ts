@@ -1,6 +1,9 @@
 /**
- * Holds native clients' requests until their rate limits admit them. A connection's requests keep
- * their order, and connections take turns.
+ * Holds native clients' requests until their rate limits admit them.
+ *
+ * A connection has one queue for each set of limits, and the queues take turns. A request therefore
+ * waits only for the limits that apply to it, with one exception: a write never passes a waiting
+ * write of its connection that may name the same key.
  *
  * Limits: RATE_DELAY_MAX_MS, RATE_DELAYED_MAX and RATE_DELAYED_BYTES_MAX.
  */
@@ -10,8 +13,13 @@ import {
   RATE_DELAYED_BYTES_MAX,
   RATE_DELAYED_MAX,
 } from '../../../include/clients.ts';
+import type { ScanBounds } from '../../../include/kvstore.ts';
+import type { OwnRequest } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
+import { boundsOfSpan, overlaps } from '../../kvstore/reads/key-range.ts';
+import { someRange } from '../../rpc/codecs/request-keys.ts';
+import type { Limiter } from './limiter.ts';
 
 /** Milliseconds between attempts. */
 const RETRY_MS = 10;
@@ -22,13 +30,40 @@ const DELAYED_BYTES = 1_024;
 /** Serves or rejects a request, or returns false to keep it, which it must not if it is overdue. */
 export type Attempt = (isOverdue: boolean) => boolean;
 
-type Delayed = { readonly attempt: Attempt; readonly bytes: number; readonly dueMs: number };
+/** What decides the place of a request. */
+export type Place = {
+  readonly connection: object;
+  readonly limiters: readonly Limiter[];
+  /** The request, if it writes. */
+  readonly write: OwnRequest | undefined;
+};
+
+type Bounds = Pick<ScanBounds, 'from' | 'to'>;
+
+type Delayed = {
+  readonly attempt: Attempt;
+  readonly bytes: number;
+  readonly dueMs: number;
+  /** Requests in other queues that it must not pass. */
+  after: readonly Delayed[];
+  isDone: boolean;
+};
+
+type Queue = {
+  readonly connection: object;
+  readonly limiters: readonly Limiter[];
+  readonly requests: Ring<Delayed>;
+  newest: Delayed;
+  /** Encloses the keys of all writes that have been in the queue. */
+  written: Bounds | undefined;
+};
 
 /** One member's delayed requests. */
 export class DelayedRequests {
   readonly #clock: Clock;
-  /** By connection, the one that was served longest ago first. No queue is empty. */
-  readonly #queues: Map<object, Ring<Delayed>> = new Map();
+  /** The one that was served longest ago first. No queue is empty. */
+  readonly #queues: Set<Queue> = new Set();
+  readonly #byConnection: Map<object, Queue[]> = new Map();
   #heldBytes = 0;
   #timer: Timer | undefined;
 
@@ -36,34 +71,86 @@ export class DelayedRequests {
     this.#clock = clock;
   }
 
-  /** Returns whether a connection has delayed requests, which a new one must not overtake. */
+  /** Returns whether a connection has delayed requests. */
   has(connection: object): boolean {
-    return this.#heldBytes > 0 && this.#queues.has(connection);
+    return this.#heldBytes > 0 && this.#byConnection.has(connection);
+  }
+
+  /** Returns whether a new request must wait behind delayed ones. */
+  isBehindOthers(place: Place): boolean {
+    return this.has(place.connection) && this.#queuesAhead(place, boundsOf(place)).length > 0;
   }
 
   /** Delays a request. Returns false if too many are waiting. */
-  add(connection: object, sizeBytes: number, attempt: Attempt): boolean {
-    const queue = this.#queues.get(connection) ?? new Ring();
-    if (queue.count >= RATE_DELAYED_MAX || this.#heldBytes >= RATE_DELAYED_BYTES_MAX) return false;
+  add(place: Place, sizeBytes: number, attempt: Attempt): boolean {
+    const { connection, limiters } = place;
+    const own = this.#byConnection.get(connection) ?? [];
+    const count = own.reduce((sum, { requests }) => sum + requests.count, 0);
+    if (count >= RATE_DELAYED_MAX || this.#heldBytes >= RATE_DELAYED_BYTES_MAX) return false;
+    const written = boundsOf(place);
+    const [first, ...others] = this.#queuesAhead(place, written);
     const bytes = DELAYED_BYTES + sizeBytes;
-    queue.push({ attempt, bytes, dueMs: this.#clock.nowMs() + RATE_DELAY_MAX_MS });
-    this.#queues.set(connection, queue);
+    const dueMs = this.#clock.nowMs() + RATE_DELAY_MAX_MS;
+    const after = others.map((queue) => queue.newest);
+    const newest: Delayed = { attempt, bytes, dueMs, after, isDone: false };
+    const queue = first ?? { connection, limiters, requests: new Ring(), newest, written };
+    if (first === undefined) this.#byConnection.set(connection, [...own, queue]);
+    queue.requests.push(newest);
+    queue.newest = newest;
+    if (written !== undefined) queue.written = enclose(queue.written, written);
+    this.#queues.add(queue);
     this.#heldBytes += bytes;
     this.#timer ??= this.#clock.after(RETRY_MS, this.#run);
     return true;
   }
 
+  #queuesAhead({ connection, limiters }: Place, written: Bounds | undefined): Queue[] {
+    return (this.#byConnection.get(connection) ?? []).filter(
+      (queue) =>
+        (queue.limiters.length === limiters.length &&
+          queue.limiters.every((limiter, at) => limiter === limiters[at])) ||
+        (written !== undefined && queue.written !== undefined && overlaps(written, queue.written)),
+    );
+  }
+
   readonly #run = (): void => {
     const nowMs = this.#clock.nowMs();
-    // A connection that is served moves to the end of the map, where this loop meets it again.
-    for (const [connection, queue] of this.#queues) {
-      const { attempt, bytes, dueMs } = queue.peek()!;
-      if (!attempt(nowMs >= dueMs)) continue;
-      queue.shift();
-      this.#heldBytes -= bytes;
-      this.#queues.delete(connection);
-      if (queue.count > 0) this.#queues.set(connection, queue);
+    // A queue that is served moves to the end of the set, where this loop meets it again.
+    for (const queue of this.#queues) {
+      const oldest = queue.requests.peek()!;
+      if (!oldest.after.every(({ isDone }) => isDone)) continue;
+      oldest.after = [];
+      if (!oldest.attempt(nowMs >= oldest.dueMs)) continue;
+      oldest.isDone = true;
+      queue.requests.shift();
+      this.#heldBytes -= oldest.bytes;
+      this.#queues.delete(queue);
+      if (queue.requests.count > 0) this.#queues.add(queue);
+      else this.#forget(queue);
     }
     this.#timer = this.#queues.size > 0 ? this.#clock.after(RETRY_MS, this.#run) : undefined;
   };
+
+  #forget(queue: Queue): void {
+    const others = this.#byConnection.get(queue.connection)!.filter((each) => each !== queue);
+    if (others.length > 0) this.#byConnection.set(queue.connection, others);
+    else this.#byConnection.delete(queue.connection);
+  }
+}
+
+/** Returns bounds that enclose the keys of a write. */
+function boundsOf({ write }: Place): Bounds | undefined {
+  let bounds: Bounds | undefined;
+  if (write === undefined) return bounds;
+  someRange(write, (key, rangeEnd) => {
+    bounds = enclose(bounds, boundsOfSpan({ key, rangeEnd }));
+    return false;
+  });
+  return bounds;
+}
+
+function enclose(one: Bounds | undefined, other: Bounds): Bounds {
+  if (one === undefined) return other;
+  const from = one.from.compare(other.from) < 0 ? one.from : other.from;
+  return { from, to: one.to && other.to && (one.to.compare(other.to) > 0 ? one.to : other.to) };
 }

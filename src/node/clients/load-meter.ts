@@ -17,8 +17,8 @@ import {
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import type { OwnRequest } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../base/random.ts';
+import { firstRange } from '../../rpc/codecs/request-keys.ts';
 import type { Caller } from './caller.ts';
-import { firstRange } from './request-keys.ts';
 
 const SAMPLES_PER_SECOND = 256;
 

@@ -12,10 +12,10 @@ import type { OwnRequest } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { hasPrefix } from '../../base/key-prefix.ts';
 import { printable } from '../../base/printable.ts';
-import { ProtectedKeys } from '../../base/protected-keys.ts';
+import { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
+import { someRange } from '../../rpc/codecs/request-keys.ts';
 import type { Caller } from './caller.ts';
 import { type Level, Limiter } from './limiter.ts';
-import { someRange } from './request-keys.ts';
 
 /** Minimum milliseconds between two log lines about one limit. */
 const LOG_INTERVAL_MS = 10_000;
@@ -130,7 +130,7 @@ export class RateLimits {
     { key, rangeEnd }: KeySpan,
   ): boolean {
     if (limited === undefined ? !hasPrefix(key, target) : limited !== user) return false;
-    if (rangeEnd.length > 0 || !this.#protected.has(key)) return true;
+    if (!this.#protected.has(key, rangeEnd)) return true;
     return limited === undefined && this.#protected.has(target);
   }
 

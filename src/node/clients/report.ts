@@ -8,10 +8,10 @@ import type {
 } from '../../../include/clients.ts';
 import type { ClientsRequest } from '../../../include/rpc.ts';
 import { hasPrefix } from '../../base/key-prefix.ts';
+import { reportedRange } from '../../rpc/codecs/request-keys.ts';
 import { connectionName, type TrackedConnection } from './caller.ts';
 import type { Clients } from './clients.ts';
 import { byLag, byRequests, COSTS, LoadSums } from './merge-reports.ts';
-import { reportedRange } from './request-keys.ts';
 
 type Report = ClientsReport<Buffer>;
 

@@ -4,10 +4,10 @@
  */
 
 import type { KeySpan } from '../../../include/kvstore.ts';
+import { NO_KEYS } from '../../rpc/codecs/request-keys.ts';
 import type { Caller } from './caller.ts';
 import type { Limiter } from './limiter.ts';
 import type { RateLimits } from './rate-limits.ts';
-import { NO_KEYS } from './request-keys.ts';
 
 /** Looks up a connection's open watches. */
 export type WatchSource = {

@@ -30,8 +30,8 @@ import {
 import { type Command, FrameType, type InternalCommand } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
+import { firstRange, reportedRange } from '../../rpc/codecs/request-keys.ts';
 import { rowOf } from '../../rpc/codecs/request-table.ts';
-import { firstRange, reportedRange } from '../clients/request-keys.ts';
 import { type NodeMetrics, REQUEST_NAMES } from '../metrics/node-metrics.ts';
 import type { Proposal } from '../propose/proposals.ts';
 import {

@@ -4,6 +4,7 @@
  */
 
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
+import type { Limits } from '../../../include/limits.ts';
 import {
   DISK_SECONDS_BOUNDS,
   LEASE_SECONDS_BOUNDS,
@@ -33,6 +34,7 @@ export type MemberFigures = Sources & {
   readonly isInstalling: boolean;
   readonly options: {
     readonly maintenance: MaintenanceSettings;
+    readonly limits: Limits;
     readonly wal: Wal;
     readonly space: DiskSpace;
   };
@@ -60,7 +62,7 @@ export function memberFamilies(member: MemberFigures, status: NodeStatus): Metri
     ...storeFamilies(member, status),
     ...writeFamilies(member),
     ...leaseFamilies(member),
-    ...quotaFamilies(member.store.quotas.list()),
+    ...quotaFamilies(member.store.quotas.list(), member.options.limits.limitLabels),
     ...scrubFamilies(member),
     ...loadFamilies(member),
     ...latencyFamilies(member),

@@ -1,6 +1,7 @@
 /** The metrics of prefix quotas. Only the prefixes that have a quota become labels. */
 
 import type { QuotaStatus } from '../../../include/kvstore.ts';
+import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily, MetricSample } from '../../../include/metrics.ts';
 import { bytesToText } from '../../base/byte-text.ts';
 import { counter, gauge } from '../../base/metrics.ts';
@@ -9,21 +10,24 @@ import { printable } from '../../base/printable.ts';
 type Amounts = Readonly<Record<'keys' | 'bytes', number>>;
 
 /** Returns the families, which have no samples if there is no quota. */
-export function quotaFamilies(quotas: readonly QuotaStatus[]): MetricFamily[] {
+export function quotaFamilies(
+  quotas: readonly QuotaStatus[],
+  labels: Limits['limitLabels'],
+): MetricFamily[] {
   const byMode = (measure: (quota: QuotaStatus) => number): MetricSample[] =>
-    quotas.map((quota) => ({
+    quotas.map((quota, slot) => ({
       labels: [
-        ['prefix', labelOf(quota)],
+        ['prefix', limitLabel(quota.prefix, slot, labels)],
         ['mode', quota.isLogOnly ? 'log-only' : 'enforce'],
       ],
       value: measure(quota),
     }));
   const byResource = (measure: (quota: QuotaStatus) => Amounts): MetricSample[] =>
-    quotas.flatMap((quota) =>
+    quotas.flatMap((quota, slot) =>
       Object.entries(measure(quota)).map(
         ([resource, value]): MetricSample => ({
           labels: [
-            ['prefix', labelOf(quota)],
+            ['prefix', limitLabel(quota.prefix, slot, labels)],
             ['resource', resource],
           ],
           value,
@@ -60,7 +64,9 @@ export function quotaFamilies(quotas: readonly QuotaStatus[]): MetricFamily[] {
   ];
 }
 
-/** Backslashes are doubled, so that no two prefixes get the same label. */
-function labelOf({ prefix }: QuotaStatus): string {
-  return printable(bytesToText(prefix).replaceAll('\\', '\\\\'));
+/** Returns the label of a quota or rate limit. @param slot its place in their list, from 0 */
+export function limitLabel(target: Buffer, slot: number, labels: Limits['limitLabels']): string {
+  if (labels === 'position') return String(slot + 1);
+  // Doubling backslashes keeps the labels of different targets distinct.
+  return printable(bytesToText(target).replaceAll('\\', '\\\\'));
 }

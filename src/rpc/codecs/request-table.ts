@@ -6,6 +6,7 @@
  * docs/internals/node.md lists the steps to add a request.
  */
 
+import { Kind } from '../../../include/fairness.ts';
 import {
   type Command,
   FrameType,
@@ -39,6 +40,16 @@ import {
   V2_REPLY,
   withHeader,
 } from './reply-bodies.ts';
+import {
+  ADMINISTRATION,
+  isReadTxn,
+  type LoadColumns,
+  oneKey,
+  onePath,
+  oneRange,
+  rangeQueue,
+  txnKeys,
+} from './request-columns.ts';
 import * as session from './session.ts';
 import { SNAPSHOT_TOTALS } from './snapshot.ts';
 import { OBSERVE_REPLY, STANDING_REPLY, STATUS_REPLY } from './status.ts';
@@ -54,7 +65,7 @@ export type BodyCodec<Message> = Message extends { readonly body: infer Body }
 /** Keeps a write from being declared as a read, and the reverse. */
 type IfWrite<Type, Then, Else> = Type extends Command['type'] ? Then : Else;
 
-type Row<Type extends RequestType> = {
+type Row<Type extends RequestType> = LoadColumns<Requests[Type]> & {
   readonly request: BodyCodec<Requests[Type]>;
   readonly reply: Codec<Replies[Type]>;
   /**
@@ -112,6 +123,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'put', isChange: true },
     metrics: { name: 'put', etcdName: 'Put' },
+    isBlocked: true,
+    keys: oneKey,
+    load: 'limited',
+    queue: () => Kind.Write,
   },
   [FrameType.Range]: {
     request: { put: putRangeRequest, read: readStandaloneRange },
@@ -122,6 +137,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'get', isChange: false },
     metrics: { name: 'range', etcdName: 'Range' },
+    isBlocked: true,
+    keys: oneRange,
+    load: 'limited',
+    queue: rangeQueue,
   },
   [FrameType.DeleteRange]: {
     request: { put: putDeleteRangeRequest, read: readDeleteRangeRequest },
@@ -132,6 +151,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'del', isChange: true },
     metrics: { name: 'delete_range', etcdName: 'DeleteRange' },
+    isBlocked: true,
+    keys: oneRange,
+    load: 'limited',
+    queue: () => Kind.Write,
   },
   [FrameType.Txn]: {
     request: { put: putTxnRequest, read: readTxnRequest },
@@ -142,6 +165,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'txn', isChange: true },
     metrics: { name: 'txn', etcdName: 'Txn' },
+    isBlocked: true,
+    keys: txnKeys,
+    load: 'limited',
+    queue: ({ body }) => (isReadTxn(body) ? Kind.List : Kind.Write),
   },
   [FrameType.Compact]: {
     request: maintenance.COMPACT,
@@ -152,6 +179,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'compaction', isChange: true },
     metrics: { name: 'compact', etcdName: 'Compaction' },
+    ...ADMINISTRATION,
   },
   [FrameType.Times]: {
     request: maintenance.TIMES,
@@ -162,6 +190,7 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'times', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.WatchCreate]: {
     request: WATCH_CREATE,
@@ -172,6 +201,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'watch', isChange: false },
     metrics: undefined,
+    isBlocked: true,
+    keys: oneRange,
+    load: 'counted',
+    queue: undefined,
   },
   [FrameType.WatchCancel]: {
     request: WATCH_CANCEL,
@@ -182,6 +215,7 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'watch-cancel', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.WatchProgress]: {
     request: undefined,
@@ -192,6 +226,7 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'watch-progress', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.LeaseGrant]: {
     request: lease.LEASE_GRANT,
@@ -202,6 +237,10 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'lease-grant', isChange: true },
     metrics: { name: 'lease_grant', etcdName: 'LeaseGrant' },
+    isBlocked: true,
+    keys: undefined,
+    load: 'limited',
+    queue: () => Kind.Write,
   },
   [FrameType.LeaseRevoke]: {
     request: lease.LEASE_ID,
@@ -212,6 +251,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'lease-revoke', isChange: true },
     metrics: { name: 'lease_revoke', etcdName: 'LeaseRevoke' },
+    isBlocked: false,
+    keys: undefined,
+    load: 'counted',
+    queue: undefined,
   },
   [FrameType.LeaseKeepAlive]: {
     request: lease.LEASE_ID,
@@ -222,6 +265,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'lease-keep-alive', isChange: false },
     metrics: { name: 'lease_keep_alive', etcdName: 'LeaseKeepAlive' },
+    isBlocked: true,
+    keys: undefined,
+    load: 'counted',
+    queue: undefined,
   },
   [FrameType.LeaseTimeToLive]: {
     request: lease.LEASE_TIME_TO_LIVE,
@@ -232,6 +279,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'lease-timetolive', isChange: false },
     metrics: { name: 'lease_time_to_live', etcdName: 'LeaseTimeToLive' },
+    isBlocked: true,
+    keys: undefined,
+    load: 'limited',
+    queue: () => Kind.Get,
   },
   [FrameType.LeaseList]: {
     request: undefined,
@@ -242,6 +293,10 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'lease-list', isChange: false },
     metrics: undefined,
+    isBlocked: true,
+    keys: undefined,
+    load: 'limited',
+    queue: () => Kind.List,
   },
   // Clients send it automatically, and a session that was opened twice expires unused.
   [FrameType.SessionOpen]: {
@@ -253,6 +308,10 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'session-open', isChange: false },
     metrics: { name: 'session_open', etcdName: 'SessionOpen' },
+    isBlocked: true,
+    keys: undefined,
+    load: 'free',
+    queue: undefined,
   },
   [FrameType.SessionEnd]: {
     request: session.SESSION_END,
@@ -263,6 +322,10 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'session-end', isChange: true },
     metrics: { name: 'session_end', etcdName: 'SessionEnd' },
+    isBlocked: true,
+    keys: undefined,
+    load: 'free',
+    queue: undefined,
   },
   [FrameType.SessionList]: {
     request: session.SESSION_LIST,
@@ -273,6 +336,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'session-list', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Login]: {
     request: LOGIN,
@@ -283,6 +347,7 @@ export const REQUESTS = {
     permission: 'none',
     audit: { name: 'login', isChange: true },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Auth]: {
     request: AUTH,
@@ -293,6 +358,7 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: undefined, isChange: true },
     metrics: { name: undefined, etcdName: 'Auth' },
+    ...ADMINISTRATION,
   },
   [FrameType.AuthQuery]: {
     request: AUTH_QUERY,
@@ -303,6 +369,7 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'auth-ask', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.MemberList]: {
     request: member.MEMBER_LIST,
@@ -313,6 +380,7 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'member-list', isChange: false },
     metrics: { name: 'member_list', etcdName: 'MemberList' },
+    ...ADMINISTRATION,
   },
   [FrameType.MemberChange]: {
     request: member.MEMBER_CHANGE,
@@ -323,6 +391,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'member-change', isChange: true },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.MoveLeader]: {
     request: member.MOVE_LEADER,
@@ -333,6 +402,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'move-leader', isChange: true },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.AlarmList]: {
     request: undefined,
@@ -343,6 +413,7 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'alarm-list', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.AlarmSet]: {
     request: maintenance.ALARM_SET,
@@ -353,6 +424,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'alarm-set', isChange: true },
     metrics: { name: undefined, etcdName: 'Alarm' },
+    ...ADMINISTRATION,
   },
   [FrameType.QuotaChange]: {
     request: quotas.QUOTA_CHANGE,
@@ -363,6 +435,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'quota-change', isChange: true },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.QuotaList]: {
     request: undefined,
@@ -373,6 +446,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'quota-list', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Usage]: {
     request: quotas.USAGE,
@@ -383,6 +457,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'usage', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Downgrade]: {
     request: maintenance.DOWNGRADE,
@@ -393,6 +468,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'downgrade', isChange: true },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.HashKv]: {
     request: maintenance.HASH_KV,
@@ -403,6 +479,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'endpoint-hashkv', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Defragment]: {
     request: undefined,
@@ -413,6 +490,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'defrag', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.SnapshotSave]: {
     request: undefined,
@@ -423,6 +501,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'snapshot-save', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Status]: {
     request: undefined,
@@ -433,6 +512,7 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'endpoint-status', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Standing]: {
     request: undefined,
@@ -443,6 +523,7 @@ export const REQUESTS = {
     permission: 'user',
     audit: { name: 'standing', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Observe]: {
     request: undefined,
@@ -453,6 +534,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'observe', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Metrics]: {
     request: undefined,
@@ -463,6 +545,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'metrics', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.LogLevel]: {
     request: maintenance.LOG_LEVEL,
@@ -473,6 +556,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'log-level', isChange: true },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.Clients]: {
     request: clients.CLIENTS,
@@ -483,6 +567,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'clients', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.ClientControl]: {
     request: clients.CLIENT_CONTROL,
@@ -493,6 +578,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'clients-control', isChange: true },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.LogTail]: {
     request: undefined,
@@ -503,6 +589,7 @@ export const REQUESTS = {
     permission: 'root',
     audit: { name: 'log-tail', isChange: false },
     metrics: undefined,
+    ...ADMINISTRATION,
   },
   [FrameType.V2Write]: {
     request: { put: putV2Write, read: readV2Write },
@@ -513,6 +600,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: undefined, isChange: true },
     metrics: { name: undefined, etcdName: 'V2Write' },
+    isBlocked: true,
+    keys: onePath,
+    load: 'limited',
+    queue: () => Kind.Write,
   },
   [FrameType.V2Read]: {
     request: V2_READ,
@@ -523,6 +614,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'v2-get', isChange: false },
     metrics: undefined,
+    isBlocked: true,
+    keys: onePath,
+    load: 'limited',
+    queue: ({ body }) => (body.isRecursive ? Kind.List : Kind.Get),
   },
   [FrameType.V2Wait]: {
     request: V2_WAIT,
@@ -533,6 +628,10 @@ export const REQUESTS = {
     permission: 'body',
     audit: { name: 'v2-wait', isChange: false },
     metrics: undefined,
+    isBlocked: true,
+    keys: onePath,
+    load: 'counted',
+    queue: undefined,
   },
 } satisfies { readonly [Type in RequestType]: Row<Type> };
 

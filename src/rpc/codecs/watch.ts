@@ -56,6 +56,7 @@ export const WATCH_CREATE = f.convert(
       noPut: 'omit puts',
       noDelete: 'omit deletions',
       progressNotify: 'send progress notifications',
+      isResumed: 'resumed, so exempt from rate limits on open watches (version 8)',
     }),
     startRevision: f.i64(
       'start revision',
@@ -66,11 +67,21 @@ export const WATCH_CREATE = f.convert(
   }),
   ({ watchId, key, rangeEnd, startRevision, flags }): WatchCreateRequest => {
     const { prevKv, noPut, noDelete, progressNotify } = flags;
-    return { watchId, key, rangeEnd, startRevision, prevKv, noPut, noDelete, progressNotify };
+    const watch = {
+      watchId,
+      key,
+      rangeEnd,
+      startRevision,
+      prevKv,
+      noPut,
+      noDelete,
+      progressNotify,
+    };
+    return flags.isResumed ? { ...watch, isResumed: true } : watch;
   },
   (watch) => {
     const { watchId, key, rangeEnd, startRevision } = watch;
-    return { watchId, key, rangeEnd, startRevision, flags: watch };
+    return { watchId, key, rangeEnd, startRevision, flags: { isResumed: false, ...watch } };
   },
 );
 

@@ -19,6 +19,9 @@ import { UnavailableError } from './registry.ts';
 /** Idle time before TCP keepalive probes, which tell a dead host from a quiet one. */
 const KEEP_ALIVE_MS = 10_000;
 
+/** The messages of an overloaded server and of a limit on a rate. */
+const OVERLOADED = /too many requests|per second on each member/;
+
 /** Connection options for a JSON gateway. */
 export type JsonGatewayOptions = {
   /** Origins in the form `http://host:port`. Each is used until it fails. */
@@ -116,6 +119,8 @@ export class JsonGateway {
       this.#bearer = undefined;
       throw new UnavailableError(what);
     }
+    // A full quota has this status too, but does not pass by itself.
+    if (status === 429 && OVERLOADED.test(text)) throw new UnavailableError(what);
     throw new ServerError(what);
   }
 }

@@ -11,7 +11,6 @@ import {
   BACKUP_SNAPSHOT_INTERVAL_MS,
 } from '../../../include/backup.ts';
 import { DNS_STALE_MS } from '../../../include/dns.ts';
-import { KUBERNETES_LEASES_PREFIX } from '../../../include/fairness.ts';
 import {
   ETCD_VERSION,
   etcdRelease,
@@ -358,7 +357,7 @@ export const SETTINGS = {
   'protected-prefixes': {
     group: SettingGroup.Limits,
     type: listOf(text('a key prefix'), 'a list of key prefixes'),
-    whenUnset: `none; ${KUBERNETES_LEASES_PREFIX} under kvorum etcd`,
+    default: LIMITS.protectedPrefixes,
     description: 'Key prefixes whose requests do not wait behind a flood on the same connection',
   },
   'connections-max': {
@@ -665,6 +664,13 @@ export const SETTINGS = {
     group: SettingGroup.Monitoring,
     type: listOf(LISTEN_URL, 'a list of http://host:port or https://host:port'),
     description: 'Additional URLs (http://host:port) that serve only metrics and health checks',
+  },
+  'metrics-limit-labels': {
+    group: SettingGroup.Monitoring,
+    type: choice(['name', 'position']),
+    default: LIMITS.limitLabels,
+    description:
+      'Label quotas and rate limits in metrics by name, or by position to hide the names',
   },
   'enable-distributed-tracing': {
     group: SettingGroup.Monitoring,

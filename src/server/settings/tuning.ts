@@ -90,7 +90,6 @@ function readAutoCompaction({ get, label }: ServerSettings): AutoCompaction | un
 }
 
 function readLimits({ get }: ServerSettings): Limits {
-  const protectedPrefixes = get('protected-prefixes');
   const memoryBytes = get('memory-limit-bytes');
   return {
     requestBytesMax: get('max-request-bytes'),
@@ -103,7 +102,8 @@ function readLimits({ get }: ServerSettings): Limits {
     pingAfterMs: get('grpc-keepalive-interval'),
     pingTimeoutMs: get('grpc-keepalive-timeout'),
     slowApplyMs: get('warning-apply-duration'),
-    ...(protectedPrefixes === undefined ? {} : { protectedPrefixes }),
+    protectedPrefixes: get('protected-prefixes'),
+    limitLabels: get('metrics-limit-labels'),
     ...(memoryBytes === undefined ? {} : { memoryBytes }),
   };
 }

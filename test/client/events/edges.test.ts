@@ -2,15 +2,18 @@
 
 import t, { type Test } from 'tap';
 import { z } from 'zod';
+import { type Client, PAGE_BYTES } from '../../../include/client.ts';
 import {
+  adminClient,
   type ConnectedClient,
+  createQueue,
   ErrorCode,
   registerService,
   WATCH_BUFFER_BYTES,
 } from '../../../src/client/library.ts';
 import { kinshipOf } from '../../../src/client/routing/history-guard.ts';
 import { untyped } from '../library-cluster.ts';
-import { aborted } from '../recipes/embedded.ts';
+import { aborted, cleanedUp } from '../recipes/embedded.ts';
 import { perform, type Stage, TOKEN_TTL_MS } from './stage.ts';
 
 type Play = (t: Test, client: ConnectedClient, stage: Stage) => Promise<void>;
@@ -190,4 +193,68 @@ play('a snapshot is not taken from an unrelated cluster', [], async (t, client, 
   await t.rejects(save(), { code: ErrorCode.PermissionDenied }, 'its own cluster responds');
   await stage.found();
   await t.rejects(save(), { code: ErrorCode.ClusterMismatch });
+});
+
+play('a work queue above its quota retries, buries and drains', [], async (t, client, stage) => {
+  const queue = client.workQueue<number>('mail', { attemptsMax: 2 });
+  for (const job of [1, 2, 3, 4]) await queue.add(job);
+  await adminClient(stage.admin).setQuota('mail/', { hardKeys: 1, hardBytes: 1 });
+  const stop = new AbortController();
+  const attempts: string[] = [];
+  const handle = ({ value, attempt }: { value: number; attempt: number }): void => {
+    if (attempts.push(`${value}.${attempt}`) === 6) stop.abort();
+    if (value === 1 || (value === 2 && attempt === 1)) throw new Error('failed');
+  };
+  await queue.work(handle, { concurrency: 3, signal: stop.signal, onError: () => {} });
+  t.strictSame(attempts.sort(), ['1.1', '1.2', '2.1', '2.2', '3.1', '4.1']);
+  t.strictSame(await queue.counts(), { waiting: 0, active: 0, dead: 1 });
+  await t.rejects(client.put('mail/x', '', { ttlSeconds: 600 }), { code: ErrorCode.QuotaExceeded });
+  await stage.sleep(1_000);
+  t.strictSame((await stage.admin.leases()).ids, [], 'the rejected write leaves no lease');
+});
+
+play(
+  'a cancelled take puts its item back once the quota has space',
+  [],
+  async (t, client, stage) => {
+    const admin = adminClient(stage.admin);
+    await createQueue(admin, 'q').add('item');
+    await admin.setQuota('q/', { hardBytes: 1 });
+    const stop = new AbortController();
+    const txn: Client['txn'] = (...args) => {
+      const reply = client.txn(...args);
+      queueMicrotask(() => stop.abort(new Error('cancelled')));
+      return reply;
+    };
+    await client.put('session', '');
+    await t.rejects(
+      createQueue({ ...client, txn }, 'q').take({ signal: stop.signal }),
+      /cancelled/,
+    );
+    await stage.sleep(3_000);
+    t.equal((await admin.range('q/', { prefix: true })).count, 0);
+    await admin.deleteQuota('q/');
+    await cleanedUp(client);
+    t.equal((await admin.range('q/', { prefix: true })).count, 1);
+  },
+);
+
+play('a lock without a watch still notices its loss', [], async (t, client, stage) => {
+  await adminClient(stage.admin).setRateLimit({ user: 'app' }, { watchesMax: 1 });
+  await stage.sleep(500);
+  for (const each of stage.connectToEach()) await each.client.watch('other').created;
+  const held = await client.lock('x', { ttlSeconds: 600 });
+  await stage.sleep(3_000);
+  t.notOk(held.lost.aborted);
+  await stage.admin.delete(held.key);
+  t.match(await aborted(held.lost), { message: /its key was deleted/ });
+  await cleanedUp(client);
+});
+
+play('a rate limit delays the later pages of a range', [], async (t, client, stage) => {
+  const admin = adminClient(stage.admin);
+  for (const key of 'ab') await admin.put(`big/${key}`, Buffer.alloc(PAGE_BYTES));
+  await admin.setRateLimit({ prefix: 'big/' }, { bytesPerSecond: PAGE_BYTES / 16 });
+  await stage.sleep(500);
+  t.equal((await Array.fromAsync(client.pages('big/', { prefix: true }))).length, 2);
 });

@@ -136,6 +136,13 @@ export class Stage {
     return actor;
   }
 
+  /** Returns one client per member. */
+  connectToEach(user = 'app'): Actor[] {
+    return this.site.machines.map(({ name, port }) =>
+      this.connect({ endpoints: [`${name}:${port}`], user, password: user }),
+    );
+  }
+
   readonly newToken = async (): Promise<string> => (await this.admin.logIn('app', 'app')).token;
 
   sleep(delayMs: number): Promise<void> {

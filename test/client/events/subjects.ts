@@ -111,7 +111,7 @@ const lock = holder(
 
 const leadership = holder(
   ({ client, hold, signal }) => client.campaign('x', 'first', { ...hold, signal }),
-  (held) => held.proclaim('second').then(held.resign),
+  (held) => held.proclaim('second').finally(held.resign),
 );
 
 const registration = holder(
@@ -119,7 +119,7 @@ const registration = holder(
     onAcquired(); // it takes no signal
     return registerService(client, 'x', { address: 'a:1' }, hold);
   },
-  (held) => held.update(1).then(held.deregister),
+  (held) => held.update(1).finally(held.deregister),
 );
 
 const round = (partyCount: number): Subject =>

@@ -5,6 +5,8 @@
  */
 
 import t from 'tap';
+import { RATE_DELAY_MAX_MS } from '../../../include/clients.ts';
+import { adminClient } from '../../../src/client/library.ts';
 import { numberOf } from '../../../src/client/operations/node-rates.ts';
 import { leadersOf } from '../../sim/recovery/operator.ts';
 import { perform, type Stage, TOKEN_TTL_MS } from './stage.ts';
@@ -56,7 +58,15 @@ const NAMES = Object.keys(ROWS) as Name[];
 
 type Event = {
   readonly happen: (stage: Stage, trials: readonly Trial[]) => Promise<unknown>;
-  readonly outcomes: Record<Kind, string>;
+  readonly outcomes: Record<Kind, string> & Partial<Record<Name, string>>;
+  /** The event precedes the start of the subjects. */
+  readonly isFirst?: boolean;
+  /** Wraps the changes that the subjects wait for. */
+  readonly around?: (
+    stage: Stage,
+    trials: readonly Trial[],
+    unblock: () => Promise<unknown>,
+  ) => Promise<unknown>;
   readonly login?: 'token' | 'refreshed token';
   /** The client cannot revoke its leases, so they must expire. */
   readonly awaitsExpiry?: boolean;
@@ -65,6 +75,10 @@ type Event = {
 function all(outcome: string): Record<Kind, string> {
   const waits = { leaver: outcome, follower: outcome, watch: outcome, v2: outcome };
   return { ...waits, lease: outcome, holder: outcome, reader: outcome, writer: outcome };
+}
+
+function each(outcome: string, ...rows: readonly (Kind | Name)[]): Partial<Event['outcomes']> {
+  return Object.fromEntries(rows.map((row) => [row, outcome]));
 }
 
 const outage = (durationMs: number) => async (stage: Stage) => {
@@ -114,6 +128,43 @@ const force = (bump: number): Event => ({
   },
 });
 
+const fillQuota = ({ admin }: Stage) => adminClient(admin).setQuota('', { hardKeys: 1 });
+
+const FULL_QUOTA: Omit<Event, 'outcomes'> = {
+  happen: fillQuota,
+  // A quota binds root too, so it is lifted while the subjects cannot use the gap.
+  around: async (stage, trials, unblock) => {
+    for (const { actor } of trials) actor.isolate(true);
+    await adminClient(stage.admin).deleteQuota('');
+    await unblock();
+    await fillQuota(stage);
+    for (const { actor } of trials) actor.isolate(false);
+  },
+};
+
+const RATE_LIMIT: Omit<Event, 'outcomes'> = {
+  happen: async (stage) => {
+    await adminClient(stage.admin).setRateLimit({ user: 'app' }, { bytesPerSecond: 1 });
+    await stage.sleep(500);
+    // One request exceeds the limit of its member for a minute.
+    for (const { client } of stage.connectToEach()) await client.get('k'.repeat(100));
+  },
+  around: async (stage, _trials, unblock) => {
+    await unblock();
+    await stage.sleep(2 * RATE_DELAY_MAX_MS);
+    await adminClient(stage.admin).deleteRateLimit({ user: 'app' });
+  },
+};
+
+const limitWatches = ({ admin }: Stage) =>
+  adminClient(admin).setRateLimit({ user: 'app' }, { watchesMax: 1 });
+
+async function block(stage: Stage): Promise<void> {
+  for (const { client } of stage.connectToEach('root')) {
+    await adminClient(client).blockClients({ user: 'app' }, 600);
+  }
+}
+
 const EVENTS: Record<string, Event> = {
   'a short outage': { happen: outage(7_000), outcomes: all('ok') },
   'an outage beyond the TTL': {
@@ -149,6 +200,56 @@ const EVENTS: Record<string, Event> = {
     outcomes: { ...all('PermissionDenied'), lease: 'ok', reader: 'ok', writer: 'ok' },
     awaitsExpiry: true,
   },
+  'a permission that is denied from the start': {
+    isFirst: true,
+    happen: ({ admin }) => admin.revokeRole('app', 'app'),
+    outcomes: { ...all('PermissionDenied'), lease: 'ok' },
+  },
+  'a quota that fills up': {
+    ...FULL_QUOTA,
+    outcomes: { ...all('ok'), writer: 'QuotaExceeded' },
+  },
+  'a quota that is full from the start': {
+    ...FULL_QUOTA,
+    isFirst: true,
+    outcomes: { ...all('ok'), ...each('QuotaExceeded', 'holder', 'leaver', 'writer'), job: 'ok' },
+  },
+  'a rate limit': {
+    ...RATE_LIMIT,
+    // Each of these starts a new call after the event: proclaim, update, sync or a commit.
+    outcomes: {
+      ...all('ok'),
+      ...each('RateLimited', 'leadership', 'registration', 'registration/shared', 'view', 'writer'),
+    },
+  },
+  'a rate limit that is exceeded from the start': {
+    ...RATE_LIMIT,
+    isFirst: true,
+    outcomes: { ...all('RateLimited'), ...each('ok', 'watch', 'v2', 'work', 'job/take') },
+  },
+  'a new watch limit and a reconnection': {
+    happen: (stage) => limitWatches(stage).then(() => outage(1_000)(stage)),
+    outcomes: { ...all('ok'), v2: 'TooManyWatches' },
+  },
+  'a watch limit that is reached from the start': {
+    isFirst: true,
+    happen: async (stage) => {
+      await limitWatches(stage);
+      for (const { client } of stage.connectToEach()) await client.watch('other').created;
+    },
+    outcomes: { ...all('ok'), ...each('TooManyWatches', 'watch', 'v2', 'view', 'history') },
+  },
+  'a block': {
+    happen: block,
+    outcomes: { ...all('ClientBlocked'), reader: 'ok' },
+    awaitsExpiry: true,
+  },
+  'a block from the start': {
+    isFirst: true,
+    happen: block,
+    outcomes: all('ClientBlocked'),
+    awaitsExpiry: true,
+  },
   'an expired token': {
     login: 'token',
     happen: isolated(write),
@@ -180,31 +281,39 @@ const EVENTS: Record<string, Event> = {
   },
 };
 
-async function startTrial(stage: Stage, subject: Subject, login?: Event['login']): Promise<Trial> {
+async function prepareTrial(
+  stage: Stage,
+  subject: Subject,
+  login?: Event['login'],
+): Promise<Trial> {
   const refresh = login === 'refreshed token' && { refreshToken: stage.newToken };
   const actor = stage.connect(login && { token: await stage.newToken(), ...refresh });
   const trial = new Trial(stage, actor, subject);
-  await trial.start();
+  await trial.prepare();
   return trial;
 }
 
-for (const [title, { happen, outcomes, login, awaitsExpiry }] of Object.entries(EVENTS)) {
+for (const [title, event] of Object.entries(EVENTS)) {
+  const { happen, outcomes, login, awaitsExpiry, isFirst, around } = event;
   t.test(`every subject reacts to ${title} as documented`, async (t) => {
     await perform(async (stage) => {
       const trials = await Promise.all(
-        NAMES.map((name) => startTrial(stage, SUBJECTS[name], login)),
+        NAMES.map((name) => prepareTrial(stage, SUBJECTS[name], login)),
       );
+      if (isFirst) await happen(stage, trials).then(() => stage.sleep(500));
+      for (const trial of trials) trial.start();
       await stage.sleep(1_000);
-      await happen(stage, trials);
+      if (!isFirst) await happen(stage, trials);
       // A lease notices its loss at the next renewal.
       await stage.sleep((awaitsExpiry ? TTL_SECONDS + 3 : TTL_SECONDS / 3) * 1_000);
-      await Promise.all(trials.map((trial) => trial.unblock()));
+      const unblock = () => Promise.all(trials.map((trial) => trial.unblock()));
+      await (around?.(stage, trials, unblock) ?? unblock());
       await stage.sleep(6_000);
       const cells = await Promise.all(
-        trials.map(async (each) => [each.outcome, ...(await each.end())]),
+        trials.map(async (trial) => [trial.outcome, ...(await trial.end())]),
       );
       for (const [at, name] of NAMES.entries())
-        t.equal(cells[at]!.join(), outcomes[ROWS[name][0]], name);
+        t.equal(cells[at]!.join(), outcomes[name] ?? outcomes[ROWS[name][0]], name);
       t.strictSame((await stage.admin.leases()).ids, [], 'no lease is left');
     });
   });
@@ -212,7 +321,8 @@ for (const [title, { happen, outcomes, login, awaitsExpiry }] of Object.entries(
 
 /** Aborts a subject at its client's n-th step. Returns how it ended, and what it left. */
 async function abortAt(stage: Stage, name: Name, step: number, isCut: boolean): Promise<string> {
-  const trial = await startTrial(stage, SUBJECTS[name]);
+  const trial = await prepareTrial(stage, SUBJECTS[name]);
+  trial.start();
   const { actor, stopping, subject } = trial;
   let ending = 'finished';
   let stepCount = 0;

@@ -47,12 +47,15 @@ export class Trial {
     };
   }
 
-  async start(): Promise<void> {
+  async prepare(): Promise<void> {
     const { subject, actor } = this;
     await actor.client.put('session', '');
     if (subject.sharesLease) this.#lease = await actor.client.holdLease(TTL_SECONDS);
     await subject.prepare?.(this.cell);
-    subject.run(this.cell).then(
+  }
+
+  start(): void {
+    this.subject.run(this.cell).then(
       () => {
         this.outcome = this.#isUnblocked ? 'ok' : 'early';
       },

@@ -1,8 +1,11 @@
 /** A client connected to a node with an older protocol version. */
 
 import t from 'tap';
-import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
+import { watchRequest } from '../../../src/client/requests/key-requests.ts';
+import { adaptRequest } from '../../../src/client/routing/protocol-compatibility.ts';
+import type { Connection } from '../../../src/rpc/connections/connection.ts';
 import { RELEASES } from '../../released/releases.ts';
 import { serve, startFakeNode } from '../fake-node.ts';
 
@@ -21,4 +24,12 @@ t.test('an unsupported request fails with ClusterTooOld and is not sent', async 
     node.requests.map(({ type }) => type),
     [FrameType.Put],
   );
+});
+
+t.test('only a node that knows the flag is told that a watch is resumed', async (t) => {
+  const body = { ...watchRequest('a', {}), watchId: 1, isResumed: true };
+  const sentTo = (version: number) =>
+    adaptRequest({ hello: { version } } as Connection, { type: FrameType.WatchCreate, body });
+  t.match(sentTo(RELEASES['0.4'].protocolVersion), { body: { isResumed: false } });
+  t.match(sentTo(PROTOCOL_VERSION), { body: { isResumed: true } });
 });

@@ -3,9 +3,9 @@
 import t from 'tap';
 import { THROTTLE_MS_MAX, WINDOW_WORK_MAX, WINDOW_WORK_MIN } from '../../../include/fairness.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
-import { ProtectedKeys } from '../../../src/base/protected-keys.ts';
 import { Scheduler, Share } from '../../../src/gateway/fairness/scheduler.ts';
 import { Window } from '../../../src/gateway/fairness/window.ts';
+import { ProtectedKeys } from '../../../src/rpc/codecs/protected-keys.ts';
 import { putOf, putOp, rangeOf, txnOf, txnOp } from '../../kvstore/store-requests.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 
@@ -45,6 +45,7 @@ function start(queuedWorkMax = Number.POSITIVE_INFINITY) {
     inFlight.delete(sent);
     const body = outcomeOf(nameOf(sent.request));
     if (typeof body === 'number') sent.reject(new KvorumError(body));
+    else if (body instanceof KvorumError) sent.reject(body);
     else sent.resolve({ type: sent.request.type, body });
     return nameOf(sent.request);
   };
@@ -166,6 +167,24 @@ t.test('a rate limit delays only the requests that meet it, and fails them last'
   clock.advance(THROTTLE_MS_MAX);
   limit();
   t.strictSame(failed, [['b', ErrorCode.RateLimited]]);
+});
+
+t.test('a request does not wait behind those of another limit', async (t) => {
+  const { clock, connect, respond, sent } = start();
+  const send = connect();
+  const lookUp = { type: FrameType.LeaseTimeToLive, body: { id: 1n, keys: false } };
+  for (const request of [put('a'), put('a'), put('b'), lookUp]) send(request);
+  times(4, () => respond((name) => new KvorumError(ErrorCode.RateLimited, `limit on ${name}`)));
+  clock.advance(25);
+  t.strictSame(sent().sort(), [nameOf(lookUp), 'a', 'b']);
+});
+
+t.test('a health check passes a flood of gets, even of protected keys', async (t) => {
+  const { connect, sent } = start();
+  const send = connect();
+  for (const key of ['a', 'leases/a']) times(1_000, () => send(get(key)));
+  for (const key of ['health', '/registry/health']) send(get(key));
+  t.strictSame(sent().slice(-2), ['health', '/registry/health']);
 });
 
 t.test('a window grows with distance, and shrinks when requests queue in the node', async (t) => {

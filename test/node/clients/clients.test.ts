@@ -95,8 +95,33 @@ t.test('a block stops every protocol, but not health checks or administration', 
   t.match(await http(`${gateways[1]}/v3/kv/put`, { key: 'YQ==' }), /^403 .*clients unblock/);
   t.match(await http(`${gateways[1]}/health`), /^200/);
   await client.revokeLease(id);
+  await clientOf(t, client.endpoints).addRole('without a session');
   member.clients.blocks.expire(member.options.clock.nowMs() + 600_000);
   await client.put('a', '1');
+});
+
+t.test("a blocked client's attempts add no log entries", async (t) => {
+  const { endpoint, gateways } = await startStage(t);
+  const root = (await enableAuth(t, [endpoint])) as CoreClient;
+  await addUser(root, 'ann', 'a');
+  const connect = () => clientOf(t, [endpoint], { user: 'ann', password: PASSWORD });
+  const ann = connect();
+  const { id } = await ann.grantLease(600);
+  const headers = { authorization: (await root.logIn('ann', PASSWORD)).token };
+  // This opens the gateway's own session.
+  await http(`${gateways[0]}/v3/lease/grant`, { TTL: '600' }, headers);
+  await root.blockClients({ user: 'ann' }, 600);
+  const { commitIndex } = await root.status();
+  for (const each of [ann, connect()]) {
+    await t.rejects(each.put('a', ''), BLOCKED);
+    await t.rejects(each.revokeLease(id + 1n), BLOCKED);
+    await t.rejects(each.compact(1), BLOCKED);
+    await t.rejects(each.addRole('r'), BLOCKED);
+    await each.close();
+  }
+  t.match(await http(`${gateways[0]}/v3/lease/revoke`, { ID: '7' }, headers), /^403/);
+  t.equal((await root.status()).commitIndex, commitIndex);
+  await t.resolves(connect().revokeLease(id));
 });
 
 t.test('a blocked client leaves the queue of a lock', async (t) => {

@@ -1,7 +1,9 @@
 /** A member enforces rate limits on native and etcd clients. */
 
+import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
 import t from 'tap';
-import type { CoreClient } from '../../../include/client.ts';
+import { type CoreClient, PAGE_BYTES } from '../../../include/client.ts';
 import { LIMITS } from '../../../include/limits.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { metricsText } from '../../../src/gateway/monitoring/metrics-text.ts';
@@ -14,14 +16,89 @@ const VALUE = 'v'.repeat(100);
 
 const metricsOf = async (client: CoreClient) => metricsText((await client.metrics()).families);
 
-t.test('a native client is slowed, and its writes keep their order', async (t) => {
+t.test('a native client is slowed, and the writes of a key keep their order', async (t) => {
   const { client } = await startStage(t);
   await client.setRateLimit({ prefix: 'slow/' }, { requestsPerSecond: 20 });
   const startedMs = performance.now();
-  const keys = Array.from({ length: 60 }, (_, slot) => (slot % 2 === 0 ? 'slow/a' : 'free'));
-  const replies = await Promise.all(keys.map((key) => client.put(key, '')));
+  const replies = await Promise.all([
+    ...Array.from({ length: 30 }, () => client.put('slow/a', '')),
+    client.txn({ then: [{ put: 'slow/a' }, { put: 'free' }] }),
+    client.put('free', ''),
+    client.delete('', { prefix: true }),
+  ]);
   t.ok(performance.now() - startedMs >= 490, '10 requests wait beyond the burst');
   t.ok(replies.every(({ revision }, slot) => revision === replies[0]!.revision + slot));
+});
+
+t.test('a limit delays only the requests that it names, and no deletion of a key', async (t) => {
+  const { client } = await startStage(t);
+  await client.setRateLimit({ prefix: 'slow/' }, TINY);
+  await client.setRateLimit({ prefix: 'brisk/' }, { requestsPerSecond: 20 });
+  await client.put('slow/a', VALUE);
+  const held = client.put('slow/b', '');
+  await Promise.all([
+    client.get('free'),
+    client.put('free', ''),
+    ...Array.from({ length: 22 }, () => client.put('brisk/a', '')),
+  ]);
+  const other = clientOf(t, client.endpoints);
+  t.equal((await other.delete('slow/', { prefix: true })).deleted, 1);
+  await client.deleteRateLimit({ prefix: 'slow/' });
+  await t.resolves(held, 'it has waited all the time');
+});
+
+t.test('a RangeStream is one request', async (t) => {
+  const { client, gateways } = await startStage(t);
+  for (const key of 'abc') await client.put(`big/${key}`, Buffer.alloc(PAGE_BYTES));
+  await client.setRateLimit({ prefix: 'big/' }, { ...TINY, requestsPerSecond: 1 });
+  const session = connectHttp2(`http://${gateways[0]}`);
+  t.teardown(() => session.destroy());
+  const head = { ':method': 'POST', ':path': '/etcdserverpb.KV/RangeStream' };
+  const stream = session.request({ ...head, 'content-type': 'application/grpc' });
+  // The fields key and range_end, in one gRPC message.
+  stream.resume().end('\0\0\0\0\x0c\x0a\x04big/\x12\x04big0');
+  const [trailers] = await once(stream, 'trailers');
+  t.equal(trailers['grpc-status'], '0');
+  t.match(await metricsOf(client), /exceeded_total{.*} 0/);
+});
+
+t.test("etcd's Lock keeps its place when a limit is reached while it waits", async (t) => {
+  const { client, gateways } = await startStage(t);
+  for (const key of ['lock/a', 'lock/b']) await client.put(key, '');
+  const locking = http(`${gateways[0]}/v3/lock/lock`, { name: btoa('lock') });
+  await untilReport(client, ({ watchCount }) => watchCount === 1);
+  await client.watch('lock/other').created;
+  await client.setRateLimit({ prefix: 'lock/' }, { ...TINY, watchesMax: 1 });
+  await client.put('lock/b', VALUE);
+  await client.delete('lock/b');
+  const awaited = Buffer.from('lock/a');
+  await Promise.race([
+    locking,
+    untilReport(client, ({ watches }) => watches.some(({ key }) => awaited.equals(key))),
+  ]);
+  await client.delete(awaited);
+  t.match(await locking, /^200/);
+});
+
+t.test('metrics can label limits by position, and HTTP 429 says when to retry', async (t) => {
+  const { client, gateways } = await startStage(t, {
+    limits: { ...LIMITS, limitLabels: 'position' },
+  });
+  await client.setQuota('/acme/', { hardBytes: 1 });
+  await client.setRateLimit({ user: 'acme' }, { watchesMax: 1 });
+  const metrics = await metricsOf(client);
+  t.match(metrics, 'kvorum_quota_hard_limit{prefix="1",resource="bytes"} 1');
+  t.match(metrics, 'kvorum_rate_limit_watches{scope="user",target="1",mode="enforce"} 0');
+  t.notMatch(metrics, 'acme');
+  await client.watch('/w').created;
+  await client.setRateLimit({ prefix: '/w' }, { watchesMax: 1 });
+  const body = JSON.stringify({ key: btoa('/acme/a') });
+  for (const response of [
+    await fetch(`http://${gateways[0]}/v3/kv/put`, { method: 'POST', body }),
+    await fetch(`http://${gateways[0]}/v2/keys/w?wait=true`),
+  ]) {
+    t.strictSame([response.status, response.headers.get('retry-after')], [429, '1']);
+  }
 });
 
 t.test('an exceeded limit rejects every protocol, and spares what must go on', async (t) => {

@@ -4,6 +4,7 @@ import type { Client, Operation } from '../../../../include/client.ts';
 import { TXN_OPS_MAX } from '../../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../../include/rpc.ts';
 import { messageOf } from '../../../base/errors.ts';
+import { outwaitRateLimit } from '../../../client/operations/retry.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { BATCH_BYTES } from '../transfer/write-batch.ts';
 import type { Difference } from './prefix-differences.ts';
@@ -15,13 +16,19 @@ const LIMIT_ERRORS: readonly ErrorCode[] = [ErrorCode.TooManyOperations, ErrorCo
 export class GuardedWrites {
   readonly #client: Pick<Client, 'txn'>;
   readonly #onDone: (difference: Difference) => void;
+  readonly #signal: AbortSignal;
   readonly #pending: Difference[] = [];
   #countMax: number = TXN_OPS_MAX;
   #sizeBytes = 0;
   #writtenCount = 0;
 
   /** @param onDone receives the differences in order, each once its transaction has committed */
-  constructor(client: Pick<Client, 'txn'>, onDone: (difference: Difference) => void) {
+  constructor(
+    client: Pick<Client, 'txn'>,
+    onDone: (difference: Difference) => void,
+    signal: AbortSignal,
+  ) {
+    this.#signal = signal;
     this.#client = client;
     this.#onDone = onDone;
   }
@@ -35,7 +42,7 @@ export class GuardedWrites {
     this.#pending.push(difference);
   }
 
-  /** Sends all pending differences. @throws CommandError */
+  /** Sends all pending differences. @throws CommandError, after which none is pending */
   async send(): Promise<void> {
     this.#sizeBytes = 0;
     while (this.#pending.length > 0) {
@@ -53,16 +60,21 @@ export class GuardedWrites {
   async #commit(writes: readonly Difference[]): Promise<boolean> {
     const when = writes.map(({ key, modRevision }) => ({ key, modRevision }));
     try {
-      const { succeeded } = await this.#client.txn({ when, then: writes.map(operationOf) });
+      const { succeeded } = await outwaitRateLimit(this.#client, this.#signal, () =>
+        this.#client.txn({ when, then: writes.map(operationOf) }),
+      );
       if (!succeeded) throw new Error('another client changed one of the keys');
       this.#writtenCount += writes.length;
       return true;
     } catch (cause) {
       const isTooLarge = cause instanceof KvorumError && LIMIT_ERRORS.includes(cause.code);
       if (isTooLarge && writes.length > 1) return false;
+      this.#pending.length = 0;
       const what = `stopped after ${this.#writtenCount} keys: ${messageOf(cause)}`;
       const first = isTooLarge ? 'raise --max-request-bytes on the members, and ' : '';
-      throw new CommandError(ExitCode.Error, `${what}; ${first}run the command again to finish`);
+      throw new CommandError(ExitCode.Error, `${what}; ${first}run the command again to finish`, {
+        cause,
+      });
     }
   }
 }

@@ -1,8 +1,9 @@
 /** Compares a prefix in a restored store with a running cluster, in bounded memory. */
 
-import { type Client, PAGE_BYTES } from '../../../../include/client.ts';
+import { type Client, PAGE_BYTES, type Page } from '../../../../include/client.ts';
 import type { KeyValue, Store } from '../../../../include/kvstore.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
+import { outwaitRateLimit } from '../../../client/operations/retry.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
 
 /** Leases whose existence is remembered. */
@@ -16,38 +17,57 @@ export type Difference = {
   readonly saved: KeyValue | undefined;
   /** The key's mod revision in the cluster; 0 if it does not exist there. */
   readonly modRevision: number;
+  /** It deletes the key or shortens its value. */
+  readonly freesSpace: boolean;
 };
 
-/** Yields the differences in key order. @param onlyMissing ignores keys that the cluster has */
+/** What to compare. */
+export type Scope = {
+  readonly prefix: Buffer;
+  /** Ignores keys that the cluster has. */
+  readonly onlyMissing: boolean;
+  readonly signal: AbortSignal;
+};
+
+/** Yields the differences in key order. */
 export async function* findDifferences(
   store: Store,
   client: Client,
-  prefix: Buffer,
-  onlyMissing: boolean,
+  { prefix, onlyMissing, signal }: Scope,
 ): AsyncIterable<Difference> {
   const leases = new Map<bigint, boolean>([[0n, true]]);
   const hasLease = async (id: bigint): Promise<boolean> => {
-    const exists = leases.get(id) ?? (await client.leaseTimeToLive(id)).ttlSeconds >= 0;
+    const lookUp = () => outwaitRateLimit(client, signal, () => client.leaseTimeToLive(id));
+    const exists = leases.get(id) ?? (await lookUp()).ttlSeconds >= 0;
     if (leases.size < LEASES_CACHED_MAX) leases.set(id, exists);
     return exists;
   };
-  for await (const [saved, live] of pairUp(savedPairs(store, prefix), client, prefix)) {
+  for await (const [saved, live] of pairUp(
+    savedPairs(store, prefix),
+    livePages(client, prefix, signal),
+  )) {
     if (live !== undefined && onlyMissing) continue;
     if (live && saved?.value.equals(live.value) && saved.lease === live.lease) continue;
     const write = live === undefined ? 'create' : 'update';
     const kind = saved === undefined ? 'delete' : (await hasLease(saved.lease)) ? write : 'skip';
-    yield { kind, key: (saved ?? live)!.key, saved, modRevision: live?.modRevision ?? 0 };
+    const freesSpace = kind !== 'skip' && (saved?.value.length ?? -1) < (live?.value.length ?? 0);
+    yield {
+      kind,
+      key: (saved ?? live)!.key,
+      saved,
+      modRevision: live?.modRevision ?? 0,
+      freesSpace,
+    };
   }
 }
 
 /** Yields each key's pair in the backup and in the cluster. The cluster is read at one revision. */
 async function* pairUp(
   all: Iterator<KeyValue, undefined>,
-  client: Client,
-  prefix: Buffer,
+  pages: AsyncIterable<Page>,
 ): AsyncIterable<readonly [saved: KeyValue | undefined, live: KeyValue | undefined]> {
   let saved = all.next().value;
-  for await (const page of client.pages(prefix, { prefix: true })) {
+  for await (const page of pages) {
     for (const live of page.kvs) {
       for (; saved && saved.key.compare(live.key) < 0; saved = all.next().value) {
         yield [saved, undefined];
@@ -58,6 +78,19 @@ async function* pairUp(
     }
   }
   for (; saved !== undefined; saved = all.next().value) yield [saved, undefined];
+}
+
+/** Waits for a rate limit even at the first page, because the restore is already in progress. */
+async function* livePages(
+  client: Client,
+  prefix: Buffer,
+  signal: AbortSignal,
+): AsyncIterable<Page> {
+  const { first, rest } = await outwaitRateLimit(client, signal, async () => {
+    const rest = client.pages(prefix, { prefix: true, signal })[Symbol.asyncIterator]();
+    return { first: await rest.next(), rest };
+  });
+  for (let page = first; page.done !== true; page = await rest.next()) yield page.value;
 }
 
 function* savedPairs(store: Store, prefix: Buffer): Generator<KeyValue, undefined> {

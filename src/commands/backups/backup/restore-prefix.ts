@@ -15,6 +15,7 @@ import { untilAborted } from '../../../base/until-aborted.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { rejectArguments } from '../../line/errors.ts';
 import { goQuote } from '../../printers/go-quote.ts';
+import { checkEndState, freeingSpace, type PlannedWrite } from '../transfer/fit-quotas.ts';
 import { GuardedWrites } from './guarded-writes.ts';
 import { readSelection, requireTimeline, withBackup } from './open-backup.ts';
 import { findOwnTimeline } from './own-timeline.ts';
@@ -41,23 +42,45 @@ export async function restorePrefix(context: CommandContext, argv: ArgumentsCame
     await withRestoredStore(readerFor(plan.sizeBytes), plan, tmpdir(), async (store) => {
       line.clear();
       const counts = { create: 0, update: 0, delete: 0, skip: 0 };
-      const print = ({ kind, key }: Difference): void =>
-        terminal.write(`${SIGNS[kind]} ${goQuote(key)}\n`);
-      const writes = new GuardedWrites(client, print);
-      const onlyMissing = argv['only-missing'] === true;
-      for await (const difference of findDifferences(store, client, prefix, onlyMissing)) {
-        signal.throwIfAborted();
-        const { kind } = difference;
+      let lastSkipped: Buffer = Buffer.alloc(0);
+      const report = ({ kind, key }: Difference): void => {
+        // A second pass meets the skipped keys again.
+        if (kind === 'skip' && key.compare(lastSkipped) <= 0) return;
+        if (kind === 'skip') lastSkipped = key;
         counts[kind] += 1;
-        if (isDryRun) print(difference);
-        else await writes.add(difference);
-        if (counts[kind] % 1_000 === 0) await terminal.drained();
-      }
-      await writes.send();
+        terminal.write(`${SIGNS[kind]} ${goQuote(key)}\n`);
+      };
+      const onlyMissing = argv['only-missing'] === true;
+      const differences = () => findDifferences(store, client, { prefix, onlyMissing, signal });
+      const writes = new GuardedWrites(client, report, signal);
+      const pass = async (isWanted: (difference: Difference) => boolean): Promise<number> => {
+        let count = 0;
+        for await (const difference of differences()) {
+          signal.throwIfAborted();
+          if (!isWanted(difference)) continue;
+          if (isDryRun) report(difference);
+          else await writes.add(difference);
+          count += 1;
+          if (count % 1_000 === 0) await terminal.drained();
+        }
+        await writes.send();
+        return count;
+      };
+      if (!isDryRun) await checkEndState(client, writesOf(differences()));
+      await freeingSpace(
+        () => pass(() => true),
+        () => pass(({ freesSpace }) => freesSpace),
+      );
       const done = `${counts.create} created, ${counts.update} updated, ${counts.delete} deleted`;
       const skipped = counts.skip > 0 ? `, ${counts.skip} skipped as their lease has ended` : '';
       const title = isDryRun ? 'Dry run for' : 'Restored';
       terminal.write(`${title} revision ${store.revision()}: ${done}${skipped}\n`);
     });
   });
+}
+
+async function* writesOf(differences: AsyncIterable<Difference>): AsyncGenerator<PlannedWrite> {
+  for await (const { kind, key, saved } of differences) {
+    if (kind !== 'skip') yield { key, value: saved?.value };
+  }
 }

@@ -5,12 +5,14 @@ import type { ArgumentsCamelCase } from 'yargs';
 import type { OperatorClient } from '../../../../include/client.ts';
 import type { BackupView } from '../../../../include/dashboard.ts';
 import { Role } from '../../../../include/node.ts';
-import type { StatusReply } from '../../../../include/rpc.ts';
+import { ErrorCode, type StatusReply } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../base/clock.ts';
+import { hasCode, messageOf } from '../../../base/errors.ts';
 import { untilAborted } from '../../../base/until-aborted.ts';
 import { backupViewOf } from '../../../client/operations/backup-view.ts';
 import { ClusterMonitor } from '../../../client/operations/cluster-monitor.ts';
 import { numberOf } from '../../../client/operations/node-rates.ts';
+import { isTransient } from '../../../client/operations/retry.ts';
 import { rejectPositionals } from '../../line/arguments.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
@@ -50,6 +52,7 @@ export async function untilBackedUp(
     if (index === undefined) await untilAborted(client.alarms(), signal);
     const waitedSeconds = (clock.nowMs() - startMs) / 1_000;
     const nodes = await untilAborted(monitor.poll(), signal);
+    if (nodes.every(({ sample }) => sample === undefined)) await checkPermission(client, signal);
     index ??= appliedIndexOf(nodes.map(({ status }) => status));
     const view = backupViewOf(nodes);
     const { sample } = nodes.find(({ nodeId }) => nodeId === view?.nodeId) ?? {};
@@ -67,6 +70,17 @@ export async function untilBackedUp(
     }
     await sleep(POLL_MS);
   }
+}
+
+/** Throws the reason why no member reports its metrics, unless waiting may help. */
+async function checkPermission(client: OperatorClient, signal: AbortSignal): Promise<void> {
+  await client.metrics({ signal }).catch((error: unknown) => {
+    if (hasCode(error, ErrorCode.PermissionDenied)) {
+      const remedy = 'reading the state of the backup needs the root role';
+      throw new CommandError(ExitCode.Error, `${messageOf(error)}: ${remedy}`);
+    }
+    if (!isTransient(error)) throw error;
+  });
 }
 
 /** Returns the highest applied index, or undefined without the leader's, as the others may lag. */

@@ -56,7 +56,7 @@ export class MigrationRunner {
       async (inner) => {
         await migration.follow(cutover, inner);
         const outcome = await this.#compare(migration.revision, inner);
-        await leases.compare(migration.revision);
+        await this.#retry('a cluster', inner, () => leases.compare(migration.revision));
         return outcome;
       },
     ).finally(() => this.#line.clear());
@@ -70,17 +70,22 @@ export class MigrationRunner {
   }
 
   async #compare(revision: number, signal: AbortSignal): Promise<Outcome> {
-    const withRetries = (serverName: string, { readPage }: Side): ReadPage => {
-      const retryOptions = { serverName, signal, onWarning: this.#warn };
-      return (start, at) => retryTransient(retryOptions, () => readPage(start, at));
-    };
+    const withRetries =
+      (serverName: string, { readPage }: Side): ReadPage =>
+      (start, at) =>
+        this.#retry(serverName, signal, () => readPage(start, at));
     const comparison = await compareSides(
       withRetries('the source', this.#source),
       withRetries('the destination', this.#destination),
       revision,
       (keyCount) => this.#report(`comparing at revision ${revision}: ${keyCount} keys`),
     );
-    return { ...comparison, revision, sourceRevision: await this.#source.revision() };
+    const sourceRevision = await this.#retry('the source', signal, this.#source.revision);
+    return { ...comparison, revision, sourceRevision };
+  }
+
+  #retry<T>(serverName: string, signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+    return retryTransient({ serverName, signal, onWarning: this.#warn }, attempt);
   }
 
   readonly #warn = (text: string): void => {

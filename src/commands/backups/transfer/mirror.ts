@@ -6,16 +6,17 @@
  * key's final state and is idempotent, so a write with an unknown outcome is simply retried.
  */
 
-import type { Client, Operation } from '../../../../include/client.ts';
+import type { Client, Operation, OperatorClient, Page } from '../../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
 import { whenAborted } from '../../line/interrupts.ts';
+import { checkEndState, freeingSpace, shrinking } from './fit-quotas.ts';
 import { retryTransient } from './retry.ts';
-import { BATCH_BYTES, WriteBatch } from './write-batch.ts';
+import { BATCH_BYTES, keyName, WriteBatch } from './write-batch.ts';
 
 /** The clusters and settings of a mirror. */
 export type MirrorOptions = {
   readonly source: Client;
-  readonly destination: Client;
+  readonly destination: OperatorClient;
   /** Prefix of the keys to mirror; empty for all keys. */
   readonly prefix: Buffer;
   /** Replaces `prefix` in the destination's keys. */
@@ -27,6 +28,8 @@ export type MirrorOptions = {
   /** Called once when a transient failure starts, and once when it ends. */
   readonly onWarning: (text: string) => void;
 };
+
+type Pair = Pick<KeyValue, 'key' | 'value'>;
 
 /** A write operation and its size. */
 type Write = {
@@ -41,6 +44,8 @@ export class Mirror {
   writtenCount = 0;
   readonly #options: MirrorOptions;
   #batch: WriteBatch;
+  /** The revision at which the source was last read. */
+  #readRevision = 0;
 
   constructor(options: MirrorOptions) {
     this.#options = options;
@@ -50,24 +55,45 @@ export class Mirror {
   /** Runs until `signal` aborts, rejecting with its reason, or until a permanent error. */
   async run(signal: AbortSignal): Promise<void> {
     const { startRevision } = this.#options;
-    const start =
-      startRevision > 0
-        ? startRevision
-        : (await this.#retry('source', signal, () => this.#copy(signal))) + 1;
+    const start = startRevision > 0 ? startRevision : (await this.#copyAll(signal)) + 1;
     await this.#follow(start, signal);
   }
 
-  /** Copies all pairs and returns the revision at which they were read. */
-  async #copy(signal: AbortSignal): Promise<number> {
-    const { source, prefix } = this.#options;
-    let revision = 0;
-    this.#batch = this.#newBatch();
-    for await (const page of source.pages(prefix, { prefix: true })) {
-      revision = page.revision;
-      for (const pair of page.kvs) await this.#add([this.#putOf(pair)], signal);
+  /** Makes the initial copy, unless a limit would stop the mirror. Returns its revision. */
+  async #copyAll(signal: AbortSignal): Promise<number> {
+    const { source, destination, prefix } = this.#options;
+    const read = () => this.#pairs(source.pages(prefix, { prefix: true, signal }));
+    const copy = (pairs: () => AsyncIterable<Pair>): Promise<number> =>
+      this.#retry('source', signal, () => this.#copy(pairs(), signal));
+    // This also reports an unavailable source, for which the watch would wait in silence.
+    await this.#retry('source', signal, () =>
+      source.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true }),
+    );
+    const trial = source.watch(prefix, { prefix: true, signal });
+    await trial.created.finally(() => trial.close().then(() => signal.throwIfAborted()));
+    await this.#retry('destination', signal, () => checkEndState(destination, read()));
+    await freeingSpace(
+      () => copy(read),
+      () => copy(() => shrinking(destination, read(), signal)),
+    );
+    return this.#readRevision;
+  }
+
+  /** Yields the source's pairs with the destination's keys. */
+  async *#pairs(pages: AsyncIterable<Page>): AsyncGenerator<Pair> {
+    for await (const { revision, kvs } of pages) {
+      this.#readRevision = revision;
+      for (const { key, value } of kvs) yield { key: this.#keyOf(key), value };
     }
+  }
+
+  /** Writes pairs, and returns their number. */
+  async #copy(pairs: AsyncIterable<Pair>, signal: AbortSignal): Promise<number> {
+    const before = this.writtenCount;
+    this.#batch = this.#newBatch();
+    for await (const pair of pairs) await this.#add([putOf(pair)], signal);
     await this.#send(signal);
-    return revision;
+    return this.writtenCount - before;
   }
 
   async #follow(startRevision: number, signal: AbortSignal): Promise<void> {
@@ -89,7 +115,7 @@ export class Mirror {
   /** Adds one revision's writes, splitting them across transactions only if they do not fit. */
   async #add(writes: readonly Write[], signal: AbortSignal): Promise<void> {
     if (!this.#batch.fits(writes)) await this.#send(signal);
-    for (const write of writes) {
+    for (const write of this.#batch.fits(writes) ? writes : deletionsFirst(writes)) {
       if (!this.#batch.fits([write])) await this.#send(signal);
       this.#batch.add(write.key, write.sizeBytes, write.operation);
     }
@@ -118,20 +144,25 @@ export class Mirror {
   }
 
   #writeOf({ kind, kv }: WatchEvent): Write {
-    if (kind === EventKind.Put) return this.#putOf(kv);
     const key = this.#keyOf(kv.key);
+    if (kind === EventKind.Put) return putOf({ key, value: kv.value });
     return { key, sizeBytes: key.length, operation: { delete: key } };
-  }
-
-  #putOf({ key: sourceKey, value }: KeyValue): Write {
-    const key = this.#keyOf(sourceKey);
-    return { key, sizeBytes: key.length + value.length, operation: { put: key, value } };
   }
 
   #keyOf(key: Buffer): Buffer {
     const { prefix, destinationPrefix } = this.#options;
     return Buffer.concat([destinationPrefix, key.subarray(prefix.length)]);
   }
+}
+
+function putOf({ key, value }: Pair): Write {
+  return { key, sizeBytes: key.length + value.length, operation: { put: key, value } };
+}
+
+/** Moves the deletions of a revision to its front, so that no part of it exceeds a quota. */
+function deletionsFirst(writes: readonly Write[]): readonly Write[] {
+  if (new Set(writes.map(({ key }) => keyName(key))).size < writes.length) return writes;
+  return writes.toSorted((a, b) => Number('put' in a.operation) - Number('put' in b.operation));
 }
 
 /** Groups events by revision. */

@@ -8,9 +8,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../../../include/client.ts';
 import type { Registration, ServiceEndpoint } from '../../../../include/recipes.ts';
-import { messageOf } from '../../../base/errors.ts';
 import { untilAborted } from '../../../base/until-aborted.ts';
+import { isTransient } from '../../../client/operations/retry.ts';
 import { registerService } from '../../../client/recipes/services.ts';
+import { CommandError, exitCodeOf } from '../../line/errors.ts';
 import { type Check, runChecks } from './checks.ts';
 
 /** Check interval while a starting service has not been healthy yet, in milliseconds. */
@@ -37,11 +38,15 @@ export type KeepOptions = {
   readonly tell: (line: string) => void;
 };
 
-/** Keeps the service registered while healthy until `signal` aborts, then deregisters it. */
+/**
+ * Keeps the service registered while healthy until `signal` aborts, then deregisters it.
+ * @throws CommandError if the first registration fails permanently
+ */
 export async function keepRegistered(options: KeepOptions, signal: AbortSignal): Promise<void> {
   const { title, endpoint, checks, intervalMs, deregisterAfterMs, tell } = options;
   let registration: Registration | undefined;
   let wasHealthy = false;
+  let wasRegistered = false;
   let failedMs: number | undefined;
   let lastError = '';
   while (!signal.aborted) {
@@ -56,11 +61,18 @@ export async function keepRegistered(options: KeepOptions, signal: AbortSignal):
         const pending = register(options);
         const result = await untilAborted(pending, signal).catch(() => undefined);
         if (result === undefined) return deregister(pending);
-        if (typeof result !== 'string') {
+        if (!(result instanceof Error)) {
           registration = result;
+          wasRegistered = true;
+          lastError = '';
           tell(`${title} is registered at ${endpoint.address}`);
-        } else if (result !== lastError) tell(`${title} cannot be registered: ${result}`);
-        lastError = typeof result === 'string' ? result : '';
+        } else {
+          const text = `${title} cannot be registered: ${result.message}`;
+          if (!wasRegistered && !isTransient(result))
+            throw new CommandError(exitCodeOf(result), text);
+          if (text !== lastError) tell(text);
+          lastError = text;
+        }
       }
     } else {
       failedMs ??= performance.now();
@@ -78,26 +90,26 @@ export async function keepRegistered(options: KeepOptions, signal: AbortSignal):
   if (registration !== undefined) await deregister(registration);
 }
 
-/** Registers the service. Returns the registration, or the error message on failure. */
-async function register(options: KeepOptions): Promise<Registration | string> {
+/** Registers the service. Returns the registration, or the error. */
+async function register(options: KeepOptions): Promise<Registration | Error> {
   const { client, name, endpoint, ttlSeconds } = options;
   try {
     return await registerService(client, name, endpoint, { ttlSeconds });
   } catch (cause) {
-    return messageOf(cause);
+    return cause instanceof Error ? cause : new Error(String(cause));
   }
 }
 
 /** Removes a registration, which may still be in flight. */
 async function deregister(
-  registration: Registration | Promise<Registration | string>,
+  registration: Registration | Promise<Registration | Error>,
 ): Promise<void> {
   const waiting = new AbortController();
   const late = pause(DEREGISTER_TIMEOUT_MS, undefined, { signal: waiting.signal }).catch(
     () => undefined,
   );
   const removed = Promise.resolve(registration).then((result) =>
-    typeof result === 'string' ? undefined : result.deregister(),
+    result instanceof Error ? undefined : result.deregister(),
   );
   await Promise.race([removed.catch(() => undefined), late]);
   waiting.abort();
