@@ -82,7 +82,7 @@ export class LogTrim {
     const heldIndex = nowMs < this.#heldUntilMs ? this.#heldIndex : Number.POSITIVE_INFINITY;
     const indexMax = Math.min(store.durableApplied(), heldIndex);
     core.compactTo(raft, { ...this.#limits, bytesMax }, indexMax);
-    this.#trimToBarrier();
+    this.#trimToBarrier(indexMax);
     const index = core.startIndex(raft);
     if (index > wal.baseIndex) {
       assert(
@@ -108,14 +108,14 @@ export class LogTrim {
     return store.isDowngrading() && !isReadable ? protocolVersion : store.clusterVersion();
   }
 
-  #trimToBarrier(): void {
+  #trimToBarrier(indexMax: LogIndex): void {
     const { raft, store } = this.#options;
     if (!store.isDowngrading()) this.#barrierIndex = 0;
     else if (this.#barrierIndex === 0 && isReadableLater(raft, store)) {
       this.#barrierIndex = store.applied().index;
     }
     if (core.startIndex(raft) >= this.#barrierIndex) return;
-    core.compact(raft, Math.min(this.#barrierIndex, store.durableApplied()));
+    core.compact(raft, Math.min(this.#barrierIndex, indexMax));
   }
 }
 

@@ -42,6 +42,24 @@ t.test('older members are refused until compacted data is physically removed', a
   t.equal(trim.versionMin, version);
 });
 
+t.test('a downgrade keeps the entries that the backup has not read', async (t) => {
+  const lone = await LoneMember.start(t);
+  const { options, store, raft, background } = lone.member;
+  background.logTrim.holdAfter(0, 600_000);
+  const readIndex = store.applied().index;
+  const body = { action: DowngradeAction.Enable, version: protocolVersionOf('0.4') };
+  await lone.write({ type: FrameType.Downgrade, body });
+  await store.flush();
+  let nowMs = TRIM_INTERVAL_MS;
+  const trim = new LogTrim({ ...options, clock: { nowMs: () => nowMs } });
+  trim.holdAfter(readIndex, TRIM_INTERVAL_MS);
+  trim.run();
+  t.equal(raft.log.startIndex, readIndex);
+  nowMs += TRIM_INTERVAL_MS;
+  trim.run();
+  t.equal(trim.versionMin, body.version, 'until the reader has moved on');
+});
+
 t.test('a member with little memory keeps less of its log', async (t) => {
   const lone = await LoneMember.start(t);
   const mib = 1024 * 1024;
