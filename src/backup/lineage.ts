@@ -1,13 +1,14 @@
 /**
- * How the timelines of a target are related, and which one is current. Pure.
+ * How the timelines of a target are related. Pure.
  *
- * Clocks do not decide this. A leader that opens a timeline notes the state of all other heads. Its
+ * Clocks decide nothing here. A leader that opens a timeline notes the state of all other heads. Its
  * timeline follows another for as long as that one's head stays the same. Two timelines that were
  * written at the same time never follow each other.
  */
 
 import type { SourceCluster } from '../../include/backup.ts';
 import type { Random } from '../base/random.ts';
+import { type Copy, findLatest } from '../node/standing/descent.ts';
 import { formatIncarnation } from '../node/standing/own-incarnation.ts';
 import type { TimelineHead } from './catalog.ts';
 import type { Head } from './format/head.ts';
@@ -20,6 +21,10 @@ const SEEN_MAX = 1_000;
 
 /** Two copies that leave a timeline together would meet again if both took the next number. */
 const SKIPPED_NUMBERS_MAX = 100;
+
+/** A timeline, as its head describes it. */
+export type TimelineCopy = Copy<string> &
+  Required<Pick<Copy, 'timeline' | 'replaces' | 'isForked'>>;
 
 /** Returns the timelines of one history, in the order of their creation. */
 export function timelinesOf(history: number, heads: readonly TimelineHead[]): TimelineHead[] {
@@ -71,19 +76,56 @@ export function noteOthers(heads: readonly TimelineHead[], own?: TimelineHead): 
 
 /** Returns the other timelines with backups that have the same first ancestor. */
 export function relativesOf(own: TimelineHead, heads: readonly TimelineHead[]): TimelineHead[] {
-  const parents = new Map(heads.map(({ id, head }) => [id, head.parent]));
-  const rootOf = (id: string): string => {
-    const path = new Set([id]);
-    for (const each of path) path.add(parents.get(each) || each);
-    return [...path].at(-1)!;
-  };
-  const root = rootOf(own.id);
-  return heads.filter(({ id, head }) => id !== own.id && head.index > 0 && rootOf(id) === root);
+  const lines = linesOf(heads);
+  const root = lines.get(own.id)?.at(-1);
+  return heads.filter(
+    ({ id, head }) => id !== own.id && head.index > 0 && lines.get(id)!.at(-1) === root,
+  );
 }
 
-/** Returns whether a related cluster took over after a timeline was last written. */
-export function isReplaced(own: TimelineHead, heads: readonly TimelineHead[]): boolean {
-  return relativesOf(own, heads).some((relative) => follows(relative, own));
+/** Describes the timelines of a target for `compareDescent`, in their order. */
+export function describeTimelines(heads: readonly TimelineHead[]): TimelineCopy[] {
+  const lines = linesOf(heads);
+  const written = heads.filter(({ head }) => head.index > 0);
+  return heads.map((own) => {
+    const { id, head } = own;
+    const history = historyOf(id);
+    const parents = new Set(lines.get(id)!.map(historyOf));
+    parents.delete(history);
+    const isRelative = (other: TimelineHead): boolean =>
+      other !== own && lines.get(other.id)!.at(-1) === lines.get(id)!.at(-1);
+    const replaced = heads.filter((other) => isRelative(other) && follows(own, other));
+    return {
+      history,
+      ancestors: [...parents].reverse().map((parent) => ({ history: parent, index: undefined })),
+      lastIndex: head.index,
+      commitIndex: head.index,
+      timeline: id,
+      replaces: head.index === 0 ? [] : replaced.map((other) => other.id),
+      isForked: written.some((other) => other.id !== id && historyOf(other.id) === history),
+    };
+  });
+}
+
+/** Returns the timelines that no related one has replaced. Of several, none is the latest. */
+export function latestTimelines(heads: readonly TimelineHead[]): TimelineHead[] {
+  const latest = findLatest(describeTimelines(heads)).map(({ timeline }) => timeline);
+  return heads.filter(({ id }) => latest.includes(id));
+}
+
+/** Returns for each timeline its id, followed by its parent and all earlier ancestors. */
+function linesOf(heads: readonly TimelineHead[]): Map<string, string[]> {
+  const parents = new Map(heads.map(({ id, head }) => [id, head.parent]));
+  const lineOf = (id: string): string[] => {
+    const line = new Set([id]);
+    for (const each of line) line.add(parents.get(each) || each);
+    return [...line];
+  };
+  return new Map(heads.map(({ id }) => [id, lineOf(id)]));
+}
+
+function historyOf(timeline: string): string {
+  return timeline.split('-')[0]!;
 }
 
 function follows({ head: later }: TimelineHead, { id, head }: TimelineHead): boolean {

@@ -2,7 +2,7 @@
 
 import { BackupError } from '../../../include/backup.ts';
 import { readHeads, readTimeline, type Timeline, type TimelineHead } from '../catalog.ts';
-import { isReplaced, relativesOf } from '../lineage.ts';
+import { latestTimelines, relativesOf } from '../lineage.ts';
 import type { Target } from '../target/target.ts';
 
 /**
@@ -25,7 +25,8 @@ export async function chooseTimeline(
     const what = id ? `has no timeline ${id}` : 'holds backups of several clusters';
     throw timelineNeeded(`${target.url} ${what}`, found.length > 0 ? found : usable);
   };
-  const current = only(usable.filter((each) => (id ? each.id === id : !isReplaced(each, heads))));
+  const named = id ? heads.filter((each) => each.id === id) : latestTimelines(heads);
+  const current = only(named.filter((each) => usable.includes(each)));
   const relatives = !id && timeMs < current.head.createdMs ? relativesOf(current, heads) : [];
   const then = relatives.filter(({ head }) => head.createdMs <= timeMs && timeMs <= head.currentMs);
   return readTimeline(target, then.length > 0 ? only(then) : current);

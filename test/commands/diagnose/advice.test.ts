@@ -64,13 +64,14 @@ function member(nodeId: number, lastIndex: number, leader?: number, more: Partia
   });
 }
 
-function backup(lastIndex: number): Source {
+function backup(lastIndex: number, more: Partial<Source> = {}): Source {
   const own = { nodeId: undefined, configuration: undefined, home: undefined, lastTerm: undefined };
   return directory(0, lastIndex, {
     ...own,
     kind: 'backup',
     location: '/b',
     timeline: `${FIRST}-1`,
+    ...more,
   });
 }
 
@@ -132,7 +133,95 @@ t.test('a backup is restored only if it is ahead of every directory', async (t) 
   t.strictSame(actionsOf(advise(directory(0, 9), backup(9))), ['inspect', 'force']);
   t.strictSame(actionsOf(advise(directory(0, 9), backup(10))), ['inspect', 'restore', 'force']);
   const rolledBack = advise(directory(0, 9), directory(1, 9), directory(2, 9), backup(10));
-  t.match(rolledBack, { verdict: 'conflict', options: [{ loses: /index 10/ }, {}] });
+  t.strictSame(actionsOf(rolledBack), ['restore', 'start']);
+  t.match(rolledBack, { verdict: 'conflict', options: [{}, { loses: /\/b shows commits.* 10/ }] });
+});
+
+const successor = (more: Partial<Source> = {}): Source =>
+  backup(12, {
+    history: SECOND,
+    timeline: `${SECOND}-1`,
+    ancestors: [{ history: FIRST, index: undefined }],
+    replaces: [`${FIRST}-1`],
+    ...more,
+  });
+
+t.test('the backup of a later history comes before an intact old majority', async (t) => {
+  const advice = advise(directory(1, 20), directory(2, 20), backup(20), successor());
+  t.strictSame(actionsOf(advice), ['inspect', 'restore', 'start']);
+  t.match(advice.summary, /History B is the latest/);
+  t.match(advice.options[2]!.loses, /only history B has.*kept in \/b/);
+});
+
+t.test("a drill's timeline is not restored once the cluster has run again", async (t) => {
+  const own = backup(9, { replaces: [`${SECOND}-1`] });
+  const all = [0, 1, 2].map((id) => directory(id, 9));
+  const advice = advise(...all, own, successor({ replaces: [] }));
+  t.match(advice, { verdict: 'stopped', options: [{ action: 'start', loses: /history B/ }] });
+});
+
+t.test('of two timelines of one history, the one that ran last is restored', async (t) => {
+  const later = { timeline: `${FIRST}-7`, replaces: [`${FIRST}-1`], isForked: true };
+  const sources = [backup(50, { isForked: true }), backup(10, later)];
+  const advice = advise(...sources);
+  t.match(commandsOf(advice), /--point 00000000000a-7@10/);
+  t.match(advice.options, [{ action: 'restore', loses: /index 50/ }]);
+  const running = [0, 1, 2].map((id) => member(id, 11, 0));
+  t.match(advise(...running, ...sources), { verdict: 'healthy', summary: /index 50/ });
+});
+
+t.test('a start loses nothing only if every source proves it', async (t) => {
+  const voters = [directory(0, 5), directory(1, 5)];
+  const lossWith = (source: Source) =>
+    advise(...voters, source).options.find(({ action }) => action === 'start')!.loses;
+  t.equal(lossWith(directory(2, 4)), '');
+  t.equal(lossWith(backup(5)), '');
+  t.match(lossWith(directory(2, 25, { walFault: 'lost' })), /\/data\/2 shows commits.* 25/);
+  const unknown = { kind: 'snapshot', clusterId: '', history: '', timeline: '' } as const;
+  t.match(lossWith(backup(0, { ...unknown, hasData: true })), /kept in \/b/);
+});
+
+t.test('a rolled-back majority is not started before the voter that is ahead', async (t) => {
+  const advice = advise(directory(0, 9), directory(1, 9), directory(2, 27));
+  t.match(advice.options, [{ title: /^Force.*member 2$/ }, { loses: /\/data\/2 shows commits/ }]);
+  t.match(advise(directory(0, 9), directory(2, 27)).options[0], { action: 'start', loses: /^$/ });
+});
+
+t.test('a forced copy does not come before the cluster that went on without it', async (t) => {
+  const forced = { history: SECOND, ancestors: [{ history: FIRST, index: 9 }] };
+  const copy = directory(2, 30, { ...forced, location: '/c', configuration: configurationOf([2]) });
+  const keptFirst = (...ids: number[]) =>
+    advise(...ids.map((id) => directory(id, 12)), copy).options.find(({ keeps }) => keeps)!.keeps;
+  t.equal(keptFirst(0, 1, 2), 'A');
+  t.equal(keptFirst(0, 1), 'B', 'unless it is that member itself');
+});
+
+t.test('unseen members are started only beside a running one with the data', async (t) => {
+  const textsOf = (...sources: Source[]) =>
+    advise(...sources)
+      .options[0]!.steps.map(({ text }) => text)
+      .join();
+  t.match(textsOf(member(0, 9)), /Start members 1 and 2/);
+  t.notMatch(textsOf(directory(0, 9)), /Start/);
+  t.notMatch(textsOf(member(0, 9), backup(12)), /Start/);
+});
+
+t.test("a force and a restore keep each member's role, zone and priority", async (t) => {
+  const plain = configurationOf([0, 1, 2, 3], 4);
+  const [first, ...rest] = plain.roster!.members;
+  const standby = { ...rest.pop(), goal: MemberGoal.Learner, zone: 'west', leaderPriority: 0 };
+  const roster = { nextId: 4, members: [{ ...first, zone: 'east' }, ...rest, standby] };
+  const configuration = { ...plain, voters: [0, 1, 2], learners: [3], roster };
+  const sources = [3, 0].map((id) => directory(id, 9, { configuration }));
+  const [, restore, force] = advise(...sources, backup(10)).options;
+  t.match(force!.title, /from member 0$/, 'a voter is preferred');
+  for (const option of [restore, force]) {
+    const commands = commandsOf({ options: [option] });
+    t.match(commands, /--zone east --data-dir \/data\/0$/m);
+    t.match(commands, /member add node-3 \S+ \S+ --learner/);
+    t.match(commands, /--learner --zone west --leader-priority 0 --data-dir \/data\/3$/m);
+  }
+  t.match(advise(sources[0]!).options[1]!.steps.at(-1)!.text, /learner on host-3 is now a voter/);
 });
 
 t.test('a superseded directory is a rival only if it went on after the force', async (t) => {

@@ -2,13 +2,29 @@
  * Chooses the safest next step from the facts. Pure.
  *
  * - Starting or inspecting a member comes before any step that cannot be undone.
- * - An option that gives up writes says which.
- * - If several histories hold writes of their own, each gets an option, and none is preferred.
+ * - An option loses nothing only if what it keeps is proved to contain every source.
+ * - If several histories hold writes of their own, each gets an option, the latest first.
  */
 
+import { Descent, isLater } from '../../../node/standing/descent.ts';
 import { clientLine, dataDirOf } from './command-lines.ts';
-import { endpointOf, type Facts, isLive, isServing, ownRecord, type Source } from './facts.ts';
-import { groupByHistory, type History, isContainedIn, isEmpty } from './histories.ts';
+import {
+  compareHistories,
+  contendersOf,
+  describeLosses,
+  describePosition,
+  relativesOf,
+} from './contenders.ts';
+import {
+  endpointOf,
+  type Facts,
+  isArchive,
+  isLive,
+  isServing,
+  ownRecord,
+  type Source,
+} from './facts.ts';
+import { compareSources, groupByHistory, type History, isEmpty } from './histories.ts';
 import {
   forceSteps,
   isIncomplete,
@@ -20,6 +36,7 @@ import {
 } from './plans.ts';
 import {
   hasMajority,
+  isLearner,
   isUnseen,
   nameMembers,
   type Seat,
@@ -68,6 +85,9 @@ export type Diagnosis = { readonly histories: readonly History[]; readonly advic
 
 type Decision = Omit<Advice, 'unseen'>;
 
+/** The facts, with their histories. */
+type Case = Facts & { readonly histories: readonly History[] };
+
 const COMPACTED = 'Earlier revisions are compacted, so watchers must read the keys again.';
 
 /** Returns the histories among the facts, and what to do. */
@@ -78,21 +98,7 @@ export function diagnose(facts: Facts): Diagnosis {
     id: record.id,
     endpoint: endpointOf(record),
   }));
-  return { histories, advice: { ...decide(facts, histories, seatings), unseen } };
-}
-
-/** Returns the histories that could continue. Copies count only if no member has any data. */
-function contendersOf(histories: readonly History[]): readonly History[] {
-  for (const counts of [isLive, () => true]) {
-    const holding = histories.filter(({ sources }) => sources.some((s) => counts(s) && s.hasData));
-    const found = holding.filter(
-      (old) =>
-        old.sources.some(isServing) ||
-        !holding.some((later) => isContainedIn(later, old, old.sources.filter(counts))),
-    );
-    if (found.length > 0) return found;
-  }
-  return histories.slice(0, 1);
+  return { histories, advice: { ...decide({ ...facts, histories }, seatings), unseen } };
 }
 
 function unseenOf(seatings: readonly Seating[]): Seat[] {
@@ -100,11 +106,13 @@ function unseenOf(seatings: readonly Seating[]): Seat[] {
   return [...new Map(all.map((seat) => [endpointOf(seat.record), seat])).values()];
 }
 
-function decide(facts: Facts, histories: readonly History[], all: readonly Seating[]): Decision {
+function decide(facts: Case, all: readonly Seating[]): Decision {
+  const { histories } = facts;
   const [seating] = all;
   if (seating === undefined) return withoutData(facts);
   const live = histories.filter(({ sources }) => sources.some(isLive));
-  if (live.some((one) => live.some((other) => !areRelated(one, other)))) {
+  const related = relativesOf(live.slice(0, 1), histories);
+  if (live.some((each) => !related.includes(each))) {
     const summary = 'The sources belong to unrelated clusters. Diagnose one cluster at a time.';
     return { verdict: 'unknown', summary, options: [] };
   }
@@ -133,13 +141,6 @@ function withoutData(facts: Facts): Decision {
   };
 }
 
-/** Histories of one deployment share a cluster id or an address. */
-function areRelated(a: History, b: History): boolean {
-  const marksOf = ({ clusterId, bornId, configuration }: History): string[] =>
-    [clusterId, bornId, ...(configuration?.roster?.members ?? []).map(endpointOf)].filter(Boolean);
-  return marksOf(a).some((mark) => marksOf(b).includes(mark));
-}
-
 /** Returns whether a directory is in use by a member that this diagnosis has not tried to ask. */
 function isUnqueried({ unreadable }: Facts, { record, source }: Seat): boolean {
   const isTried = unreadable.some(({ location }) => location === endpointOf(record));
@@ -154,36 +155,28 @@ function query(facts: Facts, all: readonly Seating[], running: readonly Seat[]):
   };
 }
 
-function choose(facts: Facts, all: readonly Seating[]): Decision {
+function choose(facts: Case, all: readonly Seating[]): Decision {
+  const [first, ...others] = all.map(({ history }) => history);
   const names = all.map(({ history }) => history.name);
+  const order = others.every((other) => isLater(compareHistories(first!, other)))
+    ? `. History ${first!.name} is the latest`
+    : ', and cannot tell which one your clients need';
   const summary =
     `Histories ${names.slice(0, -1).join(', ')} and ${names.at(-1)} may each hold writes that ` +
-    'another lacks. kvorum cannot merge them, and cannot tell which one your clients need.';
-  const options = all.flatMap((seating) => {
-    const rivals = all.filter((other) => other !== seating).map(({ history }) => history);
-    const lost = rivals.map((rival) => describeOwnWrites(rival, seating.history)).join(' ');
-    return keepOptions(facts, seating)
+    `another lacks. kvorum cannot merge them${order}.`;
+  const options = all.flatMap((seating) =>
+    keepOptions(facts, seating)
       .slice(0, 1)
       .map((option) => ({
         ...option,
         title: `Keep history ${seating.history.name}: ${lowerFirst(option.title)}`,
-        loses: `${lost} ${option.loses}`.trim(),
-      }));
-  });
+      })),
+  );
   return { verdict: 'conflict', summary, options: [...findUnseen(facts, all), ...options] };
 }
 
-function describeOwnWrites(rival: History, kept: History): string {
-  const index = kept.ancestors.find(({ history }) => history === rival.id)?.index;
-  const since = index === undefined ? '' : ` after index ${index}`;
-  return (
-    `The writes that only history ${rival.name} has${since}; it ends at ` +
-    `${describePosition(rival.sources[0]!)}. Its files are kept.`
-  );
-}
-
 /** A member has met a history, or a part of its own, that is not among the sources. */
-function findRival(facts: Facts, seating: Seating, { nodeId, conflict }: Source): Decision {
+function findRival(facts: Case, seating: Seating, { nodeId, conflict }: Source): Decision {
   const { kind, peer } = conflict!;
   const summary =
     `Member ${nodeId} has stopped because member ${peer} showed it other data (${kind}). ` +
@@ -201,7 +194,7 @@ function findRival(facts: Facts, seating: Seating, { nodeId, conflict }: Source)
 }
 
 /** Advises on the only history in question. */
-function recover(facts: Facts, seating: Seating): Decision {
+function recover(facts: Case, seating: Seating): Decision {
   const { history, seats } = seating;
   const subject = `History ${history.name}`;
   const options = keepOptions(facts, seating);
@@ -220,25 +213,22 @@ function recover(facts: Facts, seating: Seating): Decision {
     const rest = search.length + guarded.length > 0 ? [] : withoutData(facts).options;
     return { verdict: 'no-quorum', summary, options: [...search, ...guarded, ...rest] };
   }
-  const resume = options[0]!;
-  const newest = history.sources.find(isLive)!;
-  const ahead = history.sources.find((each) => !isLive(each) && isAhead(each, newest));
-  if (ahead !== undefined && search.length === 0) {
-    const summary = `${ahead.location} has writes that no member has: they were all rolled back.`;
-    const kept = { ...resume, loses: `The writes up to ${describePosition(ahead)} in that copy.` };
-    const title = resume.steps.length > 0 ? resume.title : 'Leave the members as they are';
-    const copy = ahead.kind === 'set-aside' ? forceOption : restoreOption;
-    return {
-      verdict: 'conflict',
-      summary,
-      options: [{ ...kept, title }, copy(facts, seating, ahead)],
-    };
+  const resume = options.at(-1)!;
+  const ahead = findAhead(seating);
+  if (ahead !== undefined) {
+    const summary = `${ahead.location} has writes that a majority lacks: it was rolled back.`;
+    return { verdict: 'conflict', summary, options: [...search, ...options] };
   }
   const needed = resume.steps.length > 0 ? [resume] : [];
   if (history.sources.some(isServing)) {
     const all = [...needed, ...search, ...clearAlarms(seating), ...awaitMembers(facts, seating)];
+    const lacked = resume.loses === '' ? '' : ` It lacks: ${lowerFirst(resume.loses)}`;
     return all.length === 0
-      ? { verdict: 'healthy', summary: `${subject} has a leader. No step is needed.`, options: [] }
+      ? {
+          verdict: 'healthy',
+          summary: `${subject} has a leader. No step is needed.${lacked}`,
+          options: [],
+        }
       : {
           verdict: 'degraded',
           summary: `${subject} has a leader, but not all members are well.`,
@@ -270,13 +260,31 @@ function clearAlarms({ seats }: Seating): Option[] {
   return alarmed.length === 0 ? [] : [inspect(title, [step('manual', text, alarmed)])];
 }
 
-function isAhead(copy: Source, member: Source): boolean {
-  const isUsable = (isArchive(copy) || canForce(copy)) && member.isRevisionExact;
-  return isUsable && copy.commitIndex > member.lastIndex && copy.revision > member.revision;
+/**
+ * Returns the sources among which a history that can resume may find its leader. After a rollback,
+ * the voters that lack a committed entry can be a majority, and then elect one by themselves.
+ */
+function electorsOf(seating: Seating): Source[] {
+  const { history, seats } = seating;
+  const serving = history.sources.filter(isServing);
+  if (serving.length > 0) return serving;
+  const commitIndex = Math.max(...history.sources.map((each) => each.commitIndex));
+  const lags = ({ canVote, source }: Seat): boolean => canVote && source!.lastIndex < commitIndex;
+  const counts = hasMajority(seating, lags) ? lags : ({ canVote }: Seat): boolean => canVote;
+  return seats.filter(counts).map(({ source }) => source!);
 }
 
-function isArchive({ kind }: Source): boolean {
-  return kind === 'snapshot' || kind === 'backup';
+/** Returns a usable copy with commits that the next leader of a history that can resume may lack. */
+function findAhead(seating: Seating): Source | undefined {
+  const { history, seats } = seating;
+  // The members that were seen may only lag behind their leader.
+  if (history.sources.some(isServing) && seats.some(isUnseen)) return undefined;
+  const electors = electorsOf(seating);
+  return history.sources.find(
+    (copy) =>
+      (isArchive(copy) || canForce(copy)) &&
+      electors.every(({ lastIndex }) => copy.commitIndex > lastIndex),
+  );
 }
 
 function canForce(source: Source): boolean {
@@ -288,65 +296,59 @@ function canResume(seating: Seating): boolean {
 }
 
 /** Returns the ways to continue a history with the sources at hand, the least lossy first. */
-function keepOptions(facts: Facts, seating: Seating): Option[] {
+function keepOptions(facts: Case, seating: Seating): Option[] {
   const { history } = seating;
   if (canResume(seating)) {
-    const steps = resumeSteps(facts.caller, seating);
-    const title = 'Start or rebuild the members that are out of service';
-    return [{ action: 'start', title, keeps: history.name, loses: '', steps }];
+    const ahead = findAhead(seating);
+    const resume = resumeOption(facts, seating);
+    return ahead === undefined ? [resume] : [rebuildOption(facts, seating, ahead), resume];
   }
   const copies = history.sources.filter(canForce);
-  const [first] = copies;
   const unranked = copies.filter(({ lastTerm }) => lastTerm === undefined);
   if (unranked.length > 0 && copies.length > 1) return [stopAndInspect(facts, seating)];
-  // Among equal copies, prefer one that is sound, in place and complete.
+  // Among equal copies, prefer one that is sound, in place, complete and a voter.
   const cost = (each: Source): number =>
-    4 * +(each.running?.alarms.includes('CORRUPT') ?? false) +
-    2 * +!isLive(each) +
-    +isIncomplete(each);
+    8 * +(each.running?.alarms.includes('CORRUPT') ?? false) +
+    4 * +!isLive(each) +
+    2 * +isIncomplete(each) +
+    +isLearner({ record: ownRecord(each)! });
+  const compare = (a: Source, b: Source): Descent => compareSources(history, a, history, b);
   const [best] = copies
-    .filter((each) => each.lastIndex === first!.lastIndex && each.lastTerm === first!.lastTerm)
+    .filter((each) => compare(each, copies[0]!) === Descent.Same)
     .sort((a, b) => cost(a) - cost(b));
   const archive = history.sources.find(isArchive);
-  const force = best === undefined ? [] : [forceOption(facts, seating, best)];
-  if (archive === undefined || archive.lastIndex <= (best?.lastIndex ?? -1)) return force;
-  return [restoreOption(facts, seating, archive), ...force];
+  const isRestored =
+    archive !== undefined && (best === undefined || isLater(compare(archive, best)));
+  const chosen = [isRestored ? archive : undefined, best].filter((each) => each !== undefined);
+  return chosen.map((source) => rebuildOption(facts, seating, source));
 }
 
-function forceOption({ caller }: Facts, seating: Seating, source: Source): Option {
-  const from = isLive(source) ? `member ${source.nodeId}` : source.location;
-  return {
-    action: 'force',
-    title: `Force a new cluster from ${from}`,
-    keeps: seating.history.name,
-    loses: describeLoss(seating, source),
-    steps: forceSteps(caller, seating, source),
-  };
-}
-
-function restoreOption({ caller }: Facts, seating: Seating, archive: Source): Option {
-  return {
-    action: 'restore',
-    title: `Restore ${archive.location}`,
-    keeps: seating.history.name,
-    loses: describeLoss(seating, archive),
-    steps: restoreSteps(caller, seating, archive),
-  };
+function resumeOption({ caller, histories }: Case, seating: Seating): Option {
+  const { history } = seating;
+  const steps = resumeSteps(caller, seating);
+  const title =
+    steps.length > 0
+      ? 'Start or rebuild the members that are out of service'
+      : 'Leave the members as they are';
+  const loses = describeLosses(histories, history, electorsOf(seating));
+  return { action: 'start', title, keeps: history.name, loses, steps };
 }
 
 /** The most recent log of an intact majority has every acknowledged write; no other copy must. */
-function describeLoss({ history }: Seating, source: Source): string {
-  const further = history.sources.find(({ commitIndex }) => commitIndex > source.lastIndex);
-  const known =
-    further === undefined
-      ? ''
-      : ` ${further.location} shows commits up to index ${further.commitIndex}.`;
-  return `Any write that was acknowledged after ${describePosition(source)}.${known} ${COMPACTED}`;
-}
-
-function describePosition({ lastIndex, revision, isRevisionExact }: Source): string {
-  const reached = `revision ${revision}${isRevisionExact ? '' : ' or later'}`;
-  return lastIndex === 0 ? reached : `index ${lastIndex} (${reached})`;
+function rebuildOption({ caller, histories }: Case, seating: Seating, source: Source): Option {
+  const { history } = seating;
+  const later = `Any write that was acknowledged after ${describePosition(source)}.`;
+  const known = describeLosses(histories, history, [source]);
+  const effect = {
+    keeps: history.name,
+    loses: [later, known, COMPACTED].filter(Boolean).join(' '),
+  };
+  if (isArchive(source)) {
+    const title = `Restore ${source.location}`;
+    return { action: 'restore', title, ...effect, steps: restoreSteps(caller, seating, source) };
+  }
+  const title = `Force a new cluster from ${isLive(source) ? `member ${source.nodeId}` : source.location}`;
+  return { action: 'force', title, ...effect, steps: forceSteps(caller, seating, source) };
 }
 
 /** Members before 0.4 do not report the term of their last entry, which orders the logs. */
@@ -356,13 +358,18 @@ function stopAndInspect(facts: Facts, { seats }: Seating): Option {
   return inspect("Compare the members' directories, because they run an older release", steps);
 }
 
-/** Returns the option to start or inspect the members that were not seen, if there are any. */
+/**
+ * Returns the option to start or inspect the members that were not seen, if there are any. They may
+ * be empty or outdated, so they are started only beside a running member with the latest data.
+ */
 function findUnseen(facts: Facts, all: readonly Seating[]): Option[] {
   const unseen = unseenOf(all);
   if (unseen.length === 0) return [];
+  const { sources } = all[0]!.history;
+  const isGuarded = all.length === 1 && (sources.some(isServing) || isRunningWell(sources[0]!));
   const failureOf = ({ record }: Seat) =>
     facts.unreadable.find(({ location }) => location === endpointOf(record));
-  const silent = unseen.filter((seat) => failureOf(seat)?.isRunning !== true);
+  const silent = isGuarded ? unseen.filter((seat) => failureOf(seat)?.isRunning !== true) : [];
   const start = `Start ${nameMembers(silent)} with the usual flags, unless already running.`;
   const steps = [
     ...(silent.length === 0 ? [] : [step('manual', start, silent)]),
@@ -371,7 +378,14 @@ function findUnseen(facts: Facts, all: readonly Seating[]): Option[] {
       inspectStep(facts, seat, silent.includes(seat) ? 'If it does not start, inspect' : 'Inspect'),
     ),
   ];
-  return [inspect(`Start or inspect ${nameMembers(unseen)}`, steps)];
+  const title = isGuarded
+    ? `Start or inspect ${nameMembers(unseen)}`
+    : `Inspect ${nameMembers(unseen)}, before you start any member`;
+  return [inspect(title, steps)];
+}
+
+function isRunningWell({ isInUse, conflict, hasData }: Source): boolean {
+  return isInUse && hasData && conflict === undefined;
 }
 
 function inspectStep({ caller }: Facts, seat: Seat, verb: string): Step {

@@ -9,6 +9,7 @@ import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
 import { CONFLICT_NAME } from '../../../node/start/standing-files.ts';
 import { MEMBER_FILES } from '../../../server/bootstrap/replica-state.ts';
 import { type Caller, clusterText, endpointOf, type Home, type Source } from './facts.ts';
+import { isLearner } from './seats.ts';
 
 /** An argument, or a variable that the operator must set. */
 type Word = string | { readonly variable: string };
@@ -78,7 +79,16 @@ export function startLine(
     machine.home?.launcher === 'etcd'
       ? ['etcd', ...etcdFlags(caller, machine.record, isEmpty ? cluster.members : undefined)]
       : ['serve', ...serveFlags(caller, machine.record, cluster, isEmpty)];
-  return shellLine(['kvorum', ...own, '--data-dir', dataDirOf(machine), ...more]);
+  const placement = placementFlags(machine.record);
+  return shellLine(['kvorum', ...own, ...placement, '--data-dir', dataDirOf(machine), ...more]);
+}
+
+/** Returns the flags that give a member its zone and its leader priority. */
+export function placementFlags({ zone, leaderPriority }: MemberRecord): string[] {
+  return [
+    ...(zone ? ['--zone', zone] : []),
+    ...(leaderPriority === undefined ? [] : ['--leader-priority', String(leaderPriority)]),
+  ];
 }
 
 /** A directory with data knows its cluster, and `--join` then only replaces nodes.conf. */
@@ -99,7 +109,9 @@ function serveFlags(
   const single = mayBeSingle ? parseNodesConf('', `0 ${address} ${port}`).clusterId : undefined;
   if (single !== undefined && ids.includes(clusterText(single))) return own;
   const peers = members.map(endpointOf).filter((each) => each !== endpoint);
-  return [...(name === '' ? [] : ['--name', name]), ...own, '--join', peers.join() || endpoint];
+  const role = isEmpty && isLearner({ record }) ? ['--learner'] : [];
+  const joined = ['--join', peers.join() || endpoint, ...role];
+  return [...(name === '' ? [] : ['--name', name]), ...own, ...joined];
 }
 
 /** @param joined the members of the cluster to join, if the directory is empty */
@@ -158,7 +170,8 @@ export function clientLine(
 /** Adds a member through the members that run. */
 export function addLine(caller: Caller, record: MemberRecord, via: readonly string[]): string {
   const urls = shownUrls(record, caller.scheme).peerUrls.join();
-  return clientLine(caller, ['member', 'add', nameOf(record), '--peer-urls', urls], via);
+  const role = isLearner({ record }) ? ['--learner'] : [];
+  return clientLine(caller, ['member', 'add', nameOf(record), '--peer-urls', urls, ...role], via);
 }
 
 /** The flags that move the revision past all that a lost member may have issued. */

@@ -71,6 +71,10 @@ export type Source = {
   readonly home: Home | undefined;
   /** The timeline of a backup. */
   readonly timeline: string;
+  /** The related timelines whose place that one has taken. */
+  readonly replaces: readonly string[];
+  /** Whether its history has other timelines. */
+  readonly isForked: boolean;
   /** Whether restoring a backup needs an identity file. */
   readonly isEncrypted: boolean;
 };
@@ -130,6 +134,8 @@ export const BLANK_SOURCE: Omit<Source, 'kind' | 'location'> = {
   running: undefined,
   home: undefined,
   timeline: '',
+  replaces: [],
+  isForked: false,
   isEncrypted: false,
 };
 
@@ -148,6 +154,11 @@ export function isLive({ kind }: Source): boolean {
   return kind === 'member' || kind === 'directory';
 }
 
+/** Returns whether a source can only be restored. */
+export function isArchive({ kind }: Source): boolean {
+  return kind === 'snapshot' || kind === 'backup';
+}
+
 /** Returns whether a source is a member that has a leader and no conflict. */
 export function isServing({ running, conflict }: Source): boolean {
   return running?.leader !== undefined && conflict === undefined;
@@ -161,12 +172,6 @@ export function ownRecord({ configuration, nodeId }: Source): MemberRecord | und
 /** Returns the address at which peers and native clients reach a member. */
 export function endpointOf({ address, port }: Pick<MemberRecord, 'address' | 'port'>): string {
   return formatEndpoint(address.toLowerCase(), port);
-}
-
-/** Orders sources as Raft orders logs, the most recent first. */
-export function byRecency(a: Source, b: Source): number {
-  const hasTerms = a.lastTerm !== undefined && b.lastTerm !== undefined;
-  return (hasTerms ? b.lastTerm - a.lastTerm : 0) || b.lastIndex - a.lastIndex;
 }
 
 /** Joins the findings of several readers. */

@@ -1,12 +1,13 @@
 /**
  * Groups sources by history (docs/internals/recovery.md). Pure.
  *
- * Members that share a history's identity but contradict each other, as after a rollback, are
+ * Sources that share a history's identity but contradict each other, as after a rollback, are
  * separate groups, because each may hold writes that the other lacks.
  */
 
 import { type Configuration, ConflictKind } from '../../../../include/node.ts';
-import { byRecency, isLive, isServing, type Source } from './facts.ts';
+import { compareDescent, Descent, hasAll, sortByDescent } from '../../../node/standing/descent.ts';
+import { isLive, isServing, type Source } from './facts.ts';
 
 /** The sources that hold one sequence of entries. */
 export type History = {
@@ -17,18 +18,25 @@ export type History = {
   readonly id: string;
   readonly bornId: string;
   readonly ancestors: Source['ancestors'];
+  /** Whether another group has the same identity. */
+  readonly isForked: boolean;
   /** The most recent membership that a source knows. */
   readonly configuration: Configuration | undefined;
   /** The most recent first. */
   readonly sources: readonly Source[];
 };
 
+type Unnamed = Omit<History, 'name'>;
+
 /** Returns whether a source has no log entry, and so belongs to no history. */
 export function isEmpty({ lastIndex, hasData }: Source): boolean {
   return lastIndex === 0 && !hasData;
 }
 
-/** Groups the sources that are not empty. Histories that serve come first, then larger ones. */
+/**
+ * Groups the sources that are not empty. The order decides only where descent does not: histories
+ * that serve come first, then those with more members, with a timeline, and with more revisions.
+ */
 export function groupByHistory(all: readonly Source[]): History[] {
   const sources = all.filter((source) => !isEmpty(source));
   const groups = new Map<string, Source[]>();
@@ -36,13 +44,44 @@ export function groupByHistory(all: readonly Source[]): History[] {
     const key = source.clusterId === '' ? source.location : identityOf(source, sources);
     groups.set(key, [...(groups.get(key) ?? []), source]);
   }
-  const count = (group: readonly Source[], is: typeof isLive): number => group.filter(is).length;
-  return [...groups.values()]
-    .flatMap(splitForks)
-    .sort(
-      (a, b) => count(b, isServing) - count(a, isServing) || count(b, isLive) - count(a, isLive),
-    )
-    .map(describeGroup);
+  const forks = [...groups.values()].flatMap((group) =>
+    splitForks(group).map((fork, _, all) => describeGroup(fork, all.length > 1)),
+  );
+  const weights = ({ sources: own }: Unnamed): number[] => [
+    own.filter(isServing).length,
+    own.filter(isLive).length,
+    own.filter(({ kind }) => kind === 'backup').length,
+    own[0]!.revision,
+  ];
+  const byWeight = (a: Unnamed, b: Unnamed): number =>
+    weights(b)
+      .map((weight, slot) => weight - weights(a)[slot]!)
+      .find(Boolean) ?? 0;
+  return forks.sort(byWeight).map((fork, slot) => ({
+    ...fork,
+    name: slot < 26 ? String.fromCharCode(65 + slot) : String(slot + 1),
+    ancestors: allAncestorsOf(fork, forks),
+  }));
+}
+
+/** Returns how a source of one history relates to a source of the same or another one. */
+export function compareSources(of: History, a: Source, otherOf: History, b: Source): Descent {
+  if (of === otherOf) return compareInGroup(a, b);
+  const placed = ({ id, ancestors, isForked }: History, source: Source) => {
+    const history = of.id === otherOf.id ? '' : id;
+    return { ...source, history, ancestors, isForked: isForked || source.isForked };
+  };
+  return compareDescent(placed(of, a), placed(otherOf, b));
+}
+
+/** Compares two sources with one identity, which older releases do not name. */
+function compareInGroup(a: Source, b: Source, mayBeForked = false): Descent {
+  const placed = (source: Source) => ({
+    ...source,
+    history: 'shared',
+    isForked: mayBeForked && source.isForked,
+  });
+  return compareDescent(placed(a), placed(b));
 }
 
 /** A source that names no history joins that of its cluster, unless there are several. */
@@ -54,34 +93,40 @@ function identityOf({ clusterId, history }: Source, all: readonly Source[]): str
 
 function splitForks(group: readonly Source[]): Source[][] {
   const rank = (source: Source): number =>
-    Number(isServing(source)) - 2 * Number(isContradicted(source));
-  const live = group.filter(isLive).sort((a, b) => rank(b) - rank(a) || b.lastIndex - a.lastIndex);
-  const forks: Source[][] = [[]];
-  for (const source of live) {
-    const agrees = (other: Source): boolean =>
-      !contradicts(source, other) && !contradicts(other, source);
-    const fork = forks.find((each) => each.every(agrees));
+    4 * Number(isLive(source)) + Number(isServing(source)) - 2 * Number(isContradicted(source));
+  const forks: Source[][] = [];
+  const timelines = group.filter(({ kind }) => kind === 'backup');
+  const sorted = [timelines, group.filter((each) => !timelines.includes(each))].flatMap((part) =>
+    sortByDescent(part, compareInGroup),
+  );
+  for (const source of sorted.sort((a, b) => rank(b) - rank(a))) {
+    const fork = forks.find((each) => {
+      // A cluster that serves writes the latest of its timelines, which comes first.
+      const mayBeForked = !each.some(isServing);
+      return each.every((other) => agree(source, other, mayBeForked));
+    });
     if (fork === undefined) forks.push([source]);
     else fork.push(source);
   }
-  forks[0]!.push(...group.filter((source) => !isLive(source)));
   return forks;
+}
+
+function agree(a: Source, b: Source, mayBeForked: boolean): boolean {
+  const descent = compareInGroup(a, b, mayBeForked);
+  if (!hasAll(descent) && descent !== Descent.Contained) return false;
+  return !isLive(a) || !isLive(b) || !(contradicts(a, b) || contradicts(b, a));
 }
 
 function isContradicted({ conflict }: Source): boolean {
   return conflict?.kind === ConflictKind.RolledBack || conflict?.kind === ConflictKind.Diverged;
 }
 
-/** Returns whether `a` shows that its log and that of `b` are not one sequence of entries. */
+/** Returns whether `a` shows, by more than its position, that `b` has another log. */
 function contradicts(a: Source, b: Source): boolean {
   if (isContradicted(a)) return !isContradicted(b);
   // Running members of older releases name no history, but those of two follow different leaders.
   const areUnnamed = a.history === '' && b.history === '' && isServing(a) && isServing(b);
   if (areUnnamed && a.running?.leader !== b.running?.leader) return true;
-  // A leader of a later term has every committed entry.
-  if ((a.lastTerm ?? 0) > (b.lastTerm ?? Infinity) && a.lastIndex <= b.commitIndex) return true;
-  const isComparable = a.isRevisionExact && b.isRevisionExact && byRecency(a, b) === 0;
-  if (isComparable && a.revision !== b.revision) return true;
   // Nothing is committed without a sole voter, so no other member can be ahead of it.
   const { voters = [], outgoing = [], roster } = a.configuration ?? {};
   if (voters.join() !== String(a.nodeId) || outgoing.length > 0 || a.walFault !== '') return false;
@@ -90,8 +135,9 @@ function contradicts(a: Source, b: Source): boolean {
   return hasGrown || (!a.isInUse && b.commitIndex > a.lastIndex);
 }
 
-function describeGroup(group: readonly Source[], slot: number): History {
-  const sources = group.toSorted((a, b) => byRecency(a, b) || (a.nodeId ?? 0) - (b.nodeId ?? 0));
+function describeGroup(group: readonly Source[], isForked: boolean): Unnamed {
+  const byId = group.toSorted((a, b) => (a.nodeId ?? 0) - (b.nodeId ?? 0));
+  const sources = sortByDescent(byId, compareInGroup);
   const first = (field: 'history' | 'bornId'): string =>
     sources.find((source) => source[field] !== '')?.[field] ?? '';
   // A backup knows its parent, but not the index, so a member's record takes precedence.
@@ -100,7 +146,7 @@ function describeGroup(group: readonly Source[], slot: number): History {
     .sort((a, b) => Number(a.index !== undefined) - Number(b.index !== undefined));
   const configured = sources.filter(({ configuration }) => configuration?.roster !== undefined);
   return {
-    name: slot < 26 ? String.fromCharCode(65 + slot) : String(slot + 1),
+    isForked,
     clusterId: sources[0]!.clusterId,
     id: first('history'),
     bornId: first('bornId'),
@@ -110,8 +156,13 @@ function describeGroup(group: readonly Source[], slot: number): History {
   };
 }
 
-/** Returns whether a later history took over every entry that these sources of `old` have. */
-export function isContainedIn(later: History, old: History, sources: readonly Source[]): boolean {
-  const index = later.ancestors.find(({ history }) => history === old.id)?.index;
-  return index !== undefined && sources.every(({ lastIndex }) => lastIndex <= index);
+/** Adds the ancestors' own ancestors, which a restored directory does not record. */
+function allAncestorsOf(history: Unnamed, all: readonly Unnamed[]): History['ancestors'] {
+  const found = new Map(history.ancestors.toReversed().map((each) => [each.history, each]));
+  for (const id of found.keys()) {
+    const earlier = all.find((each) => each.id === id)?.ancestors.toReversed() ?? [];
+    for (const each of earlier)
+      if (found.get(each.history)?.index === undefined) found.set(each.history, each);
+  }
+  return [...found.values()].reverse();
 }

@@ -4,6 +4,7 @@
  */
 
 import type { MemberRecord } from '../../../../include/node.ts';
+import { placementOf } from '../../../base/placement.ts';
 import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
 import { rosterOfNodes } from '../../../node/peers/roster.ts';
 import { forceObstacleOf } from '../../../node/start/force-checks.ts';
@@ -14,15 +15,23 @@ import {
   clearConflictLine,
   copyBackLine,
   type Machine,
+  placementFlags,
   restoreLines,
   setAsideLine,
   shellLine,
   startLine,
   writeConfLine,
 } from './command-lines.ts';
-import { type Caller, clusterText, endpointOf, ownRecord, type Source } from './facts.ts';
+import {
+  type Caller,
+  clusterText,
+  endpointOf,
+  isServing,
+  ownRecord,
+  type Source,
+} from './facts.ts';
 import { isEmpty } from './histories.ts';
-import { isUnseen, nameMembers, type Seat, type Seating } from './seats.ts';
+import { isLearner, isUnseen, nameMembers, type Seat, type Seating } from './seats.ts';
 
 /** One step of a plan. */
 export type Step = {
@@ -68,10 +77,15 @@ export function resumeSteps(caller: Caller, seating: Seating): Step[] {
   const seen = seats.filter((seat) => !isUnseen(seat));
   const reset = seen.filter(needsReset);
   const kept = seen.filter((seat) => !needsReset(seat));
-  // A running member passes a conflict on, so all of them must be stopped at one time.
-  const hasConflict = kept.some(({ source }) => source!.conflict !== undefined);
-  const started = kept.filter(({ source }) => hasConflict || !source!.isInUse);
-  const cleared = hasConflict ? kept : [];
+  const marked = kept.filter(({ source }) => source!.conflict !== undefined);
+  // A member of 0.4 passes a conflict on, so all are stopped at one time, unless they still serve.
+  const cleared = marked.length === 0 || history.sources.some(isServing) ? marked : kept;
+  // The members with the latest data run before any others could elect a leader or found a cluster.
+  const rank = ({ source, isOwn }: Seat): number =>
+    isOwn ? history.sources.indexOf(source!) : history.sources.length;
+  const started = kept
+    .filter((seat) => cleared.includes(seat) || !seat.source!.isInUse)
+    .sort((a, b) => +b.canVote - +a.canVote || rank(a) - rank(b));
   return [
     ...stopSteps([...strays, ...displaced, ...reset, ...cleared]),
     ...[...reset, ...strays].flatMap((seat) => setAsideSteps(caller, seat)),
@@ -79,9 +93,7 @@ export function resumeSteps(caller: Caller, seating: Seating): Step[] {
       const text = `Clear the conflict marker of ${place(seat)}.`;
       return step('run', text, [seat], [clearConflictLine(machineOf(seat))]);
     }),
-    ...started
-      .toSorted((a, b) => +b.canVote - +a.canVote)
-      .map((seat) => startStep(caller, seat, cluster, false)),
+    ...started.map((seat) => startStep(caller, seat, cluster, !seat.isOwn)),
     ...reset.map((seat) => startStep(caller, seat, cluster, true)),
     ...addSteps(caller, strays, members),
   ];
@@ -90,8 +102,8 @@ export function resumeSteps(caller: Caller, seating: Seating): Step[] {
 /** Returns whether a member must start again from an empty directory. */
 function needsReset({ source, isOwn }: Seat): boolean {
   if (source === undefined) return false;
-  // A running member repairs a corrupt store by itself.
-  return isOwn ? source.storeFault !== '' && !source.isInUse : !isEmpty(source);
+  // A running member repairs a corrupt store by itself. One without a WAL may refuse to start.
+  return isOwn ? source.storeFault + source.walFault !== '' && !source.isInUse : !isEmpty(source);
 }
 
 /** Returns the steps that make a directory, or a set-aside copy, the only member of a cluster. */
@@ -99,8 +111,7 @@ export function forceSteps(caller: Caller, seating: Seating, source: Source): St
   const { history, seats, strays, displaced } = seating;
   const record = ownRecord(source)!;
   const chosen: Seat = { record, source, isOwn: true, canVote: true };
-  const isElsewhere = (seat: Seat): boolean => endpointOf(seat.record) !== endpointOf(record);
-  const others = [...seats, ...strays].filter(isElsewhere);
+  const others = [...seats, ...strays].filter((seat) => !isSamePlace(seat, chosen));
   const seen = others.filter((seat) => !isUnseen(seat));
   const cluster = { ids: [history.clusterId, history.bornId], members: [record] };
   const flags = ['--force-new-cluster', ...bumpFlags(source)];
@@ -116,6 +127,7 @@ export function forceSteps(caller: Caller, seating: Seating, source: Source): St
     ...seen.flatMap((seat) => setAsideSteps(caller, seat)),
     ...addSteps(caller, seen, [record]),
     ...replaceSteps(others.filter(isUnseen)),
+    ...demoteSteps([chosen]),
   ];
 }
 
@@ -151,15 +163,16 @@ function copyBackStep({ asideName }: Caller, seat: Seat): Step {
 /** Returns the steps that restore a snapshot or a backup on the members' machines. */
 export function restoreSteps(given: Caller, seating: Seating, archive: Source): Step[] {
   const { seats, strays, displaced } = seating;
-  const seen = [...seats, ...strays].filter((seat) => !isUnseen(seat));
-  const listed = rosterOfNodes(given.conf?.nodes ?? []).members.map((record): Seat => {
-    const source = seen.find((seat) => endpointOf(seat.record) === endpointOf(record))?.source;
-    return { record, source, isOwn: false, canVote: false };
-  });
+  const known = [...seats, ...strays];
+  const seen = known.filter((seat) => !isUnseen(seat));
   const isEtcd = seen.some(({ source }) => source!.home?.launcher === 'etcd');
-  const fits =
-    !isEtcd && listed.length > 0 && listed.filter((seat) => !isUnseen(seat)).length === seen.length;
-  const chosen = fits ? listed : renumber(seen.length > 0 ? seen : seats);
+  const listed = isEtcd ? undefined : listedSeats(given, known);
+  const present = seen.length > 0 ? seen : seats;
+  const voters = present.filter((seat) => !isLearner(seat));
+  const chosen = listed ?? renumber(voters.length > 0 ? voters : present.slice(0, 1));
+  const fits = listed !== undefined;
+  const rest = known.filter((seat) => !chosen.some((each) => isSamePlace(each, seat)));
+  const added = rest.filter((seat) => !isUnseen(seat));
   if (chosen.length === 0) {
     const start = shellLine(['kvorum', 'serve', '--data-dir', { variable: 'DATA_DIR' }]);
     return [
@@ -186,7 +199,29 @@ export function restoreSteps(given: Caller, seating: Seating, archive: Source): 
       ),
     ]),
     ...chosen.map((seat) => startStep(caller, seat, cluster, false)),
+    ...added.flatMap((seat) => setAsideSteps(caller, seat)),
+    ...addSteps(caller, added, members),
+    ...replaceSteps(rest.filter(isUnseen)),
+    ...demoteSteps(fits ? [] : chosen),
   ];
+}
+
+/** Returns the seats of the caller's nodes.conf, if it has the roles and every voter that was seen. */
+function listedSeats({ conf }: Caller, known: readonly Seat[]): Seat[] | undefined {
+  const listed = rosterOfNodes(conf?.nodes ?? []).members.map((record): Seat => {
+    const seat = known.find((each) => isSamePlace(each, { record }));
+    const placed = { ...record, ...placementOf(seat?.record ?? {}) };
+    return { record: placed, source: seat?.source, isOwn: false, canVote: false };
+  });
+  const fits = known.every((seat) => {
+    const line = listed.find((each) => isSamePlace(each, seat));
+    return line ? isLearner(line) === isLearner(seat) : isUnseen(seat) || isLearner(seat);
+  });
+  return fits && listed.length > 0 ? listed : undefined;
+}
+
+function isSamePlace(a: Pick<Seat, 'record'>, b: Pick<Seat, 'record'>): boolean {
+  return endpointOf(a.record) === endpointOf(b.record);
 }
 
 /** Members of different histories may have the same id. */
@@ -221,8 +256,25 @@ function addSteps(caller: Caller, seats: readonly Seat[], first: readonly Member
 
 function replaceSteps(lost: readonly Seat[]): Step[] {
   if (lost.length === 0) return [];
-  const text = `Replace ${nameMembers(lost)}: add new members, with empty data directories.`;
+  const text =
+    `Replace ${lost.map(describeMember).join(', ')}: add new members, with empty data directories ` +
+    'and --join. With the old flags, empty members would found a second cluster.';
   return [step('manual', text)];
+}
+
+function describeMember(seat: Seat): string {
+  const flags = [...(isLearner(seat) ? ['--learner'] : []), ...placementFlags(seat.record)];
+  return `${nameMembers([seat])}${flags.length === 0 ? '' : ` (${shellLine(flags)})`}`;
+}
+
+/** The first members of a cluster must vote, and no command turns a voter into a learner. */
+function demoteSteps(first: readonly Seat[]): Step[] {
+  return first.filter(isLearner).map((seat) => {
+    const text =
+      `The learner on ${seat.record.address} is now a voter. Once the other voters run, remove ` +
+      'it, set its data aside, and start it with --join and --learner.';
+    return step('manual', text, [seat]);
+  });
 }
 
 /** Returns the member of a seat, with its directory. */

@@ -2,6 +2,7 @@
 
 import type { TargetConfig } from '../../../../include/backup.ts';
 import { chainFrom, readHeads, readTimeline, type Timeline } from '../../../backup/catalog.ts';
+import { describeTimelines, type TimelineCopy } from '../../../backup/lineage.ts';
 import { openTarget } from '../../../backup/target/open-target.ts';
 import type { Environment, Target } from '../../../backup/target/target.ts';
 import { readSnapshotState } from '../../backups/snapshot/open-snapshot.ts';
@@ -70,38 +71,39 @@ export async function readBackup(
   }
 }
 
-/** Returns the timelines of an open target, or undefined if it has none. @throws BackupError */
+/** Returns one source per timeline, or undefined if there is none. @throws BackupError */
 export async function describeTarget(
   location: string,
   target: Target,
 ): Promise<Findings | undefined> {
+  const heads = await readHeads(target);
   const all: Findings[] = [];
-  for (const head of await readHeads(target)) {
-    all.push(describeTimeline(location, await readTimeline(target, head)));
+  for (const [slot, copy] of describeTimelines(heads).entries()) {
+    all.push(describeTimeline(location, await readTimeline(target, heads[slot]!), copy));
   }
   return all.length === 0 ? undefined : mergeFindings(all);
 }
 
-function describeTimeline(location: string, timeline: Timeline): Findings {
+function describeTimeline(location: string, timeline: Timeline, copy: TimelineCopy): Findings {
   const { id, head, headProblem, snapshots, changes } = timeline;
   const ends = snapshots.map((snapshot) => chainFrom(snapshot, changes).end);
   const [end] = ends.sort((a, b) => b.index - a.index);
   if (end === undefined || headProblem !== undefined) {
     return unreadablePath(location, headProblem ?? `timeline ${id} has no snapshot`);
   }
-  const [history = '', parent = ''] = [id, head.parent].map((each) => each.split('-')[0]);
+  // A leader uploads from its own first entry on, and a deposed one may repeat the last file.
+  const last = [end, ...changes.filter(({ index }) => index === end.index)];
   const source: Source = {
     ...BLANK_SOURCE,
+    ...copy,
     kind: 'backup',
     location,
     clusterId: head.clusterId.padStart(16, '0'),
-    history,
-    ancestors: parent === '' || parent === history ? [] : [{ history: parent, index: undefined }],
     lastIndex: end.index,
+    lastTerm: Math.max(...last.map(({ link }) => link?.term ?? 0)) || undefined,
     commitIndex: end.index,
     revision: end.revision,
     hasData: true,
-    timeline: id,
     isEncrypted: end.isEncrypted,
   };
   return { sources: [source], unreadable: [] };

@@ -57,6 +57,8 @@ const MEMBER = record({
   clientPort: optional(count),
   peerUrls: optional(list(text)),
   clientUrls: optional(list(text)),
+  zone: optional(text),
+  leaderPriority: optional(count),
 });
 
 const CONFIGURATION = record({
@@ -96,6 +98,8 @@ const SOURCE: { readonly [Field in keyof Source]: Check } = {
   ),
   home: optional(record({ dataDir: text, nodeDir: text, launcher: oneOf('serve', 'etcd') })),
   timeline: text,
+  replaces: optional(list(text)),
+  isForked: optional(flag),
   isEncrypted: flag,
 };
 

@@ -1,9 +1,9 @@
 /** Matches the members of a history with the sources that were found for them. Pure. */
 
-import type { MemberRecord } from '../../../../include/node.ts';
+import { MemberGoal, type MemberRecord } from '../../../../include/node.ts';
 import { isAdmitted } from '../../../node/raft/incarnations.ts';
 import { majorityOf } from '../../../node/raft/quorum.ts';
-import { byRecency, endpointOf, isLive, isServing, ownRecord, type Source } from './facts.ts';
+import { endpointOf, isLive, isServing, ownRecord, type Source } from './facts.ts';
 import type { History } from './histories.ts';
 
 /** A member's address, and the data that is there. */
@@ -36,7 +36,7 @@ export function seatMembers(history: History, all: readonly Source[]): Seating {
     return 8 * +(isRunning && isHistoryServing) + 4 * +canVote + 2 * +isRunning + +isOwn;
   };
   const byAddress = new Map<string, Seat[]>();
-  for (const source of all.filter(isLive).sort(byRecency)) {
+  for (const source of [...new Set([...history.sources, ...all])].filter(isLive)) {
     const seat = seatOf(history, source);
     if (seat === undefined) continue;
     const endpoint = endpointOf(seat.record);
@@ -90,6 +90,11 @@ export function hasMajority({ history, seats }: Seating, counts: (seat: Seat) =>
 /** Returns whether no source was found for a member. */
 export function isUnseen({ source }: Seat): boolean {
   return source === undefined;
+}
+
+/** Returns whether a member is meant to stay a learner. */
+export function isLearner({ record }: Pick<Seat, 'record'>): boolean {
+  return record.goal === MemberGoal.Learner;
 }
 
 /** Names members in a sentence: `member 2`, or `members 0, 1 and 2`. */

@@ -1,0 +1,102 @@
+/**
+ * Orders copies of a cluster's state by descent: data directories, running members, snapshots and
+ * backup timelines (docs/internals/recovery.md#which-data-is-the-latest). Peers, restores and
+ * `kvorum diagnose` all decide with it. Pure.
+ *
+ * No clock takes part, and log positions count only within one history.
+ */
+
+/** What is known about one copy. A history is named by its number, in any one notation. */
+export type Copy<History = string | number> = {
+  /** 0 or empty if it is unknown. */
+  readonly history: History;
+  /** The histories that it was forced or restored from, with the last entry that it took over. */
+  readonly ancestors: readonly { readonly history: History; readonly index: number | undefined }[];
+  readonly lastIndex: number;
+  readonly lastTerm?: number | undefined;
+  /** A lower bound. */
+  readonly commitIndex: number;
+  /** The revision after the last entry, which counts only if it is exact. */
+  readonly revision?: number;
+  readonly isRevisionExact?: boolean;
+  /** The id of a backup timeline. */
+  readonly timeline?: string;
+  /** The related timelines that have not been written since this one's cluster took over. */
+  readonly replaces?: readonly string[];
+  /** Whether this timeline's history has others, as after a rollback of all members. */
+  readonly isForked?: boolean;
+};
+
+/** How one copy relates to another. */
+export const Descent = {
+  /** Both end with the same entry. */
+  Same: 'same',
+  /** It has every committed entry of the other, and is later. */
+  Contains: 'contains',
+  Contained: 'contained',
+  /** It took the other's place, but the other may have writes that it lacks. */
+  Replaces: 'replaces',
+  Replaced: 'replaced',
+  /** The facts do not tell. */
+  Unknown: 'unknown',
+} as const;
+/** One of the values of Descent. */
+export type Descent = (typeof Descent)[keyof typeof Descent];
+
+/** Returns how `a` relates to `b`. Swapping the two gives the opposite result. */
+export function compareDescent(a: Copy, b: Copy): Descent {
+  const [forwards, backwards] = [follows(a, b), follows(b, a)];
+  if (backwards === undefined) return forwards ?? Descent.Unknown;
+  if (forwards !== undefined) return a.history === b.history ? Descent.Same : Descent.Unknown;
+  return backwards === Descent.Contains ? Descent.Contained : Descent.Replaced;
+}
+
+/** Returns whether a copy is later than the other. */
+export function isLater(descent: Descent): boolean {
+  return descent === Descent.Contains || descent === Descent.Replaces;
+}
+
+/** Returns whether a copy is proved to have every committed entry of the other. */
+export function hasAll(descent: Descent): boolean {
+  return descent === Descent.Contains || descent === Descent.Same;
+}
+
+/** Returns the copies than which no other is later. If there are several, none is the latest. */
+export function findLatest<T extends Copy>(copies: readonly T[]): T[] {
+  return copies.filter((copy) => !copies.some((other) => isLater(compareDescent(other, copy))));
+}
+
+/** Sorts the latest first. Items that cannot be told apart keep their order. */
+export function sortByDescent<T>(items: readonly T[], compare: (a: T, b: T) => Descent): T[] {
+  const ranks = new Map(
+    items.map((item) => [item, items.filter((other) => isLater(compare(other, item))).length]),
+  );
+  return items.toSorted((a, b) => ranks.get(a)! - ranks.get(b)!);
+}
+
+/** Returns how `a` follows `b`, or undefined if nothing shows that it does. */
+function follows(a: Copy, b: Copy): Descent | undefined {
+  const isSameHistory = Boolean(a.history) && a.history === b.history;
+  const fork = isSameHistory ? undefined : a.ancestors.findLast((x) => x.history === b.history);
+  const tookAll = fork?.index !== undefined && b.lastIndex <= fork.index && !b.isForked;
+  const succession = tookAll ? Descent.Contains : Descent.Replaces;
+  // A restore drill descends from production, but production ran last.
+  if (a.timeline && b.timeline && a.timeline !== b.timeline) {
+    return a.replaces?.includes(b.timeline) ? succession : undefined;
+  }
+  if (!isSameHistory) return fork && succession;
+  // Nothing tells which branch of a forked history any other copy is on.
+  if ((a.isForked || b.isForked) && a.timeline !== b.timeline) return undefined;
+  return continuesLog(a, b) ? Descent.Contains : undefined;
+}
+
+/** Raft's order of logs (thesis 3.6.1), unless the two cannot be one sequence of entries. */
+function continuesLog(a: Copy, b: Copy): boolean {
+  if (a.lastTerm !== undefined && b.lastTerm !== undefined && a.lastTerm !== b.lastTerm) {
+    // A leader of a later term appends after every committed entry.
+    return a.lastTerm > b.lastTerm && a.lastIndex > b.commitIndex;
+  }
+  if (a.lastIndex < b.lastIndex) return false;
+  if (!a.isRevisionExact || !b.isRevisionExact) return true;
+  return a.lastIndex === b.lastIndex ? a.revision === b.revision : a.revision! >= b.revision!;
+}
