@@ -45,7 +45,9 @@ export type BackupConfig = TargetConfig & {
   readonly recipients: readonly string[];
   /** Whether a new cluster restores the target's latest state at its first start. */
   readonly restoresAtFirstStart: boolean;
-  /** The file with the age private keys for that restore. */
+  /** Whether empty members may found a cluster although the target holds that cluster's data. */
+  readonly allowsNewCluster: boolean;
+  /** The file with the age private keys for the restore at the first start. */
   readonly identityFile: string | undefined;
 };
 
@@ -137,6 +139,8 @@ export type ReadChanges<Batch = ChangeBatch> = {
 /** The cluster that a member belongs to. */
 export type SourceCluster = {
   readonly clusterId: bigint;
+  /** For a restored cluster, the id that its member list implies; otherwise 0. */
+  readonly bornId: bigint;
   readonly clusterVersion: number;
   /** The cluster's random incarnation, which differs even between clusters with the same id. */
   readonly incarnation: number;

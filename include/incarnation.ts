@@ -18,7 +18,7 @@
  * is empty and a peer has data, it declares itself as rejoining, and takes the same two steps.
  */
 
-import type { Evidence } from './standing.ts';
+import type { ClusterIds, Evidence } from './standing.ts';
 
 /** A random 48-bit number that identifies one data directory, or one cluster. */
 export type Incarnation = number;
@@ -68,4 +68,6 @@ export type Introduction = DirectoryClaim & {
   readonly recorded: Incarnation;
   /** Only between members of STANDING_VERSION or later. */
   readonly evidence?: Evidence;
+  /** Only between members of CLUSTER_IDS_VERSION or later. */
+  readonly ids?: ClusterIds;
 };

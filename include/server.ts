@@ -58,12 +58,14 @@ export type ServerConfig = ServerTuning &
     /**
      * If set, the member continues alone, and adds `bumpRevision` to its revision. A replica does
      * so only once per `token`. A directory that is known to lack entries needs `acceptsDataLoss`.
+     * With `isAddressGiven`, the operator has named the advertised URLs, and the member moves there.
      */
     readonly forceNewCluster?:
       | {
           readonly bumpRevision: number;
           readonly acceptsDataLoss?: boolean;
           readonly token?: string;
+          readonly isAddressGiven?: boolean;
         }
       | undefined;
     /** Milliseconds that an empty or forced member waits for peers. Default: FOUNDING_WAIT_MS. */

@@ -8,6 +8,9 @@
 /** The protocol version from which an introduction carries Evidence. */
 export const STANDING_VERSION = 7;
 
+/** The protocol version from which an introduction carries ClusterIds. */
+export const CLUSTER_IDS_VERSION = 8;
+
 /**
  * Milliseconds for which an empty or forced member waits for peers to dial it before it takes part
  * in an election. It exceeds RECONNECT_MAX_MS by the time for a handshake.
@@ -22,9 +25,9 @@ export const ANCESTORS_MAX = 16;
 
 /** Why a member has stopped. The values are stored in the `conflict` file. */
 export const ConflictKind = {
-  /** Another history with the same cluster id lists this member. */
+  /** Another history has taken the place of this one. */
   Rival: 'rival',
-  /** A history with a working majority was forced from this one. */
+  /** A member was forced from this history, and has a working majority at its old address. */
   Superseded: 'superseded',
   /** A peer has committed entries that this member's log cannot lead to. */
   RolledBack: 'rolled-back',
@@ -42,6 +45,9 @@ export type Conflict = {
   /** The other history, or this member's own if the conflict is within it. 0 if unknown. */
   readonly history: number;
 };
+
+/** Evidence that an empty member's cluster has existed before, and what to do about it. */
+export type FoundingObstacle = { readonly reason: string; readonly remedy: string };
 
 /** A history from which a directory was forced or restored. */
 export type Ancestor = {
@@ -70,8 +76,16 @@ export type Evidence = {
   readonly isBlank: boolean;
   /** The sender has a conflict. */
   readonly isStopped: boolean;
-  /** The sender has met a rival history itself since it started, and names it here; else 0. */
+  /** 0, and ignored. A member of 0.4 names a rival history here, and its peers of 0.4 stop. */
   readonly rival: number;
   /** Oldest first. */
   readonly ancestors: readonly Ancestor[];
+};
+
+/** The ids of the sender's cluster. */
+export type ClusterIds = {
+  /** Differs from the id in the sender's HELLO if it has dialled under `bornId`. */
+  readonly clusterId: bigint;
+  /** For a restored cluster, the id that its member list implies; otherwise 0. */
+  readonly bornId: bigint;
 };

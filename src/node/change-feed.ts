@@ -79,9 +79,9 @@ export class ChangeFeed {
 
   /** Returns the histories that this one was forced or restored from, oldest first. */
   ancestors(): number[] {
-    const { standing, incarnationGuard } = this.member.cluster;
+    const { standing } = this.member.cluster;
     const { raft } = this.member;
-    const { ancestors } = incarnationGuard;
+    const { ancestors } = standing;
     if (ancestors.length > 0) return ancestors.map(({ history }) => history);
     // If the forced member has left, the log may still name them.
     const histories = new Set<number>();

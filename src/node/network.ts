@@ -17,6 +17,7 @@ import type { MetricFamily } from '../../include/metrics.ts';
 import {
   type CoreMessage,
   INCARNATIONS_VERSION,
+  type Introduction,
   type MemberRecord,
   type NodeId,
   type PeerStatus,
@@ -423,10 +424,7 @@ export class Network {
       log,
       introducer: this.#introducer(),
       onMessage: this.#receive,
-      onRestored: (restoredId) => {
-        if (this.#member?.cluster.incarnationGuard.handleRestoredPeer())
-          this.#options.onRestored?.(restoredId);
-      },
+      onRestored: (restoredId) => this.#followRestore(restoredId),
       onRejected: (_id, error) => this.#handleRejection(error),
       onOnline: (peer) => {
         this.#locator.announce();
@@ -441,18 +439,28 @@ export class Network {
 
   /** Links are created before the member is attached, and dial only afterwards. */
   #introducer(): Introducer | undefined {
-    const { protocolVersion } = this.#options;
+    const { protocolVersion, clusterId } = this.#options;
     if (protocolVersion < INCARNATIONS_VERSION) return undefined;
+    const guard = () => this.#member!.cluster.incarnationGuard;
+    const checkRestored = (peer: Introduction | undefined): void => {
+      if (peer?.ids?.bornId === clusterId) this.#followRestore(peer.ids.clusterId);
+    };
     return {
-      introduce: (id) =>
-        introductionFor(protocolVersion, this.#member!.cluster.incarnationGuard.introduce(id)),
-      receiveIntroduction: (id, introduction, isDialled) => {
-        this.#member!.cluster.incarnationGuard.handleIntroduction(id, introduction, isDialled);
+      introduce: (id) => introductionFor(protocolVersion, guard().introduce(id)),
+      receiveIntroduction: (id, introduction, ...contact) => {
+        checkRestored(introduction);
+        guard().handleIntroduction(id, introduction, ...contact);
       },
-      compareHistories: (id, introduction) => {
-        this.#member!.cluster.incarnationGuard.compareHistories(id, introduction);
+      compareHistories: (id, introduction, ...contact) => {
+        checkRestored(introduction);
+        guard().compareHistories(id, introduction, ...contact);
       },
     };
+  }
+
+  #followRestore(restoredId: bigint): void {
+    if (this.#member?.cluster.incarnationGuard.handleRestoredPeer())
+      this.#options.onRestored?.(restoredId);
   }
 
   /** A new cluster must get its identity even if a member of nodes.conf never starts. */

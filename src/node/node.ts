@@ -23,13 +23,14 @@ import {
   TICK_MS,
   UNCOMMITTED_BYTES_MAX,
 } from '../../include/node.ts';
-import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { isMember } from '../base/configuration.ts';
+import { hasCode, messageOf } from '../base/errors.ts';
 import { memoryBudget } from '../base/memory.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import { createLmdbLocation, storeFileOf } from '../kvstore/lmdb/store-directory.ts';
 import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
-import { openStore } from '../kvstore/store.ts';
+import { openStore, type Store } from '../kvstore/store.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
 import { StateVersion } from '../rpc/connections/state-version.ts';
 import { createSystemDisk, type Disk } from './disk/disk.ts';
@@ -40,7 +41,7 @@ import { LOG_RETENTION } from './member/log-trim.ts';
 import { Member } from './member/member.ts';
 import { createMeasuredDisk } from './metrics/measured-disk.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
-import { measureRuntime, type RuntimeMeter } from './metrics/runtime-families.ts';
+import { measureRuntime } from './metrics/runtime-families.ts';
 import { Network } from './network.ts';
 import {
   hasIncarnations,
@@ -102,6 +103,7 @@ async function startRun(
   const discard = (reason: string): Promise<void> =>
     stop({ handsOver: false }, () => setAside(options, machine, directory, reason));
   const raft = createCore(options, storage, machine.random);
+  const peerWaitMs = await peerWaitOf(options, raft);
   const place = listenAddressOf(options, raft.configuration);
   const network = createNetwork(options, machine, storage, place);
   const runtime = machine.measureRuntime();
@@ -123,13 +125,19 @@ async function startRun(
     ],
     isDiskFull: () => diskRetry.isFull,
     space: new DiskSpace({ raft, store, clock, log, measure: spaceMeterOf(disk, directory) }),
-    peerWaitMs: peerWaitOf(options, raft),
+    peerWaitMs,
     onRemoved: (reason) => {
       if (stopped !== undefined) return;
       log.error('removed from the cluster', { dataDir: directory.path });
       stop({ handsOver: false }).then(() => onFatal(removedFault(options, reason)), onFatal);
     },
-    onDiscard: (reason) => restart(() => discard(reason)),
+    onDiscard: (reason, clusterId) => {
+      if (clusterId === undefined || options.onRestored === undefined) {
+        return restart(() => discard(reason));
+      }
+      log.warn('giving up an unused cluster', { reason });
+      options.onRestored(clusterId);
+    },
     onFatal,
   });
   const running = member;
@@ -140,7 +148,15 @@ async function startRun(
     return stopped;
   };
   network.attach(member);
-  await openNetwork(options, network, storage, runtime);
+  try {
+    await openNetwork(options, network, store);
+  } catch (cause) {
+    // The WAL may still be syncing a forced entry, which a member that runs would then apply.
+    runtime.stop();
+    member.stop();
+    await closeStorage(storage);
+    throw cause;
+  }
   directory.confirm();
   member.start();
   reportStart(log, place, storage, clock.nowMs() - startedMs);
@@ -154,27 +170,30 @@ async function startRun(
 }
 
 /** Returns how long a member waits for its peers, if it is about to found a history. */
-function peerWaitOf(options: NodeOptions, raft: Raft): number | undefined {
+async function peerWaitOf(options: NodeOptions, raft: Raft): Promise<number | undefined> {
   const isEmpty = lastIndex(raft) === 0 && isMember(raft.configuration, raft.id);
-  if (!hasIncarnations(options) || !(isEmpty || options.forcesNewCluster)) return undefined;
+  const isJustRestored = options.isAutoRestored && raft.configuration.incarnations === undefined;
+  const isFounding = isEmpty || isJustRestored || options.forcesNewCluster;
+  if (!hasIncarnations(options) || !isFounding) return undefined;
+  const mayFound = isEmpty && raft.claim?.isRejoining !== true;
+  const obstacle = mayFound ? await options.findFoundingObstacle?.() : undefined;
+  if (obstacle !== undefined) {
+    options.log.warn('not founding a new cluster', obstacle);
+    return Number.POSITIVE_INFINITY;
+  }
   return options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS);
 }
 
-/** Opens the port if the node may start from this directory. Closes everything on failure. */
-async function openNetwork(
-  options: NodeOptions,
-  network: Network,
-  storage: NodeStorage,
-  runtime: RuntimeMeter,
-): Promise<void> {
+/** Opens the port if the node may start from this directory. */
+async function openNetwork(options: NodeOptions, network: Network, store: Store): Promise<void> {
+  checkNotRemoved(options, store);
+  checkClusterVersion(options, store);
   try {
-    checkNotRemoved(options, storage.store);
-    checkClusterVersion(options, storage.store);
     await network.open();
   } catch (cause) {
-    runtime.stop();
-    await closeStorage(storage);
-    throw cause;
+    if (!options.forcesNewCluster || !hasCode(cause, ErrorCode.BadEndpoint)) throw cause;
+    const remedy = 'to move the member, repeat the force with --listen or with a new nodes.conf';
+    throw new KvorumError(ErrorCode.BadEndpoint, `${messageOf(cause)}; ${remedy}`, { cause });
   }
 }
 
@@ -191,6 +210,7 @@ function memberSettings(options: NodeOptions) {
   return {
     clusterId: cluster.clusterId,
     isStandalone: options.isStandalone,
+    isAutoRestored: options.isAutoRestored,
     version: options.version,
     protocolVersion: options.protocolVersion ?? PROTOCOL_VERSION,
     roster: rosterOfNodes(cluster.nodes),

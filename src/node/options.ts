@@ -4,6 +4,7 @@ import type { Log } from '../../include/log.ts';
 import type { MetricFamily } from '../../include/metrics.ts';
 import {
   type ClusterConfig,
+  type FoundingObstacle,
   INCARNATIONS_VERSION,
   type MaintenanceSettings,
   type NodeId,
@@ -24,6 +25,7 @@ import type { LogRetention } from './member/log-trim.ts';
 import type { RuntimeMeter } from './metrics/runtime-families.ts';
 import type { NetworkOptions } from './network.ts';
 import type { DataDirectory, DataDirectoryOptions, EtcdVolume } from './start/data-directory.ts';
+import type { ForcedPlace } from './start/force-new-cluster.ts';
 
 /** The options for starting a node. */
 export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'listeners'> & {
@@ -42,6 +44,12 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly bumpRevision?: number;
   /** With `forcesNewCluster`: also forces a directory that is known to lack entries. */
   readonly acceptsDataLoss?: boolean;
+  /** With `forcesNewCluster`: where the member is from now on, if not at its recorded address. */
+  readonly forcedPlace?: ForcedPlace | undefined;
+  /** The directory was filled by `--backup-auto-restore`, and yields to a cluster that exists. */
+  readonly isAutoRestored?: boolean | undefined;
+  /** Called if the member is empty and may found a cluster. With an obstacle, it only joins one. */
+  readonly findFoundingObstacle?: (() => Promise<FoundingObstacle | undefined>) | undefined;
   /** Milliseconds that an empty or forced member waits for peers. Default: FOUNDING_WAIT_MS. */
   readonly foundingWaitMs?: number | undefined;
   /** No peer can ever reach this node, so it waits for none and is never behind. */
@@ -51,8 +59,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   /** The cluster reports that this member has run, so an empty directory is a replacement. */
   readonly hasRunBefore?: boolean;
   /**
-   * Called if the log is empty and a peer reports that the cluster was restored under another id.
-   * To rejoin, stop the node, call adoptRestoredCluster and start it with that id.
+   * Called if the member has nothing to lose, and a peer shows that a restore has left its cluster
+   * with another id. To rejoin, stop it, call adoptRestoredCluster and start it with that id.
    */
   readonly onRestored?: (clusterId: bigint) => void;
   readonly version: string;

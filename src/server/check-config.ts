@@ -23,6 +23,7 @@ import { unusableFault } from '../node/start/directory-files.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
 import { openClientSideDialer, openPortTls, PeerDialer } from '../tls/member-tls.ts';
 import { readRootLogin } from './bootstrap/enable-auth.ts';
+import { listedIdentity } from './bootstrap/listed-identity.ts';
 import { findNodeDir } from './etcd-import/data-dir.ts';
 import { hasMemberData } from './etcd-import/layout.ts';
 import { logFileError } from './log/log-file.ts';
@@ -93,9 +94,8 @@ function checkDataDir(config: ServerConfig): void {
     throw unusableFault(path, cause);
   }
   if (bootstrap.kind === 'listed' && known !== undefined) {
-    const isRestored = config.followsRestore && known.bornId === bootstrap.cluster.clusterId;
-    const { clusterId } = isRestored ? known : bootstrap.cluster;
-    checkIdentity(path, { clusterId, nodeId: bootstrap.id });
+    const { id: nodeId, cluster } = listedIdentity(config, bootstrap, path);
+    checkIdentity(path, { clusterId: cluster.clusterId, nodeId });
   }
   if (hasMemberData(config.dataDir)) return;
   if (bootstrap.kind === 'restart-only') throw new ServerError(bootstrap.reason);

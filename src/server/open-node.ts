@@ -14,7 +14,7 @@ import type { RootLogin } from './bootstrap/enable-auth.ts';
 import type { MemberIdentity } from './bootstrap/join.ts';
 import { dataDirAround } from './etcd-import/layout.ts';
 import { KeptEvents } from './log/kept-events.ts';
-import { memberAddress, peerListeners } from './urls.ts';
+import { formatUrls, memberAddress, peerListeners } from './urls.ts';
 
 /** What a server has gathered before it starts its node. */
 export type NodeStart = {
@@ -64,7 +64,14 @@ export async function openNode(
     new (await import('./backup/backups.ts')).Backups(config.backup, config.dataDir, log);
   const collectMetrics = () => backups?.families() ?? [];
   const node = await startNode(
-    { ...nodeOptions(start), ...run, clock, gate, collectMetrics },
+    {
+      ...nodeOptions(start),
+      ...(await recoveryOptions(start)),
+      ...run,
+      clock,
+      gate,
+      collectMetrics,
+    },
     dial === undefined ? { disk } : { disk, openStream: dial },
   );
   kept?.begin();
@@ -101,6 +108,7 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     forcesNewCluster: config.forceNewCluster !== undefined,
     bumpRevision: config.forceNewCluster?.bumpRevision ?? 0,
     acceptsDataLoss: config.forceNewCluster?.acceptsDataLoss ?? false,
+    forcedPlace: forcedPlaceOf(start),
     // Without a port, no peer could dial it.
     isStandalone: !listens,
     foundingWaitMs: config.foundingWaitMs,
@@ -119,6 +127,36 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     log: start.log,
     onFatal: start.onFatal,
   };
+}
+
+/** Returns the options by which a member's backups decide whether it may found a cluster. */
+async function recoveryOptions({
+  config,
+  identity,
+  log,
+}: NodeStart): Promise<Partial<NodeOptions>> {
+  if (config.backup === undefined) return {};
+  const { isAutoRestored } = await import('../node/start/restore.ts');
+  const { findFoundingObstacle } = await import('./backup/founding.ts');
+  const onUnchecked = (reason: string): void => log.warn('backup target not checked', { reason });
+  return {
+    isAutoRestored: isAutoRestored(config.dataDir),
+    findFoundingObstacle: () =>
+      findFoundingObstacle(config.backup, identity.cluster.clusterId, onUnchecked),
+  };
+}
+
+/** A cluster's own nodes.conf has only the first addresses, so it moves no member. */
+function forcedPlaceOf({ config, identity }: NodeStart): NodeOptions['forcedPlace'] {
+  const { bootstrap, advertisePeerUrls, advertiseClientUrls } = config;
+  const listedId = bootstrap.kind === 'listed' ? bootstrap.cluster.clusterId : undefined;
+  if (!config.forceNewCluster?.isAddressGiven || listedId === identity.cluster.clusterId) return;
+  const urls = config.listenPeerUrls !== 'advertised' && {
+    peerUrls: formatUrls(advertisePeerUrls),
+    clientUrls: formatUrls(advertiseClientUrls),
+  };
+  const clientPort = advertiseClientUrls.find(({ port }) => port > 0)?.port;
+  return { ...memberAddress(advertisePeerUrls[0]), clientPort, ...urls, listedId };
 }
 
 async function openAudit(settings: AuditSettings, clock: Clock, log: Log): Promise<AuditTrail> {

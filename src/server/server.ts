@@ -170,13 +170,18 @@ function supervise(first: NodeStart, host: ServerHost, firstRun: Run): Server {
   };
 }
 
-/** Prepares an empty member of a restored cluster for a start with that cluster's id. */
+/** Prepares a member that has nothing to lose for a start with the id of its peers' cluster. */
 async function intoRestoredCluster(start: NodeStart, clusterId: bigint): Promise<NodeStart> {
   const { config, identity, log } = start;
   log.warn('rejoining a restored cluster', { clusterId: clusterId.toString(16) });
   const { adoptRestoredCluster } = await import('../node/start/restore.ts');
   await adoptRestoredCluster(config.dataDir, identity.id, identity.cluster.clusterId, clusterId);
-  return { ...start, identity: { ...identity, cluster: { ...identity.cluster, clusterId } } };
+  const cluster = { ...identity.cluster, clusterId };
+  return {
+    ...start,
+    config: { ...config, forceNewCluster: undefined },
+    identity: { ...identity, cluster },
+  };
 }
 
 /** Starts a node and its front-end threads in parallel. Their ports open after the node's. */

@@ -62,6 +62,7 @@ export class ModelCluster {
     keepCount: 1_000,
     recipients: [],
     restoresAtFirstStart: false,
+    allowsNewCluster: false,
     identityFile: undefined,
   };
   ancestors: number[] = [];
@@ -212,6 +213,7 @@ export class ModelCluster {
       ...createNodeSource(feed, this.#clock),
       describe: async () => ({
         clusterId: 1n,
+        bornId: 0n,
         clusterVersion: PROTOCOL_VERSION,
         incarnation: this.incarnation,
         directories: [this.incarnation],

@@ -50,6 +50,24 @@ tests:
       - expr: *KvorumQuorumDependsOnZone
         eval_time: 21m
         exp_samples: [{ labels: '{job="kvorum"}', value: 1 }]
+  - name: "KvorumForeignNode: two members refuse one node, and another gives way at once"
+    interval: 1m
+    input_series:
+      - series: 'kvorum_foreign_node_info{job="kvorum", instance="a", address="x", history="1"}'
+        values: _x4 1x10
+      - series: 'kvorum_foreign_node_info{job="kvorum", instance="b", address="x", history="1"}'
+        values: _x4 1x10
+      - series: 'kvorum_foreign_node_info{job="kvorum", instance="a", address="y", history="2"}'
+        values: _x4 1 stale
+    promql_expr_test:
+      - expr: &KvorumForeignNode >-
+          sum without (alertname, alertstate, severity)
+          (ALERTS{alertname="KvorumForeignNode", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: []
+      - expr: *KvorumForeignNode
+        eval_time: 6m
+        exp_samples: [{ labels: '{job="kvorum", address="x", history="1"}', value: 1 }]
   - name: "KvorumLearnerLagging: one of two learners falls behind"
     interval: 1m
     input_series:

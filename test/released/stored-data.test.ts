@@ -11,7 +11,7 @@ import { createSystemClock } from '../../src/base/clock.ts';
 import { connect } from '../../src/client/connect.ts';
 import { startNode } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
-import { restoredCluster } from '../../src/node/start/restore.ts';
+import { listedIdentity } from '../../src/server/bootstrap/listed-identity.ts';
 import { nextTick } from '../cluster/processes.ts';
 import { runCommand } from '../commands/fake-terminal.ts';
 import { startOneNode } from '../commands/one-node.ts';
@@ -44,7 +44,7 @@ async function withNode(
   const conf = parseNodesConf('nodes.conf', readFileSync(join(home, 'nodes.conf'), 'utf8'));
   const node = await startNode({
     id: 0,
-    cluster: restoredCluster(conf, dataDir),
+    cluster: listedIdentity({ followsRestore: true }, { id: 0, cluster: conf }, dataDir).cluster,
     dataDir,
     version: RELEASE,
     clock: createSystemClock(),

@@ -83,9 +83,9 @@ export const DIRECTORY_MUTATIONS: ReadonlyMap<string, Mutation> = new Map<string
         started: ({ member }) => {
           const { incarnationGuard } = member.cluster;
           const hear = incarnationGuard.handleIntroduction.bind(incarnationGuard);
-          incarnationGuard.handleIntroduction = (peer, introduction, isDialled) => {
+          incarnationGuard.handleIntroduction = (peer, introduction, ...contact) => {
             const { cluster } = incarnationGuard.introduce(peer);
-            hear(peer, introduction && { ...introduction, cluster }, isDialled);
+            hear(peer, introduction && { ...introduction, cluster }, ...contact);
           };
         },
       },

@@ -29,6 +29,7 @@ export type RestoredMember = {
   /** See RestoreOptions. */
   readonly createLayout?: RestoreOptions['createLayout'];
   readonly mayRemain?: RestoreOptions['mayRemain'];
+  readonly origin?: string;
   readonly cluster: ClusterConfig;
   readonly nodeId: NodeId;
   /** Distinguishes clusters that restore the same point with the same members. */
@@ -66,6 +67,7 @@ export async function restoreMember(
     configuration: firstConfiguration(cluster.nodes),
     fill: fillFromPlan(reader, plan),
     timeline: plan.timeline,
+    ...(member.origin && { origin: member.origin }),
     createLayout: member.createLayout,
     mayRemain: member.mayRemain,
   });

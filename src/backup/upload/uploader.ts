@@ -22,6 +22,7 @@ import {
   type BackupProgress,
 } from '../../../include/backup.ts';
 import type { Chain } from '../catalog.ts';
+import { writeBornId } from '../format/born-id.ts';
 import { hasKey, keyIdOf } from '../format/links.ts';
 import { bodyOf } from '../target/target.ts';
 import { ChangeQueue } from './change-queue.ts';
@@ -51,7 +52,11 @@ export type UploaderOptions = OpenOptions &
 export async function runUploader(options: UploaderOptions): Promise<void> {
   const { target, log, onProgress } = options;
   const retries = new Retries(options);
-  const opened = await retries.run('changes', () => openTimeline(options));
+  const opened = await retries.run('changes', async () => {
+    const timeline = await openTimeline(options);
+    await writeBornId(target, timeline.writer.id, timeline.cluster.bornId);
+    return timeline;
+  });
   if (opened === undefined) return;
   const isResumed = opened.predecessor !== undefined;
   log.info('backup started', { target: target.url, timeline: opened.writer.id, isResumed });

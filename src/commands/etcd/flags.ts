@@ -91,6 +91,7 @@ export const SHARED_SETTINGS: readonly SettingName[] = [
   'backup-recipients',
   'backup-identity-file',
   'backup-auto-restore',
+  'backup-allow-new-cluster',
   'accept-data-loss',
   'bump-revision',
   'mark-compacted',

@@ -45,7 +45,11 @@ export function readEtcdConfig({ given, warnings }: EtcdOptions, terminal: Termi
   const ui = settings.get('listen-ui');
   const uiScheme = secureIf(listenClients[0]?.isSecure === true);
   const skipsFsync = parseBoolean(option('unsafe-no-fsync'));
-  const forceNewCluster = readForceFlags(settings, parseBoolean(option('force-new-cluster')));
+  const forceNewCluster = readForceFlags(
+    settings,
+    parseBoolean(option('force-new-cluster')),
+    given.has('initial-advertise-peer-urls'),
+  );
   return {
     ...tuning,
     name: initial.name,

@@ -22,9 +22,9 @@ export const command: Command = defineCommand({
     const { client, settings } = await openInvocation(context, argv, undefined);
     const format = textFormat(settings.format);
     const nodes = await surveyNodes(client);
-    const backup = backupViewOf(await Promise.all(nodes.map((node) => withSample(client, node))));
+    const sampled = await Promise.all(nodes.map((node) => withSample(client, node)));
     const standings = await Promise.all(nodes.map((node) => standingOf(client, node)));
-    printClusterStatus(context.terminal.write, format, nodes, backup, standings);
+    printClusterStatus(context.terminal.write, format, sampled, backupViewOf(sampled), standings);
     if (nodes.some((node) => node.status === undefined)) {
       for (const { error } of nodes) {
         if (error !== '') context.terminal.writeError(`${error}\n`);
@@ -45,7 +45,7 @@ async function standingOf(client: OperatorClient, { endpoint, status }: Discover
   }
 }
 
-/** Adds a node's metrics, which hold the state of backups, if the node provides them. */
+/** Adds a node's metrics, which show backups and foreign nodes, if the node provides them. */
 async function withSample(client: Client, node: DiscoveredNode) {
   if (node.status === undefined) return node;
   try {

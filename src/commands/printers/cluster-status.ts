@@ -6,7 +6,9 @@ import type { Placement } from '../../../include/placement.ts';
 import type { StandingReply } from '../../../include/rpc.ts';
 import { printJson } from '../../base/go-json.ts';
 import { fullPlacement, usesPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
+import { printable } from '../../base/printable.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
+import { labelsOf, type NodeSample } from '../../client/operations/node-rates.ts';
 import { roundTripsOf, type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
 import { describeConflict } from '../../node/standing/conflicts.ts';
 import { goQuote } from './go-quote.ts';
@@ -29,7 +31,11 @@ type Row = StatusRow &
     readonly zoneWarnings?: readonly string[];
     readonly conflict: ConflictKind | undefined;
     readonly isRejoining: true | undefined;
+    readonly foreignNodes: readonly ForeignNode[] | undefined;
   };
+
+/** A node of another history that a member refuses. */
+type ForeignNode = { readonly address: string; readonly history: string };
 
 /**
  * Prints the status: a table for `simple` and `table`, otherwise one object or block per node.
@@ -39,7 +45,7 @@ type Row = StatusRow &
 export function printClusterStatus(
   output: Output,
   format: 'simple' | 'table' | 'json' | 'fields',
-  nodes: readonly DiscoveredNode[],
+  nodes: readonly (DiscoveredNode & { readonly sample?: NodeSample })[],
   backup?: BackupView,
   standings: readonly (Standing | undefined)[] = [],
 ): void {
@@ -47,7 +53,7 @@ export function printClusterStatus(
   const warnings = placed === undefined ? [] : zoneWarnings(voterRecords(placed));
   const rows = statusRows(nodes).map((row, slot): Row => {
     const { conflict, isRejoining } = standings[slot] ?? {};
-    const { status } = nodes[slot]!;
+    const { status, sample } = nodes[slot]!;
     const record = placed?.roster?.members.find(({ id }) => id === row.id);
     const placement = record && {
       ...fullPlacement(record),
@@ -58,6 +64,7 @@ export function printClusterStatus(
       ...row,
       conflict: conflict?.kind,
       isRejoining: isRejoining || undefined,
+      foreignNodes: sample && foreignNodesOf(sample),
       ...placement,
     };
   });
@@ -78,13 +85,27 @@ export function printClusterStatus(
   }
   output(drawTable(placed ? [...HEADERS, ...PLACEMENT_HEADERS] : HEADERS, rows.map(cells)));
   if (placed) output(drawRoundTrips(nodes) + formatWarnings(warnings));
-  for (const [slot, { id = 0 }] of rows.entries()) {
+  for (const [slot, { id = 0, foreignNodes = [] }] of rows.entries()) {
     const conflict = standings[slot]?.conflict;
     if (conflict !== undefined)
       output(`Node ${hexId(id)} has stopped: ${describeConflict(conflict)}\n`);
+    for (const node of foreignNodes) output(`Node ${hexId(id)} refuses ${describeForeign(node)}\n`);
   }
-  if (rows.some(({ conflict }) => conflict)) output('Run `kvorum diagnose` for the next step.\n');
+  if (rows.some(({ conflict, foreignNodes }) => conflict ?? foreignNodes))
+    output('Run `kvorum diagnose` for the next step.\n');
   if (backup !== undefined) output(describeBackup(backup));
+}
+
+function foreignNodesOf(sample: NodeSample): ForeignNode[] | undefined {
+  const [addresses = [], histories = []] = ['address', 'history'].map((label) =>
+    labelsOf(sample, 'kvorum_foreign_node_info', label),
+  );
+  const nodes = addresses.map((address, slot) => ({ address, history: histories[slot] ?? '' }));
+  return nodes.length === 0 ? undefined : nodes;
+}
+
+function describeForeign({ address, history }: ForeignNode): string {
+  return printable(`a foreign node at ${address}, of history ${history}`);
 }
 
 /** Returns the newest configuration that a node reports, if it has zones or priorities. */
@@ -148,6 +169,7 @@ function printFields(output: Output, row: Row, backup: BackupView | undefined): 
   field('Role', row.role);
   field('Conflict', row.conflict);
   field('IsRejoining', row.isRejoining);
+  for (const node of row.foreignNodes ?? []) field('ForeignNode', describeForeign(node));
   field('Leader', row.leader);
   field('RaftTerm', row.term);
   field('RaftAppliedIndex', row.applied);

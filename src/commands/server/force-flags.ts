@@ -5,15 +5,26 @@ import type { ServerSettings } from '../../server/settings/settings.ts';
 import { checkBump } from '../line/check-bump.ts';
 import { rejectArguments } from '../line/errors.ts';
 
-/** Returns how to force a new cluster, or undefined if none is forced. @throws CommandError */
+/**
+ * Returns how to force a new cluster, or undefined if none is forced.
+ *
+ * @param isAddressGiven false if the member's address is only a default
+ * @throws CommandError
+ */
 export function readForceFlags(
   { get, label }: ServerSettings,
   isForced: boolean,
+  isAddressGiven: boolean,
 ): ServerConfig['forceNewCluster'] {
   const bumpRevision = readBump(get);
   const acceptsDataLoss = get('accept-data-loss');
   checkBump(bumpRevision, get('mark-compacted'));
-  if (isForced) return { bumpRevision, ...(acceptsDataLoss && { acceptsDataLoss }) };
+  if (isForced)
+    return {
+      bumpRevision,
+      ...(acceptsDataLoss && { acceptsDataLoss }),
+      ...(isAddressGiven && { isAddressGiven }),
+    };
   const force = label('force-new-cluster');
   if (acceptsDataLoss) rejectArguments(`${label('accept-data-loss')} requires ${force}`);
   if (bumpRevision === 0) return undefined;

@@ -90,8 +90,12 @@ function checkUnused(settings: ServerSettings, { kind }: Bootstrap): string[] {
 
 /** Reads the settings that make the last survivor continue alone. @throws CommandError */
 export function readForceNewCluster(settings: ServerSettings): ServerConfig['forceNewCluster'] {
-  const { get, label } = settings;
-  const force = readForceFlags(settings, get('force-new-cluster'));
+  const { get, isGiven, label } = settings;
+  const force = readForceFlags(
+    settings,
+    get('force-new-cluster'),
+    isGiven('listen') || isGiven('id'),
+  );
   const token = get('force-token');
   if (token === undefined) return force;
   if (force === undefined || get('replicas') === undefined) {

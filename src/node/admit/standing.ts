@@ -11,14 +11,14 @@ import { isBlank } from '../standing/evidence.ts';
 export function handleStanding(member: Member, responder: Responder, id: number): void {
   const { raft, store, options } = member;
   const { standing } = member.cluster;
-  const { path, bornId = 0n } = options.directory;
+  const { path } = options.directory;
   const { configuration } = raft;
   const { incarnation, isRejoining } = standing.own;
   const lastIndex = core.lastIndex(raft);
   const isRoot = !store.auth.status().isEnabled || store.auth.checkRoot(responder.principal) === 0;
   const body = {
     ...member.header(store.revision()),
-    bornId,
+    bornId: standing.bornId,
     history: configuration.incarnations?.cluster ?? NO_INCARNATION,
     incarnation,
     isRejoining,
@@ -37,13 +37,13 @@ export function handleStanding(member: Member, responder: Responder, id: number)
 
 /** Returns the lineage that the handshake reports to a client. */
 export function lineageOf({ raft, cluster }: Member): Lineage {
-  const { standing, incarnationGuard } = cluster;
+  const { standing } = cluster;
   const { incarnations } = raft.configuration;
   // A forced number counts before it is committed. The next leader may replace a first number.
   const latest = standing.history === NO_INCARNATION ? undefined : incarnations?.cluster;
   return {
     history: latest ?? standing.history,
     isUpgraded: (incarnations ?? standing.own).isUpgraded,
-    ancestors: incarnationGuard.ancestors.map(({ history }) => history),
+    ancestors: standing.ancestors.map(({ history }) => history),
   };
 }

@@ -9,6 +9,7 @@ import { FirstElection } from '../peers/first-election.ts';
 import { LearnerLag } from '../peers/learner-lag.ts';
 import type { Versions } from '../peers/versions.ts';
 import { Admission } from '../standing/admission.ts';
+import { ForeignNodes } from '../standing/foreign-nodes.ts';
 import { IncarnationGuard } from '../standing/incarnation-guard.ts';
 import { Standing } from '../standing/standing.ts';
 import type { MemberLoop } from './options.ts';
@@ -21,6 +22,7 @@ export type Cluster = {
   readonly learnerLag: LearnerLag;
   readonly firstElection: FirstElection;
   readonly standing: Standing;
+  readonly foreignNodes: ForeignNodes;
   readonly incarnationGuard: IncarnationGuard;
   readonly admission: Admission;
 };
@@ -59,10 +61,14 @@ export function createCluster(
   });
   const common = { raft, store, transport, log };
   const standing = new Standing({ ...common, directory, clock, isStandalone, onFatal });
+  const foreignNodes = new ForeignNodes(clock, log);
   const incarnationGuard = new IncarnationGuard({
     ...common,
+    clusterId: options.clusterId,
+    isAutoRestored: options.isAutoRestored,
     directory,
     standing,
+    foreignNodes,
     random,
     onDiscard,
     onRemoved,
@@ -87,6 +93,7 @@ export function createCluster(
     learnerLag,
     firstElection,
     standing,
+    foreignNodes,
     incarnationGuard,
     admission,
   };

@@ -30,9 +30,7 @@ export type MemberOptions = {
   readonly wal: Wal;
   readonly store: Store;
   readonly transport: Transport;
-  readonly directory: IncarnationGuardOptions['directory'] & {
-    readonly bornId?: bigint | undefined;
-  };
+  readonly directory: IncarnationGuardOptions['directory'];
   readonly clock: Clock;
   /** Generates lease ids and incarnations. */
   readonly random: Random;
@@ -57,14 +55,15 @@ export type MemberOptions = {
   readonly logKept: LogRetention;
   /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number | undefined;
-  /** Milliseconds that an empty or forced member waits for its peers; undefined for any other. */
+  /** Milliseconds that an empty or forced member waits for its peers, or Infinity; else undefined. */
   readonly peerWaitMs?: number | undefined;
   /** No peer can reach this member, so none can hold data that it lacks. */
   readonly isStandalone?: boolean | undefined;
   /** The member was removed, or superseded for a reason, and must stop. May be repeated. */
   readonly onRemoved: (reason?: string) => void;
-  /** Its log and store must be moved aside, and the node restarted. May be called repeatedly. */
-  readonly onDiscard: (reason: string) => void;
+  readonly isAutoRestored?: IncarnationGuardOptions['isAutoRestored'];
+  /** May be called repeatedly. */
+  readonly onDiscard: IncarnationGuardOptions['onDiscard'];
   /** The member cannot continue, because the disk failed or an invariant was violated. */
   readonly onFatal: (cause: unknown) => void;
 };

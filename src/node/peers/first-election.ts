@@ -15,7 +15,7 @@ export type FirstElectionOptions = {
   readonly raft: core.Raft;
   readonly transport: Pick<Transport, 'peers' | 'haveAllBeenTried'>;
   readonly clock: Pick<Clock, 'after'>;
-  /** Milliseconds to wait for peers, or undefined if the member has no reason to wait. */
+  /** Milliseconds to wait for peers; Infinity to wait for a leader; undefined not to wait. */
   readonly peerWaitMs?: number | undefined;
   readonly schedulePump: () => void;
 };
@@ -37,7 +37,7 @@ export class FirstElection {
   /** Starts the wait. Call it once the peer port is open. */
   start(): void {
     const { clock, peerWaitMs = 0, schedulePump } = this.#options;
-    if (!this.#hasWaited) {
+    if (!this.#hasWaited && Number.isFinite(peerWaitMs)) {
       this.#timer = clock.after(peerWaitMs, () => {
         this.#hasWaited = true;
         this.trigger();

@@ -12,7 +12,7 @@ export const CONFLICT_REMEDY =
 export function describeConflict({ kind, peer }: Conflict): string {
   switch (kind) {
     case ConflictKind.Rival:
-      return `node ${peer} showed that another cluster with the same id also lists this member`;
+      return `node ${peer} showed that another cluster also lists this member`;
     case ConflictKind.Superseded:
       return `node ${peer} was forced into a new cluster without this member`;
     case ConflictKind.RolledBack:

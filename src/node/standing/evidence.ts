@@ -5,6 +5,7 @@ import {
   type Configuration,
   EntryType,
   type Incarnation,
+  type LogIndex,
   NO_INCARNATION,
   NO_NODE,
   type NodeId,
@@ -74,8 +75,12 @@ export function isBlank(
   store: Pick<Store, 'revision' | 'auth' | 'v2' | 'quotas' | 'applied'>,
 ): boolean {
   const { index: applied } = store.applied();
-  if (!isStoreBlank(store) || applied < core.startIndex(raft)) return false;
-  for (let index = applied + 1; index <= core.lastIndex(raft); index += 1) {
+  return isStoreBlank(store) && applied >= core.startIndex(raft) && isUnusedAfter(raft, applied);
+}
+
+/** Returns whether no entry after an index, which the log must hold, came from a client. */
+export function isUnusedAfter(raft: core.Raft, start: LogIndex): boolean {
+  for (let index = start + 1; index <= core.lastIndex(raft); index += 1) {
     const { type, data } = core.entryOf(raft, index);
     if (type === EntryType.Command && !OWN_COMMANDS.includes(data[0])) return false;
   }

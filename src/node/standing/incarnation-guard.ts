@@ -9,11 +9,9 @@
 
 import type { Log } from '../../../include/log.ts';
 import {
-  type Ancestor,
   type Conflict,
   ConflictKind,
   FaultKind,
-  type Incarnation,
   type Introduction,
   NO_INCARNATION,
   NodeFault,
@@ -28,11 +26,14 @@ import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { wasRemoved } from '../peers/roster.ts';
 import type { Transport } from '../peers/transport.ts';
+import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import { describeConflict, describeSuccession, foreignError, stoppedError } from './conflicts.ts';
-import { committedConfiguration } from './evidence.ts';
+import { committedConfiguration, isUnusedAfter } from './evidence.ts';
+import type { ForeignNodes } from './foreign-nodes.ts';
 import {
   areForeign,
+  areOfDifferentClusters,
   arePositionsComparable,
   type FullIntroduction,
   introductionTo,
@@ -59,17 +60,21 @@ const INTRODUCTIONS_MAX = 256;
 
 /** What an IncarnationGuard needs from its member. */
 export type IncarnationGuardOptions = {
+  readonly clusterId: bigint;
   readonly raft: core.Raft;
   readonly store: Pick<Store, 'clusterVersion'>;
   readonly transport: Transport;
   readonly directory: IncarnationStorage & { readonly path: string };
   readonly standing: Standing;
+  readonly foreignNodes: ForeignNodes;
   readonly random: Random;
   readonly log: Log;
   /** Called after the Raft core has learned of a directory, because it may have work to do. */
   readonly onChanged: () => void;
-  /** The log and the store must be moved aside, and the node restarted without them. */
-  readonly onDiscard: (reason: string) => void;
+  /** The directory was filled by `--backup-auto-restore`. */
+  readonly isAutoRestored?: boolean | undefined;
+  /** The log and the store must be moved aside, and the node restarted, with this id if given. */
+  readonly onDiscard: (reason: string, clusterId?: bigint) => void;
   /** The member was removed, or its history was superseded for the given reason. */
   readonly onRemoved: (reason?: string) => void;
   readonly onFatal: (cause: unknown) => void;
@@ -77,6 +82,15 @@ export type IncarnationGuardOptions = {
 
 /** A peer's last introduction, and whether its directory was empty at the first. */
 type KnownPeer = FullIntroduction & { readonly hasStartedEmpty: boolean };
+
+/** How a node was met. */
+type Contact = {
+  readonly peer: NodeId;
+  readonly isDialled: boolean;
+  readonly address: string;
+  /** Whether both sides accepted the node ids in the handshake. */
+  readonly isIdConfirmed: boolean;
+};
 
 /** Guards one member's connections. Inactive if its protocol version has no incarnations. */
 export class IncarnationGuard {
@@ -109,14 +123,6 @@ export class IncarnationGuard {
     return this.#own.isUpgraded || [...this.#peers.values()].some((peer) => peer.isUpgraded);
   }
 
-  /** The ancestors of this history. A member that was added later knows them from its peers. */
-  get ancestors(): readonly Ancestor[] {
-    const { ancestors, history } = this.#options.standing;
-    const peers = [...this.#peers.values()].filter(({ cluster }) => cluster === history);
-    const known = [ancestors, ...peers.map(({ evidence }) => evidence.ancestors)];
-    return known.find(({ length }) => length > 0) ?? [];
-  }
-
   /** Returns whether a peer's current directory had no data when this member first met it. */
   hasStartedEmpty(peer: NodeId): boolean {
     return this.#peers.get(peer)?.hasStartedEmpty ?? false;
@@ -138,13 +144,19 @@ export class IncarnationGuard {
 
   /** Returns this member's introduction to a peer. */
   introduce(peer: NodeId): FullIntroduction {
-    const { raft, standing } = this.#options;
-    return introductionTo(peer, raft, this.#own, standing.evidenceFor(peer));
+    const { raft, standing, clusterId } = this.#options;
+    const ids = { clusterId, bornId: standing.bornId };
+    return { ...introductionTo(peer, raft, this.#own, standing.evidenceFor(peer)), ids };
   }
 
   /** Handles a peer's introduction (Introducer). @throws KvorumError to refuse the connection */
-  handleIntroduction(peer: NodeId, sent: Introduction | undefined, isDialled: boolean): void {
-    const { raft, standing, onChanged } = this.#options;
+  handleIntroduction(
+    peer: NodeId,
+    sent: Introduction | undefined,
+    isDialled: boolean,
+    address: string,
+  ): void {
+    const { raft, standing, foreignNodes, onChanged } = this.#options;
     const theirs = withEvidence(sent ?? NOT_INTRODUCED, isDialled);
     const own = this.introduce(peer);
     const isReplacement = !own.isRejoining && revealsReplacement(own, theirs);
@@ -152,7 +164,12 @@ export class IncarnationGuard {
     const { configuration } = raft;
     const isSole = isMember(configuration, raft.id) && isAlone(configuration, raft.id);
     const isFounding = isReplacement && isSole && raft.term > 0;
-    if (isFounding || areForeign(own, theirs)) throw this.#meetRival(peer, own, theirs);
+    if (isFounding || areForeign(own, theirs)) {
+      this.#meetRival(own, theirs, { peer, isDialled, address, isIdConfirmed: true });
+      throw foreignError(peer, raft.id);
+    }
+    if (areOfDifferentClusters(own, theirs)) throw foreignError(peer, raft.id);
+    if (isDialled) foreignNodes.vacate(peer);
 
     this.#checkRemoval(own, theirs);
     // A forced configuration is final, but it is not committed while the member waits for its
@@ -166,10 +183,7 @@ export class IncarnationGuard {
       // The caller has this member's earlier introduction, and would count its vote.
       if (!isDialled) throw error;
     }
-    const { rival } = theirs.evidence;
-    if (shareHistory(own, theirs) && rival !== NO_INCARNATION) {
-      this.#stop({ kind: ConflictKind.Rival, peer, history: rival });
-    }
+    if (shareHistory(own, theirs)) this.#learnOrigin(theirs);
     this.#checkPosition(peer, own, theirs);
     if (standing.conflict !== undefined) throw stoppedError(raft.id);
     if (theirs.evidence.isStopped) throw stoppedError(peer);
@@ -181,11 +195,13 @@ export class IncarnationGuard {
    * Handles the introduction of a node whose id does not match this member's configuration. Its
    * history and position count, but not its directory or what it has recorded for an id.
    */
-  compareHistories(peer: NodeId, sent: Introduction): void {
+  compareHistories(peer: NodeId, sent: Introduction, isDialled: boolean, address: string): void {
     const { raft, onChanged } = this.#options;
     const theirs = withEvidence(sent, true);
     const own = this.introduce(peer);
-    if (areForeign(own, theirs)) this.#meetRival(peer, own, theirs);
+    const contact = { peer, isDialled, address, isIdConfirmed: false };
+    if (areForeign(own, theirs) || this.#isMistakenRestore(own, theirs))
+      this.#meetRival(own, theirs, contact);
     else if (!wasRemoved(raft.configuration, peer)) this.#checkPosition(peer, own, theirs);
     onChanged();
   }
@@ -229,23 +245,54 @@ export class IncarnationGuard {
     return this.#options.standing.own;
   }
 
-  /** Acts on a peer of another history. Returns the error with which to refuse it. */
-  #meetRival(peer: NodeId, own: FullIntroduction, theirs: FullIntroduction): KvorumError {
-    const { raft, onDiscard, onRemoved } = this.#options;
-    const verdict = judgeRival(own, theirs);
+  /** Whether the log still starts at an automatic restore, and has no command of a client. */
+  get #isProvisional(): boolean {
+    const { raft, standing, isAutoRestored = false } = this.#options;
+    const index = core.startIndex(raft);
+    return (
+      isAutoRestored && standing.ancestors.at(-1)?.index === index && isUnusedAfter(raft, index)
+    );
+  }
+
+  /** Acts on a peer of another history. */
+  #meetRival(own: FullIntroduction, theirs: FullIntroduction, contact: Contact): void {
+    const { raft, foreignNodes, onDiscard, onRemoved } = this.#options;
+    const { configuration } = raft;
+    const { peer, isDialled, address, isIdConfirmed } = contact;
+    const occupiesMember = isDialled && !theirs.evidence.isBlank;
+    foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember });
+    const isAcrossRestore = areOfDifferentClusters(own, theirs);
+    const isProvisional = this.#isProvisional;
+    const verdict = judgeRival(own, theirs, {
+      isAcrossRestore,
+      isProvisional,
+      isInMembersPlace: isDialled && isIdConfirmed && own.recorded !== NO_INCARNATION,
+      hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,
+      isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.occupy(id)),
+    });
     if (verdict === Verdict.Rejoin) {
-      assert(own.evidence.isBlank, 'only a history without client data is given up', peer);
+      assert(own.evidence.isBlank || isProvisional, 'no write is given up', peer);
       // Nothing may be acknowledged between now and the restart.
       core.withdraw(raft);
-      onDiscard(`node ${peer} belongs to an older cluster of which this node is a member`);
+      const reason = `node ${peer} belongs to an older cluster of which this node is a member`;
+      onDiscard(reason, isAcrossRestore ? theirs.ids?.clusterId : undefined);
     } else if (verdict !== Verdict.Continue) {
       const conflict = { kind: verdict, peer, history: theirs.cluster };
-      this.#stop(conflict, verdict === Verdict.Rival ? theirs.cluster : NO_INCARNATION);
+      this.#stop(conflict);
       if (verdict === Verdict.Superseded) {
         onRemoved(`${describeConflict(conflict)}${describeSuccession(own, theirs)}`);
       }
     }
-    return foreignError(peer, raft.id);
+  }
+
+  /** A restored member has no history number yet that would differ from the peer's. */
+  #isMistakenRestore(own: FullIntroduction, theirs: FullIntroduction): boolean {
+    const isElsewhere = theirs.cluster !== NO_INCARNATION && areOfDifferentClusters(own, theirs);
+    return isElsewhere && this.#isProvisional;
+  }
+
+  #learnOrigin({ evidence, ids }: FullIntroduction): void {
+    this.#options.standing.learnOrigin(evidence.ancestors, ids?.bornId ?? 0n);
   }
 
   /** @throws KvorumError MemberRemoved if either side has committed the other's removal */
@@ -301,9 +348,9 @@ export class IncarnationGuard {
     }
   }
 
-  #stop(conflict: Conflict, rival?: Incarnation): void {
+  #stop(conflict: Conflict): void {
     const { raft, standing, transport, onChanged } = this.#options;
-    standing.stop(conflict, rival);
+    standing.stop(conflict);
     transport.disconnect(() => true, stoppedError(raft.id));
     onChanged();
   }
@@ -393,7 +440,9 @@ export class IncarnationGuard {
     this.#history = standing.history;
     if (this.#history === NO_INCARNATION) this.#save({ ...this.#own, isUpgraded: true });
     for (const [peer, known] of this.#peers) {
-      if (!areForeign(this.introduce(peer), known)) continue;
+      const own = this.introduce(peer);
+      if (shareHistory(own, known)) this.#learnOrigin(known);
+      if (!areForeign(own, known)) continue;
       transport.disconnect((id) => id === peer, foreignError(peer, raft.id));
     }
     transport.introduce();

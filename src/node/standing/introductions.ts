@@ -69,6 +69,14 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
   return predates(a, b) || predates(b, a);
 }
 
+/** Returns whether a member of a restored cluster has met one with the id of its member list. */
+export function areOfDifferentClusters(
+  { ids: a }: Introduction,
+  { ids: b }: Introduction,
+): boolean {
+  return a !== undefined && b !== undefined && a.clusterId !== b.clusterId;
+}
+
 /** Returns whether two members show the same history number. */
 export function shareHistory(a: Introduction, b: Introduction): boolean {
   return a.cluster !== NO_INCARNATION && a.cluster === b.cluster;
@@ -79,7 +87,7 @@ export function shareHistory(a: Introduction, b: Introduction): boolean {
  * cluster that began on 0.2 may have no history number yet, or members that differ in it.
  */
 export function arePositionsComparable(a: FullIntroduction, b: FullIntroduction): boolean {
-  if (a.evidence.isStopped || b.evidence.isStopped) return false;
+  if (a.evidence.isStopped || b.evidence.isStopped || areOfDifferentClusters(a, b)) return false;
   const haveRosters = a.evidence.generation > 0 && b.evidence.generation > 0;
   return shareHistory(a, b) || (a.isUpgraded && b.isUpgraded && haveRosters && !areForeign(a, b));
 }

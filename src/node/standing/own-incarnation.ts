@@ -25,6 +25,10 @@ export type IncarnationStorage = {
   readonly ancestors: () => readonly Ancestor[];
   /** @throws NodeFault DirectoryUnusable */
   readonly saveAncestors: (ancestors: readonly Ancestor[]) => void;
+  /** For a restored cluster, the id that its member list implies, as the directory was opened. */
+  readonly bornId?: bigint | undefined;
+  /** @throws NodeFault DirectoryUnusable */
+  readonly saveBornId: (bornId: bigint) => void;
   /** @throws NodeFault DirectoryReplaced if the path no longer leads to the opened directory */
   readonly checkInPlace: () => void;
 };

@@ -78,8 +78,7 @@ export class Standing {
   readonly #options: StandingOptions;
   readonly #held = new Ring<HeldRequest>();
   #conflict: Conflict | undefined;
-  /** The rival history that this member has met itself since it started. */
-  #rival = NO_INCARNATION;
+  #bornId: bigint;
   /** The store does not yet hold the entry that admits this directory. */
   #awaitsAdmission: boolean;
   /** An index that the store must reach, because a peer has shown a later configuration. */
@@ -89,6 +88,7 @@ export class Standing {
   constructor(options: StandingOptions) {
     this.#options = options;
     const { raft, directory, isStandalone } = options;
+    this.#bornId = directory.bornId ?? 0n;
     const { incarnation, isRejoining, isUpgraded } = this.own;
     const isRecorded =
       core.incarnationRecord(raft.configuration, raft.id)?.incarnation === incarnation;
@@ -106,6 +106,11 @@ export class Standing {
   /** The histories from which this directory was forced or restored, oldest first. */
   get ancestors(): readonly Ancestor[] {
     return this.#options.directory.ancestors();
+  }
+
+  /** For a restored cluster, the id that its member list implies; otherwise 0. */
+  get bornId(): bigint {
+    return this.#bornId;
   }
 
   /** The incarnation of this member's directory. */
@@ -136,24 +141,32 @@ export class Standing {
       hasMajority: !isStopped && hasMajority(raft, transport.peers()),
       isBlank: isBlank(raft, store),
       isStopped,
-      rival: this.#rival,
+      rival: NO_INCARNATION,
       ancestors: this.ancestors,
     };
   }
 
-  /**
-   * Stops the member until an operator acts. The first conflict is the one that is kept.
-   *
-   * @param rival the rival history, if this member has met it itself; its peers then stop too
-   */
-  stop(conflict: Conflict, rival: Incarnation = NO_INCARNATION): void {
+  /** Stops the member until an operator acts. The first conflict is the one that is kept. */
+  stop(conflict: Conflict): void {
     if (this.#conflict !== undefined) return;
-    this.#rival = rival;
     this.#enter(conflict);
     try {
       this.#options.directory.saveConflict(conflict);
     } catch (cause) {
       this.#options.onFatal(cause);
+    }
+  }
+
+  /** Records where this history came from, as a peer of it shows. An added member cannot know. */
+  learnOrigin(ancestors: readonly Ancestor[], bornId: bigint): void {
+    const { directory } = this.#options;
+    try {
+      if (this.ancestors.length === 0 && ancestors.length > 0) directory.saveAncestors(ancestors);
+      if (this.#bornId !== 0n || bornId === 0n) return;
+      this.#bornId = bornId;
+      directory.saveBornId(bornId);
+    } catch {
+      // A full disk must not stop the member. It learns the same again after its next start.
     }
   }
 

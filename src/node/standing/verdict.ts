@@ -1,12 +1,35 @@
 /**
- * Decides which of two histories with one cluster id gives way (docs/internals/recovery.md). Each
- * side judges only itself, from the same two introductions. Pure.
+ * Decides which of two histories gives way (docs/internals/recovery.md). Each side judges only
+ * itself. Pure.
+ *
+ * Invariant: a history that has several voters and holds writes stops only for what answers at its
+ * own members' addresses. Unless that is its successor, no majority of it is left by then.
  */
 
-import { ConflictKind, type Evidence, type Incarnation, Relation } from '../../../include/node.ts';
+import {
+  ConflictKind,
+  type Evidence,
+  type Incarnation,
+  NO_INCARNATION,
+  Relation,
+} from '../../../include/node.ts';
+import { type Copy, compareDescent, isLater } from './descent.ts';
 
 /** One side of a meeting: its history, and the evidence that it shows to the other. */
 export type Side = { readonly cluster: Incarnation; readonly evidence: Evidence };
+
+/** What a member knows about a meeting, besides the two introductions. */
+export type Meeting = {
+  /** The peer answered at the address and under the id of a member whose directory is recorded. */
+  readonly isInMembersPlace: boolean;
+  readonly hasSeveralVoters: boolean;
+  /** Other histories answer at so many voters' addresses that the rest are no majority. */
+  readonly isOutnumbered: boolean;
+  /** The two have different cluster ids, so one of them was restored. */
+  readonly isAcrossRestore: boolean;
+  /** This member restored a backup by itself, and no client has written to it since. */
+  readonly isProvisional: boolean;
+};
 
 /** What a member does about a peer of another history. It refuses the connection in every case. */
 export const Verdict = {
@@ -19,18 +42,32 @@ export const Verdict = {
 /** One of the values of Verdict. */
 export type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
-/** Returns whether one side's history was forced from the other's. */
-export function descendsFrom({ cluster: own, evidence }: Side, { cluster }: Side): boolean {
-  return own !== cluster && evidence.ancestors.some(({ history }) => history === cluster);
+/** Returns whether one side's history was forced or restored from the other's. */
+export function descendsFrom(one: Side, other: Side): boolean {
+  return one.cluster !== other.cluster && isLater(compareDescent(copyOf(one), copyOf(other)));
+}
+
+function copyOf({ cluster: history, evidence: { ancestors, commitIndex } }: Side): Copy {
+  return { history, ancestors, lastIndex: commitIndex, commitIndex };
 }
 
 /** Returns what the side `own` must do about a peer of another history. */
-export function judgeRival(own: Side, peer: Side): Verdict {
+export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
   const { hasMajority, isBlank, isStopped, relation } = peer.evidence;
-  if (descendsFrom(peer, own)) return hasMajority ? Verdict.Superseded : Verdict.Continue;
+  // The restore assumed that the cluster was gone. One old member does not outweigh a new cluster.
+  if (meeting.isProvisional && meeting.isAcrossRestore && !isBlank && !isStopped) {
+    if (hasMajority || own.cluster === NO_INCARNATION) return Verdict.Rejoin;
+  }
+  // A descendant anywhere else may be a copy, while the member that it was taken from still works.
+  if (descendsFrom(peer, own)) {
+    return hasMajority && meeting.isInMembersPlace ? Verdict.Superseded : Verdict.Continue;
+  }
   if (relation === Relation.Unknown || own.evidence.isStopped) return Verdict.Continue;
-  // The operator forced this history because the other one had lost its majority.
-  if (descendsFrom(own, peer)) return hasMajority ? Verdict.Rival : Verdict.Continue;
+  // The operator forced this member because the other history had lost its majority.
+  if (descendsFrom(own, peer)) {
+    const isWaiting = !own.evidence.hasMajority && !meeting.hasSeveralVoters;
+    return hasMajority && isWaiting && !meeting.isAcrossRestore ? Verdict.Rival : Verdict.Continue;
+  }
 
   // The cluster had more members than this history has ever known, so it was founded too late.
   const isRefounded = own.evidence.relation === Relation.Unknown && !isStopped;
@@ -38,5 +75,9 @@ export function judgeRival(own: Side, peer: Side): Verdict {
     const isOutvoted = hasMajority && !own.evidence.hasMajority;
     return isRefounded || isOutvoted || !isBlank ? Verdict.Rejoin : Verdict.Continue;
   }
-  return isRefounded || (hasMajority && !isBlank) ? Verdict.Rival : Verdict.Continue;
+  const isWorking = hasMajority && !isBlank;
+  const yields = meeting.hasSeveralVoters
+    ? isWorking && meeting.isOutnumbered
+    : isWorking || isRefounded;
+  return yields ? Verdict.Rival : Verdict.Continue;
 }

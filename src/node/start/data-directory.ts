@@ -69,8 +69,6 @@ export type EtcdVolume = {
 /** A data directory in use by this thread. */
 export type DataDirectory = IncarnationStorage & {
   readonly path: string;
-  /** See DataDirectoryOptions; undefined unless the cluster was restored. */
-  readonly bornId?: bigint | undefined;
   readonly walPath: string;
   readonly storePath: string;
   /** No identity and no store yet, or the old data was moved aside: the log may be created. */
@@ -237,13 +235,14 @@ function openIdentityFile(
   known: Identity | undefined,
   given: Identity,
   change: (write: () => void) => void,
-): Pick<DataDirectory, 'holdsIncarnations' | 'saveFormat'> & {
+): Pick<DataDirectory, 'holdsIncarnations' | 'saveFormat' | 'saveBornId'> & {
   readonly writeIdentity: () => void;
 } {
   let written = known && fs.readFileSync(join(path, IDENTITY_NAME), 'utf8');
   let holdsIncarnations = written?.startsWith('format 3') ?? false;
+  let identity = known ?? given;
   const writeIdentity = (): void => {
-    const text = identityText(known ?? given, holdsIncarnations);
+    const text = identityText(identity, holdsIncarnations);
     if (text !== written) change(() => writeFileAtomically(path, IDENTITY_NAME, text));
     written = text;
   };
@@ -251,7 +250,11 @@ function openIdentityFile(
     holdsIncarnations = holds;
     if (written !== undefined) tryTo(writeIdentity);
   };
-  return { holdsIncarnations, saveFormat, writeIdentity };
+  const saveBornId = (bornId: bigint): void => {
+    identity = { ...identity, bornId };
+    if (written !== undefined) writeIdentity();
+  };
+  return { holdsIncarnations, saveFormat, saveBornId, writeIdentity };
 }
 
 /**

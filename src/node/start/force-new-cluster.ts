@@ -17,6 +17,8 @@ import {
   type Incarnations,
   type LogIndex,
   MemberGoal,
+  type MemberRecord,
+  type MemberUrls,
   NO_NODE,
   NodeFault,
   type NodeId,
@@ -24,17 +26,29 @@ import {
   TERM_USABLE_MAX,
 } from '../../../include/node.ts';
 import { encodeConfiguration, forOlderRelease } from '../../base/configuration.ts';
-import { recordOf } from '../peers/roster.ts';
+import { urlsOf } from '../../base/member-urls.ts';
+import { isAt, peerAddressesOf, recordOf } from '../peers/roster.ts';
 import { createConfigurations, latestConfiguration } from '../raft/configurations.ts';
 import type { Recovered } from '../wal/recover.ts';
 import type { Wal } from '../wal/wal.ts';
 import { lastTermOf } from './start-checks.ts';
+
+/** The addresses of a member that is forced on another machine. */
+export type ForcedPlace = Pick<
+  MemberRecord,
+  'address' | 'port' | 'clientPort' | keyof MemberUrls
+> & {
+  /** The cluster id that its new member list implies, if it starts from one. */
+  readonly listedId?: bigint | undefined;
+};
 
 /** The surviving member. */
 export type Survivor = {
   readonly id: NodeId;
   /** The member records to use if the configuration has no roster. */
   readonly roster: Roster;
+  /** Replaces its addresses, unless it is known to be there already. */
+  readonly place?: ForcedPlace | undefined;
   /** Whether the configuration is written even if the member is alone already. */
   readonly isAlwaysWritten?: boolean;
   /**
@@ -51,7 +65,7 @@ export type Survivor = {
  * @throws NodeFault if the node is not a member, or its entries leave no usable term
  */
 export function forceNewCluster(
-  { id, roster: known, isAlwaysWritten = false, beginHistory }: Survivor,
+  { id, roster: known, place, isAlwaysWritten = false, beginHistory }: Survivor,
   recovered: Recovered,
   wal: Wal,
 ): Recovered {
@@ -71,7 +85,10 @@ export function forceNewCluster(
     voters: [id],
     outgoing: [],
     learners: [],
-    roster: { nextId: roster.nextId, members: [{ ...self, goal: MemberGoal.Voter }] },
+    roster: {
+      nextId: roster.nextId,
+      members: [{ ...movedTo(self, place), goal: MemberGoal.Voter }],
+    },
   };
   const plain = encodeConfiguration(forOlderRelease(alone));
   const isTermExhausted = recovered.hardState.term >= TERM_USABLE_MAX;
@@ -91,4 +108,12 @@ export function forceNewCluster(
   const hardState: HardState = { ...recovered.hardState, term, vote: NO_NODE };
   wal.appendForced(hardState, [entry]);
   return { ...recovered, hardState, entries: [...entries, entry] };
+}
+
+function movedTo(record: MemberRecord, place: ForcedPlace | undefined): MemberRecord {
+  if (place === undefined || peerAddressesOf(record).some((each) => isAt(each, place)))
+    return record;
+  const { peerUrls: _peerUrls, clientUrls: _clientUrls, ...rest } = record;
+  const { address, port, clientPort } = place;
+  return { ...rest, address, port, clientPort, ...urlsOf(place) };
 }

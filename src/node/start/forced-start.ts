@@ -22,7 +22,7 @@ import type { Wal } from '../wal/wal.ts';
 import { bumpRevision, isBumped } from './bump-revision.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { checkForceable } from './force-checks.ts';
-import { forceNewCluster, type Survivor } from './force-new-cluster.ts';
+import { type ForcedPlace, forceNewCluster, type Survivor } from './force-new-cluster.ts';
 import { checkClusterVersion, checkNotRemoved, type StartingNode } from './start-checks.ts';
 
 /** The options of the node that a forced start uses. */
@@ -30,6 +30,7 @@ export type ForcedStartOptions = StartingNode & {
   readonly cluster: ClusterConfig;
   readonly bumpRevision?: number;
   readonly acceptsDataLoss?: boolean;
+  readonly forcedPlace?: ForcedPlace | undefined;
   readonly log: Log;
 };
 
@@ -58,6 +59,8 @@ export async function startForced(
   checkNotRemoved(options, store);
   checkClusterVersion(options, store);
   const survivor = checkSurvivor(options, files, random);
+  const { listedId } = options.forcedPlace ?? {};
+  if (listedId !== undefined) files.directory.saveBornId(listedId);
   if (count === 0 || isBumped(id, recovered, store, count)) {
     const forced = forceNewCluster(survivor, recovered, wal);
     if (count > 0) warnOfSkippedBump(log, count, store.compactRevision());
@@ -78,7 +81,7 @@ export async function startForced(
 
 /** Returns the survivor to force. @throws NodeFault ForceRefused */
 function checkSurvivor(
-  { id, cluster, acceptsDataLoss = false }: ForcedStartOptions,
+  { id, cluster, acceptsDataLoss = false, forcedPlace }: ForcedStartOptions,
   { directory, recovered: { snapshot, entries }, wal }: ForcedFiles,
   random: Random,
 ): Survivor {
@@ -91,6 +94,7 @@ function checkSurvivor(
   return {
     id,
     roster: rosterOfNodes(cluster.nodes),
+    place: forcedPlace,
     isAlwaysWritten: own?.isRejoining === true || conflict !== undefined,
     beginHistory: (old, lastIndex) => beginHistory(id, directory, random, old, lastIndex),
   };

@@ -12,7 +12,6 @@ import * as fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { SnapshotChanges, StoreLocation } from '../../../include/kvstore.ts';
 import {
-  type ClusterConfig,
   type Configuration,
   FaultKind,
   NO_NODE,
@@ -31,16 +30,14 @@ import {
 import { createSystemDisk, type Disk } from '../disk/disk.ts';
 import { generateIncarnation, generateReplacement } from '../standing/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';
-import {
-  type DataDirectory,
-  openDataDirectory,
-  readIdentity,
-  rewriteIdentity,
-} from './data-directory.ts';
+import { type DataDirectory, openDataDirectory, rewriteIdentity } from './data-directory.ts';
 import { DIRECTORY_MODE } from './directory-files.ts';
 
 /** The name of the file that records where a restored directory's state came from. */
 export const ORIGIN_NAME = 'origin';
+
+/** The origin of a directory that `--backup-auto-restore` has filled. */
+export const AUTOMATIC_ORIGIN = 'restored automatically\n';
 
 /** The name of the file that records which backup timeline a directory was restored from. */
 export const TIMELINE_NAME = 'timeline';
@@ -112,32 +109,36 @@ export function restoredClusterId(
   return hash.digest().readBigUInt64BE(0);
 }
 
-/** Returns the nodes.conf cluster, with the id assigned at restore if the directory has one. */
-export function restoredCluster(cluster: ClusterConfig, dataDir: string): ClusterConfig {
-  const identity = readIdentity(dataDir);
-  if (identity?.bornId !== cluster.clusterId) return cluster;
-  return { ...cluster, clusterId: identity.clusterId };
+/** Returns whether `--backup-auto-restore` has filled a directory. */
+export function isAutoRestored(path: string): boolean {
+  const file = join(path, ORIGIN_NAME);
+  return fs.existsSync(file) && fs.readFileSync(file, 'utf8') === AUTOMATIC_ORIGIN;
 }
 
 /**
- * Turns the directory of a stopped member with an empty log into that of a rejoining member of the
- * cluster that was restored from the same member list.
+ * Turns the directory of a stopped member that has nothing to lose into that of a rejoining member
+ * of another cluster with the same member list.
  *
- * @param bornId the cluster id with which the member was started
+ * @param ownId the cluster id with which the member was started
  * @throws NodeFault (as rejection)
  */
 export async function adoptRestoredCluster(
   path: string,
   nodeId: NodeId,
-  bornId: bigint,
+  ownId: bigint,
   clusterId: bigint,
   machine: RestoreMachine = createRestoreMachine(),
 ): Promise<void> {
-  const directory = await machine.openDirectory({ path, nodeId, clusterId: bornId });
+  const directory = await machine.openDirectory({ path, nodeId, clusterId: ownId });
   try {
     // The log's segments carry the cluster id, so the log must start again.
     directory.setAside(generateReplacement(machine.random), machine.clock.wallMs());
-    machine.rewriteIdentity(directory, { nodeId, clusterId, bornId });
+    const bornId = directory.bornId ?? ownId;
+    machine.rewriteIdentity(directory, {
+      nodeId,
+      clusterId,
+      ...(bornId !== clusterId && { bornId }),
+    });
   } finally {
     await directory.close();
   }

@@ -5,6 +5,8 @@
 
 import {
   ANCESTORS_MAX,
+  CLUSTER_IDS_VERSION,
+  type ClusterIds,
   type Evidence,
   INCARNATION_MAX,
   type Incarnation,
@@ -57,10 +59,7 @@ export const EVIDENCE = f.record<Evidence>({
   hasMajority: f.flag('has majority', 'The sender has a leader, and reaches a majority of voters'),
   isBlank: f.flag('blank', 'No client has written a key, a v2 key, a user or a role'),
   isStopped: f.flag('stopped', 'The sender has a conflict'),
-  rival: incarnation(
-    'rival',
-    'A rival history that the sender has met itself since it started; 0 for none',
-  ),
+  rival: incarnation('rival', 'From version 8, 0 and ignored; before, a rival history or 0'),
   ancestors: f.list(
     'ancestors',
     ANCESTOR,
@@ -69,10 +68,17 @@ export const EVIDENCE = f.record<Evidence>({
   ),
 });
 
+export const CLUSTER_IDS = f.record<ClusterIds>({
+  clusterId: f.id64('cluster id', "The sender's own, whichever id its HELLO had"),
+  bornId: f.id64('born id', 'For a restored cluster, the id that its member list implies; else 0'),
+});
+
 /** Returns an introduction in the form that a peer of this protocol version can decode. */
 export function introductionFor(version: number, introduction: Introduction): Introduction {
-  const { evidence: _, ...older } = introduction;
-  return version >= STANDING_VERSION ? introduction : older;
+  if (version >= CLUSTER_IDS_VERSION) return introduction;
+  const { ids: _ids, ...withoutIds } = introduction;
+  const { evidence: _evidence, ...withoutEvidence } = withoutIds;
+  return version >= STANDING_VERSION ? withoutIds : withoutEvidence;
 }
 
 /** Writes an INTRODUCE frame. */
@@ -94,10 +100,13 @@ export function decodeIntroduction(buffer: Buffer, start: number, end: number): 
 export function putIntroduction(writer: FrameWriter, introduction: Introduction): void {
   INTRODUCTION.put(writer, introduction);
   if (introduction.evidence !== undefined) EVIDENCE.put(writer, introduction.evidence);
+  if (introduction.ids !== undefined) CLUSTER_IDS.put(writer, introduction.ids);
 }
 
 /** Reads the rest of an open body as an introduction. @throws KvorumError FrameMalformed */
 export function readIntroduction(body: BodyReader): Introduction {
   const introduction = INTRODUCTION.read(body);
-  return body.leftBytes > 0 ? { ...introduction, evidence: EVIDENCE.read(body) } : introduction;
+  if (body.leftBytes === 0) return introduction;
+  const withEvidence = { ...introduction, evidence: EVIDENCE.read(body) };
+  return body.leftBytes > 0 ? { ...withEvidence, ids: CLUSTER_IDS.read(body) } : withEvidence;
 }

@@ -118,13 +118,20 @@ export type Introducer = {
    *
    * @param introduction undefined if the peer sent none
    * @param isDialled whether this member opened the connection
+   * @param address the address that was dialled, or the host that has dialled
    * @throws KvorumError if the connection must be refused
    */
   readonly receiveIntroduction: (
     peerId: NodeId,
     introduction: Introduction | undefined,
     isDialled: boolean,
+    address: string,
   ) => void;
   /** Receives the introduction of a node that may not be this peer, and is refused in any case. */
-  readonly compareHistories: (peerId: NodeId, introduction: Introduction) => void;
+  readonly compareHistories: (
+    peerId: NodeId,
+    introduction: Introduction,
+    isDialled: boolean,
+    address: string,
+  ) => void;
 };

@@ -1,7 +1,7 @@
 /**
- * Exchanges introductions with a peer before it is refused for its node id or for the id that it
- * dialled. Two histories can give one id to different machines, so such a refusal may be the only
- * contact between them (docs/internals/peer-protocol.md#introduce).
+ * Exchanges introductions with a peer before it is refused for its node id, for the id that it
+ * dialled, or for the cluster id from before a restore. Such a refusal may be the only contact
+ * between two histories (docs/internals/peer-protocol.md#introduce).
  */
 
 import { NO_NODE } from '../../../include/node.ts';
@@ -13,10 +13,11 @@ import {
   PEER_SILENCE_MAX_MS,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
-import { decodeIntroduction, writeIntroduction } from '../codecs/introduction.ts';
+import { decodeIntroduction, introductionFor, writeIntroduction } from '../codecs/introduction.ts';
 import { checkTlsRole } from './check-tls-role.ts';
 import type { Connection } from './connection.ts';
 import type { Introducer } from './handshake.ts';
+import { addressOf } from './remote-name.ts';
 
 /** The errors of a caller with the right cluster id and another assignment of node ids. */
 const MISTAKEN_ID_CODES: readonly ErrorCode[] = [
@@ -48,9 +49,11 @@ export function compareAndRefuse(
   connection.onClose = () => timer.cancel();
   connection.onFrame = (_connection, type, _id, buffer, start, end) => {
     if (type === FrameType.Introduce) {
-      introducer.compareHistories(hello.nodeId, decodeIntroduction(buffer, start, end));
+      const theirs = decodeIntroduction(buffer, start, end);
+      introducer.compareHistories(hello.nodeId, theirs, false, addressOf(connection));
     }
     connection.reject(error);
   };
-  writeIntroduction(connection.writer, introducer.introduce(hello.nodeId));
+  const own = introductionFor(hello.version, introducer.introduce(hello.nodeId));
+  writeIntroduction(connection.writer, own);
 }

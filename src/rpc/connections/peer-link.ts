@@ -15,7 +15,14 @@
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import { ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
-import type { CoreMessage, Introduction, NodeId } from '../../../include/node.ts';
+import {
+  CLUSTER_IDS_VERSION,
+  type CoreMessage,
+  type Introduction,
+  NO_INCARNATION,
+  type NodeId,
+  STANDING_VERSION,
+} from '../../../include/node.ts';
 import {
   CloseReason,
   ConnectionRole,
@@ -262,7 +269,8 @@ export class PeerLink {
     connection?.close();
   }
 
-  #dial(ip?: string): void {
+  /** @param bornId dials under this cluster id, only to exchange introductions */
+  #dial(ip?: string, bornId?: bigint): void {
     const { selfId, peerId, clusterId, clock, flushQueue, openStream } = this.#options;
     const { address, port } = this.#options.route?.current ?? this.#options;
     this.#remote = remoteName(ip ?? address, port);
@@ -276,7 +284,7 @@ export class PeerLink {
     const hello = {
       version: this.#options.protocolVersion ?? PROTOCOL_VERSION,
       role: ConnectionRole.Peer,
-      clusterId,
+      clusterId: bornId ?? clusterId,
       nodeId: selfId,
       targetId: peerId,
     };
@@ -301,19 +309,41 @@ export class PeerLink {
         onIntroduction: (received) => this.#compareHistories(connection, received),
         onRestored: this.#options.onRestored,
         onReady: () => this.#goOnline(connection),
-        onFailed: (reason, error) => this.#onFailed(connection, reason, error),
+        onFailed: (reason, error) => {
+          const isRefused =
+            reason === CloseReason.Refused && error.code === ErrorCode.ClusterMismatch;
+          const isFirst = bornId === undefined && connection === this.#connection;
+          const nextId = isRefused && isFirst ? this.#bornId() : undefined;
+          if (nextId === undefined) this.#onFailed(connection, reason, error);
+          else this.#dial(ip, nextId);
+        },
       },
     );
     this.#connection = connection;
   }
 
-  #onHello(connection: Connection, { introduction, version }: Hello): void {
+  /**
+   * Returns the cluster id that a wiped member of this restored cluster would compute. A restored
+   * member without a history may still have members of the old cluster around it.
+   */
+  #bornId(): bigint | undefined {
+    const { introducer, peerId } = this.#options;
+    const own = introducer?.introduce(peerId);
+    return (own?.cluster !== NO_INCARNATION && own?.ids?.bornId) || undefined;
+  }
+
+  #onHello(connection: Connection, { introduction, version, clusterId }: Hello): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined) return;
+    if (clusterId !== this.#options.clusterId) {
+      if (introduction?.ids !== undefined) this.#compareHistories(connection, introduction);
+      const reason = `${this.#remote} does not belong to this restored cluster`;
+      throw new KvorumError(ErrorCode.ClusterMismatch, reason);
+    }
     // Taken first, so that both sides judge each other from the same two introductions.
     const own = introductionFor(version, introducer.introduce(peerId));
     try {
-      introducer.receiveIntroduction(peerId, introduction, true);
+      introducer.receiveIntroduction(peerId, introduction, true, this.#remote);
     } catch (cause) {
       // The peer may not know this member's address, and would never learn why it is refused.
       if (introduction) writeIntroduction(connection.writer, own);
@@ -324,8 +354,9 @@ export class PeerLink {
   #compareHistories(connection: Connection, received: Introduction): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined) return;
-    writeIntroduction(connection.writer, introducer.introduce(peerId));
-    introducer.compareHistories(peerId, received);
+    const version = received.ids === undefined ? STANDING_VERSION : CLUSTER_IDS_VERSION;
+    writeIntroduction(connection.writer, introductionFor(version, introducer.introduce(peerId)));
+    introducer.compareHistories(peerId, received, true, this.#remote);
   }
 
   #goOnline(connection: Connection): void {

@@ -16,6 +16,12 @@ export function remoteName(address: string, port: number): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 }
 
+/** Returns a connection's remote address without the port. */
+export function addressOf({ remote }: { readonly remote: string }): string {
+  const colon = remote.lastIndexOf(':');
+  return colon < 0 ? remote : remote.slice(0, colon);
+}
+
 /** Returns whether an address must be resolved, unlike an IP address or a Unix domain socket. */
 export function isHostName(address: string): boolean {
   return isIP(address) === 0 && unixPath(address) === undefined;

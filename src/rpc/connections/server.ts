@@ -16,6 +16,7 @@ import type { Duplex } from 'node:stream';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import {
+  CLUSTER_IDS_VERSION,
   type CoreMessage,
   INCARNATIONS_VERSION,
   type Introduction,
@@ -66,6 +67,7 @@ import { PeerSlots } from './peer-slots.ts';
 import { Port } from './port.ts';
 import { ConnectionQuota, type ConnectionsMax } from './quota.ts';
 import { RejectionLog } from './rejection-log.ts';
+import { addressOf } from './remote-name.ts';
 import { addTraffic, createTraffic, type Traffic } from './traffic.ts';
 import { findSlowest } from './unread-replies.ts';
 
@@ -333,8 +335,8 @@ export class Server {
     });
     connection.onFrame = (_connection, type, _id, buffer, start, end) => {
       const hello = readHello(type, buffer, start, end);
-      if (this.#isLostMember(hello)) return this.#sendClusterId(connection, hello);
       timer.cancel();
+      if (this.#isLostMember(hello)) return this.#refuseLostMember(connection, hello);
       try {
         this.#admit(connection, hello);
       } catch (cause) {
@@ -393,10 +395,18 @@ export class Server {
     return mayRejoin && clusterId === bornId && targetId === nodeId;
   }
 
-  /** Replies with the actual cluster id and closes the connection. */
-  #sendClusterId(connection: Connection, hello: Hello): void {
-    this.#checkRole(connection, hello);
+  /** Shows the actual cluster id, in an introduction or for older peers in a HELLO, and closes. */
+  #refuseLostMember(connection: Connection, hello: Hello): void {
     const { clusterId, nodeId, protocolVersion: version = PROTOCOL_VERSION } = this.#options;
+    const { introducer, clock } = this.#options;
+    const detail =
+      `node ${hello.nodeId} has a data directory that ` +
+      'does not belong to this restored cluster';
+    const error = new KvorumError(ErrorCode.ClusterMismatch, detail);
+    if (introducer !== undefined && Math.min(hello.version, version) >= CLUSTER_IDS_VERSION) {
+      return compareAndRefuse(connection, hello, error, { introducer, clock });
+    }
+    this.#checkRole(connection, hello);
     writeHello(connection.writer, {
       version,
       role: hello.role,
@@ -404,10 +414,7 @@ export class Server {
       nodeId,
       targetId: hello.nodeId,
     });
-    const detail =
-      `node ${hello.nodeId} has a data directory that ` +
-      'does not belong to this restored cluster';
-    connection.end(CloseReason.Protocol, new KvorumError(ErrorCode.ClusterMismatch, detail));
+    connection.end(CloseReason.Protocol, error);
   }
 
   #acceptHello(connection: Connection, hello: Hello): void {
@@ -450,7 +457,7 @@ export class Server {
     const { nodeId, introducer, onMessage, onReport, onPeer, onPeerLost } = this.#options;
     let isAccepted = false;
     const accept = (introduction: Introduction | undefined): void => {
-      introducer?.receiveIntroduction(peerId, introduction, false);
+      introducer?.receiveIntroduction(peerId, introduction, false, addressOf(connection));
       if (isAccepted) return;
       isAccepted = true;
       this.#unintroduced.delete(connection);
@@ -499,12 +506,6 @@ export class Server {
     if (isTheirFault && closeError !== undefined)
       this.#rejections.add(closeError, connection.remote);
   }
-}
-
-/** Returns a connection's remote address without the port. */
-function addressOf({ remote }: Connection): string {
-  const colon = remote.lastIndexOf(':');
-  return colon < 0 ? remote : remote.slice(0, colon);
 }
 
 /** Ends the handshake: applies the role's limits and resets the handlers for the new owner. */

@@ -13,6 +13,7 @@ import { checkTarget, openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { readIdentity } from '../../node/start/data-directory.ts';
+import { AUTOMATIC_ORIGIN } from '../../node/start/restore.ts';
 import type { MemberIdentity } from '../bootstrap/join.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { countRunning, createProbe, findOtherCluster } from './probe-peers.ts';
@@ -44,7 +45,8 @@ export async function checkBackupConfig(backup: BackupConfig): Promise<string[]>
 
 /**
  * Restores the target's latest state if the member has no data and its cluster does not exist yet.
- * A member that has lost its disk must instead rejoin its cluster, which has newer data.
+ * A member that has lost its disk must instead rejoin its cluster, which has newer data. If that
+ * cluster appears only later, the node gives the restore up (standing/verdict.ts).
  *
  * @returns the identity to start with
  * @throws ServerError, NodeFault, StoreError (as rejection)
@@ -82,7 +84,7 @@ export async function restoreAtFirstStart(
     }
     observer.onNotice?.(`Restoring timeline ${plan.timeline} of ${target.url}\n`);
     const reader = await openReader(target, backup, plan, observer);
-    const revision = await restoreMember(reader, plan, member);
+    const revision = await restoreMember(reader, plan, { ...member, origin: AUTOMATIC_ORIGIN });
     observer.onNotice?.(`Restored ${dataDir}: revision ${revision}\n`);
     return { ...identity, cluster: { ...cluster, clusterId } };
   } catch (cause) {

@@ -29,6 +29,7 @@ export function createNodeSource(feed: ChangeFeed, clock: Pick<Clock, 'nowMs'>):
       return (
         incarnations && {
           clusterId: member.options.clusterId,
+          bornId: member.cluster.standing.bornId,
           clusterVersion: member.store.clusterVersion(),
           incarnation: incarnations.cluster,
           directories: incarnations.members.map(({ incarnation }) => incarnation),

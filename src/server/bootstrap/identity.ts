@@ -7,6 +7,7 @@ import { readIdentity } from '../../node/start/data-directory.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { memberAddress, peerListeners } from '../urls.ts';
 import { joinCluster, type MemberIdentity } from './join.ts';
+import { listedIdentity } from './listed-identity.ts';
 import { connectAsMember, MEMBER_REQUEST_TIMEOUT_MS } from './member-client.ts';
 import { publishAttributes, publishPlacement } from './publish.ts';
 import { readReplicaState } from './replica-state.ts';
@@ -18,11 +19,7 @@ export async function findIdentity(
   observer: StartObserver,
 ): Promise<MemberIdentity> {
   const { bootstrap, dataDir } = config;
-  if (bootstrap.kind === 'listed') {
-    if (!config.followsRestore) return bootstrap;
-    const { restoredCluster } = await import('../../node/start/restore.ts');
-    return { id: bootstrap.id, cluster: restoredCluster(bootstrap.cluster, dataDir) };
-  }
+  if (bootstrap.kind === 'listed') return listedIdentity(config, bootstrap, dataDir);
   const known = readIdentity(dataDir);
   const isRemoved = bootstrap.kind === 'replica' && readReplicaState(dataDir) === 'removed';
   if (known !== undefined && !isRemoved) {

@@ -43,11 +43,14 @@ export async function findReplicaIdentity(
       const probed = await probeReplicas(others, tls);
       // Read last, because a peer may have dialled during the probes.
       probed.unshift(readProbeResponse(own, respond(port.observations())));
-      if (bootstrap.ordinal === 0 && probed.every(({ state }) => state === 'vacant')) {
+      const isVacant = bootstrap.ordinal === 0 && probed.every(({ state }) => state === 'vacant');
+      const outcome = isVacant
+        ? await findBackups(config, onNotice)
+        : await tryJoin(config, probed, port);
+      if (outcome === undefined) {
         onNotice?.('No replica has data: founding a new cluster\n');
         return founderOf(config);
       }
-      const outcome = await tryJoin(config, probed, port);
       if (typeof outcome !== 'string') {
         const aside = await resetReplica(dataDir);
         writeReplicaState(dataDir, 'member');
@@ -60,6 +63,22 @@ export async function findReplicaIdentity(
   } finally {
     await port.close();
   }
+}
+
+/**
+ * Returns why a backup keeps the replicas from founding a cluster, if it does. Their cluster ids
+ * are random, so every timeline counts.
+ */
+async function findBackups(
+  { backup }: ServerConfig,
+  onNotice: StartObserver['onNotice'],
+): Promise<string | undefined> {
+  if (backup === undefined || backup.restoresAtFirstStart) return undefined;
+  const { findFoundingObstacle } = await import('../backup/founding.ts');
+  const obstacle = await findFoundingObstacle(backup, undefined, (reason) =>
+    onNotice?.(`The backup target was not checked: ${reason}\n`),
+  );
+  return obstacle && `no replica has data, but ${obstacle.reason}: ${obstacle.remedy}`;
 }
 
 /** Returns the identity that the cluster has for this replica, or why there is none yet. */

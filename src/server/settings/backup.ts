@@ -31,6 +31,7 @@ export function readBackup(settings: ServerSettings): BackupConfig | undefined {
     keepCount: get('backup-keep-count'),
     recipients,
     restoresAtFirstStart: get('backup-auto-restore'),
+    allowsNewCluster: get('backup-allow-new-cluster'),
     identityFile: get('backup-identity-file'),
   };
 }

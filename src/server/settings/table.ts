@@ -614,6 +614,12 @@ export const SETTINGS = {
     isServeOnly: true,
     description: 'Restore the latest backup when a new cluster starts for the first time',
   },
+  'backup-allow-new-cluster': {
+    group: SettingGroup.Backup,
+    type: BOOLEAN,
+    default: false,
+    description: "Found an empty cluster although the backup target holds this cluster's data",
+  },
 
   'listen-dns': {
     group: SettingGroup.Dns,

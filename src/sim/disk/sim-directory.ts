@@ -13,6 +13,7 @@ type MetadataFiles = {
   own: OwnIncarnation | undefined;
   conflict?: Conflict | undefined;
   ancestors?: readonly Ancestor[];
+  bornId?: bigint;
 };
 
 /** A copy of a whole directory. */
@@ -93,6 +94,10 @@ export class SimDirectory {
       ancestors: () => metadata.ancestors ?? [],
       saveAncestors: (ancestors) => {
         metadata.ancestors = ancestors;
+      },
+      bornId: metadata.bornId,
+      saveBornId: (bornId) => {
+        metadata.bornId = bornId;
       },
       checkInPlace: () => {},
       setLogAside: (own) => {

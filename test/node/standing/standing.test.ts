@@ -138,7 +138,11 @@ t.test('a wiped founder that stored nothing gives up its cluster and rejoins', a
   t.equal(await read(cluster, 0, 'k'), 'old');
 });
 
-t.test('a member that meets a rival stops the other members of its history', async (t) => {
+const foreignOf = (cluster, id) => memberOf(cluster, id).cluster.foreignNodes.list();
+const conflictsOf = (cluster, ids) =>
+  ids.flatMap((id) => memberOf(cluster, id).cluster.standing.conflict ?? []);
+
+t.test('a forgotten member with an unknown id is named, and stops no cluster', async (t) => {
   const cluster = await startThree(t);
   await stop(cluster, ...ALL);
   const [oldPort, oldDirectory] = [cluster.ports.get(2), `${cluster.directoryOf(2)}-old`];
@@ -148,12 +152,68 @@ t.test('a member that meets a rival stops the other members of its history', asy
   await cluster.addVoter(cluster.client([0]));
   await cluster.client([0]).put('k', 'second');
 
-  // The old member knows the address of member 0, but not that of the new member 1.
   cluster.ports.set(2, oldPort);
   await cluster.startNode(2, { dataDir: oldDirectory });
-  await until(() => memberOf(cluster, 1).cluster.standing.conflict !== undefined);
+  await until(() => foreignOf(cluster, 0).length > 0);
   const { history } = memberOf(cluster, 2).cluster.standing;
-  t.strictSame(memberOf(cluster, 1).cluster.standing.conflict, { kind: 'rival', peer: 0, history });
+  t.match(foreignOf(cluster, 0), [{ id: 2, history, address: '127.0.0.1' }]);
+  await cluster.client([1]).put('k', 'third');
+  t.strictSame(conflictsOf(cluster, [0, 1]), []);
+});
+
+/** Forces a copy of member 2's directory as node 12, while the member itself goes on. */
+async function forceCopy(cluster, more) {
+  await stop(cluster, 2);
+  cpSync(cluster.directoryOf(2), cluster.directoryOf(12), { recursive: true });
+  await cluster.startNode(2);
+  const place = { address: '127.0.0.1', port: await cluster.choosePort() };
+  cluster.ports.set(12, place.port);
+  await cluster.startNode(12, { id: 2, ...FORCE, ...more(place) });
+  return cluster.client([12]);
+}
+
+t.test('a copy that still lists the original address stops no member, and grows', async (t) => {
+  const cluster = await startThree(t);
+  const copy = await forceCopy(cluster, (place) => ({ listeners: [place] }));
+  const port = await cluster.choosePort();
+  const { added } = await copy.addMember({ address: '127.0.0.1', port, isLearner: true });
+  cluster.ports.set(added[0], port);
+  const { member } = await cluster.startNode(added[0]);
+
+  await until(() => foreignOf(cluster, 2).length > 0);
+  const { history } = memberOf(cluster, 0).cluster.standing;
+  await until(() => member.cluster.standing.ancestors.length > 0);
+  t.match(member.cluster.standing.ancestors, [{ history }], 'an added member learns its descent');
+  await cluster.client([2]).put('k', 'new');
+  t.strictSame(conflictsOf(cluster, ALL), []);
+  t.strictSame([...cluster.faults.keys()], []);
+});
+
+t.test('a copy that answers for a member that has never run stops no member', async (t) => {
+  const cluster = await startThree(t);
+  const copy = await forceCopy(cluster, (forcedPlace) => ({ forcedPlace }));
+  const place = { address: '127.0.0.1', port: cluster.ports.get(12) };
+  t.match((await copy.members()).members, [{ id: 2, ...place }], 'it lists its new address');
+
+  await cluster.client(ALL).addMember({ ...place, isLearner: true });
+  await until(() => ALL.every((id) => foreignOf(cluster, id).length > 0));
+  await cluster.client(ALL).put('k', 'new');
+  t.strictSame(conflictsOf(cluster, [...ALL, 12]), []);
+  t.strictSame([...cluster.faults.keys()], []);
+});
+
+t.test('a force that cannot open its port reports that, and can be repeated', async (t) => {
+  const cluster = await startThree(t);
+  await stop(cluster, 2);
+  const forcedPlace = { address: '127.0.0.1', port: cluster.ports.get(0) };
+  await t.rejects(cluster.startNode(2, { ...FORCE, forcedPlace }), {
+    code: ErrorCode.BadEndpoint,
+    message: /repeat the force with --listen/,
+  });
+  const port = await cluster.choosePort();
+  cluster.ports.set(2, port);
+  await cluster.startNode(2, { ...FORCE, forcedPlace: { ...forcedPlace, port } });
+  t.equal(await read(cluster, 2, 'k'), 'old');
 });
 
 t.test('a founder that is rolled back to before the cluster grew stops', async (t) => {
@@ -434,8 +494,8 @@ t.test('a member ignores a removal by another history', async (t) => {
   await client.put('k', 'second');
 
   await cluster.startNode(1);
-  await until(() => memberOf(cluster, 1).cluster.standing.conflict !== undefined);
-  t.match(memberOf(cluster, 1).cluster.standing.conflict, { kind: ConflictKind.Rival });
+  await until(() => foreignOf(cluster, 1).length > 0);
+  t.strictSame(conflictsOf(cluster, [1]), [], 'member 2 may still return');
   t.strictSame([...cluster.faults.keys()], []);
 });
 

@@ -23,71 +23,128 @@ const blank = { isBlank: true };
 const unlisted = { relation: Relation.Unknown };
 const forced = { relation: Relation.Removed, ancestors: [{ history: 1, index: 5 }] };
 
-const meetings = [
-  [
-    'a wiped founder with writes meets a former peer',
-    serving,
-    { ...serving, ...unlisted },
-    Continue,
-    Rival,
+const sole = {};
+const several = { hasSeveralVoters: true };
+const inPlace = { isInMembersPlace: true };
+const outnumbered = { ...several, isOutnumbered: true };
+const restored = { isAcrossRestore: true };
+const provisional = { ...restored, isProvisional: true };
+
+// Each side has its evidence, what it knows of the meeting, and the expected verdict.
+const meetings = {
+  'a wiped founder with writes meets a former peer': [
+    [serving, several, Continue],
+    [{ ...serving, ...unlisted }, sole, Rival],
   ],
-  [
-    'a wiped founder meets a peer without a majority',
-    {},
-    { ...serving, ...unlisted },
-    Continue,
-    Rival,
+  'a wiped founder meets a peer without a majority': [
+    [{}, several, Continue],
+    [{ ...serving, ...unlisted }, sole, Rival],
   ],
-  [
-    'a wiped founder has stored nothing',
-    {},
-    { ...serving, ...unlisted, ...blank },
-    Continue,
-    Rejoin,
+  'a wiped founder has stored nothing': [
+    [{}, several, Continue],
+    [{ ...serving, ...unlisted, ...blank }, sole, Rejoin],
   ],
-  ['a forgotten member meets a cluster with writes', {}, serving, Rival, Continue],
-  ['a survivor meets a new cluster without writes', {}, { ...serving, ...blank }, Continue, Rejoin],
-  [
-    'a member without writes meets a new cluster',
-    blank,
-    { ...serving, ...blank },
-    Rejoin,
-    Continue,
+  'a forgotten member finds a cluster with writes in place of its peers': [
+    [{}, outnumbered, Rival],
+    [serving, several, Continue],
   ],
-  ['two majorities meet', serving, serving, Rival, Rival],
-  ['neither side has a majority', {}, {}, Continue, Continue],
-  ['an old member meets the forced cluster', {}, { ...serving, ...forced }, Superseded, Continue],
-  [
-    'the forced member did not know the old one',
-    {},
-    { ...serving, ...forced, ...unlisted },
-    Superseded,
-    Continue,
+  'a forgotten member with an unknown id dials a cluster with writes': [
+    [{}, outnumbered, Continue],
+    [{ ...serving, ...unlisted }, several, Continue],
   ],
-  ['a member is forced beside a working majority', serving, forced, Continue, Rival],
-  [
-    'both the old and the forced cluster work',
-    serving,
-    { ...serving, ...forced },
-    Superseded,
-    Rival,
+  'a forgotten sole voter answers a cluster that is holding an election': [
+    [{}, { ...several, ...inPlace }, Continue],
+    [serving, sole, Continue],
   ],
-  ['a forced member has not started to lead', {}, forced, Continue, Continue],
-  [
-    'a stopped member stops nobody',
-    { isStopped: true },
-    { ...serving, ...unlisted },
-    Continue,
-    Continue,
+  'a survivor meets a new cluster without writes': [
+    [{}, outnumbered, Continue],
+    [{ ...serving, ...blank }, several, Rejoin],
   ],
-];
-for (const [name, first, second, ...expected] of meetings) {
-  t.test(`${name}: ${expected.join(' and ')}`, async (t) => {
-    const [a, b] = [side(1, first), side(2, second)];
+  'a member without writes meets a new cluster': [
+    [blank, several, Rejoin],
+    [{ ...serving, ...blank }, several, Continue],
+  ],
+  'two sole voters meet': [
+    [serving, sole, Rival],
+    [serving, sole, Rival],
+  ],
+  'two majorities of several voters meet': [
+    [serving, several, Continue],
+    [serving, several, Continue],
+  ],
+  'neither side has a majority': [
+    [{}, outnumbered, Continue],
+    [{}, sole, Continue],
+  ],
+  'an old member finds the forced cluster in place of a member': [
+    [{}, { ...several, ...inPlace }, Superseded],
+    [{ ...serving, ...forced }, sole, Continue],
+  ],
+  'the forced member did not know the old one': [
+    [{}, { ...several, ...inPlace }, Superseded],
+    [{ ...serving, ...forced, ...unlisted }, sole, Continue],
+  ],
+  'a member is forced beside a working majority': [
+    [serving, { ...several, ...inPlace }, Continue],
+    [forced, sole, Rival],
+  ],
+  'both the old and the forced cluster work': [
+    [serving, { ...several, ...inPlace }, Superseded],
+    [{ ...serving, ...forced }, sole, Continue],
+  ],
+  'the old cluster returns during an election of its successor': [
+    [serving, { ...several, ...inPlace }, Continue],
+    [forced, several, Continue],
+  ],
+  'a forced copy dials the cluster that it was taken from': [
+    [serving, several, Continue],
+    [{ ...serving, ...forced }, several, Continue],
+  ],
+  'a forced copy dials a member that has just restarted': [
+    [{}, several, Continue],
+    [{ ...serving, ...forced }, several, Continue],
+  ],
+  'a forced copy dials a single node': [
+    [serving, sole, Continue],
+    [{ ...serving, ...forced }, sole, Continue],
+  ],
+  'a forced member has not started to lead': [
+    [{}, { ...several, ...inPlace }, Continue],
+    [forced, sole, Continue],
+  ],
+  'the old cluster dials a restored single node that restarts': [
+    [serving, { ...several, ...restored }, Continue],
+    [forced, restored, Continue],
+  ],
+  'an unused automatic restore meets the cluster that still works': [
+    [serving, { ...several, ...restored }, Continue],
+    [{ ...serving, ...forced }, provisional, Rejoin],
+  ],
+  'an unused automatic restore that serves meets one old member': [
+    [{}, { ...several, ...restored }, Continue],
+    [{ ...serving, ...forced }, provisional, Continue],
+  ],
+  'a stopped member stops nobody': [
+    [{ isStopped: true }, several, Continue],
+    [{ ...serving, ...unlisted }, sole, Continue],
+  ],
+};
+for (const [name, [first, second]] of Object.entries(meetings)) {
+  t.test(`${name}: ${first[2]} and ${second[2]}`, async (t) => {
+    const [a, b] = [side(1, first[0]), side(2, second[0])];
     t.ok(areForeign(a, b));
-    t.strictSame([judgeRival(a, b), judgeRival(b, a)], expected);
+    const verdicts = [judgeRival(a, b, first[1]), judgeRival(b, a, second[1])];
+    t.strictSame(verdicts, [first[2], second[2]]);
   });
 }
+
+t.test("no evidence stops several voters with writes from outside a member's place", async (t) => {
+  const choices = [serving, blank, unlisted, forced, { isStopped: true }];
+  const all = choices.reduce((sides, more) => sides.flatMap((s) => [s, { ...s, ...more }]), [{}]);
+  const own = [{}, serving, unlisted, { ancestors: [{ history: 2, index: 5 }] }];
+  const verdicts = own.flatMap((a) => all.map((b) => judgeRival(side(1, a), side(2, b), several)));
+  t.strictSame([...new Set(verdicts)], [Continue]);
+});
 
 t.test('a recorded incarnation does not make two histories one', async (t) => {
   t.ok(areForeign(side(1, {}, { recorded: 20 }), side(2)));

@@ -47,6 +47,15 @@ groups:
         annotations:
           summary: The leader of {{ $labels.job }} cannot reach member {{ $labels.Remote }}.
           remedy: Start that member, open its peer port, or remove it with `kvorum member remove`.
+      - alert: KvorumForeignNode
+        expr: max by (namespace, job, address, history) (kvorum_foreign_node_info{job=~".*kvorum.*"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ $labels.job }} refuses a node at {{ $labels.address }} that has other data (history
+            {{ $labels.history }}). Clients that reach that node may be using another cluster.
+          remedy: Run `kvorum diagnose` with the members of both sides, or stop that process.
       - alert: KvorumFrequentLeaderChanges
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*kvorum.*"}[15m]) > 4
         labels: { severity: warning }

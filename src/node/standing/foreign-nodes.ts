@@ -1,0 +1,72 @@
+/** The nodes of other histories that a member has refused lately, for the log and the metrics. */
+
+import type { Log } from '../../../include/log.ts';
+import { MEMBERS_MAX } from '../../../include/members.ts';
+import type { Incarnation, NodeId } from '../../../include/node.ts';
+import type { Clock } from '../../base/clock.ts';
+import { formatIncarnation } from './own-incarnation.ts';
+
+/** Milliseconds for which a node is remembered. One that runs is met again within three seconds. */
+const KEPT_MS = 10_000;
+
+/** Maximum nodes that are remembered. Further ones are refused without being named. */
+const NODES_MAX = 2 * MEMBERS_MAX;
+
+const REMEDY =
+  'it is a copy, a forgotten machine or a rival cluster: run kvorum diagnose with the members ' +
+  'of both sides, or stop that process and keep its data directory';
+
+/** A node of another history. */
+export type ForeignNode = {
+  /** The id that it claimed, or that of the member at whose address it answered. */
+  readonly id: NodeId;
+  readonly history: Incarnation;
+  /** The address that this member dialled, or the host that dialled this member. */
+  readonly address: string;
+  /** It answered at the address of member `id`, and holds writes. */
+  readonly occupiesMember: boolean;
+};
+
+/** The foreign nodes of one member. */
+export class ForeignNodes {
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #log: Log;
+  readonly #met: Map<string, ForeignNode & { readonly atMs: number }> = new Map();
+
+  constructor(clock: Pick<Clock, 'nowMs'>, log: Log) {
+    this.#clock = clock;
+    this.#log = log;
+  }
+
+  /** Returns the nodes that were met lately. */
+  list(): ForeignNode[] {
+    const nowMs = this.#clock.nowMs();
+    for (const [key, { atMs }] of this.#met) if (nowMs - atMs > KEPT_MS) this.#met.delete(key);
+    return [...this.#met.values()];
+  }
+
+  /** Records a meeting, and logs the first one with a node. */
+  add(node: ForeignNode): void {
+    const { id, address, occupiesMember } = node;
+    const key = `${id} ${address}`;
+    const isFull = this.list().length >= NODES_MAX && !occupiesMember;
+    if (!this.#met.has(key)) {
+      if (isFull) return;
+      const history = formatIncarnation(node.history);
+      this.#log.warn('foreign node refused', { peer: id, address, history, remedy: REMEDY });
+    }
+    this.#met.set(key, { ...node, atMs: this.#clock.nowMs() });
+  }
+
+  /** Returns whether another history with writes answers at a member's address. */
+  occupy(member: NodeId): boolean {
+    return this.list().some(({ id, occupiesMember }) => occupiesMember && id === member);
+  }
+
+  /** Forgets what answered at a member's address, because the member itself has. */
+  vacate(member: NodeId): void {
+    for (const [key, { id, occupiesMember }] of this.#met) {
+      if (occupiesMember && id === member) this.#met.delete(key);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+/** Keeps an empty member from founding a cluster whose data the backup target holds. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type BackupConfig, BackupError } from '../../../include/backup.ts';
+import type { FoundingObstacle } from '../../../include/node.ts';
+import { readHeads } from '../../backup/catalog.ts';
+import { hasBornId } from '../../backup/format/born-id.ts';
+import { openTarget } from '../../backup/target/open-target.ts';
+import type { Target } from '../../backup/target/target.ts';
+
+/** Milliseconds that the target has to respond. One that does not never blocks a cluster. */
+const CHECK_MS_MAX = 5_000;
+
+const REMEDY =
+  'start the members that have the data; or restore the backup into empty data directories; or, ' +
+  'to give that data up, start with --backup-allow-new-cluster';
+
+/**
+ * Looks for the backups of a cluster.
+ *
+ * @param clusterId the id that the member list implies; undefined if any cluster counts
+ * @param onUnchecked receives the reason if the target cannot be read
+ */
+export async function findFoundingObstacle(
+  backup: BackupConfig | undefined,
+  clusterId: bigint | undefined,
+  onUnchecked: (reason: string) => void,
+): Promise<FoundingObstacle | undefined> {
+  if (backup === undefined || backup.allowsNewCluster) return undefined;
+  const ended = new AbortController();
+  let target: Target | undefined;
+  try {
+    target = await openTarget(backup, process.env);
+    const { url } = target;
+    const late = sleep(CHECK_MS_MAX, undefined, { signal: ended.signal }).then(() => {
+      throw new BackupError(`${url} did not respond within ${CHECK_MS_MAX} ms`);
+    });
+    const timeline = await Promise.race([findTimeline(target, clusterId), late]);
+    if (timeline === undefined) return undefined;
+    return { reason: `${url} holds this cluster's data, in timeline ${timeline}`, remedy: REMEDY };
+  } catch (cause) {
+    if (!(cause instanceof BackupError)) throw cause;
+    onUnchecked(cause.message);
+    return undefined;
+  } finally {
+    ended.abort();
+    target?.close();
+  }
+}
+
+async function findTimeline(target: Target, clusterId?: bigint): Promise<string | undefined> {
+  for (const { id, head } of (await readHeads(target)).toReversed()) {
+    if (head.index === 0) continue;
+    if (clusterId === undefined || head.clusterId === clusterId.toString(16)) return id;
+    if (await hasBornId(target, id, clusterId)) return id;
+  }
+  return undefined;
+}
