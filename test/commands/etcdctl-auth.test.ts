@@ -74,7 +74,7 @@ const ROLES: readonly Line[] = [
   line('role get'),
   line('role get none'),
   line('user get u0 --detail'),
-  line('user get u0 --detail -w json'),
+  line('user get u0 --detail -w fields'),
   line('user get bare --detail'),
   line('role revoke-permission r0 foo'),
   line('role revoke-permission r0 foo'),
@@ -99,7 +99,7 @@ const ROLES: readonly Line[] = [
 const GUARDED: readonly Line[] = [
   line('auth enable'),
   line('user add root:pw'),
-  line('auth enable -w json'),
+  line('auth enable -w fields'),
   line('role list'),
   line('put a 1'),
   line('get a'),

@@ -96,7 +96,10 @@ t.test('del, compaction and move-leader send their request and print the result'
   t.match(node.requests.at(-1), { body: { prevKv: true } });
   t.equal((await asked(['compaction', '5', '--physical'])).out, 'compacted revision 5\n');
   t.match(node.requests.at(-1), { body: { revision: 5, physical: true } });
-  t.equal((await asked(['compact', '6', '-w', 'json'])).out, 'compacted revision 6\n');
+  t.equal(
+    (await asked(['compact', '6', '-w', 'json'])).out,
+    '{"message":"compacted revision 6"}\n',
+  );
   t.equal((await asked(['move-leader', '1f'])).out, 'Leadership transferred from 0 to 1f\n');
   t.match(node.requests.at(-1), { body: { target: 31 } });
 });

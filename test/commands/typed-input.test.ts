@@ -47,7 +47,7 @@ t.test('with -w json, every line is JSON or the flag is rejected', async (t) => 
     ],
     ...['alarm list', 'alarm disarm', 'auth status', 'auth disable', 'role add r', 'session list'],
     ...['downgrade validate 0.4', `snapshot save ${saved}`, `snapshot status ${saved}`],
-    ...['clients unblock user ann', 'quota delete a/', 'service list'],
+    ...['clients unblock user ann', 'quota delete a/', 'service list', 'user get ann --detail'],
   ]) {
     const { exitCode, out, err } = await node.run(`${line} -w json`);
     t.equal(exitCode, 0, `${line} ${err}`);
@@ -58,6 +58,10 @@ t.test('with -w json, every line is JSON or the flag is rejected', async (t) => 
     `{"message":"${node.endpoint}: log level set to info"}\n`,
   );
   t.match((await node.run('snapshot save - -w json')).out, /^kvorumSN/, 'a snapshot stays binary');
+  t.equal(
+    (await node.run(`etcdctl compaction 3 -w json --endpoints ${node.endpoint}`)).out,
+    'compacted revision 3\n',
+  );
   for (const [name, command] of await loadTable()) {
     if (!('json' in command) || command.json !== 'rejected') continue;
     t.match(await node.run(`${name} -w json`), { exitCode: 4, err: /has no JSON output/ }, name);

@@ -44,7 +44,9 @@ async function useLibrary(t: Test, { library }: Unpacked, follower: string): Pro
   t.equal((await client.members()).members.length, 3);
   await t.rejects(client.revokeLease(1n), { code: old.ErrorCode.LeaseNotFound });
   await runCommand(['--endpoints', follower, 'quota', 'set', 'full/', '--bytes=1']);
-  await t.rejects(client.put('full/a', ''), { code: old.ErrorCode.NoSpace, message: /"full\/"/ });
+  // Libraries before 0.4 have no code for a quota.
+  const code = old.ErrorCode.QuotaExceeded ?? old.ErrorCode.NoSpace;
+  await t.rejects(client.put('full/a', ''), { code, message: /"full\/"/ });
 }
 
 async function useCommands(

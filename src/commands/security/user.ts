@@ -8,6 +8,7 @@ import { rejectArguments } from '../line/errors.ts';
 import { promptNewPassword, readPassword } from '../line/password-prompt.ts';
 import type { Flags } from '../line/settings.ts';
 import { printLine } from '../printers/printer.ts';
+import { withJsonMessages } from '../terminal/json-messages.ts';
 
 const INTERACTIVE = {
   type: 'boolean',
@@ -90,11 +91,15 @@ const getCommand = defineCommand({
   run: async (argv, context) => {
     const user = onlyUser(argv, 'get');
     const responseKind = argv.detail === true ? 'role' : 'rolesOf';
-    const { client, printer } = await openInvocation(context, argv, responseKind);
+    const { client, printer, isEtcdctl } = await openInvocation(context, argv, responseKind);
     const reply = await client.rolesOf(user);
     if (argv.detail !== true) return printer.rolesOf(reply, user);
-    // Like etcdctl, print this header as plain text in every output format.
-    printLine(context.terminal.write, `User: ${user}`);
+    // etcdctl prints this header as plain text in every output format.
+    const isJson = argv['write-out'] === 'json' && !isEtcdctl;
+    printLine(
+      (isJson ? withJsonMessages(context.terminal) : context.terminal).write,
+      `User: ${user}`,
+    );
     for (const role of reply.names) {
       const found = await client.role(role);
       context.terminal.write('\n');
