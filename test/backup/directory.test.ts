@@ -222,7 +222,7 @@ t.test('a failure of retention shows in the status until it is cured', async (t)
 t.test("another cluster with the same id does not touch the first one's backups", async (t) => {
   const before = await list();
   fs.rmSync(join(home, 'node-0'), { recursive: true });
-  await cluster.start(0, [...flags, '--backup-keep-count=1']);
+  await cluster.start(0, [...flags, '--backup-keep-count=1', '--backup-allow-new-cluster']);
   await new Operator(home, { KVORUM_ENDPOINTS: cluster.endpoints.join() }).succeed(
     'backup wait --command-timeout 60s',
   );

@@ -106,10 +106,12 @@ export class Operator {
 
   /** Waits until `isMeant` accepts a member's standing. */
   async untilStanding(id: number, isMeant: (standing: Standing) => unknown): Promise<Standing> {
-    const client = this.cluster.client([id]) as OperatorClient;
     for (;;) {
+      // A client keeps the first cluster id that it sees, but the member may adopt another.
+      const client = this.cluster.client([id]) as OperatorClient;
       const endpoint = this.cluster.endpoints[id]!;
       const standing = await client.standing({ endpoint }).catch(() => undefined);
+      await client.close();
       if (standing !== undefined && isMeant(standing)) return standing;
       await nextPoll();
     }

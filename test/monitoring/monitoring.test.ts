@@ -54,7 +54,7 @@ function promtool(t: Test, ...args: string[]): void {
   t.equal(status, 0, `promtool ${args[0]}`, { output: stdout + stderr });
 }
 
-/** Returns the series of two members with TLS, backups, an alarm and an absent learner. */
+/** Returns the series of two members with TLS, backups, an alarm and a copy as their learner. */
 async function scrapeCluster(t: Test): Promise<string[]> {
   const ports = await freePorts(2);
   const attributes = { 0: `client=${ports[0]}`, 1: `client=${ports[1]}`, 2: 'role=learner' };
@@ -66,7 +66,23 @@ async function scrapeCluster(t: Test): Promise<string[]> {
     `--trusted-ca-file=${tls.trustedCaFile}`,
     '--backup-target=backups',
   ];
-  const nodes = await Promise.all([0, 1].map((id) => cluster.start(id, flags)));
+  await Promise.all([0, 1].map((id) => cluster.start(id, flags)));
+  await Promise.any(
+    [0, 1].map((id) => cluster.node(id).waitFor(({ event }) => event === 'backup snapshot stored')),
+  );
+  await cluster.stop(1);
+  fs.cpSync(join(cluster.directory, 'node-1'), join(cluster.directory, 'copy'), {
+    recursive: true,
+  });
+  const place = [`--listen=${cluster.endpoints[2]}`, `--join=${cluster.endpoints[2]}`];
+  await cluster.startWith(2, [
+    'serve',
+    ...place,
+    '--data-dir=copy',
+    '--force-new-cluster',
+    ...flags.slice(0, -1),
+  ]);
+  const nodes = [cluster.node(0), await cluster.start(1, flags)];
   for (const node of nodes) await node.waitFor(({ event }) => event === 'gateway started');
   const files = [tls.trustedCaFile, tls.certFile, tls.keyFile];
   const [ca, cert, key] = files.map((path) => fs.readFileSync(path!));
@@ -94,6 +110,7 @@ async function scrapeCluster(t: Test): Promise<string[]> {
       'kvorum_disk_free_bytes',
       'kvorum_learner_lag_seconds{learner="2"}',
     ];
+    if (!pages.join().includes('\nkvorum_foreign_node_info{')) continue;
     if (!late.every((name) => pages.join().includes(`\n${name} `))) continue;
     return pages.flatMap((page, id) =>
       [...`up 1\n${page}`.matchAll(/^(\w+)(?:\{(.*)\})? /gm)].map(
