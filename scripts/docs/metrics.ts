@@ -25,6 +25,7 @@ const RARE_LABELS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^etcd_debugging_server_alarms$/, ['alarm_type', 'server_id']],
   [/^kvorum_quota_(counting|exceeded)/, ['mode', 'prefix']],
   [/^kvorum_quota_/, ['prefix', 'resource']],
+  [/^kvorum_foreign_node_info$/, ['address', 'foreign_id', 'history']],
   [/^kvorum_certificate_end_seconds$/, ['to']],
   [/^kvorum_learner_lag_/, ['learner']],
   [/^kvorum_disk_/, []],
