@@ -82,13 +82,30 @@ t.test('every page of the web UI works in a browser', needsBrowser(), async (t) 
     await list('By prefix').getByText('<b>\\xe2\\x80\\xae/').waitFor();
     const block = list('By address').getByRole('button', { name: 'Block' });
     await block.click();
-    await page.getByText('Rejects 127.0.0.1 for 10 minutes.').waitFor();
+    await page.getByText('Rejects 127.0.0.1 for 10m.').waitFor();
+    await page.getByLabel('Duration of a new block').fill('soon');
+    await block.click();
+    await page.getByText('Cannot block for "soon": expected a duration').waitFor();
+    await page.getByLabel('Duration of a new block').fill('1d');
+    await block.click();
+    await page.getByText('Rejects 127.0.0.1 for 1d.').waitFor();
     await block.click();
     await list('Blocks').getByText('127.0.0.1').waitFor();
     await t.rejects(client.get('a'), /has blocked the address/);
     await page.getByRole('button', { name: 'Unblock' }).click();
     await list('Blocks').getByText('None.').waitFor();
     await client.get('a');
+  });
+
+  await t.test('a count is read as on the command line', async (t) => {
+    const page = await openPage(t, browser, `${address}clients`);
+    await page.getByLabel('Rows').fill('0.1k');
+    await page.keyboard.press('Enter');
+    await page.waitForURL(/limit=0.1k/);
+    t.equal((await fetch(`${address}callers?limit=0.1k`)).status, 200);
+    for (const path of ['callers?limit=0x10', 'callers?depth=x', 'usage?depth=x']) {
+      t.match(await (await fetch(address + path)).text(), 'expected a whole number such as', path);
+    }
   });
 
   await t.test('a large prefix is found and given a quota, and limits are edited', async (t) => {

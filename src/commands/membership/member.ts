@@ -17,6 +17,7 @@ import {
   ZONE_FORM,
   zoneWarnings,
 } from '../../base/placement.ts';
+import { parseCount } from '../../base/quantities.ts';
 import { parseReplicaName, REPLICAS_MAX } from '../../base/replica-names.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { commandArguments, rejectPositionals } from '../line/arguments.ts';
@@ -341,7 +342,7 @@ function warnOfZones(terminal: Terminal, { members }: MembersReply): void {
 }
 
 function readScale(args: readonly string[], url: string | undefined): Scale {
-  const count = args.length === 1 && /^\d+$/.test(args[0]!) ? Number(args[0]) : 0;
+  const count = args.length === 1 ? (parseCount(args[0]!) ?? 0) : 0;
   if (count < 1 || count > REPLICAS_MAX) {
     rejectArguments(`member scale needs the number of replicas, from 1 to ${REPLICAS_MAX}`);
   }

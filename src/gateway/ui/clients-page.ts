@@ -10,6 +10,7 @@ import { clientsRequest, controlRequest } from '../../client/requests/client-req
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
+import { readCount } from './query-count.ts';
 import { respondJson } from './respond-json.ts';
 
 /** Rows per list. */
@@ -32,9 +33,9 @@ function readQuery({
   address,
   prefix = '',
   depth = '2',
-  limit,
+  limit = String(ROWS_MAX),
 }: Query): ReturnType<typeof clientsRequest> {
-  const counts = { depth: Number(depth), limit: Number(limit ?? ROWS_MAX) };
+  const counts = { depth: readCount('depth', depth), limit: readCount('limit', limit) };
   return clientsRequest({ user, address, prefix: Buffer.from(prefix, 'base64'), ...counts });
 }
 
@@ -42,12 +43,16 @@ function readControl({
   action: word,
   by = '',
   name,
-  seconds,
+  seconds = '',
 }: Query): ReturnType<typeof controlRequest> {
   const action = CLIENT_ACTIONS.find((each) => each === word);
   if (action === undefined) {
     const reason = `parameter "action" must be one of ${CLIENT_ACTIONS.join(', ')}`;
     throw new RpcError(GrpcCode.InvalidArgument, reason);
   }
-  return controlRequest(action, { [by]: name }, action === 'block' ? Number(seconds) : 0);
+  return controlRequest(
+    action,
+    { [by]: name },
+    action === 'block' ? readCount('seconds', seconds) : 0,
+  );
 }

@@ -17,6 +17,7 @@ import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { cookiePrincipal } from '../http/cookie.ts';
 import { CORS_HEADERS, type Exchange } from '../http/exchange.ts';
+import { readCount } from './query-count.ts';
 import { respondJsonError } from './respond-json.ts';
 
 /** Milliseconds between two partial reports. */
@@ -53,7 +54,7 @@ export async function handleUsage(node: NodeClient, exchange: Exchange): Promise
   };
   try {
     const report = await scanUsage(readPage, Buffer.from(query.get('prefix') ?? '', 'base64'), {
-      depth: query.has('depth') ? Number(query.get('depth')) : undefined,
+      depth: query.has('depth') ? readCount('depth', query.get('depth')!) : undefined,
       sortBy: (query.get('sort') ?? undefined) as UsageOrder | undefined,
       onProgress: (partial) => {
         const isDue = sentMs === undefined || node.clock.nowMs() - sentMs >= PROGRESS_MS;

@@ -5,20 +5,19 @@ import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import {
   BLOCK_SECONDS_MAX,
-  CLIENT_ROWS_MAX,
   type ClientControlRequest,
   type ClientControlResult,
   type ClientName,
   type ClientsReport,
-  LOAD_DEPTH_MAX,
   LOAD_WINDOW_SECONDS,
   type MissingMember,
 } from '../../../include/clients.ts';
 import { type Columns, clientTables, LOAD_LISTS } from '../../base/client-tables.ts';
+import { parseDuration } from '../../base/quantities.ts';
 import { fromBase64, getJson, putJson, toBase64 } from '../api-client.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { ErrorAlert } from '../error-alert.tsx';
-import { showBytes, showCount, showNumber, truncate } from '../format.ts';
+import { showBytes, showNumber, truncate } from '../format.ts';
 import { HeadedTable } from '../headed-table.tsx';
 import { readKey, showKey, showName } from '../key-text.ts';
 import { nodeName, readClusterView } from '../member-names.ts';
@@ -43,7 +42,7 @@ const TABLES = clientTables<string>({
 });
 
 type Target = Pick<ClientControlRequest, 'by' | 'name'>;
-type Control = (action: ClientControlRequest['action'], target: Target, seconds?: number) => void;
+type Control = (action: ClientControlRequest['action'], target: Target, duration?: string) => void;
 
 function readReport(): Promise<ClientsReport<string>> {
   const query = new URLSearchParams(route.value.query);
@@ -57,6 +56,13 @@ function describeMissing(missing: readonly MissingMember[]): string {
     .join(' ');
 }
 
+function readBlockSeconds(text: string): number {
+  const ms = parseDuration(text, BLOCK_SECONDS_MAX * 1_000);
+  if (ms) return Math.ceil(ms / 1_000);
+  const expected = `a duration such as 30s or 10m, up to ${BLOCK_SECONDS_MAX / 3_600}h`;
+  throw new Error(`Cannot block for ${JSON.stringify(text)}: expected ${expected}.`);
+}
+
 export function Activity() {
   usePolled(NAMES_POLL_MS, readClusterView);
   const polled = usePolled(POLL_MS, readReport);
@@ -65,8 +71,9 @@ export function Activity() {
   useEffect(() => {
     if (report !== undefined) void polled.refresh();
   }, [route.value]);
-  const control: Control = (action, target, seconds = 0) =>
+  const control: Control = (action, target, duration) =>
     void attempt(async () => {
+      const seconds = duration === undefined ? 0 : readBlockSeconds(duration);
       const query = new URLSearchParams({ action, ...target, seconds: String(seconds) });
       const { missing } = await putJson<ClientControlResult>(`callers?${query}`);
       if (missing.length > 0) throw new Error(`${describeMissing(missing)} Repeat this later.`);
@@ -110,10 +117,10 @@ function Filter() {
         IP address <input {...field('address')} />
       </label>
       <label>
-        Prefix depth <input type="number" min={1} max={LOAD_DEPTH_MAX} {...field('depth', '2')} />
+        Prefix depth <input class="short" {...field('depth', '2')} />
       </label>
       <label>
-        Rows <input type="number" min={1} max={CLIENT_ROWS_MAX} {...field('limit', '10')} />
+        Rows <input class="short" {...field('limit', '10')} />
       </label>
       <button type="submit">Filter</button>
     </form>
@@ -125,7 +132,7 @@ function targetOf({ user, address }: ClientName): Target {
 }
 
 function Lists({ report, control }: { report: ClientsReport<string>; control: Control }) {
-  const minutes = useSignal(10);
+  const duration = useSignal('10m');
   const disconnect = (target: Target) => (
     <ConfirmButton
       label="Disconnect"
@@ -135,8 +142,8 @@ function Lists({ report, control }: { report: ClientsReport<string>; control: Co
   );
   const stop = (row: ClientName) => {
     const target = targetOf(row);
-    const effect = `Rejects ${showName(target.name)} for ${showCount(minutes.value, 'minute')}.`;
-    const block = () => control('block', target, minutes.value * 60);
+    const effect = `Rejects ${showName(target.name)} for ${duration.value}.`;
+    const block = () => control('block', target, duration.value);
     return target.name === '' ? null : (
       <>
         {disconnect(target)}{' '}
@@ -149,8 +156,8 @@ function Lists({ report, control }: { report: ClientsReport<string>; control: Co
       Unblock
     </button>
   );
-  const setMinutes = (event: Event): void => {
-    minutes.value = (event.target as HTMLInputElement).valueAsNumber || 1;
+  const setDuration = (event: Event): void => {
+    duration.value = (event.target as HTMLInputElement).value.trim();
   };
   return (
     <>
@@ -166,14 +173,7 @@ function Lists({ report, control }: { report: ClientsReport<string>; control: Co
       <List title="Blocks" columns={TABLES.blocks} rows={report.blocks} actions={unblock} />
       <p class="filter">
         <label>
-          Minutes that a new block lasts{' '}
-          <input
-            type="number"
-            min={1}
-            max={BLOCK_SECONDS_MAX / 60}
-            defaultValue="10"
-            onInput={setMinutes}
-          />
+          Duration of a new block <input class="short" defaultValue="10m" onInput={setDuration} />
         </label>
       </p>
       <List

@@ -50,7 +50,7 @@ export function Usage() {
           Keys under <input name="prefix" placeholder="All keys" />
         </label>
         <label>
-          Levels <input name="depth" type="number" min="0" defaultValue="3" required />
+          Levels <input name="depth" defaultValue="3" required />
         </label>
         <label>
           Sort by
