@@ -99,6 +99,11 @@ t.test('a prefix is restored into the running cluster, after a dry run', async (
   const many = `backup restore-prefix ${target} --prefix /many/ --revision 1202`;
   t.match(await operator.succeed(many), '1200 created');
   t.match(await operator.succeed(many), ': 0 created');
+  t.notMatch((await operator.run(many)).err, 'Warning');
+  t.match(await operator.run(many.replace('/many/', '/mnay/')), {
+    exitCode: 0,
+    err: 'Warning: no key in the backup or the cluster has the prefix "/mnay/"',
+  });
   await wait();
 });
 

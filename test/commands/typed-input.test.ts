@@ -32,6 +32,43 @@ t.test('a user that does not exist gets a warning', async (t) => {
   }
 });
 
+t.test('a filter or target that matches nothing gets a warning', async (t) => {
+  await node.run('put here/a 1');
+  for (const [line, warning] of [
+    ['usage nowhere/', 'no key has the prefix "nowhere/"'],
+    ['export --prefix nowhere/', 'no key has the prefix "nowhere/"'],
+    ['history nowhere/a', 'there is no revision of the key "nowhere/a"'],
+    ['clients list --address 192.0.2.1', 'nothing matches --address "192.0.2.1"'],
+    ['clients load --prefix unused/', 'nothing matches --prefix "unused/"'],
+    ['clients disconnect address 192.0.2.1', 'no client has the address "192.0.2.1"'],
+    ['clients disconnect connection 0-999', 'no client has the connection "0-999"'],
+  ] as const) {
+    const { exitCode, out, err } = await node.run(line);
+    t.match({ exitCode, err }, { exitCode: 0, err: `Warning: ${warning}\n` }, line);
+    t.notMatch(out, 'Warning', line);
+  }
+  for (const line of [
+    ...['usage here/', 'export --prefix here/', 'history here/a', 'clients watches'],
+    ...['clients list --address 127.0.0.1', 'get nowhere/a', 'del nowhere/a'],
+  ]) {
+    t.notMatch((await node.run(line)).err, 'Warning', line);
+  }
+});
+
+t.test('service watch warns if it starts without an instance', async (t) => {
+  await node.run('put services/web/10.0.0.1:80 {}');
+  for (const [name, err] of [
+    ['wbe', 'Warning: no instance is registered for the service "wbe"\n'],
+    ['web --tag x', 'Warning: no instance has every --tag in the service "web"\n'],
+    ['web', ''],
+  ]) {
+    const watching = node.start(`service watch ${name}`);
+    await watching.printed('\n');
+    watching.interrupt();
+    t.equal((await watching.ended).err, err, name);
+  }
+});
+
 t.test('with -w json, every line is JSON or the flag is rejected', async (t) => {
   const saved = join(t.testdir(), 'saved');
   for (const line of [

@@ -11,6 +11,7 @@ import { rejectArguments } from '../line/errors.ts';
 import { ownFlag } from '../line/flag-values.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
+import { warnOfNoMatch } from '../line/unknown-names.ts';
 import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
 import { type RecordLease, writeRecord } from './transfer/pair-record.ts';
@@ -41,19 +42,21 @@ export const command: Command = defineCommand({
     const revision = argv.rev === undefined ? 0 : ownFlag('rev', parseCount, COUNT_FORM)(argv.rev);
     const prefix = textToBytes(argv.prefix ?? '');
     const { client } = await openInvocation(context, argv, undefined);
-    await untilInterrupted(context, (signal) =>
-      exportPairs(context, client, prefix, revision, signal),
-    );
+    await untilInterrupted(context, async (signal) => {
+      const count = await exportPairs(context, client, prefix, revision, signal);
+      if (count === 0) warnOfNoMatch(context.terminal, 'no key has the prefix', argv.prefix);
+    });
   },
 });
 
+/** Returns the number of exported keys. */
 async function exportPairs(
   { terminal }: CommandContext,
   client: Client,
   prefix: Buffer,
   revision: number,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<number> {
   const leases = new Map<bigint, RecordLease | undefined>();
   const fetchLeases = async (pairs: readonly KeyValue[]): Promise<void> => {
     const ids = new Set(pairs.map(({ lease }) => lease));
@@ -79,6 +82,7 @@ async function exportPairs(
   }
   line.end();
   terminal.writeError(`exported ${count} keys at revision ${shown}\n`);
+  return count;
 }
 
 /** Counts the pairs and returns the revision used. Revision 0 means the latest. */

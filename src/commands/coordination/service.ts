@@ -17,6 +17,7 @@ import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { countFlag, durationFlag, ownFlag, readPort } from '../line/flag-values.ts';
 import { untilInterrupted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
+import { warnOfNoMatch } from '../line/unknown-names.ts';
 import { printLine } from '../printers/printer.ts';
 import { runChild } from '../terminal/child-command.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
@@ -283,6 +284,10 @@ async function follow(
     const addresses = found.map(({ address }) => address).join(' ');
     const line = isJson ? JSON.stringify(found) : addresses;
     if (line === before) continue;
+    if (before === undefined && found.length === 0) {
+      const what = all.size === 0 ? 'is registered for' : 'has every --tag in';
+      warnOfNoMatch(terminal, `no instance ${what} the service`, name);
+    }
     before = line;
     printLine(terminal.write, line);
     await terminal.drained();

@@ -11,6 +11,7 @@ import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
+import { warnOfNoMatch } from '../line/unknown-names.ts';
 import type { TimedEntry } from '../printers/printer.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
 
@@ -44,11 +45,14 @@ export const command: Command = defineCommand({
     const { times = isTtyStream(context.terminal.output) } = argv;
     await untilInterrupted(context, async (signal) => {
       const entries = client.history(textToBytes(args[0] ?? ''));
+      let isEmpty = true;
       for await (const entry of times ? withTimes(client, entries) : entries) {
         signal.throwIfAborted();
+        isEmpty = false;
         printer.history(entry, style);
         await context.terminal.drained();
       }
+      if (isEmpty) warnOfNoMatch(context.terminal, 'there is no revision of the key', args[0]);
     });
   },
 });

@@ -1,7 +1,18 @@
 /** Warns about a name that matches nothing, but is accepted because it may exist later. */
 
 import type { Client } from '../../../include/client.ts';
+import { textToBytes } from '../../base/byte-text.ts';
+import { goQuote } from '../printers/go-quote.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+
+/**
+ * Warns that a name selected nothing. An empty name is no filter, so it gets no warning.
+ *
+ * @param what the words before the name, such as "no key has the prefix"
+ */
+export function warnOfNoMatch(terminal: Terminal, what: string, name: string | undefined): void {
+  if (name) terminal.writeError(`Warning: ${what} ${goQuote(textToBytes(name))}\n`);
+}
 
 /** Warns if there is no such user. It says nothing if the caller may not list the users. */
 export async function warnOfUnknownUser(

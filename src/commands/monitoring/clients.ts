@@ -9,7 +9,7 @@ import { type CommandContext, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { countFlag, durationFlag } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
-import { warnOfUnknownUser } from '../line/unknown-names.ts';
+import { warnOfNoMatch, warnOfUnknownUser } from '../line/unknown-names.ts';
 import { hexId } from '../printers/printer.ts';
 
 const TEXT = { type: 'string', requiresArg: true } as const;
@@ -64,6 +64,11 @@ function listCommand(
       const report = await client.clients({ parts: [part], user, address, prefix, depth, limit });
       printer.clients(report, part);
       await warnOfUnknownUser(context.terminal, client, user);
+      const filters = Object.entries({ address, prefix }).filter(([, name]) => name);
+      if (report[part === 'load' ? 'callers' : part].length === 0 && filters.length > 0) {
+        const named = filters.map(([flag, name]) => `--${flag} ${JSON.stringify(name)}`);
+        context.terminal.writeError(`Warning: nothing matches ${named.join(' with ')}\n`);
+      }
       context.terminal.writeError(describeMissing(report.missing));
     },
   });
@@ -97,6 +102,10 @@ const disconnectCommand = defineCommand({
     const reply = await client.disconnectClients(selector);
     printer.clientControl(reply, `Closed ${connections(reply.disconnected)}`);
     if ('user' in selector) await warnOfUnknownUser(context.terminal, client, selector.user);
+    else if (reply.disconnected === 0) {
+      const [by, name] = commandArguments(argv, 2);
+      warnOfNoMatch(context.terminal, `no client has the ${by}`, name);
+    }
     failIfMissing(context, reply.missing);
   },
 });

@@ -9,6 +9,7 @@ import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { countFlag } from '../line/flag-values.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
+import { warnOfNoMatch } from '../line/unknown-names.ts';
 import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
 
 export const command: Command = defineCommand({
@@ -69,7 +70,11 @@ export const command: Command = defineCommand({
         signal,
         onProgress: ({ total }) => progress.show(total.keys, undefined, KEYS),
       });
-      printer.usage(await scan.finally(() => line.clear()));
+      const report = await scan.finally(() => line.clear());
+      printer.usage(report);
+      if (report.total.keys + report.total.historyBytes === 0) {
+        warnOfNoMatch(context.terminal, 'no key has the prefix', prefix);
+      }
     });
   },
 });

@@ -14,6 +14,7 @@ import { textToBytes } from '../../../base/byte-text.ts';
 import { untilAborted } from '../../../base/until-aborted.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { rejectArguments } from '../../line/errors.ts';
+import { warnOfNoMatch } from '../../line/unknown-names.ts';
 import { goQuote } from '../../printers/go-quote.ts';
 import { checkEndState, freeingSpace, type PlannedWrite } from '../transfer/fit-quotas.ts';
 import { GuardedWrites } from './guarded-writes.ts';
@@ -27,7 +28,8 @@ const SIGNS = { create: '+', update: '~', delete: '-', skip: '!' } as const;
 /** Prints the differences, and removes them unless this is a dry run. */
 export async function restorePrefix(context: CommandContext, argv: ArgumentsCamelCase) {
   if (typeof argv.prefix !== 'string') rejectArguments('backup restore-prefix needs --prefix');
-  const prefix = textToBytes(argv.prefix);
+  const prefixText = argv.prefix;
+  const prefix = textToBytes(prefixText);
   const isDryRun = argv['dry-run'] === true;
   const { terminal } = context;
   const { client } = await openInvocation(context, argv, undefined);
@@ -35,7 +37,7 @@ export async function restorePrefix(context: CommandContext, argv: ArgumentsCame
     const { id, goal } = readSelection(argv);
     // Fail before the download if the cluster cannot be reached or read.
     const probe = client.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true });
-    await untilAborted(probe, signal);
+    const wasEmpty = (await untilAborted(probe, signal)).kvs.length === 0;
     const chosen = id || (await findOwnTimeline(client, reader.target));
     const timeline = await requireTimeline(reader, chosen, goal.timeMs);
     const plan = await planRestore(reader, timeline, { ...goal, isKeysOnly: true });
@@ -75,6 +77,9 @@ export async function restorePrefix(context: CommandContext, argv: ArgumentsCame
       const skipped = counts.skip > 0 ? `, ${counts.skip} skipped as their lease has ended` : '';
       const title = isDryRun ? 'Dry run for' : 'Restored';
       terminal.write(`${title} revision ${store.revision()}: ${done}${skipped}\n`);
+      if (wasEmpty && counts.create + counts.skip === 0) {
+        warnOfNoMatch(terminal, 'no key in the backup or the cluster has the prefix', prefixText);
+      }
     });
   });
 }
