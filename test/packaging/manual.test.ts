@@ -6,12 +6,25 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import { ExitCode } from '../../src/commands/line/errors.ts';
+import { loadTable } from '../../src/commands/table/commands.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 
 t.test('the manual page has every exit code', async (t) => {
   const page = readFileSync(join(root, 'packaging/kvorum.1'), 'utf8');
   for (const [name, code] of Object.entries(ExitCode)) t.match(page, `.TP\n${code}\n`, name);
+});
+
+t.test('the manual page has every command', async (t) => {
+  const page = readFileSync(join(root, 'packaging/kvorum.1'), 'utf8');
+  const terms = [...page.matchAll(/^\.TP\n\.BR? (.+)$/gm)].flatMap(([, line]) => line!.split(' '));
+  const names = [...(await loadTable())]
+    .map(([name]) => name)
+    .filter((name) => !name.includes(' '));
+  t.strictSame(
+    names.filter((name) => !terms.includes(name)),
+    [],
+  );
 });
 
 t.test('make uninstall removes everything except the configuration', async (t) => {
