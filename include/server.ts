@@ -58,7 +58,8 @@ export type ServerConfig = ServerTuning &
     /**
      * If set, the member continues alone, and adds `bumpRevision` to its revision. A replica does
      * so only once per `token`. A directory that is known to lack entries needs `acceptsDataLoss`.
-     * With `isAddressGiven`, the operator has named the advertised URLs, and the member moves there.
+     * With `isAddressGiven`, the operator has named the advertised URLs, and the member moves
+     * there.
      */
     readonly forceNewCluster?:
       | {
