@@ -181,9 +181,12 @@ t.test('a start loses nothing only if every source proves it', async (t) => {
   t.match(lossWith(backup(0, { ...unknown, hasData: true })), /kept in \/b/);
 });
 
-t.test('a rolled-back majority is not started before the voter that is ahead', async (t) => {
+t.test('a rolled-back majority is not started beside the voter that is ahead', async (t) => {
   const advice = advise(directory(0, 9), directory(1, 9), directory(2, 27));
-  t.match(advice.options, [{ title: /^Force.*member 2$/ }, { loses: /\/data\/2 shows commits/ }]);
+  t.strictSame(
+    advice.options.map(({ title }) => title),
+    ['Force a new cluster from member 2'],
+  );
   t.match(advise(directory(0, 9), directory(2, 27)).options[0], { action: 'start', loses: /^$/ });
 });
 

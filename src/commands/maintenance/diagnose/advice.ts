@@ -29,6 +29,7 @@ import {
   forceSteps,
   isIncomplete,
   machineOf,
+  needsReset,
   restoreSteps,
   resumeSteps,
   type Step,
@@ -270,7 +271,17 @@ function electorsOf(seating: Seating): Source[] {
   if (serving.length > 0) return serving;
   const commitIndex = Math.max(...history.sources.map((each) => each.commitIndex));
   const lags = ({ canVote, source }: Seat): boolean => canVote && source!.lastIndex < commitIndex;
-  const counts = hasMajority(seating, lags) ? lags : ({ canVote }: Seat): boolean => canVote;
+  const votersOf = ({ configuration }: Source): string =>
+    `${configuration?.voters} ${configuration?.outgoing}`;
+  // They count the voters of their own configuration, which may be an earlier one.
+  const electsAlone = ({ source }: Seat): boolean => {
+    const { configuration } = source!;
+    const agrees = (seat: Seat): boolean =>
+      lags(seat) && votersOf(seat.source!) === votersOf(source!);
+    return hasMajority({ ...seating, history: { ...history, configuration } }, agrees);
+  };
+  const isRolledBack = hasMajority(seating, lags) || seats.filter(lags).some(electsAlone);
+  const counts = isRolledBack ? lags : ({ canVote }: Seat): boolean => canVote;
   return seats.filter(counts).map(({ source }) => source!);
 }
 
@@ -301,7 +312,16 @@ function keepOptions(facts: Case, seating: Seating): Option[] {
   if (canResume(seating)) {
     const ahead = findAhead(seating);
     const resume = resumeOption(facts, seating);
-    return ahead === undefined ? [resume] : [rebuildOption(facts, seating, ahead), resume];
+    if (ahead === undefined) return [resume];
+    // A rolled-back majority that starts beside a member with the lost entries stops in conflict.
+    const electors = electorsOf(seating);
+    const isContradicted = seating.seats.some(
+      (seat) =>
+        seat.isOwn &&
+        !needsReset(seat) &&
+        electors.every((each) => seat.source!.commitIndex > each.lastIndex),
+    );
+    return [rebuildOption(facts, seating, ahead), ...(isContradicted ? [] : [resume])];
   }
   const copies = history.sources.filter(canForce);
   const unranked = copies.filter(({ lastTerm }) => lastTerm === undefined);

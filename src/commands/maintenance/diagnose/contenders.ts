@@ -38,10 +38,20 @@ function isHeld(kept: History, sources: readonly Source[], of: History, source: 
 /** Returns how two histories relate. Where only a backup is left, the timelines tell best. */
 export function compareHistories(a: History, b: History): Descent {
   if (isCopyOf(a, b) || isCopyOf(b, a)) return Descent.Unknown;
+  if (isAheadOfSibling(a, b)) return Descent.Contains;
+  if (isAheadOfSibling(b, a)) return Descent.Contained;
   const [one, other] = [a, b].map(({ sources }) => sources.find(({ kind }) => kind === 'backup'));
   const areLive = a.sources.some(isLive) && b.sources.some(isLive);
   if (one && other && !areLive) return compareSources(a, one, b, other);
   return compareSources(a, a.sources[0]!, b, b.sources[0]!);
+}
+
+/** Returns whether a history has gone on from a point at which a restored one has never run. */
+function isAheadOfSibling(ahead: History, idle: History): boolean {
+  const { history, index = -1 } = idle.ancestors.at(-1) ?? {};
+  const isIdle = idle.id === '' && idle.sources.every(({ lastIndex }) => lastIndex <= index);
+  const fork = ahead.ancestors.find((each) => each.history === history);
+  return isIdle && ahead.id !== '' && fork?.index === index;
 }
 
 /** Returns whether the member that one history was forced from has gone on in the other. */
@@ -61,9 +71,9 @@ export function relativesOf(given: readonly History[], all: readonly History[]):
 
 /** Histories of one deployment share a cluster id, an address or an ancestor. */
 function areRelated(a: History, b: History): boolean {
-  const marksOf = ({ id, clusterId, bornId, ancestors, configuration }: History): string[] => [
+  const marksOf = ({ id, clusterId, bornId, ancestors, sources }: History): string[] => [
     ...[id, clusterId, bornId, ...ancestors.map(({ history }) => history)].filter(Boolean),
-    ...(configuration?.roster?.members ?? []).map(endpointOf),
+    ...sources.flatMap(({ configuration }) => configuration?.roster?.members ?? []).map(endpointOf),
   ];
   return marksOf(a).some((mark) => marksOf(b).includes(mark));
 }

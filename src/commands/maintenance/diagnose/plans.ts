@@ -100,10 +100,11 @@ export function resumeSteps(caller: Caller, seating: Seating): Step[] {
 }
 
 /** Returns whether a member must start again from an empty directory. */
-function needsReset({ source, isOwn }: Seat): boolean {
+export function needsReset({ source, isOwn }: Seat): boolean {
   if (source === undefined) return false;
   // A running member repairs a corrupt store by itself. One without a WAL may refuse to start.
-  return isOwn ? source.storeFault + source.walFault !== '' && !source.isInUse : !isEmpty(source);
+  const isBroken = source.storeFault + source.walFault !== '' && !source.isInUse;
+  return isBroken || (!isOwn && !isEmpty(source));
 }
 
 /** Returns the steps that make a directory, or a set-aside copy, the only member of a cluster. */
