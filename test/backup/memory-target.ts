@@ -2,11 +2,12 @@
 
 import { BackupError } from '../../include/backup.ts';
 import { type Listed, missingFile, type Target } from '../../src/backup/target/target.ts';
-import { IS_S3, openUrl } from './targets.ts';
 
 const TARGET_URL = 'memory';
 
-const bucket = IS_S3 ? await openUrl('s3://backups') : undefined;
+// targets.ts starts the test runner, which the simulator's command line must not load.
+const targets = process.env.S3 === undefined ? undefined : await import('./targets.ts');
+const bucket = targets?.IS_S3 ? await targets.openUrl('s3://backups') : undefined;
 let targetCount = 0;
 
 /** The files that several processes share. */

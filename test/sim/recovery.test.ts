@@ -1,5 +1,6 @@
 /**
- * Runs clusters through combined losses of data, restores, forces and upgrades, in simulated time.
+ * Runs clusters through combined losses of data, restores, forces and upgrades, in simulated time,
+ * and follows the advice of `kvorum diagnose`.
  * `make sim RECOVERY=1 SEEDS=n` runs more seeds, and `make sim RECOVERY=1 SEED=n` reports one.
  */
 
@@ -17,11 +18,25 @@ const SEEDS = 200;
 const EXPECTED_EVENTS = [
   ...['history founded', 'history restored', 'history forced', 'member joins a forced one'],
   ...['member joins', 'member removed', 'upgrade', 'volume returns'],
+  ...['learner joins', 'member joins a copy', 'forgotten machine returns'],
+  ...[
+    'cluster begins with a restore',
+    'diagnosis with several timelines',
+    'diagnosis with a password',
+  ],
+  ...['option followed: start', 'option followed: force', 'option followed: restore'],
   ...['exit: member-removed', 'exit: directory-replaced'],
   ...['log: member stopped serving', 'log: WAL lost, continuing from the store'],
   ...['log: data directory was rolled back', 'log: rejoining the cluster without a vote'],
   ...['last copy destroyed by a fault', UndetectableCase.Unwitnessed, UndetectableCase.RolledBack],
 ];
+
+/** Seeds beyond SEEDS that have revealed a fault. */
+const REGRESSIONS = new Map([
+  [221, 'one of two restores of a backup has never run'],
+  [331, 'only a set-aside copy shows that two histories are related'],
+  [340, 'a majority was rolled back to fewer voters, and one member has neither WAL nor data'],
+]);
 
 t.setTimeout(1_200_000);
 
@@ -46,10 +61,14 @@ t.test('no combination of accidents violates a recovery rule', async (t) => {
 
 t.test('a member stops when rollbacks have split its cluster', async (t) => {
   const options = { accidents: ['rollback', 'copy runs instead'] };
-  for (const seed of [9, 50]) {
+  for (const seed of [2, 12]) {
     const { counts } = await runRecovery(seed, options);
     t.ok((counts['log: member stopped serving'] ?? 0) > 0, `seed ${seed}`);
   }
+});
+
+t.test('the advice holds in the seeds that once broke it', async (t) => {
+  for (const [seed, situation] of REGRESSIONS) await t.resolves(runRecovery(seed), situation);
 });
 
 t.test('a seed gives the same run in any order', async (t) => {

@@ -12,18 +12,22 @@ import { MINOR_RELEASES } from '../../../include/release.ts';
 import { PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { flipLastGroup } from '../../../src/sim/disk/wal-corruption.ts';
 import { EventKind } from '../../../src/sim/world/host.ts';
+import type { Backups } from './backups.ts';
 import { type Copies, loggedKeysOf } from './copies.ts';
 import type { Machine } from './machine.ts';
 import {
+  CHANGE_MS_MAX,
   changeCluster,
+  hasJoined,
   leadersOf,
   listMachines,
   pointAt,
   report,
   restoreVolume,
+  waitFor,
 } from './operator.ts';
 import type { Site } from './site.ts';
-import type { Tables, Volume } from './volume.ts';
+import type { Volume } from './volume.ts';
 import { requestDowngrade } from './workload.ts';
 
 /** What the accidents of a run share. */
@@ -34,7 +38,9 @@ export type Stage = {
   readonly pending: (() => void | Promise<void>)[];
   /** File system snapshots of the machines' volumes. */
   readonly images: { readonly machine: Machine; readonly volume: Volume }[];
-  readonly backups: Tables[];
+  readonly backups: Backups;
+  /** Whether the run ends with a diagnosis. Such a run has only the current release. */
+  readonly isAdvised: boolean;
 };
 
 /** A kind of accident. */
@@ -44,6 +50,9 @@ export type Accident = (stage: Stage, victims: readonly Machine[]) => void | Pro
 export const OLD_VERSIONS: readonly number[] = MINOR_RELEASES.slice(1, -1).map(
   ({ protocolVersion }) => protocolVersion,
 );
+
+/** The time in which empty members elect a leader. */
+export const FOUNDING_MS = 3_000;
 
 const BUMP_REVISION = 1_000_000;
 
@@ -61,6 +70,17 @@ export const ACCIDENTS: Readonly<Record<string, Accident>> = {
     whileDown(stage, victims, (machine) =>
       replaceVolume(stage, machine, stage.site.createVolume()),
     ),
+  'wipe while all are down': async (stage, chosen) => {
+    const { production } = stage.site;
+    const majority = stage.site.sample(production, (production.length >> 1) + 1);
+    const victims = stage.site.oneIn(3) ? chosen : majority;
+    const others = production.filter((machine) => !victims.includes(machine));
+    await whileDown(stage, others, () => {}, 'later');
+    const wipe = (machine: Machine): void =>
+      replaceVolume(stage, machine, stage.site.createVolume());
+    await whileDown(stage, victims, wipe, 'now');
+    await stage.site.world.pause(undefined, FOUNDING_MS, EventKind.Fault);
+  },
   rollback: (stage, victims) =>
     whileDown(stage, victims, (machine) => {
       const image = findImage(stage, machine);
@@ -78,14 +98,13 @@ export const ACCIDENTS: Readonly<Record<string, Accident>> = {
       stage.pending.push(() => giveBack(stage, machine, volume));
     }
   },
-  'WAL lost': (stage, victims) =>
-    damageWal(stage, victims, ({ disk }) => {
-      for (const path of disk.paths()) disk.lose(path);
-    }),
+  'WAL lost': (stage, victims) => whileDown(stage, victims, (machine) => loseWal(stage, machine)),
   'WAL corrupt': (stage, victims) =>
-    damageWal(stage, victims, ({ disk, provenance }) => {
-      if (!provenance.isWalDamaged) flipLastGroup(disk, stage.site.random);
-    }),
+    whileDown(stage, victims, ({ volume }) =>
+      damageWal(stage, volume, () => {
+        if (!volume.provenance.isWalDamaged) flipLastGroup(volume.disk, stage.site.random);
+      }),
+    ),
   'disk full': ({ site, pending }, victims) => {
     for (const machine of victims) {
       const { condition } = machine.volume;
@@ -110,13 +129,15 @@ export const ACCIDENTS: Readonly<Record<string, Accident>> = {
   },
   force,
   restore,
+  'copy forced elsewhere': forceCopy,
+  'machine forgotten': forget,
   'membership change': ({ site }, [victim]) =>
     changeCluster(site, !site.oneIn(3), site.oneIn(2) ? victim : undefined),
 };
 
 /** Takes a file system snapshot of each running machine, and a backup of one of them. */
 export function takeCopies({ site, images, backups }: Stage): void {
-  const { runs } = site;
+  const runs = site.runs.filter(({ machine }) => !site.staging.has(machine));
   for (const run of runs) {
     const volume = run.volume.copy();
     // The original runs on, so the copy is older than the last run of its lineage.
@@ -125,13 +146,13 @@ export function takeCopies({ site, images, backups }: Stage): void {
     images.push({ machine: run.machine, volume });
   }
   const stores = runs.filter(({ volume }) => volume.storedKeys.length > 0);
-  if (stores.length > 0) backups.push(site.pick(stores).volume.home.save());
+  if (stores.length > 0) backups.takeSnapshot(site.pick(stores));
 }
 
 /** Upgrades one machine that runs an earlier release. */
 export async function upgradeOne(stage: Stage): Promise<void> {
   const { site } = stage;
-  const old = site.machines.filter((each) => each.flags && each.protocolVersion < PROTOCOL_VERSION);
+  const old = site.production.filter((each) => each.protocolVersion < PROTOCOL_VERSION);
   if (old.length === 0) return;
   const machine = site.pick(old);
   report(site, 'upgrade', [machine]);
@@ -158,7 +179,7 @@ async function whileDown(
 }
 
 /** Destroys a machine's volume and mounts another. */
-function replaceVolume({ site, copies }: Stage, machine: Machine, volume: Volume): void {
+export function replaceVolume({ site, copies }: Stage, machine: Machine, volume: Volume): void {
   copies.destroy(() => {
     site.volumes.delete(machine.volume);
     site.volumes.add(volume);
@@ -206,18 +227,76 @@ async function mountLate(stage: Stage, victims: readonly Machine[]): Promise<voi
   for (const [slot, machine] of victims.entries()) machine.volume = volumes[slot]!;
 }
 
-function damageWal(
-  stage: Stage,
-  victims: readonly Machine[],
-  damage: (volume: Volume) => void,
-): Promise<void> {
-  return whileDown(stage, victims, ({ volume }) => {
-    if (volume.disk.paths().length === 0) return;
-    stage.copies.destroy(() => {
-      damage(volume);
-      volume.provenance.isWalDamaged = true;
-      volume.provenance.loggedKeys = [];
-    });
+/** Deletes the WAL of a stopped machine. */
+export function loseWal(stage: Stage, { volume }: Machine): void {
+  damageWal(stage, volume, () => {
+    for (const path of volume.disk.paths()) volume.disk.lose(path);
+  });
+}
+
+function damageWal({ copies }: Stage, volume: Volume, damage: () => void): void {
+  if (volume.disk.paths().length === 0) return;
+  copies.destroy(() => {
+    damage();
+    volume.provenance.isWalDamaged = true;
+    volume.provenance.loggedKeys = [];
+  });
+}
+
+/** Forces a copy of a directory on a spare machine, and later adds members to that cluster. */
+async function forceCopy(stage: Stage, [original]: readonly Machine[]): Promise<void> {
+  const { site, pending } = stage;
+  const { spare } = site;
+  if (spare === undefined || original === undefined) return;
+  const image = site.oneIn(2) ? findImage(stage, original) : undefined;
+  const volume = image ?? original.volume.copy();
+  if (volume.storedKeys.length === 0 || volume.provenance.isWalDamaged) return;
+  volume.provenance = { ...volume.provenance, lineage: { lastRun: volume.provenance.lastRun } };
+  site.staging.add(spare);
+  site.volumes.add(volume);
+  spare.volume = volume;
+  spare.flags = { kind: 'join', endpoints: [spare.endpoint] };
+  spare.protocolVersion = original.protocolVersion;
+  // A copy that 0.4 has forced still lists the original's address. It did not force a sole voter.
+  const isSole = volume.provenance.state?.configuration.voters.length === 1;
+  const forcedPlace = stage.isAdvised || isSole || site.oneIn(2) ? spare.forcedPlace : undefined;
+  spare.start({
+    bumpRevision: site.oneIn(2) ? BUMP_REVISION : 0,
+    acceptsDataLoss: true,
+    forcedPlace,
+  });
+  if (!(await waitFor(site, CHANGE_MS_MAX, () => hasJoined(spare)))) return;
+  const grow = async (): Promise<void> => {
+    const added = site.spare;
+    if (added === undefined) return;
+    report(site, 'member joins a copy', [added]);
+    site.staging.add(added);
+    pointAt(added, [spare]);
+    added.protocolVersion = spare.protocolVersion;
+    added.start();
+    await waitFor(site, CHANGE_MS_MAX, () => hasJoined(added));
+  };
+  for (let left = site.pick([0, 1, 1, 2]); left > 0; left -= 1) pending.push(grow);
+}
+
+/**
+ * Switches a machine off, and removes or replaces its member. It comes back later with its usual
+ * flags, on its own directory, on an older one or on an empty one.
+ */
+async function forget(stage: Stage, [machine]: readonly Machine[]): Promise<void> {
+  const { site, pending } = stage;
+  if (machine === undefined) return;
+  machine.crash('power');
+  machine.cancelRestart();
+  await changeCluster(site, !site.oneIn(3), machine);
+  pending.push(() => {
+    report(site, 'forgotten machine returns', [machine]);
+    const other = site.pick([
+      () => undefined,
+      () => site.createVolume(),
+      () => findImage(stage, machine),
+    ])();
+    return whileDown(stage, [machine], () => other && replaceVolume(stage, machine, other), 'now');
   });
 }
 
@@ -239,7 +318,7 @@ async function force(stage: Stage, [chosen, ...others]: readonly Machine[]): Pro
       if (!rejoins) return machine.start();
       report(site, 'member joins a forced one', [machine]);
       return whileDown(stage, [machine], () => {
-        machine.volume = site.createVolume();
+        machine.setAside(site.createVolume());
         pointAt(machine, [chosen]);
       });
     });
@@ -250,11 +329,12 @@ async function force(stage: Stage, [chosen, ...others]: readonly Machine[]): Pro
  * Restores a backup as a cluster of the victims, and keeps their old volumes. The operator may
  * forget the bump on a machine, or leave its directory empty.
  */
-async function restore(stage: Stage, victims: readonly Machine[]): Promise<void> {
+export async function restore(stage: Stage, victims: readonly Machine[]): Promise<void> {
   const { site, backups } = stage;
-  if (backups.length === 0) return;
+  const backup = await backups.pick();
+  if (backup === undefined) return;
   const machines = site.machines.filter((machine) => victims.includes(machine));
-  const shared = { backup: site.pick(backups), cluster: listMachines(machines) };
+  const shared = { backup, cluster: listMachines(machines) };
   const usualBump = site.oneIn(3) ? 0 : BUMP_REVISION;
   const volumes: Volume[] = [];
   for (const [nodeId, machine] of machines.entries()) {
@@ -266,20 +346,21 @@ async function restore(stage: Stage, victims: readonly Machine[]): Promise<void>
   }
   await whileDown(stage, machines, (machine) => {
     const id = machines.indexOf(machine);
-    machine.volume = volumes[id]!;
+    machine.setAside(volumes[id]!);
     machine.flags = { kind: 'listed', id, cluster: shared.cluster };
   });
 }
 
 /** Chooses the victims of an accident: one machine, a leader, a majority, any number or all. */
-export function chooseVictims(site: Site): readonly Machine[] {
-  const used = site.machines.filter(({ flags }) => flags !== undefined);
+export function chooseVictims(site: Site, favoursAll: boolean): readonly Machine[] {
+  const used = site.production;
   const listed = used.filter(({ port }) =>
     site.runs.some(({ member }) => {
       return member!.raft.configuration.roster?.members.some((each) => each.port === port);
     }),
   );
   const pool = listed.length === 0 || site.oneIn(5) ? used : listed;
+  if (favoursAll && site.oneIn(2)) return site.sample(pool, pool.length);
   const leaders = leadersOf(site).map(({ machine }) => machine);
   if (leaders.length > 0 && site.oneIn(8)) return [site.pick(leaders)];
   const { length } = pool;

@@ -5,6 +5,7 @@ import { KvorumError } from '../../../include/rpc.ts';
 import type { Store } from '../../../src/kvstore/store.ts';
 import { wasRemoved } from '../../../src/node/peers/roster.ts';
 import { must } from '../../../src/sim/world/violation.ts';
+import type { Backups } from './backups.ts';
 import { Copies, loggedKeysOf } from './copies.ts';
 import { type History, hasData, nameOf } from './histories.ts';
 import type { Machine, Run, RunObserver } from './machine.ts';
@@ -12,6 +13,7 @@ import { Progress } from './progress.ts';
 import { Property, UndetectableCase } from './properties.ts';
 import { Rivals } from './rivals.ts';
 import type { Site } from './site.ts';
+import { Strangers } from './strangers.ts';
 import { Tracker } from './tracker.ts';
 import { isOldRelease, isSilentReplacement, isUnrecorded } from './undetectable.ts';
 import type { MemoryLoss, Volume } from './volume.ts';
@@ -24,7 +26,9 @@ type Opening = { readonly number: number; readonly machine: Machine; readonly at
 export class Checker implements RunObserver, WorkloadObserver {
   readonly tracker: Tracker;
   readonly copies: Copies;
-  readonly #progress: Progress;
+  readonly backups: Backups;
+  readonly progress: Progress;
+  readonly #strangers: Strangers;
   readonly #rivals: Rivals;
   readonly #site: Site;
   readonly #openings: Opening[] = [];
@@ -33,18 +37,20 @@ export class Checker implements RunObserver, WorkloadObserver {
   readonly #stamps: Map<number, Volume['provenance']['lineage']> = new Map();
 
   /** @param progressMsMax the time in which an intact majority must acknowledge a write */
-  constructor(site: Site, progressMsMax: number) {
+  constructor(site: Site, backups: Backups, progressMsMax: number) {
+    this.backups = backups;
+    this.#strangers = new Strangers(site);
     this.#site = site;
     this.tracker = new Tracker(site);
     this.copies = new Copies(site, this.tracker.excuses);
-    this.#progress = new Progress(site, progressMsMax);
+    this.progress = new Progress(site, progressMsMax);
     this.#rivals = new Rivals(site);
   }
 
   /** Runs the checks that have a deadline. Returns whether one of the deadlines is still open. */
   poll(): boolean {
     const isRivalServing = this.#rivals.check();
-    return this.#progress.check() || isRivalServing;
+    return this.progress.check() || isRivalServing;
   }
 
   /** Runs the checks at the end of a run. */
@@ -92,6 +98,7 @@ export class Checker implements RunObserver, WorkloadObserver {
 
   onUp(run: Run): void {
     run.volume.provenance.isWalDamaged = false;
+    this.#strangers.started(run);
     this.tracker.excuses.started(run);
     this.tracker.started(run, run.member!);
     startWorkload(this.#site, run, this);
@@ -100,6 +107,8 @@ export class Checker implements RunObserver, WorkloadObserver {
   onSettled(run: Run): void {
     this.tracker.observe(run, run.member!);
     this.#checkConflict(run);
+    this.#strangers.observe(run);
+    this.backups.follow(run);
     if (hasData(run.state)) this.#held.set(run.machine, run.state.history);
   }
 
@@ -134,6 +143,7 @@ export class Checker implements RunObserver, WorkloadObserver {
     if (!(cause instanceof NodeFault)) throw cause;
     counters.count(`exit: ${cause.kind}`);
     if (run.force !== undefined) return false;
+    this.#strangers.observe(run);
     if (cause.kind === FaultKind.MemberRemoved) this.#checkRemoval(run);
     else must(explainsExit(run, cause), Property.Stop, () => `${machine.name}: ${cause.message}`);
     return machine.volume !== volume;
@@ -141,12 +151,14 @@ export class Checker implements RunObserver, WorkloadObserver {
 
   onEnding(run: Run): void {
     run.volume.provenance.loggedKeys = loggedKeysOf(run);
+    this.backups.end(run);
   }
 
   onAcknowledged(run: Run, key: string): void {
     this.copies.acknowledged(run, key);
-    this.#progress.acknowledged(run);
+    this.progress.acknowledged(run);
     this.#rivals.acknowledged(run);
+    this.#strangers.acknowledged(run);
   }
 
   onRead(run: Run, keyCount: number): void {
@@ -162,12 +174,19 @@ export class Checker implements RunObserver, WorkloadObserver {
   }
 
   /** Checks that the history which a conflict names, or the loss that causes it, exists. */
-  #checkConflict({ member, machine, clusterId, state }: Run): void {
+  #checkConflict(run: Run): void {
+    const { member, machine, clusterId, state } = run;
     const kind = member!.cluster.standing.conflict?.kind;
     if (kind === undefined) return;
     const { histories, excuses } = this.tracker;
+    // A member without a history number takes a copy for a later state of its own history.
+    if (isUnrecorded(run) && histories.some(({ isCopy }) => isCopy)) return;
     const hasRival = histories.some(
-      (each) => each !== state?.history && each.clusterId === clusterId,
+      (each) =>
+        each !== state?.history &&
+        (each.clusterId === clusterId ||
+          each.isAt(clusterId) ||
+          state?.history.isAt(each.clusterId)),
     );
     const isBetweenHistories = kind === ConflictKind.Rival || kind === ConflictKind.Superseded;
     const isExplained = excuses.hasAny(clusterId) || (isBetweenHistories && hasRival);
@@ -181,6 +200,7 @@ export class Checker implements RunObserver, WorkloadObserver {
       // A member without data or a history number cannot tell which history has reached it.
       const knowsHistory = own !== undefined && hasData(run.state) && !isUnrecorded(run);
       if (knowsHistory && !history.descendsFrom(own)) return false;
+      if (history.isCopy && !history.hasTakenOver && history !== own) return false;
       if (history !== own && history.origin === 'forced') return true;
       return [...history.states.values()].some(({ configuration }) =>
         wasRemoved(configuration, id),

@@ -9,6 +9,7 @@ import type { Run } from './machine.ts';
 import { Property } from './properties.ts';
 import type { Site } from './site.ts';
 import type { Excuses } from './undetectable.ts';
+import type { Volume } from './volume.ts';
 import { KEY_PATTERN } from './workload.ts';
 
 type Write = {
@@ -30,8 +31,16 @@ export function loggedKeysOf({ member, volume }: Run): readonly string[] {
   return keys;
 }
 
+/** Returns the client keys in a volume's flushed store and synced WAL. */
+export function heldKeysOf({ runs }: Site, volume: Volume): readonly string[] {
+  const run = runs.find((each) => each.volume === volume);
+  return [...volume.storedKeys, ...(run ? loggedKeysOf(run) : volume.provenance.loggedKeys)];
+}
+
 /** The acknowledged writes that must still exist. */
 export class Copies {
+  /** All keys that were ever acknowledged. */
+  readonly acknowledgedKeys: Set<string> = new Set();
   readonly #site: Site;
   readonly #excuses: Excuses;
   readonly #writes: Map<string, Write> = new Map();
@@ -42,6 +51,7 @@ export class Copies {
   }
 
   acknowledged({ clusterId, member }: Run, key: string): void {
+    this.acknowledgedKeys.add(key);
     this.#writes.set(key, { clusterId, term: member!.raft.term, isStored: false });
     this.#site.world.counters.count('write acknowledged');
   }
@@ -73,13 +83,8 @@ export class Copies {
   }
 
   #missing(): readonly (readonly [string, Write])[] {
-    const { volumes, runs } = this.#site;
-    const found = new Set<string>();
-    for (const volume of volumes) {
-      const run = runs.find((each) => each.volume === volume);
-      const logged = run === undefined ? volume.provenance.loggedKeys : loggedKeysOf(run);
-      for (const key of [...volume.storedKeys, ...logged]) found.add(key);
-    }
+    const { volumes } = this.#site;
+    const found = new Set([...volumes].flatMap((volume) => heldKeysOf(this.#site, volume)));
     const stored = new Set([...volumes].flatMap(({ storedKeys }) => storedKeys));
     for (const [key, write] of this.#writes) if (found.has(key)) write.isStored = stored.has(key);
     return [...this.#writes].filter(([key]) => !found.has(key));

@@ -1,6 +1,10 @@
 /** What the machines of a run share: time, the network, randomness and the volumes that exist. */
 
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { createRandom, type Random } from '../../../src/base/random.ts';
+import { EventKind } from '../../../src/sim/world/host.ts';
 import { SimNetwork } from '../../../src/sim/world/network.ts';
 import type { World } from '../../../src/sim/world/world.ts';
 import { Volume } from './volume.ts';
@@ -14,6 +18,8 @@ export class Environment {
   readonly volumes: Set<Volume> = new Set();
   /** Releases the real resources that the clients of killed processes still hold. */
   readonly cleanUps: (() => Promise<void>)[] = [];
+  #scratchDir: string | undefined;
+  #realWork: (() => Promise<void>) | undefined;
 
   constructor(world: World, random: Random) {
     this.world = world;
@@ -22,6 +28,36 @@ export class Environment {
     const losses = { isFrameWise: false, lostPermille: 0, duplicatedPermille: 0 };
     const profile = { ...delays, ...losses, sendBufferBytes: 1_000_000 };
     this.network = new SimNetwork(world, profile, this.fork());
+  }
+
+  /** A real directory, for the production code that cannot take a simulated disk. */
+  get scratchDir(): string {
+    if (this.#scratchDir !== undefined) return this.#scratchDir;
+    const path = mkdtempSync(join(tmpdir(), 'kvorum-recovery-'));
+    this.cleanUps.push(async () => rmSync(path, { recursive: true }));
+    this.#scratchDir = path;
+    return path;
+  }
+
+  /** Runs the world to its end. @throws the cause of its failure */
+  async run(): Promise<void> {
+    for (;;) {
+      await this.world.run(() => this.#realWork !== undefined);
+      if (this.world.hasEnded) return;
+      await this.#realWork!();
+      this.#realWork = undefined;
+    }
+  }
+
+  /** Stops simulated time for work that takes real time, such as decompression in a thread. */
+  outsideTime<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve) => {
+      this.#realWork = async () => {
+        const result = work();
+        await Promise.allSettled([result]);
+        this.world.after(undefined, 0, EventKind.Fault, () => resolve(result));
+      };
+    });
   }
 
   /** Returns an independent random generator. */

@@ -9,6 +9,7 @@
 import { crc32 } from 'node:zlib';
 import type { Configuration, Entry, LogIndex, Term } from '../../../include/node.ts';
 import type { Store } from '../../../src/kvstore/store.ts';
+import type { Identity } from '../../../src/node/start/data-directory.ts';
 
 /** The state of a store after one sequence of entries. */
 export type State = {
@@ -35,18 +36,30 @@ export type Origin = 'founded' | 'restored' | 'forced';
 export class History {
   readonly origin: Origin;
   readonly name: string;
+  /** Counts the histories of a run, in the order in which they began. */
+  readonly number: number;
   readonly clusterId: bigint;
+  /** The cluster id that empty members compute from the member list. */
+  readonly bornId: bigint;
   /** The history from which this one was forced. */
   readonly ancestor: History | undefined;
   /** By checksum, oldest first. */
   readonly states: Map<number, State> = new Map();
   isForked = false;
+  /** When a member first led it, or was forced into it. */
+  beganMs = 0;
+  /** Whether it was forced from a copy at another address, and so replaces nothing. */
+  isCopy = false;
+  /** Whether a copy has gained a member outside staging, where it passes for a successor. */
+  hasTakenOver = false;
   #newest: State | undefined;
 
-  constructor(origin: Origin, number: number, clusterId: bigint, ancestor?: History) {
+  constructor(origin: Origin, number: number, { clusterId, bornId }: Identity, ancestor?: History) {
     this.origin = origin;
     this.name = `${origin} ${number}`;
+    this.number = number;
     this.clusterId = clusterId;
+    this.bornId = bornId ?? clusterId;
     this.ancestor = ancestor;
   }
 
@@ -65,6 +78,11 @@ export class History {
   /** Copies a state of another history and all states before it. Returns the copy. */
   inherit(state: State): State {
     return this.#link(state.parent && this.inherit(state.parent), state);
+  }
+
+  /** Returns whether members that start with a cluster id take this history's places. */
+  isAt(clusterId: bigint): boolean {
+    return !this.isCopy && (this.clusterId === clusterId || this.bornId === clusterId);
   }
 
   /** Returns whether this history is the given one, or was forced from it in one or more steps. */

@@ -5,7 +5,9 @@
 
 import type { Log, LogFields } from '../../../include/log.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
+import type { Placement } from '../../../include/placement.ts';
 import { PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import type { Timer } from '../../../src/base/clock.ts';
 import { openStore, type Store } from '../../../src/kvstore/store.ts';
 import type { Member } from '../../../src/node/member/member.ts';
 import {
@@ -27,12 +29,16 @@ import type { State } from './histories.ts';
 import { DATA_DIR, type Volume, type VolumeUser } from './volume.ts';
 
 /** A machine's usual flags: `--conf` with `--id`, or `--join`. */
-export type Flags =
+export type Flags = { readonly placement?: Placement | undefined } & (
   | { readonly kind: 'listed'; readonly id: NodeId; readonly cluster: ClusterConfig }
-  | { readonly kind: 'join'; readonly endpoints: readonly string[] };
+  | { readonly kind: 'join'; readonly endpoints: readonly string[]; readonly isLearner?: boolean }
+);
 
 /** The flags of a start with `--force-new-cluster`. */
-export type Force = { readonly bumpRevision: number; readonly acceptsDataLoss: boolean };
+export type Force = Pick<NodeOptions, 'forcedPlace'> & {
+  readonly bumpRevision: number;
+  readonly acceptsDataLoss: boolean;
+};
 
 /** The events of a process that the checker follows. */
 export type RunObserver = {
@@ -79,7 +85,12 @@ export class Machine {
   protocolVersion: number = PROTOCOL_VERSION;
   /** The volume at DATA_DIR. A process keeps using the one that it has opened. */
   volume: Volume;
+  /** The volumes that the operator has moved into set-aside directories, by their names. */
+  readonly asides: Map<string, Volume> = new Map();
   run: Run | undefined;
+  /** Why a process last exited by itself. */
+  lastExit = '';
+  #restart: Timer | undefined;
 
   constructor(options: MachineOptions, slot: number) {
     const { site } = options;
@@ -100,6 +111,15 @@ export class Machine {
     return this.host.name;
   }
 
+  get endpoint(): string {
+    return `${this.name}:${this.port}`;
+  }
+
+  /** The address that a force records if the flags name one. */
+  get forcedPlace(): NonNullable<Force['forcedPlace']> {
+    return { address: this.name, port: this.port, clientPort: undefined, listedId: undefined };
+  }
+
   /** Starts a process, unless one is running or the machine is a spare. */
   start(force?: Force): void {
     if (this.run !== undefined || this.flags === undefined) return;
@@ -107,6 +127,24 @@ export class Machine {
     this.host.isOn = true;
     if (wasOff) this.options.site.network.onPowerOn(this.host);
     this.run = new Run(this, this.flags, force);
+  }
+
+  /** Lets the supervisor start a process after its delay. */
+  restartLater(): void {
+    const { world } = this.options.site;
+    this.#restart?.cancel();
+    this.#restart = world.after(undefined, RESTART_MS, EventKind.Fault, () => this.start());
+  }
+
+  /** Keeps the supervisor from starting a process that has exited. */
+  cancelRestart(): void {
+    this.#restart?.cancel();
+  }
+
+  /** Mounts another volume, and keeps the present one in a set-aside directory. */
+  setAside(replacement: Volume, name = `set-aside-${this.asides.size}`): void {
+    this.asides.set(name, this.volume);
+    this.volume = replacement;
   }
 
   /** Ends the process, if one is running. */
@@ -224,11 +262,12 @@ export class Run {
     const { machine } = this;
     const { site, observer } = machine.options;
     if (this.process.isDead) return;
-    site.world.trace.note(machine.name, `exits: ${String(cause)}`);
+    machine.lastExit = String(cause);
+    site.world.trace.note(machine.name, `exits: ${machine.lastExit}`);
     try {
       const restarts = observer.onExit(this, cause);
       machine.crash('kill');
-      if (restarts) site.world.after(undefined, RESTART_MS, EventKind.Fault, () => machine.start());
+      if (restarts) machine.restartLater();
     } catch (violation) {
       site.world.fail(violation);
     }
@@ -260,7 +299,7 @@ export class Run {
       endpoints: flags.endpoints,
       place: { address: machine.name, port: machine.port },
       clientPort: undefined,
-      isLearner: false,
+      isLearner: flags.isLearner ?? false,
       credentials: { environment },
     });
   }
@@ -272,6 +311,7 @@ export class Run {
     this.clusterId = identity.cluster.clusterId;
     observer.onOpening(this);
     let isAdopting = false;
+    const clock = machine.time.clockOf(process);
     const options: NodeOptions = {
       ...settings,
       ...(force && { ...force, forcesNewCluster: true }),
@@ -282,8 +322,9 @@ export class Run {
       dataDir: DATA_DIR,
       version: 'sim',
       protocolVersion: this.protocolVersion,
-      clock: machine.time.clockOf(process),
-      log: this.#log(),
+      // The names of backup files hold whole milliseconds.
+      clock: { ...clock, wallMs: () => Math.floor(clock.wallMs()) },
+      log: this.log(),
       listens: false,
       onFatal: (cause) => this.exit(cause),
       onRestored: (clusterId) => {
@@ -369,7 +410,8 @@ export class Run {
     observer.onSettled(this);
   }
 
-  #log(): Log {
+  /** Returns a log that writes to the trace. */
+  log(): Log {
     const { world } = this.machine.options.site;
     const note = (event: string, fields: LogFields = {}): void => {
       if (this.process.isDead) return;

@@ -1,11 +1,39 @@
 /**
- * Mutations of the recovery rules (docs/internals/recovery.md), each with the accidents that reveal
- * it. The mutation of rule 5 belongs to a trial (src/sim/faults/corruption-trials.ts).
+ * Mutations of the recovery rules (docs/internals/recovery.md) and of the advice, each with the
+ * runs that reveal it.
+ * The mutation of rule 5 belongs to a trial (src/sim/faults/corruption-trials.ts).
  */
 
-import { Role } from '../../../include/node.ts';
+import { ConflictKind, Role } from '../../../include/node.ts';
+import { diagnose, type Option } from '../../../src/commands/maintenance/diagnose/advice.ts';
+import { isArchive } from '../../../src/commands/maintenance/diagnose/facts.ts';
 import { changeIncarnations, incarnationRecord } from '../../../src/node/raft/raft.ts';
+import { foreignError } from '../../../src/node/standing/conflicts.ts';
 import type { RecoveryOptions } from './run.ts';
+
+/** Returns a run whose diagnosis has its options changed. */
+function withOptions(change: (options: readonly Option[]) => readonly Option[]): RecoveryOptions {
+  return {
+    isAdvised: true,
+    diagnose: (facts) => {
+      const { histories, advice } = diagnose(facts);
+      return { histories, advice: { ...advice, options: change(advice.options) } };
+    },
+  };
+}
+
+/** Returns a run whose diagnosis prints its commands without a text. */
+function withoutText(pattern: RegExp): RecoveryOptions {
+  return withOptions((options) =>
+    options.map((option) => ({
+      ...option,
+      steps: option.steps.map((step) => ({
+        ...step,
+        commands: step.commands.map((command) => command.replace(pattern, '')),
+      })),
+    })),
+  );
+}
 
 /** The mutations, keyed by a description of the bug. */
 export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
@@ -20,12 +48,12 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
         started: ({ member }) => {
           const { incarnationGuard: guard } = member.cluster;
           const handle = guard.handleIntroduction.bind(guard);
-          guard.handleIntroduction = (peer, sent, isDialled) => {
+          guard.handleIntroduction = (peer, sent, ...rest) => {
             const own = guard.introduce(peer).cluster;
             handle(
               peer,
               sent && { ...sent, cluster: (sent.cluster && own) || sent.cluster },
-              isDialled,
+              ...rest,
             );
           };
         },
@@ -81,7 +109,8 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
   [
     'rule 4: a leader excludes a directory before a majority without it has written',
     {
-      accidents: ['disk full', 'volume missing at start'],
+      accidents: ['volume missing at start', 'disk full'],
+      isAdvised: false,
       mutationHooks: {
         settled: ({ member: { raft } }) => {
           const { roster, incarnations } = raft.configuration;
@@ -97,5 +126,72 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
         },
       },
     },
+  ],
+  [
+    'rule 2: a working majority stops for a copy that dials it',
+    {
+      accidents: ['copy forced elsewhere'],
+      mutationHooks: {
+        started: ({ member }) => {
+          const { incarnationGuard: guard, standing } = member.cluster;
+          const handle = guard.handleIntroduction.bind(guard);
+          guard.handleIntroduction = (peer, sent, ...rest) => {
+            const history = sent?.cluster;
+            if (history && standing.history && history !== standing.history) {
+              standing.stop({ kind: ConflictKind.Rival, peer, history });
+            }
+            handle(peer, sent, ...rest);
+          };
+        },
+      },
+    },
+  ],
+  [
+    'rule 2: a replaced site serves beside its successor',
+    {
+      accidents: ['force'],
+      mutationHooks: {
+        started: ({ member }) => {
+          const { incarnationGuard: guard, standing } = member.cluster;
+          guard.compareHistories = () => {};
+          const handle = guard.handleIntroduction.bind(guard);
+          guard.handleIntroduction = (peer, sent, ...rest) => {
+            if (sent?.evidence?.ancestors.some(({ history }) => history === standing.history)) {
+              throw foreignError(peer, member.raft.id);
+            }
+            handle(peer, sent, ...rest);
+          };
+        },
+      },
+    },
+  ],
+  [
+    'advice: diagnose ignores snapshots and timelines beside a directory',
+    {
+      isAdvised: true,
+      diagnose: (facts) => {
+        const copies = facts.sources.filter((source) => !isArchive(source));
+        return diagnose(
+          copies.some(({ hasData }) => hasData) ? { ...facts, sources: copies } : facts,
+        );
+      },
+    },
+  ],
+  [
+    'advice: every option claims to lose nothing',
+    withOptions((options) => options.map((option) => ({ ...option, loses: '' }))),
+  ],
+  ['advice: the options are in reverse order', withOptions((options) => options.toReversed())],
+  ['advice: a learner is added as a voter', withoutText(/ --learner/)],
+  ['advice: a member loses its zone', withoutText(/ --zone \S+/)],
+  ['advice: a force lacks --accept-data-loss', withoutText(/ --accept-data-loss/)],
+  [
+    'advice: the members start without being restored',
+    withOptions((options) =>
+      options.map((option) => ({
+        ...option,
+        steps: option.steps.filter(({ text }) => !text.startsWith('Restore')),
+      })),
+    ),
   ],
 ]);

@@ -28,6 +28,11 @@ export class Progress {
     this.#acknowledgedMs.set(state!.history, this.#site.world.nowMs);
   }
 
+  /** Returns whether a history has acknowledged a write after a time. */
+  hasWritten(history: History, sinceMs: number): boolean {
+    return (this.#acknowledgedMs.get(history) ?? 0) > sinceMs;
+  }
+
   /** Checks each majority's deadline. Returns whether any of them still owes a write. */
   check(): boolean {
     const { runs, world } = this.#site;
@@ -58,6 +63,7 @@ export class Progress {
     if (history.isForked) return undefined;
     const site = this.#site;
     const { newest } = history;
+    if (!site.writesToEmpty && newest.revision <= 1) return undefined;
     const members = site.runs.filter(({ state }) => state?.history === history);
     const pending = members.flatMap(({ member }) =>
       member!.raft.configurations.filter(({ index }) => index > newest.index),
@@ -82,6 +88,8 @@ function isIntact(run: Run, [committed, ...pending]: readonly Configuration[]): 
   const { standing } = run.member!.cluster;
   const { memoryLoss, replacedSinceMs } = volume.provenance;
   if (isStopped || volume.condition.isFull || volume !== machine.volume) return false;
+  // The members of a copy cannot dial one that is listed at the address of its original.
+  if (run.state!.history.isCopy && !run.lists(run)) return false;
   // A conflict lasts until an operator acts. The checker has verified that it has a cause.
   if (standing.conflict !== undefined) return false;
   if (memoryLoss !== undefined && memoryLoss.kind !== 'returned') return false;

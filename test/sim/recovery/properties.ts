@@ -14,6 +14,15 @@ export const Property = {
   SetAside: 'a store with client data stays in place',
   Removal: 'a member exits as removed only if its own history, or a forced one, removed it',
   Stop: 'a member stops only for a fault of its directory or a second history',
+  Yields: 'an empty cluster stops serving once a survivor reaches it',
+  KeepsServing: 'a stranger does not stop a working majority of several members',
+  HasOption: 'diagnose offers a way back to service',
+  Commands: 'every command that diagnose prints succeeds',
+  Recovers: 'the cluster serves after the steps of an option',
+  NoBlankCluster: 'no step lets empty members found a cluster',
+  StatedLoss: 'an option loses only what it states',
+  LeastLoss: 'the first option loses the least',
+  KeepsRoles: "an option keeps each member's role, zone and priority",
 } as const;
 
 /** The items of the manual's list of cases that cannot be detected. */
@@ -21,6 +30,8 @@ export const UndetectableCase = {
   Unwitnessed: 'undetectable: empty members found a cluster before any survivor reaches them',
   RolledBack: 'undetectable: a rolled-back directory votes before a better witness reaches it',
   OldRelease: 'undetectable: a directory is lost before an upgrade from 0.2 is complete',
+  TakenOver: 'undetectable: an empty member joins a copy that lists its address',
+  Unordered: 'undetectable: a source does not name the history or branch that it continues',
 } as const;
 /** One of the values of UndetectableCase. */
 export type UndetectableCase = (typeof UndetectableCase)[keyof typeof UndetectableCase];

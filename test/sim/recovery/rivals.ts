@@ -1,13 +1,18 @@
 /**
- * Checks that two histories do not go on serving under one cluster id once their members can reach
- * each other. One member acknowledges writes, so it leads a working majority. The other answers
- * reads from a state that is neither before nor after the leader's, and one of them lists the
- * other's address.
+ * Checks that a history stops serving where the recovery rules say so. One member acknowledges
+ * writes, so it leads a working majority. The other answers reads from a state that is neither
+ * before nor after the leader's. It must stop if the leader is on a fork of its own history, is its
+ * successor, or leaves it no majority.
+ *
+ * A cluster without client data must stop serving even if the member with data answers nothing.
  */
 
+import { Role } from '../../../include/node.ts';
 import { PEER_SILENCE_MAX_MS, RECONNECT_MAX_MS } from '../../../include/rpc.ts';
+import { majorityOf } from '../../../src/node/raft/quorum.ts';
+import { incarnationRecord } from '../../../src/node/raft/raft.ts';
 import { must } from '../../../src/sim/world/violation.ts';
-import { hasData, leadsTo, nameOf } from './histories.ts';
+import { type History, hasData, leadsTo, nameOf } from './histories.ts';
 import type { Run } from './machine.ts';
 import { Property } from './properties.ts';
 import type { Site } from './site.ts';
@@ -47,28 +52,79 @@ export class Rivals {
     const serving = (times: WeakMap<Run, number>): readonly Run[] =>
       runs.filter((run) => world.nowMs - (times.get(run) ?? -SERVING_MS) < SERVING_MS);
     const readers = serving(this.#answeredMs);
-    this.#pairs = serving(this.#acknowledgedMs).flatMap((leader) =>
-      readers
-        .filter((other) => this.#areRivals(leader, other))
-        .map((other) => {
-          const known = this.#pairs.find((pair) => pair.leader === leader && pair.other === other);
-          return known ?? { leader, other, sinceMs: world.nowMs };
-        }),
-    );
+    const pairsOf = (leader: Run, others: readonly Run[]): Pair[] =>
+      others.map((other) => {
+        const known = this.#pairs.find((pair) => pair.leader === leader && pair.other === other);
+        return known ?? { leader, other, sinceMs: world.nowMs };
+      });
+    this.#pairs = [
+      ...serving(this.#acknowledgedMs).flatMap((leader) =>
+        pairsOf(
+          leader,
+          readers.filter((other) => this.#areRivals(leader, other)),
+        ),
+      ),
+      ...readers.filter(leadsEmptyCluster).flatMap((leader) =>
+        pairsOf(
+          leader,
+          runs.filter((other) => this.#isSurvivor(leader, other)),
+        ),
+      ),
+    ];
     for (const { leader, other, sinceMs } of this.#pairs) {
       const serves = ({ machine, state }: Run): string => `${machine.name} serves ${nameOf(state)}`;
       const detail = (): string => `${serves(leader)}, and ${serves(other)}`;
-      must(world.nowMs - sinceMs < NOTICE_MS_MAX, Property.OneServes, detail);
+      const property = hasData(leader.state) ? Property.OneServes : Property.Yields;
+      must(world.nowMs - sinceMs < NOTICE_MS_MAX, property, detail);
     }
     return this.#pairs.length > 0;
   }
 
   #areRivals(leader: Run, other: Run): boolean {
-    if (leader.clusterId !== other.clusterId || !hasData(other.state)) return false;
-    if (leader.state === undefined || leadsTo(other.state, leader.state)) return false;
+    if (leader.state === undefined || !hasData(other.state)) return false;
+    if (!shareAddresses(leader.state.history, other.state.history)) return false;
+    if (leadsTo(other.state, leader.state)) return false;
     if (leadsTo(leader.state, other.state) || isOldRelease(leader) || isOldRelease(other))
       return false;
-    const isListed = leader.dials(other) || other.dials(leader);
-    return isListed && this.#site.areConnected(leader.machine, other.machine);
+    return this.#mustYield(leader, other) && this.#site.areConnected(leader.machine, other.machine);
   }
+
+  /** Returns whether the rules stop one of the two. Otherwise they only refuse each other. */
+  #mustYield(leader: Run, other: Run): boolean {
+    const { history } = leader.state!;
+    const { history: own, configuration } = other.state!;
+    if (history === own) return leader.dials(other) || other.dials(leader);
+    if (own.descendsFrom(history)) return false;
+    if (history.descendsFrom(own)) {
+      const isRecorded = incarnationRecord(configuration, leader.member!.raft.id) !== undefined;
+      return other.lists(leader) && isRecorded;
+    }
+    // Of a restored history the checker does not know what it descends from.
+    const isRestored = (each: History): boolean => each.bornId !== each.clusterId;
+    if (isRestored(history.number > own.number ? history : own) || !leader.lists(other))
+      return false;
+    const { voters } = other.member!.raft.configuration;
+    const rivals = this.#site.runs.filter((run) => {
+      const isMet = other.lists(run) && this.#site.areConnected(run.machine, other.machine);
+      return isMet && run.state?.history === history && voters.includes(run.member!.raft.id);
+    });
+    return voters.length === 1 || voters.length - rivals.length < majorityOf(voters.length);
+  }
+
+  #isSurvivor(leader: Run, other: Run): boolean {
+    if (!hasData(other.state) || other.state.history === leader.state!.history) return false;
+    if (!other.state.history.isAt(leader.clusterId) || isOldRelease(other)) return false;
+    return other.lists(leader) && this.#site.areConnected(leader.machine, other.machine);
+  }
+}
+
+function leadsEmptyCluster(run: Run): boolean {
+  const isEmpty = run.state?.history.newest.revision === 1;
+  return isEmpty && run.member!.raft.role === Role.Leader && !isOldRelease(run);
+}
+
+/** A copy has its own clients. A restore leaves behind the histories that began before it. */
+function shareAddresses(one: History, other: History): boolean {
+  const [earlier, later] = one.number < other.number ? [one, other] : [other, one];
+  return !later.isCopy && earlier.isAt(later.clusterId);
 }

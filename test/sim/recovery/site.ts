@@ -6,6 +6,10 @@ import type { Machine, Run } from './machine.ts';
 /** The physical world of one run. */
 export class Site extends Environment {
   readonly machines: Machine[] = [];
+  /** The machines of the clusters that were forced from a copy, at other addresses. */
+  readonly staging: Set<Machine> = new Set();
+  /** Whether clients write to a cluster in which they find no data. */
+  writesToEmpty = true;
   /** The machines that are cut off from the others. */
   #isolated: ReadonlySet<Machine> = new Set();
   readonly #healedMs: Map<string, number> = new Map();
@@ -13,6 +17,16 @@ export class Site extends Environment {
   /** The processes whose node is up. */
   get runs(): readonly Run[] {
     return this.machines.flatMap(({ run }) => (run?.node === undefined ? [] : [run]));
+  }
+
+  /** The machines that are in use, apart from staging. */
+  get production(): readonly Machine[] {
+    return this.machines.filter((each) => each.flags !== undefined && !this.staging.has(each));
+  }
+
+  /** A machine that has never been used, if one is left. */
+  get spare(): Machine | undefined {
+    return this.machines.find(({ flags }) => flags === undefined);
   }
 
   /** Cuts these machines off from the others, and ends any earlier partition. */

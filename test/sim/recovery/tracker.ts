@@ -21,7 +21,7 @@ import {
 import type { Run } from './machine.ts';
 import { Property, UndetectableCase } from './properties.ts';
 import type { Site } from './site.ts';
-import { Excuses, isOldRelease } from './undetectable.ts';
+import { Excuses, isOldRelease, isTakenOver } from './undetectable.ts';
 
 /** A member's leader in one term. */
 type Leadership = {
@@ -85,7 +85,8 @@ export class Tracker {
     // A force has no effect on a member that is alone already, or if it is refused or interrupted.
     const isRenewed = beforeForce.incarnation !== run.volume.directory.incarnation?.incarnation;
     const isAlone = raft.progress.size === 1 && lastIndexOf(raft.log) > 0;
-    if (!isAlone || !(isRenewed || isOldRelease(run))) return this.#locate(run, store);
+    const isCopy = this.#site.staging.has(run.machine);
+    if (!isAlone || !(isRenewed || isCopy || isOldRelease(run))) return this.#locate(run, store);
     const rival = this.histories.find(({ newest }) => hasData(newest));
     const detail = (): string => `${run.machine.name}, although ${rival?.name} has data`;
     // To a sole founder, a forced start on an empty directory is its first start.
@@ -93,12 +94,16 @@ export class Tracker {
     const isFounding = flags?.kind === 'listed' && flags.cluster.nodes.length === 1;
     must(!this.#emptyRuns.has(run) || isFounding || !rival, Property.ForcedHasData, detail);
 
-    const before = run.state && stateAt(run.state, store.applied().index);
+    // A bump applies the forced entry, at an index that a lost WAL may have held too.
+    const { index, term } = store.applied();
+    const found = run.state && stateAt(run.state, index);
+    const before = found?.index === index && found.term !== term ? found.parent : found;
     const history = this.#createHistory(run, 'forced', before?.history);
+    history.isCopy = isCopy;
     const inherited = before && history.inherit(before);
     provenance.memoryLoss = undefined;
     provenance.state =
-      inherited?.index === store.applied().index
+      inherited?.index === index
         ? inherited
         : history.add(inherited, checksumOfBase(store), store, this.#site.world.nowMs);
   }
@@ -117,6 +122,11 @@ export class Tracker {
     const leadership =
       candidates.findLast((each) => each.run === run || each.run.lists(run)) ?? candidates.at(-1)!;
     this.#leaders.set(member, leadership);
+    if (leadership.history.isCopy && !this.#site.staging.has(run.machine)) {
+      must(isTakenOver(run), Property.KeepsServing, () => `${run.machine.name} follows a copy`);
+      leadership.history.hasTakenOver = true;
+      this.#site.world.counters.count(UndetectableCase.TakenOver);
+    }
     // Histories may share their first entries. A member with only those is in its leader's.
     const { provenance } = run.volume;
     const checksum = run.state?.checksum ?? checksumOfBase(store);
@@ -167,7 +177,7 @@ export class Tracker {
     for (const voter of voters) {
       const shown = this.excuses
         .witnessedStates(voter)
-        .find((state) => hasData(state) && state.history.clusterId === leader.clusterId);
+        .find((state) => hasData(state) && state.history.isAt(leader.clusterId));
       const detail = (): string =>
         `${voter.machine.name} votes, although a connected peer has ${nameOf(shown)}`;
       must(shown === undefined, Property.Founding, detail);
@@ -177,7 +187,8 @@ export class Tracker {
 
   #createHistory(run: Run, origin: Origin, ancestor?: History): History {
     const { world } = this.#site;
-    const history = new History(origin, this.histories.length, run.clusterId, ancestor);
+    const history = new History(origin, this.histories.length, run.volume.identity!, ancestor);
+    history.beganMs = world.nowMs;
     this.histories.push(history);
     world.counters.count(`history ${origin}`);
     world.trace.note(run.machine.name, `* begins the history ${history.name}`);

@@ -6,7 +6,8 @@
 
 import { INCARNATIONS_VERSION, NO_NODE, type Term } from '../../../include/node.ts';
 import { RECONNECT_MAX_MS } from '../../../include/rpc.ts';
-import { leadsTo, type State } from './histories.ts';
+import type { Source } from '../../../src/commands/maintenance/diagnose/facts.ts';
+import { type History, hasData, leadsTo, type State } from './histories.ts';
 import type { Run } from './machine.ts';
 import { UndetectableCase } from './properties.ts';
 import type { Site } from './site.ts';
@@ -35,6 +36,20 @@ export function isUnrecorded({ volume, state }: Run): boolean {
  */
 export function isSilentReplacement(before: State, after: State): boolean {
   return !leadsTo(before, after) && after.term >= before.term;
+}
+
+/** Returns whether a member that follows a copy had no data with which to tell it apart. */
+export function isTakenOver({ state }: Run): boolean {
+  return !hasData(state) || state.history.isCopy;
+}
+
+/** Returns whether nothing shows that a source's history, or its branch, is the later one. */
+export function isUnordered(
+  source: Source,
+  own: History | undefined,
+  other: History | undefined,
+): boolean {
+  return own === other ? own?.isForked === true : source.kind === 'snapshot';
 }
 
 /** What each member could have known, and the terms in which an undetectable loss took part. */

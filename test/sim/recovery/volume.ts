@@ -46,6 +46,8 @@ export type Provenance = {
   /** Since when another directory last stood in for this one. */
   replacedSinceMs: number;
   isWalDamaged: boolean;
+  /** When a restore filled it; 0 if none did. */
+  restoredMs: number;
   /** Set from the beginning of a forced start until a start succeeds: the incarnation before. */
   beforeForce: { readonly incarnation: number | undefined } | undefined;
 };
@@ -59,6 +61,11 @@ export type VolumeUser = {
   readonly onStamped: (volume: Volume) => void;
 };
 
+/** Returns the client keys in a store. */
+export function keysIn(tables: Tables): readonly string[] {
+  return [...tables[Table.Keys]!.pairs.keys()];
+}
+
 /** A data directory and the disk that holds it. */
 export class Volume {
   readonly disk: FaultDisk;
@@ -67,6 +74,8 @@ export class Volume {
   readonly condition: DiskCondition = { latencyMs: 1, jitterMs: 2, isFull: false };
   /** The content of the `identity` file. */
   identity: Identity | undefined;
+  /** The content of the `timeline` file. */
+  timeline = '';
   provenance: Provenance = blankProvenance();
   /** The process that has the store open sets it. */
   flushDelay: () => Promise<void> = () => Promise.resolve();
@@ -81,7 +90,7 @@ export class Volume {
 
   /** The client keys in the flushed store. */
   get storedKeys(): readonly string[] {
-    return [...this.home.save()[Table.Keys]!.pairs.keys()];
+    return keysIn(this.home.save());
   }
 
   /** Copies the volume, as a file system snapshot does. */
@@ -89,6 +98,7 @@ export class Volume {
     const copy = new Volume(this.#seed + 1);
     copy.directory.load(this.directory.save());
     copy.identity = this.identity;
+    copy.timeline = this.timeline;
     const { memoryLoss } = this.provenance;
     copy.provenance = { ...this.provenance, memoryLoss: memoryLoss && { ...memoryLoss } };
     return copy;
@@ -96,7 +106,7 @@ export class Volume {
 
   /** Opens the directory. @throws NodeFault DirectoryForeign */
   open({ clusterId, nodeId, bornId }: DataDirectoryOptions, user: VolumeUser): DataDirectory {
-    const identity = this.identity ?? { clusterId, nodeId, ...(bornId && { bornId }) };
+    let identity = this.identity ?? { clusterId, nodeId, ...(bornId && { bornId }) };
     if (identity.clusterId !== clusterId || identity.nodeId !== nodeId) {
       const where = { path: DATA_DIR, remedy: 'use the flags of its first start' };
       throw new NodeFault(FaultKind.DirectoryForeign, 'the directory is foreign', where);
@@ -110,6 +120,11 @@ export class Volume {
     const directory: DataDirectory = {
       ...opened,
       bornId: identity.bornId,
+      saveBornId: (saved) => {
+        checkWritable();
+        identity = { ...identity, bornId: saved };
+        if (this.identity !== undefined) this.identity = identity;
+      },
       checkInPlace: () => {
         if (user.mounted() !== this) throw replacedFault(DATA_DIR);
       },
@@ -154,6 +169,7 @@ function blankProvenance(): Provenance {
     memoryLoss: undefined,
     replacedSinceMs: Number.POSITIVE_INFINITY,
     isWalDamaged: false,
+    restoredMs: 0,
     beforeForce: undefined,
   };
 }

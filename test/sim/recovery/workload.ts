@@ -3,17 +3,22 @@
  * a new key. It calls the request handlers directly, which costs far less than a connection.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { DowngradeRequest } from '../../../include/kvstore.ts';
 import { type MemberStep, MemberStepKind } from '../../../include/members.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
+import { PLACEMENT_VERSION } from '../../../include/placement.ts';
 import { FrameType, type Reply } from '../../../include/rpc.ts';
+import { fullPlacement, placementOf } from '../../../src/base/placement.ts';
 import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
 import { rejectIfUnavailable } from '../../../src/node/admit/checks.ts';
 import { handleMemberChange, handleRead, handleWrite } from '../../../src/node/admit/handlers.ts';
 import type { Member } from '../../../src/node/member/member.ts';
+import { nodeOf } from '../../../src/node/peers/nodes-conf.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { EventKind } from '../../../src/sim/world/host.ts';
+import { hasData } from './histories.ts';
 import type { Run } from './machine.ts';
 import type { Site } from './site.ts';
 
@@ -28,6 +33,11 @@ export const REQUEST_PAUSE_MS = 400;
 
 /** Matches a key that the workload has written. */
 export const KEY_PATTERN = /key-\d+;/;
+
+/** Returns a number that orders keys by the time of their write. */
+export function ageOrderOf(key: string): number {
+  return Number.parseInt(key.slice('key-'.length), 10);
+}
 
 const COUNT_KEYS = rangeRequest('key-', { prefix: true, serializable: true, countOnly: true });
 
@@ -45,11 +55,12 @@ export function startWorkload(site: Site, run: Run, observer: WorkloadObserver):
       observer.onRead(run, (body as { count: number }).count);
     handleRead(member, responderOf(run, onRead), 1, { type: FrameType.Range, body: COUNT_KEYS });
     if (member.raft.role !== Role.Leader) return;
+    publishMembers(site, run, member);
+    if (!site.writesToEmpty && !hasData(run.state)) return;
     const key = `key-${world.eventCount};`;
     const put = { type: FrameType.Put, body: putRequest(key, '', {}) } as const;
     const responder = responderOf(run, () => observer.onAcknowledged(run, key));
     handleWrite(member, responder, 2, encodeCommand(put), put);
-    publishName(site, run, member);
   };
   world.after(run.process, random.below(REQUEST_PAUSE_MS), EventKind.Work, round);
 }
@@ -77,16 +88,27 @@ export function requestDowngrade(run: Run, body: DowngradeRequest): void {
   });
 }
 
-/** Names a member that has joined, as its server does. To a join, a name means a past run. */
-function publishName(site: Site, leader: Run, { raft }: Member): void {
-  const unnamed = raft.configuration.roster?.members.find(({ name, port }) => {
+/**
+ * Publishes a member's name, zone and priority, as its server does. To a join, a name means a past
+ * run.
+ */
+function publishMembers(site: Site, leader: Run, { raft, store }: Member): void {
+  const holdsPlacement = store.clusterVersion() >= PLACEMENT_VERSION;
+  for (const record of raft.configuration.roster?.members ?? []) {
+    const { id, name, port } = record;
     const run = site.runs.find(({ machine }) => machine.port === port);
-    return name === '' && run?.state?.history === leader.state?.history;
-  });
-  if (unnamed === undefined) return;
-  changeMembers(leader, [
-    { kind: MemberStepKind.Update, id: unnamed.id, name: `node-${unnamed.id}` },
-  ]);
+    if (run === undefined || run.state?.history !== leader.state?.history) continue;
+    const flags = run.machine.flags!;
+    const listed = flags.kind === 'listed' ? nodeOf(flags.cluster, flags.id) : {};
+    const placement = holdsPlacement ? placementOf({ ...listed, ...flags.placement }) : {};
+    const isPlaced = isDeepStrictEqual(
+      fullPlacement(record),
+      fullPlacement({ ...record, ...placement }),
+    );
+    if (name !== '' && isPlaced) continue;
+    const step = { kind: MemberStepKind.Update, id, name: name || `node-${id}`, ...placement };
+    return changeMembers(leader, [step]);
+  }
 }
 
 function responderOf({ machine }: Run, onReply: (reply: Reply) => void): Responder {

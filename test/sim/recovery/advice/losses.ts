@@ -1,0 +1,95 @@
+/** Compares what an option says it loses with what the cluster lacks after its steps. */
+
+import type { Diagnosis, Option } from '../../../../src/commands/maintenance/diagnose/advice.ts';
+import type { Counters } from '../../../../src/sim/world/counters.ts';
+import { must } from '../../../../src/sim/world/violation.ts';
+import type { Period } from '../backups.ts';
+import type { History } from '../histories.ts';
+import { Property, UndetectableCase } from '../properties.ts';
+import { isUnordered } from '../undetectable.ts';
+import { ageOrderOf } from '../workload.ts';
+import type { Holding } from './sources.ts';
+
+/** An option that has been followed. */
+export type Result = {
+  readonly diagnosis: Diagnosis;
+  readonly option: Option;
+  readonly holdings: readonly Holding[];
+  /** The source that was forced or restored. */
+  readonly base: Holding | undefined;
+  /** The history that the option continues. */
+  readonly history: History | undefined;
+  /** The writes of all sources that the cluster now has. */
+  readonly kept: ReadonlySet<string>;
+};
+
+/**
+ * Checks that each lost write is covered by the option's text. A forced or restored source loses
+ * none of its own. Writes after the last kept one need no name, but all others do.
+ */
+export function checkStatedLoss({ diagnosis, option, holdings, base, kept }: Result): void {
+  const { title, loses } = option;
+  const newest = Math.max(0, ...[...kept].map(ageOrderOf));
+  const isNamed = ({ source }: Holding): boolean => {
+    const history = diagnosis.histories.find(({ sources }) =>
+      sources.some((each) => isSame(each, source)),
+    );
+    const isOther = history !== undefined && history.name !== option.keeps;
+    const names = [source.location, ...(isOther ? [`istory ${history.name}`] : [])];
+    return names.some((name) => loses.includes(name));
+  };
+  const named = new Set(holdings.filter(isNamed).flatMap(({ keys }) => [...keys]));
+  for (const holding of holdings) {
+    const isStated = (key: string): boolean =>
+      loses !== '' && holding !== base && (ageOrderOf(key) > newest || named.has(key));
+    const lost = [...holding.keys].filter((key) => !kept.has(key) && !isStated(key));
+    const detail = (): string =>
+      `"${title}" loses "${loses || 'Nothing'}", but also ${lost.length} of ${describe(holding)}`;
+    must(lost.length === 0, Property.StatedLoss, detail);
+  }
+}
+
+/**
+ * Checks that no source has all that the option keeps and more, and that the option does not
+ * restore a timeline which its cluster had left behind. A later history or timeline ranks
+ * above an earlier one, even if that has more writes.
+ */
+export function checkLeastLoss(
+  { option, holdings, base, history, kept }: Result,
+  periods: ReadonlyMap<string, Period>,
+  counters: Counters,
+): void {
+  const isAfter = (later: Holding | undefined, earlier: Holding | undefined): boolean => {
+    const [one, other] = [later, earlier].map((each) => periods.get(each?.source.timeline ?? ''));
+    return one !== undefined && other !== undefined && one.fromMs > other.toMs;
+  };
+  for (const holding of holdings) {
+    const { keys, source } = holding;
+    const sharedCount = [...keys].filter((key) => kept.has(key)).length;
+    const isReplaced =
+      beginOf(holding.history, holding) < beginOf(history, base) || isAfter(base, holding);
+    if (sharedCount === keys.size || isReplaced) continue;
+    const isSuccessor = isAfter(holding, base) && sharedCount > 0;
+    const what = `${kept.size} writes${isSuccessor ? ' of an abandoned timeline' : ''}`;
+    const detail = (): string => `"${option.title}" keeps ${what}, and not ${describe(holding)}`;
+    if (!isSuccessor && sharedCount < kept.size) continue;
+    must(!isSuccessor && isUnordered(source, holding.history, history), Property.LeastLoss, detail);
+    counters.count(UndetectableCase.Unordered);
+  }
+}
+
+/** A restored directory has no history before its first election. */
+function beginOf(history: History | undefined, holding: Holding | undefined): number {
+  return history?.beganMs ?? holding?.volume?.provenance.restoredMs ?? 0;
+}
+
+/** A running member replaces its directory among the facts. */
+function isSame(fact: Holding['source'], source: Holding['source']): boolean {
+  const isMember = fact.kind === 'member' && fact.claim?.incarnation === source.claim?.incarnation;
+  return fact === source || (isMember && source.isInUse);
+}
+
+function describe({ source, keys, machine }: Holding): string {
+  const place = machine?.name ?? (source.timeline || source.location);
+  return `the ${keys.size} writes in the ${source.kind} ${place}`;
+}
