@@ -1,7 +1,7 @@
 /**
  * How the timelines of a target are related. Pure.
  *
- * Clocks decide nothing here. A leader that opens a timeline notes the state of all other heads. Its
+ * Clocks do not decide this. A leader that opens a timeline notes the state of all other heads. Its
  * timeline follows another for as long as that one's head stays the same. Two timelines that were
  * written at the same time never follow each other.
  */

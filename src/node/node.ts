@@ -30,7 +30,7 @@ import { memoryBudget } from '../base/memory.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import { createLmdbLocation, storeFileOf } from '../kvstore/lmdb/store-directory.ts';
 import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
-import { openStore, type Store } from '../kvstore/store.ts';
+import { openStore } from '../kvstore/store.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
 import { StateVersion } from '../rpc/connections/state-version.ts';
 import { createSystemDisk, type Disk } from './disk/disk.ts';
@@ -39,6 +39,7 @@ import { handOver } from './handover.ts';
 import { type LevelledLog, levelled } from './member/levelled-log.ts';
 import { LOG_RETENTION } from './member/log-trim.ts';
 import { Member } from './member/member.ts';
+import type { MemberOptions } from './member/options.ts';
 import { createMeasuredDisk } from './metrics/measured-disk.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { measureRuntime } from './metrics/runtime-families.ts';
@@ -131,13 +132,7 @@ async function startRun(
       log.error('removed from the cluster', { dataDir: directory.path });
       stop({ handsOver: false }).then(() => onFatal(removedFault(options, reason)), onFatal);
     },
-    onDiscard: (reason, clusterId) => {
-      if (clusterId === undefined || options.onRestored === undefined) {
-        return restart(() => discard(reason));
-      }
-      log.warn('giving up an unused cluster', { reason });
-      options.onRestored(clusterId);
-    },
+    onDiscard: discardHandlerOf(options, (reason) => restart(() => discard(reason))),
     onFatal,
   });
   const running = member;
@@ -148,15 +143,7 @@ async function startRun(
     return stopped;
   };
   network.attach(member);
-  try {
-    await openNetwork(options, network, store);
-  } catch (cause) {
-    // The WAL may still be syncing a forced entry, which a member that runs would then apply.
-    runtime.stop();
-    member.stop();
-    await closeStorage(storage);
-    throw cause;
-  }
+  await openNetwork(options, network, storage, [runtime, member]);
   directory.confirm();
   member.start();
   reportStart(log, place, storage, clock.nowMs() - startedMs);
@@ -166,6 +153,18 @@ async function startRun(
     adopt: (stream, remote) => network.adopt(stream, remote),
     adoptLocal: (stream, client) => network.adoptLocal(stream, client),
     stop,
+  };
+}
+
+/** A node restarts by itself within its cluster, but only its owner can give it another id. */
+function discardHandlerOf(
+  { onRestored, log }: NodeOptions,
+  restartEmpty: (reason: string) => void,
+): MemberOptions['onDiscard'] {
+  return (reason, clusterId) => {
+    if (clusterId === undefined || onRestored === undefined) return restartEmpty(reason);
+    log.warn('giving up an unused cluster', { reason });
+    onRestored(clusterId);
   };
 }
 
@@ -184,13 +183,24 @@ async function peerWaitOf(options: NodeOptions, raft: Raft): Promise<number | un
   return options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS);
 }
 
-/** Opens the port if the node may start from this directory. */
-async function openNetwork(options: NodeOptions, network: Network, store: Store): Promise<void> {
-  checkNotRemoved(options, store);
-  checkClusterVersion(options, store);
+/**
+ * Opens the port if the node may start from this directory. Closes everything on failure.
+ *
+ * @param parts stopped before the files close, because the WAL may be syncing a forced entry
+ */
+async function openNetwork(
+  options: NodeOptions,
+  network: Network,
+  storage: NodeStorage,
+  parts: readonly { readonly stop: () => void }[],
+): Promise<void> {
   try {
+    checkNotRemoved(options, storage.store);
+    checkClusterVersion(options, storage.store);
     await network.open();
   } catch (cause) {
+    for (const part of parts) part.stop();
+    await closeStorage(storage);
     if (!options.forcesNewCluster || !hasCode(cause, ErrorCode.BadEndpoint)) throw cause;
     const remedy = 'to move the member, repeat the force with --listen or with a new nodes.conf';
     throw new KvorumError(ErrorCode.BadEndpoint, `${messageOf(cause)}; ${remedy}`, { cause });

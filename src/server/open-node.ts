@@ -137,7 +137,7 @@ async function recoveryOptions({
 }: NodeStart): Promise<Partial<NodeOptions>> {
   if (config.backup === undefined) return {};
   const { isAutoRestored } = await import('../node/start/restore.ts');
-  const { findFoundingObstacle } = await import('./backup/founding.ts');
+  const { findFoundingObstacle } = await import('./bootstrap/founding.ts');
   const onUnchecked = (reason: string): void => log.warn('backup target not checked', { reason });
   return {
     isAutoRestored: isAutoRestored(config.dataDir),

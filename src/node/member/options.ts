@@ -55,7 +55,7 @@ export type MemberOptions = {
   readonly logKept: LogRetention;
   /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number | undefined;
-  /** Milliseconds that an empty or forced member waits for its peers, or Infinity; else undefined. */
+  /** Milliseconds that a founding member waits for its peers, or Infinity; else undefined. */
   readonly peerWaitMs?: number | undefined;
   /** No peer can reach this member, so none can hold data that it lacks. */
   readonly isStandalone?: boolean | undefined;

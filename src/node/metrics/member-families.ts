@@ -20,8 +20,6 @@ import { listAlarms } from '../../base/alarms.ts';
 import { counter, gauge, histogram } from '../../base/metrics.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { Raft } from '../raft/raft.ts';
-import type { ForeignNodes } from '../standing/foreign-nodes.ts';
-import { formatIncarnation } from '../standing/own-incarnation.ts';
 import type { Wal } from '../wal/wal.ts';
 import { type LatencySources, latencyFamilies } from './latency-families.ts';
 import { REQUEST_NAMES } from './node-metrics.ts';
@@ -29,7 +27,9 @@ import { quotaFamilies } from './quota-families.ts';
 import { type ZoneSources, zoneFamilies } from './zone-families.ts';
 
 type Sources = LatencySources &
-  ZoneSources & { readonly cluster: { readonly foreignNodes: ForeignNodes } };
+  ZoneSources & {
+    readonly cluster: { readonly foreignNodes: { readonly family: () => MetricFamily } };
+  };
 
 /** What the metrics read of a member. */
 export type MemberFigures = Sources & {
@@ -59,7 +59,7 @@ export function memberFamilies(member: MemberFigures, status: NodeStatus): Metri
     ...clusterFamilies(member, status),
     ...membershipFamilies(member, status),
     ...zoneFamilies(member),
-    foreignNodeFamily(member.cluster.foreignNodes),
+    member.cluster.foreignNodes.family(),
     featureFamily(member),
     ...diskFamilies(member),
     ...spaceFamilies(member),
@@ -418,19 +418,4 @@ function loadFamilies({
       REQUEST_NAMES.map(([type, name]) => metrics.requests.of(type)!.sample([['type', name]])),
     ),
   ];
-}
-
-function foreignNodeFamily(nodes: ForeignNodes): MetricFamily {
-  return gauge(
-    'kvorum_foreign_node_info',
-    'A node of another history that this member has refused in the last 10 seconds.',
-    nodes.list().map(({ id, address, history }) => ({
-      labels: [
-        ['foreign_id', id.toString(16)],
-        ['address', address],
-        ['history', formatIncarnation(history)],
-      ],
-      value: 1,
-    })),
-  );
 }

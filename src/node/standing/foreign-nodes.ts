@@ -2,8 +2,10 @@
 
 import type { Log } from '../../../include/log.ts';
 import { MEMBERS_MAX } from '../../../include/members.ts';
+import type { MetricFamily } from '../../../include/metrics.ts';
 import type { Incarnation, NodeId } from '../../../include/node.ts';
 import type { Clock } from '../../base/clock.ts';
+import { gauge } from '../../base/metrics.ts';
 import { formatIncarnation } from './own-incarnation.ts';
 
 /** Milliseconds for which a node is remembered. One that runs is met again within three seconds. */
@@ -43,6 +45,22 @@ export class ForeignNodes {
     const nowMs = this.#clock.nowMs();
     for (const [key, { atMs }] of this.#met) if (nowMs - atMs > KEPT_MS) this.#met.delete(key);
     return [...this.#met.values()];
+  }
+
+  /** Returns the metric that names them. */
+  family(): MetricFamily {
+    return gauge(
+      'kvorum_foreign_node_info',
+      'A node of another history that this member has refused in the last 10 seconds.',
+      this.list().map(({ id, address, history }) => ({
+        labels: [
+          ['foreign_id', id.toString(16)],
+          ['address', address],
+          ['history', formatIncarnation(history)],
+        ],
+        value: 1,
+      })),
+    );
   }
 
   /** Records a meeting, and logs the first one with a node. */

@@ -74,7 +74,7 @@ async function findBackups(
   onNotice: StartObserver['onNotice'],
 ): Promise<string | undefined> {
   if (backup === undefined || backup.restoresAtFirstStart) return undefined;
-  const { findFoundingObstacle } = await import('../backup/founding.ts');
+  const { findFoundingObstacle } = await import('./founding.ts');
   const obstacle = await findFoundingObstacle(backup, undefined, (reason) =>
     onNotice?.(`The backup target was not checked: ${reason}\n`),
   );

@@ -17,7 +17,8 @@ import {
   putRequest,
   rangeRequest,
 } from '../../../src/client/requests/key-requests.ts';
-import { isReadTxn, swapRequest, txnRequest } from '../../../src/client/requests/transactions.ts';
+import { swapRequest, txnRequest } from '../../../src/client/requests/transactions.ts';
+import { isReadTxn } from '../../../src/rpc/codecs/request-columns.ts';
 import { headerOf, redirectTo, serve, startFakeNode } from '../fake-node.ts';
 
 const nothing = { counter: 0, value: Buffer.alloc(0), lease: 0n };

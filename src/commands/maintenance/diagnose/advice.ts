@@ -285,7 +285,7 @@ function electorsOf(seating: Seating): Source[] {
   return seats.filter(counts).map(({ source }) => source!);
 }
 
-/** Returns a usable copy with commits that the next leader of a history that can resume may lack. */
+/** Returns a usable copy with commits that the next leader of a resumed history may lack. */
 function findAhead(seating: Seating): Source | undefined {
   const { history, seats } = seating;
   // The members that were seen may only lag behind their leader.
@@ -367,7 +367,8 @@ function rebuildOption({ caller, histories }: Case, seating: Seating, source: So
     const title = `Restore ${source.location}`;
     return { action: 'restore', title, ...effect, steps: restoreSteps(caller, seating, source) };
   }
-  const title = `Force a new cluster from ${isLive(source) ? `member ${source.nodeId}` : source.location}`;
+  const from = isLive(source) ? `member ${source.nodeId}` : source.location;
+  const title = `Force a new cluster from ${from}`;
   return { action: 'force', title, ...effect, steps: forceSteps(caller, seating, source) };
 }
 

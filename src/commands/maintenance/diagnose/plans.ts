@@ -207,7 +207,7 @@ export function restoreSteps(given: Caller, seating: Seating, archive: Source): 
   ];
 }
 
-/** Returns the seats of the caller's nodes.conf, if it has the roles and every voter that was seen. */
+/** Returns the seats of the caller's nodes.conf, if it has the roles and every seen voter. */
 function listedSeats({ conf }: Caller, known: readonly Seat[]): Seat[] | undefined {
   const listed = rosterOfNodes(conf?.nodes ?? []).members.map((record): Seat => {
     const seat = known.find((each) => isSamePlace(each, { record }));
@@ -258,8 +258,8 @@ function addSteps(caller: Caller, seats: readonly Seat[], first: readonly Member
 function replaceSteps(lost: readonly Seat[]): Step[] {
   if (lost.length === 0) return [];
   const text =
-    `Replace ${lost.map(describeMember).join(', ')}: add new members, with empty data directories ` +
-    'and --join. With the old flags, empty members would found a second cluster.';
+    `Replace ${lost.map(describeMember).join(', ')}: add new members, with empty data ` +
+    'directories and --join. With the old flags, empty members would found a second cluster.';
   return [step('manual', text)];
 }
 
