@@ -202,7 +202,8 @@ async function openNetwork(
     for (const part of parts) part.stop();
     await closeStorage(storage);
     if (!options.forcesNewCluster || !hasCode(cause, ErrorCode.BadEndpoint)) throw cause;
-    const remedy = 'to move the member, repeat the force with --listen or with a new nodes.conf';
+    const remedy =
+      'to move the member, repeat the force with --listen and --join, or a new nodes.conf';
     throw new KvorumError(ErrorCode.BadEndpoint, `${messageOf(cause)}; ${remedy}`, { cause });
   }
 }
