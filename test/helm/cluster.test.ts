@@ -17,8 +17,8 @@ await runSteps({
   'the chart installs': install,
 
   'a bad setting changes neither the pods nor the membership': async (t) => {
-    const values = 'replicas=2,config.auto-compaction-retention=1d';
-    await expectRefusal(t, `${UPGRADE} --set ${values}`, /Error: .*1d/);
+    const values = 'replicas=2,config.auto-compaction-retention=1x';
+    await expectRefusal(t, `${UPGRADE} --set ${values}`, /Error: .*1x/);
   },
 
   'an upgrade replaces every pod, and keeps the Secrets': async (t) => {

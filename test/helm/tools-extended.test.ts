@@ -36,10 +36,10 @@ await runSteps({
   },
 
   'the ordered commands stop at a bad setting': async (t) => {
-    await run(`${TEMPLATE} --set config.auto-compaction-retention=1d > kvorum.yaml`);
+    await run(`${TEMPLATE} --set config.auto-compaction-retention=1x > kvorum.yaml`);
     await follow('Apply the rendered chart', 1, 2);
     const logs = 'kubectl logs deployment/kvorum-scale -c check';
-    await until('the error', async () => /Error: .*1d/.test(await run(logs)));
+    await until('the error', async () => /Error: .*1x/.test(await run(logs)));
     await t.rejects(run('kubectl rollout status deployment kvorum-scale --timeout=1s'));
   },
 

@@ -53,6 +53,8 @@ for (const release of releasesSince('0.3')) {
 
     await printed(start('recipes/cron.js', '--takes', '0'), / finished /);
 
+    // The program of each release counts under the same key.
+    await cluster.client().delete('limits/', { prefix: true });
     const limiter = start('recipes/rate-limiter.js', '--limit', '1', '--seconds', '600');
     const url = await printed(limiter, / at (.*)/);
     t.strictSame([(await fetch(url)).status, (await fetch(url)).status], [200, 429]);

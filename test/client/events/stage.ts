@@ -164,8 +164,9 @@ export class Stage {
     return volume.home.save();
   }
 
-  async restore(backup: Tables, bumpRevision: number): Promise<void> {
+  async restore(tables: Tables, bumpRevision: number): Promise<void> {
     const { site } = this;
+    const backup = { tables, timeline: '' };
     const restore = { backup, bumpRevision, cluster: listMachines(site.machines) };
     this.killAll();
     for (const [nodeId, machine] of site.machines.entries()) {
