@@ -36,6 +36,12 @@ const REGRESSIONS = new Map([
   [221, 'one of two restores of a backup has never run'],
   [331, 'only a set-aside copy shows that two histories are related'],
   [340, 'a majority was rolled back to fewer voters, and one member has neither WAL nor data'],
+  [2408, 'a removed machine has founded a cluster of its own'],
+  [2522, 'a rolled-back majority has lost the addition of two members'],
+  [2541, 'a snapshot is on a branch that lacks a member'],
+  [2925, 'a rolled-back sole voter has given its ids to other machines'],
+  [3750, 'an empty directory has the id of a restored cluster that is gone'],
+  [4655, 'only a learner holds its own addition, and does not know that it is committed'],
 ]);
 
 t.setTimeout(1_200_000);

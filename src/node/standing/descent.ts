@@ -6,12 +6,23 @@
  * No clock takes part, and log positions count only within one history.
  */
 
+/** A history that a copy was forced or restored from. */
+export type Fork<History> = {
+  readonly history: History;
+  /** The last entry that the copy took over. */
+  readonly index: number | undefined;
+  /** The member that was forced has gone on in that history, so only a copy of it was forced. */
+  readonly hasGoneOn?: boolean;
+};
+
 /** What is known about one copy. A history is named by its number, in any one notation. */
 export type Copy<History = string | number> = {
   /** 0 or empty if it is unknown. */
   readonly history: History;
-  /** The histories that it was forced or restored from, with the last entry that it took over. */
-  readonly ancestors: readonly { readonly history: History; readonly index: number | undefined }[];
+  /** Oldest first. */
+  readonly ancestors: readonly Fork<History>[];
+  /** It was restored and has never had a leader, so it is still a state of its last ancestor. */
+  readonly isIdle?: boolean;
   readonly lastIndex: number;
   readonly lastTerm?: number | undefined;
   /** A lower bound. */
@@ -77,9 +88,11 @@ export function sortByDescent<T>(items: readonly T[], compare: (a: T, b: T) => D
 /** Returns how `a` follows `b`, or undefined if nothing shows that it does. */
 function follows(a: Copy, b: Copy): Descent | undefined {
   const isSameHistory = Boolean(a.history) && a.history === b.history;
-  const fork = isSameHistory ? undefined : a.ancestors.findLast((x) => x.history === b.history);
+  const origin = b.isIdle && !a.isIdle ? b.ancestors.at(-1)?.history : b.history;
+  const fork = isSameHistory ? undefined : a.ancestors.findLast((x) => x.history === origin);
   const tookAll = fork?.index !== undefined && b.lastIndex <= fork.index && !b.isForked;
-  const succession = tookAll ? Descent.Contains : Descent.Replaces;
+  const replacement = b.isIdle || fork?.hasGoneOn ? undefined : Descent.Replaces;
+  const succession = tookAll ? Descent.Contains : replacement;
   // A restore drill descends from production, but production ran last.
   if (a.timeline && b.timeline && a.timeline !== b.timeline) {
     return a.replaces?.includes(b.timeline) ? succession : undefined;

@@ -190,6 +190,36 @@ t.test('a rolled-back majority is not started beside the voter that is ahead', a
   t.match(advise(directory(0, 9), directory(2, 27)).options[0], { action: 'start', loses: /^$/ });
 });
 
+t.test('a majority that has lost a change of the members is not started', async (t) => {
+  const voters = [0, 1, 2].map((id) => directory(id, 5));
+  const configuration = { ...configurationOf([0, 1, 2, 3], 4), voters: [0, 1, 2], learners: [3] };
+  const added = (more: Partial<Source>) => directory(3, 7, { configuration, ...more });
+  t.strictSame(actionsOf(advise(...voters, added({ commitIndex: 0 }))), ['force']);
+  t.strictSame(actionsOf(advise(...voters, added({ walFault: 'lost' }))), ['force']);
+  t.strictSame(actionsOf(advise(...voters, added({}), backup(30))), ['restore']);
+});
+
+t.test('a later log that lacks a member or a promotion is another branch', async (t) => {
+  const later = { lastTerm: 3, commitIndex: 5 };
+  const sole = (configuration: Configuration) => directory(0, 24, { ...later, configuration });
+  const branchesOf = (...sources: Source[]) =>
+    diagnose({ sources, unreadable: [], caller: CALLER }).histories.length;
+  const voter = directory(2, 25, { commitIndex: 5 });
+  const snapshot = { ...sole(configurationOf([0], 1)), kind: 'snapshot', nodeId: undefined };
+  t.equal(branchesOf(snapshot, voter), 2);
+  const learning = { ...configurationOf([0, 1, 2]), voters: [0], learners: [1, 2] };
+  t.equal(branchesOf(sole(learning), voter), 2);
+  t.equal(branchesOf(sole(configurationOf([0])), voter), 1, 'unless it has removed them');
+});
+
+t.test('an empty directory of another cluster is set aside before it starts', async (t) => {
+  const empty = { history: '', configuration: configurationOf([0, 1, 2]) };
+  const commandsWith = (clusterId: string) =>
+    commandsOf(advise(member(0, 9, 0), member(1, 9, 0), directory(2, 0, { ...empty, clusterId })));
+  t.notMatch(commandsWith('00000000000000c1'), 'set-aside-NOW');
+  t.match(commandsWith('00000000000000c2'), 'set-aside-NOW');
+});
+
 t.test('a forced copy does not come before the cluster that went on without it', async (t) => {
   const forced = { history: SECOND, ancestors: [{ history: FIRST, index: 9 }] };
   const copy = directory(2, 30, { ...forced, location: '/c', configuration: configurationOf([2]) });

@@ -18,7 +18,8 @@ function copy(lastIndex, more = {}) {
   };
 }
 
-const forcedAt = (index) => ({ history: 2, ancestors: [{ history: 1, index }] });
+const forcedAt = (index, more) => ({ history: 2, ancestors: [{ history: 1, index, ...more }] });
+const idle = { ...forcedAt(9), history: 0, isIdle: true };
 const old = { timeline: 'old' };
 const next = { timeline: 'next', replaces: ['old'] };
 
@@ -34,6 +35,10 @@ for (const [name, a, b, expected] of [
   ['a force that took all entries', copy(10, forcedAt(9)), copy(9), Contains],
   ['a force before the last entries', copy(10, forcedAt(9)), copy(50), Replaces],
   ['a force at an unknown index', copy(10, forcedAt(undefined)), copy(5), Replaces],
+  ['a force of a copy', copy(10, forcedAt(9, { hasGoneOn: true })), copy(50), Unknown],
+  ['a restore that ran and one that did not', copy(12, forcedAt(9)), copy(9, idle), Contains],
+  ['an earlier restore that ran', copy(12, forcedAt(5)), copy(9, idle), Unknown],
+  ['two restores that never ran', copy(9, idle), copy(9, idle), Unknown],
   ['a shorter timeline that ran later', copy(9, next), copy(50, old), Replaces],
   [
     'a cluster that ran after its drill',

@@ -41,6 +41,8 @@ export type Snapshot = Archive & {
 export type Period = {
   readonly fromMs: number;
   readonly toMs: number;
+  /** When its last leader began to upload. */
+  readonly openedMs: number;
   readonly history: History | undefined;
 };
 
@@ -142,6 +144,7 @@ export class Backups {
       stopping.signal.aborted || member.isStopped
         ? new Promise(() => {})
         : source.readChanges(index);
+    const openedMs = site.world.nowMs;
     const put: Target['put'] = async (name, body) => {
       await target.put(name, body);
       const [timeline = ''] = name.split('/');
@@ -151,6 +154,7 @@ export class Backups {
         history: run.state?.history,
         ...this.periods.get(timeline),
         toMs: nowMs,
+        openedMs,
       });
     };
     const upload = { member, term: member.raft.term, end };

@@ -9,11 +9,11 @@ import type { Backups } from './backups.ts';
 import { Copies, loggedKeysOf } from './copies.ts';
 import { type History, hasData, nameOf } from './histories.ts';
 import type { Machine, Run, RunObserver } from './machine.ts';
+import { Majorities } from './majorities.ts';
 import { Progress } from './progress.ts';
 import { Property, UndetectableCase } from './properties.ts';
 import { Rivals } from './rivals.ts';
 import type { Site } from './site.ts';
-import { Strangers } from './strangers.ts';
 import { Tracker } from './tracker.ts';
 import { isOldRelease, isSilentReplacement, isUnrecorded } from './undetectable.ts';
 import type { MemoryLoss, Volume } from './volume.ts';
@@ -28,7 +28,7 @@ export class Checker implements RunObserver, WorkloadObserver {
   readonly copies: Copies;
   readonly backups: Backups;
   readonly progress: Progress;
-  readonly #strangers: Strangers;
+  readonly #majorities: Majorities;
   readonly #rivals: Rivals;
   readonly #site: Site;
   readonly #openings: Opening[] = [];
@@ -39,7 +39,7 @@ export class Checker implements RunObserver, WorkloadObserver {
   /** @param progressMsMax the time in which an intact majority must acknowledge a write */
   constructor(site: Site, backups: Backups, progressMsMax: number) {
     this.backups = backups;
-    this.#strangers = new Strangers(site);
+    this.#majorities = new Majorities(site);
     this.#site = site;
     this.tracker = new Tracker(site);
     this.copies = new Copies(site, this.tracker.excuses);
@@ -98,7 +98,7 @@ export class Checker implements RunObserver, WorkloadObserver {
 
   onUp(run: Run): void {
     run.volume.provenance.isWalDamaged = false;
-    this.#strangers.started(run);
+    this.#majorities.started(run);
     this.tracker.excuses.started(run);
     this.tracker.started(run, run.member!);
     startWorkload(this.#site, run, this);
@@ -107,7 +107,7 @@ export class Checker implements RunObserver, WorkloadObserver {
   onSettled(run: Run): void {
     this.tracker.observe(run, run.member!);
     this.#checkConflict(run);
-    this.#strangers.observe(run);
+    this.#majorities.observe(run);
     this.backups.follow(run);
     if (hasData(run.state)) this.#held.set(run.machine, run.state.history);
   }
@@ -143,7 +143,7 @@ export class Checker implements RunObserver, WorkloadObserver {
     if (!(cause instanceof NodeFault)) throw cause;
     counters.count(`exit: ${cause.kind}`);
     if (run.force !== undefined) return false;
-    this.#strangers.observe(run);
+    this.#majorities.observe(run);
     if (cause.kind === FaultKind.MemberRemoved) this.#checkRemoval(run);
     else must(explainsExit(run, cause), Property.Stop, () => `${machine.name}: ${cause.message}`);
     return machine.volume !== volume;
@@ -158,7 +158,7 @@ export class Checker implements RunObserver, WorkloadObserver {
     this.copies.acknowledged(run, key);
     this.progress.acknowledged(run);
     this.#rivals.acknowledged(run);
-    this.#strangers.acknowledged(run);
+    this.#majorities.acknowledged(run);
   }
 
   onRead(run: Run, keyCount: number): void {
@@ -194,12 +194,12 @@ export class Checker implements RunObserver, WorkloadObserver {
   }
 
   #checkRemoval(run: Run): void {
-    const own = run.state?.history;
+    const own = hasLostForce(run) ? run.state!.history.ancestor : run.state?.history;
     const id = run.volume.identity?.nodeId ?? run.member!.raft.id;
     const isRemoved = this.tracker.histories.some((history) => {
       // A member without data or a history number cannot tell which history has reached it.
       const knowsHistory = own !== undefined && hasData(run.state) && !isUnrecorded(run);
-      if (knowsHistory && !history.descendsFrom(own)) return false;
+      if (knowsHistory && !history.descendsFrom(own) && !history.isForcedUnrecorded) return false;
       if (history.isCopy && !history.hasTakenOver && history !== own) return false;
       if (history !== own && history.origin === 'forced') return true;
       return [...history.states.values()].some(({ configuration }) =>
@@ -209,6 +209,12 @@ export class Checker implements RunObserver, WorkloadObserver {
     const detail = (): string => `${run.machine.name} has ${nameOf(run.state)}`;
     must(isRemoved || isOldRelease(run), Property.Removal, detail);
   }
+}
+
+/** Returns whether a forced directory lost its WAL before its store had the forced entry. */
+function hasLostForce({ state, volume }: Run): boolean {
+  const isInherited = state?.history.ancestor?.states.has(state.checksum) === true;
+  return isInherited && volume.provenance.memoryLoss?.kind === 'lost WAL';
 }
 
 function isOutOfSpace(cause: unknown): boolean {

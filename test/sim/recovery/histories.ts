@@ -52,6 +52,8 @@ export class History {
   isCopy = false;
   /** Whether a copy has gained a member outside staging, where it passes for a successor. */
   hasTakenOver = false;
+  /** Whether it was forced from a directory of 0.2, which cannot say what it was forced from. */
+  isForcedUnrecorded = false;
   #newest: State | undefined;
 
   constructor(origin: Origin, number: number, { clusterId, bornId }: Identity, ancestor?: History) {

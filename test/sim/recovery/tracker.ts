@@ -100,6 +100,7 @@ export class Tracker {
     const before = found?.index === index && found.term !== term ? found.parent : found;
     const history = this.#createHistory(run, 'forced', before?.history);
     history.isCopy = isCopy;
+    history.isForcedUnrecorded = raft.configuration.incarnations === undefined;
     const inherited = before && history.inherit(before);
     provenance.memoryLoss = undefined;
     provenance.state =

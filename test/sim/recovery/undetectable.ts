@@ -7,6 +7,7 @@
 import { INCARNATIONS_VERSION, NO_NODE, type Term } from '../../../include/node.ts';
 import { RECONNECT_MAX_MS } from '../../../include/rpc.ts';
 import type { Source } from '../../../src/commands/maintenance/diagnose/facts.ts';
+import type { Period } from './backups.ts';
 import { type History, hasData, leadsTo, type State } from './histories.ts';
 import type { Run } from './machine.ts';
 import { UndetectableCase } from './properties.ts';
@@ -50,6 +51,11 @@ export function isUnordered(
   other: History | undefined,
 ): boolean {
   return own === other ? own?.isForked === true : source.kind === 'snapshot';
+}
+
+/** Returns whether an old cluster opened its timeline again after a later one's last write. */
+export function isLikeDrill(later: Period | undefined, old: Period | undefined): boolean {
+  return later !== undefined && old !== undefined && old.openedMs > later.toMs;
 }
 
 /** What each member could have known, and the terms in which an undetectable loss took part. */

@@ -7,13 +7,14 @@
  */
 
 import { Descent, isLater } from '../../../node/standing/descent.ts';
+import { generationOf } from '../../../node/standing/evidence.ts';
 import { clientLine, dataDirOf } from './command-lines.ts';
 import {
   compareHistories,
   contendersOf,
+  deploymentOf,
   describeLosses,
   describePosition,
-  relativesOf,
 } from './contenders.ts';
 import {
   endpointOf,
@@ -24,7 +25,7 @@ import {
   ownRecord,
   type Source,
 } from './facts.ts';
-import { compareSources, groupByHistory, type History, isEmpty } from './histories.ts';
+import { compareSources, groupByHistory, type History, lacksCommitOf } from './histories.ts';
 import {
   forceSteps,
   isIncomplete,
@@ -112,7 +113,7 @@ function decide(facts: Case, all: readonly Seating[]): Decision {
   const [seating] = all;
   if (seating === undefined) return withoutData(facts);
   const live = histories.filter(({ sources }) => sources.some(isLive));
-  const related = relativesOf(live.slice(0, 1), histories);
+  const related = deploymentOf(live.slice(0, 1), histories);
   if (live.some((each) => !related.includes(each))) {
     const summary = 'The sources belong to unrelated clusters. Diagnose one cluster at a time.';
     return { verdict: 'unknown', summary, options: [] };
@@ -244,9 +245,9 @@ function recover(facts: Case, seating: Seating): Decision {
 
 /** Returns the option for members that run without a conflict, but take no part yet. */
 function awaitMembers(facts: Facts, seating: Seating): Option[] {
-  const waiting = seating.seats.filter(({ source, isOwn }) => {
+  const waiting = seating.seats.filter(({ source, isOwn, isVacant }) => {
     if (source?.running === undefined || source.conflict !== undefined) return false;
-    return (isOwn || isEmpty(source)) && (!isServing(source) || source.claim?.isRejoining === true);
+    return (isOwn || isVacant) && (!isServing(source) || source.claim?.isRejoining === true);
   });
   const text = 'Ask again shortly. If nothing changes, check the network and read the logs.';
   const title = `Wait for ${nameMembers(waiting)} to reach the leader and catch up`;
@@ -269,8 +270,8 @@ function electorsOf(seating: Seating): Source[] {
   const { history, seats } = seating;
   const serving = history.sources.filter(isServing);
   if (serving.length > 0) return serving;
-  const commitIndex = Math.max(...history.sources.map((each) => each.commitIndex));
-  const lags = ({ canVote, source }: Seat): boolean => canVote && source!.lastIndex < commitIndex;
+  const lags = ({ canVote, source }: Seat): boolean =>
+    canVote && history.sources.some((other) => lacksCommitOf(source!, other));
   const votersOf = ({ configuration }: Source): string =>
     `${configuration?.voters} ${configuration?.outgoing}`;
   // They count the voters of their own configuration, which may be an earlier one.
@@ -293,9 +294,22 @@ function findAhead(seating: Seating): Source | undefined {
   const electors = electorsOf(seating);
   return history.sources.find(
     (copy) =>
-      (isArchive(copy) || canForce(copy)) &&
-      electors.every(({ lastIndex }) => copy.commitIndex > lastIndex),
+      (isArchive(copy) || canForce(copy)) && electors.every((each) => lacksCommitOf(each, copy)),
   );
+}
+
+/**
+ * Returns whether a rolled-back majority can go on as it is. It cannot beside a member with the
+ * lost entries, or with members whose addition, promotion or removal it has lost.
+ */
+function canIgnoreRollback(seating: Seating): boolean {
+  const electors = electorsOf(seating);
+  const generation = ({ configuration }: Pick<Source, 'configuration'>): number =>
+    configuration === undefined ? 0 : generationOf(configuration);
+  const isAhead = (seat: Seat): boolean =>
+    seat.isOwn && !needsReset(seat) && electors.every((each) => lacksCommitOf(each, seat.source!));
+  const hasSameMembers = electors.every((each) => generation(each) === generation(seating.history));
+  return hasSameMembers && !seating.seats.some(isAhead);
 }
 
 function canForce(source: Source): boolean {
@@ -313,15 +327,7 @@ function keepOptions(facts: Case, seating: Seating): Option[] {
     const ahead = findAhead(seating);
     const resume = resumeOption(facts, seating);
     if (ahead === undefined) return [resume];
-    // A rolled-back majority that starts beside a member with the lost entries stops in conflict.
-    const electors = electorsOf(seating);
-    const isContradicted = seating.seats.some(
-      (seat) =>
-        seat.isOwn &&
-        !needsReset(seat) &&
-        electors.every((each) => seat.source!.commitIndex > each.lastIndex),
-    );
-    return [rebuildOption(facts, seating, ahead), ...(isContradicted ? [] : [resume])];
+    return [rebuildOption(facts, seating, ahead), ...(canIgnoreRollback(seating) ? [resume] : [])];
   }
   const copies = history.sources.filter(canForce);
   const unranked = copies.filter(({ lastTerm }) => lastTerm === undefined);

@@ -1,6 +1,6 @@
 /** Finds the histories that could continue, and what continuing from given sources loses. Pure. */
 
-import { Descent, hasAll, isLater, sortByDescent } from '../../../node/standing/descent.ts';
+import { type Descent, hasAll, isLater, sortByDescent } from '../../../node/standing/descent.ts';
 import { endpointOf, isArchive, isLive, isServing, type Source } from './facts.ts';
 import { compareSources, type History } from './histories.ts';
 
@@ -9,7 +9,7 @@ export function contendersOf(histories: readonly History[]): readonly History[] 
   const holding = histories.filter((history) => writesOf(history).length > 0);
   const live = holding.filter((history) => writesOf(history).some(isLive));
   // Beside members that hold writes, a set-aside history has been given up already.
-  const related = relativesOf(live, histories);
+  const related = deploymentOf(live, histories);
   const eligible = holding.filter(
     (each) =>
       live.length === 0 ||
@@ -37,33 +37,14 @@ function isHeld(kept: History, sources: readonly Source[], of: History, source: 
 
 /** Returns how two histories relate. Where only a backup is left, the timelines tell best. */
 export function compareHistories(a: History, b: History): Descent {
-  if (isCopyOf(a, b) || isCopyOf(b, a)) return Descent.Unknown;
-  if (isAheadOfSibling(a, b)) return Descent.Contains;
-  if (isAheadOfSibling(b, a)) return Descent.Contained;
   const [one, other] = [a, b].map(({ sources }) => sources.find(({ kind }) => kind === 'backup'));
   const areLive = a.sources.some(isLive) && b.sources.some(isLive);
   if (one && other && !areLive) return compareSources(a, one, b, other);
   return compareSources(a, a.sources[0]!, b, b.sources[0]!);
 }
 
-/** Returns whether a history has gone on from a point at which a restored one has never run. */
-function isAheadOfSibling(ahead: History, idle: History): boolean {
-  const { history, index = -1 } = idle.ancestors.at(-1) ?? {};
-  const isIdle = idle.id === '' && idle.sources.every(({ lastIndex }) => lastIndex <= index);
-  const fork = ahead.ancestors.find((each) => each.history === history);
-  return isIdle && ahead.id !== '' && fork?.index === index;
-}
-
-/** Returns whether the member that one history was forced from has gone on in the other. */
-function isCopyOf(copy: History, original: History): boolean {
-  const index = copy.ancestors.find(({ history }) => history === original.id)?.index;
-  const forced = copy.configuration?.roster?.members[0]?.id;
-  if (index === undefined || copy.clusterId !== original.clusterId) return false;
-  return original.sources.some((each) => each.nodeId === forced && each.commitIndex > index);
-}
-
 /** Returns the given histories, and all that are linked to them through related ones. */
-export function relativesOf(given: readonly History[], all: readonly History[]): History[] {
+export function deploymentOf(given: readonly History[], all: readonly History[]): History[] {
   const found = new Set(given);
   for (const one of found) for (const other of all) if (areRelated(one, other)) found.add(other);
   return [...found];

@@ -6,7 +6,14 @@
  */
 
 import { type Configuration, ConflictKind } from '../../../../include/node.ts';
-import { compareDescent, Descent, hasAll, sortByDescent } from '../../../node/standing/descent.ts';
+import {
+  compareDescent,
+  Descent,
+  type Fork,
+  hasAll,
+  sortByDescent,
+} from '../../../node/standing/descent.ts';
+import { generationOf } from '../../../node/standing/evidence.ts';
 import { isLive, isServing, type Source } from './facts.ts';
 
 /** The sources that hold one sequence of entries. */
@@ -67,11 +74,33 @@ export function groupByHistory(all: readonly Source[]): History[] {
 /** Returns how a source of one history relates to a source of the same or another one. */
 export function compareSources(of: History, a: Source, otherOf: History, b: Source): Descent {
   if (of === otherOf) return compareInGroup(a, b);
-  const placed = ({ id, ancestors, isForked }: History, source: Source) => {
-    const history = of.id === otherOf.id ? '' : id;
-    return { ...source, history, ancestors, isForked: isForked || source.isForked };
-  };
-  return compareDescent(placed(of, a), placed(otherOf, b));
+  const placed = (own: History, source: Source, other: History) => ({
+    ...source,
+    history: own.id === other.id ? '' : own.id,
+    ancestors: own.ancestors.map((fork) => ({ ...fork, hasGoneOn: hasGoneOn(own, fork, other) })),
+    isIdle: own.id === '' && source.lastIndex <= (own.ancestors.at(-1)?.index ?? -1),
+    isForked: own.isForked || source.isForked,
+  });
+  return compareDescent(placed(of, a, otherOf), placed(otherOf, b, of));
+}
+
+/** Returns whether the member that a history was forced from has gone on in its ancestor. */
+function hasGoneOn(forced: History, { history, index }: Fork<string>, other: History): boolean {
+  if (history !== other.id || forced.clusterId !== other.clusterId) return false;
+  const id = forced.configuration?.roster?.members[0]?.id;
+  return other.sources.some((each) => each.nodeId === id && each.commitIndex > (index ?? Infinity));
+}
+
+/**
+ * Returns whether a source lacks an entry that another of its history shows to be committed. A
+ * member has data only once its addition is committed, even if it has not recorded that.
+ */
+export function lacksCommitOf(source: Source, other: Source): boolean {
+  return source.lastIndex < other.commitIndex || hasNeverKnown(source, other);
+}
+
+function hasNeverKnown({ configuration }: Source, { nodeId }: Source): boolean {
+  return nodeId !== undefined && nodeId >= (configuration?.roster?.nextId ?? Infinity);
 }
 
 /** Compares two sources with one identity, which older releases do not name. */
@@ -114,6 +143,7 @@ function splitForks(group: readonly Source[]): Source[][] {
 function agree(a: Source, b: Source, mayBeForked: boolean): boolean {
   const descent = compareInGroup(a, b, mayBeForked);
   if (!hasAll(descent) && descent !== Descent.Contained) return false;
+  if (hasAll(descent) ? hasNeverKnown(a, b) : hasNeverKnown(b, a)) return false;
   return !isLive(a) || !isLive(b) || !(contradicts(a, b) || contradicts(b, a));
 }
 
@@ -128,11 +158,18 @@ function contradicts(a: Source, b: Source): boolean {
   const areUnnamed = a.history === '' && b.history === '' && isServing(a) && isServing(b);
   if (areUnnamed && a.running?.leader !== b.running?.leader) return true;
   // Nothing is committed without a sole voter, so no other member can be ahead of it.
-  const { voters = [], outgoing = [], roster } = a.configuration ?? {};
+  const { voters = [], outgoing = [] } = a.configuration ?? {};
   if (voters.join() !== String(a.nodeId) || outgoing.length > 0 || a.walFault !== '') return false;
   if (a.nodeId === b.nodeId && b.configuration?.voters.length === 1) return false;
-  const hasGrown = (b.configuration?.roster?.nextId ?? 0) > (roster?.nextId ?? Infinity);
-  return hasGrown || (!a.isInUse && b.commitIndex > a.lastIndex);
+  return hasGrown(a.configuration!, b.configuration) || (!a.isInUse && b.commitIndex > a.lastIndex);
+}
+
+/** Returns whether `other` has a member or a voter that a sole voter has never had. */
+function hasGrown(sole: Configuration, other: Configuration | undefined): boolean {
+  if (sole.roster === undefined || other?.roster === undefined) return false;
+  const hasPromoted = other.voters.length > 1 && other.outgoing.length === 0;
+  const isLater = generationOf(other) > generationOf(sole);
+  return other.roster.nextId > sole.roster.nextId || (hasPromoted && isLater);
 }
 
 function describeGroup(group: readonly Source[], isForked: boolean): Unnamed {

@@ -30,7 +30,6 @@ import {
   ownRecord,
   type Source,
 } from './facts.ts';
-import { isEmpty } from './histories.ts';
 import { isLearner, isUnseen, nameMembers, type Seat, type Seating } from './seats.ts';
 
 /** One step of a plan. */
@@ -100,11 +99,11 @@ export function resumeSteps(caller: Caller, seating: Seating): Step[] {
 }
 
 /** Returns whether a member must start again from an empty directory. */
-export function needsReset({ source, isOwn }: Seat): boolean {
+export function needsReset({ source, isOwn, isVacant }: Seat): boolean {
   if (source === undefined) return false;
   // A running member repairs a corrupt store by itself. One without a WAL may refuse to start.
   const isBroken = source.storeFault + source.walFault !== '' && !source.isInUse;
-  return isBroken || (!isOwn && !isEmpty(source));
+  return isBroken || (!isOwn && !isVacant);
 }
 
 /** Returns the steps that make a directory, or a set-aside copy, the only member of a cluster. */

@@ -4,7 +4,7 @@ import { MemberGoal, type MemberRecord } from '../../../../include/node.ts';
 import { isAdmitted } from '../../../node/raft/incarnations.ts';
 import { majorityOf } from '../../../node/raft/quorum.ts';
 import { endpointOf, isLive, isServing, ownRecord, type Source } from './facts.ts';
-import type { History } from './histories.ts';
+import { type History, isEmpty } from './histories.ts';
 
 /** A member's address, and the data that is there. */
 export type Seat = {
@@ -13,6 +13,8 @@ export type Seat = {
   readonly source: Source | undefined;
   /** Whether the source belongs to the history, as this member. */
   readonly isOwn: boolean;
+  /** Whether the source is empty, and can start as this member. */
+  readonly isVacant?: boolean;
   /** Whether the source is intact, and the membership lets it vote. */
   readonly canVote: boolean;
 };
@@ -75,7 +77,9 @@ function seatOf(history: History, source: Source): Seat | undefined {
   const isOwn = belongs && record === byId;
   const isIntact = source.walFault === '' && source.storeFault === '';
   const canVote = isOwn && isIntact && isAdmitted(configuration!, record.id, source.claim);
-  return { record, source, isOwn, canVote };
+  // An empty directory keeps the identity of the cluster that it last tried to join.
+  const fits = source.clusterId === '' || (isSameCluster && source.nodeId === record.id);
+  return { record, source, isOwn, isVacant: isEmpty(source) && fits, canVote };
 }
 
 /** Returns whether the seats that `counts` accepts are a majority of the voters. */

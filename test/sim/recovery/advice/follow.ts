@@ -57,7 +57,12 @@ export async function followAdvice(
   const { site } = stage;
   const { reachable, forgotten } = await strike(stage);
   const workstation = new Workstation(site);
-  const evidence = await gatherEvidence(stage, workstation, reachable);
+  let evidence = await gatherEvidence(stage, workstation, reachable);
+  if (decide(evidence.facts).advice.summary.includes('one cluster at a time')) {
+    report(site, 'diagnosis of one cluster at a time');
+    const own = reachable.filter((machine) => !isAnotherCluster(machine, reachable));
+    evidence = await gatherEvidence(stage, workstation, own);
+  }
   workstation.closeClients();
   const diagnosis = decide(evidence.facts);
   site.world.trace.line('diagnosis', () => formatReport(evidence.facts, diagnosis, 100));
@@ -78,6 +83,14 @@ export async function followAdvice(
     await site.world.pause(undefined, RETURN_MS, EventKind.Fault);
   }
   return options.length;
+}
+
+/** Returns whether a machine has founded a cluster from a member list that no other has. */
+function isAnotherCluster({ volume }: Machine, all: readonly Machine[]): boolean {
+  const own = volume.provenance.state?.history;
+  if (own?.origin !== 'founded' || own.number === 0) return false;
+  const histories = all.map((each) => each.volume.provenance.state?.history);
+  return !histories.some((each) => each !== own && each?.isAt(own.clusterId));
 }
 
 function checkWithoutOption({ holdings }: Evidence, { advice }: Diagnosis): void {

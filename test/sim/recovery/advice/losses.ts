@@ -6,7 +6,7 @@ import { must } from '../../../../src/sim/world/violation.ts';
 import type { Period } from '../backups.ts';
 import type { History } from '../histories.ts';
 import { Property, UndetectableCase } from '../properties.ts';
-import { isUnordered } from '../undetectable.ts';
+import { isLikeDrill, isUnordered } from '../undetectable.ts';
 import { ageOrderOf } from '../workload.ts';
 import type { Holding } from './sources.ts';
 
@@ -59,9 +59,15 @@ export function checkLeastLoss(
   periods: ReadonlyMap<string, Period>,
   counters: Counters,
 ): void {
+  const periodOf = (each: Holding | undefined) => periods.get(each?.source.timeline ?? '');
   const isAfter = (later: Holding | undefined, earlier: Holding | undefined): boolean => {
-    const [one, other] = [later, earlier].map((each) => periods.get(each?.source.timeline ?? ''));
+    const [one, other] = [later, earlier].map(periodOf);
     return one !== undefined && other !== undefined && one.fromMs > other.toMs;
+  };
+  // A restored directory has no history before its first election. Its restore ends with the last.
+  const beginOf = (own: History | undefined, holding: Holding | undefined): number => {
+    const peers = holdings.filter(({ source }) => source.clusterId === holding?.source.clusterId);
+    return own?.beganMs ?? Math.max(0, ...peers.map((x) => x.volume?.provenance.restoredMs ?? 0));
   };
   for (const holding of holdings) {
     const { keys, source } = holding;
@@ -73,14 +79,12 @@ export function checkLeastLoss(
     const what = `${kept.size} writes${isSuccessor ? ' of an abandoned timeline' : ''}`;
     const detail = (): string => `"${option.title}" keeps ${what}, and not ${describe(holding)}`;
     if (!isSuccessor && sharedCount < kept.size) continue;
-    must(!isSuccessor && isUnordered(source, holding.history, history), Property.LeastLoss, detail);
+    const isExcused =
+      isUnordered(source, holding.history, history) ||
+      isLikeDrill(periodOf(holding), periodOf(base));
+    must(!isSuccessor && isExcused, Property.LeastLoss, detail);
     counters.count(UndetectableCase.Unordered);
   }
-}
-
-/** A restored directory has no history before its first election. */
-function beginOf(history: History | undefined, holding: Holding | undefined): number {
-  return history?.beganMs ?? holding?.volume?.provenance.restoredMs ?? 0;
 }
 
 /** A running member replaces its directory among the facts. */

@@ -17,7 +17,7 @@ import { REQUEST_PAUSE_MS } from './workload.ts';
 const WORKING_MS = 1.5 * REQUEST_PAUSE_MS;
 
 /** The working majorities, and the conflicts of their members. */
-export class Strangers {
+export class Majorities {
   readonly #site: Site;
   /** The last write of each history that needed several members. */
   readonly #writes: Map<History, { readonly leader: Run; readonly atMs: number }> = new Map();
