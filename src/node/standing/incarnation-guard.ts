@@ -26,11 +26,9 @@ import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { wasRemoved } from '../peers/roster.ts';
 import type { Transport } from '../peers/transport.ts';
-import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
-import { describeConflict, describeSuccession, foreignError, stoppedError } from './conflicts.ts';
-import { committedConfiguration, isUnusedAfter } from './evidence.ts';
-import type { ForeignNodes } from './foreign-nodes.ts';
+import { foreignError, stoppedError } from './conflicts.ts';
+import { committedConfiguration } from './evidence.ts';
 import {
   areForeign,
   areOfDifferentClusters,
@@ -43,14 +41,13 @@ import {
   showsData,
   withEvidence,
 } from './introductions.ts';
+import { isMistakenRestore, type MeetingHost, meetForeignNode } from './meeting.ts';
 import {
   generateReplacement,
   type IncarnationStorage,
   type OwnIncarnation,
 } from './own-incarnation.ts';
 import { hasBypassedChange, Position, positionOf } from './positions.ts';
-import type { Standing } from './standing.ts';
-import { judgeRival, Verdict } from './verdict.ts';
 
 /** Election timeouts without a leader after which a member that is not admitted logs why. */
 const WAIT_REPORT_TIMEOUTS = 3;
@@ -59,38 +56,20 @@ const WAIT_REPORT_TIMEOUTS = 3;
 const INTRODUCTIONS_MAX = 256;
 
 /** What an IncarnationGuard needs from its member. */
-export type IncarnationGuardOptions = {
+export type IncarnationGuardOptions = Omit<MeetingHost, 'stop'> & {
   readonly clusterId: bigint;
-  readonly raft: core.Raft;
   readonly store: Pick<Store, 'clusterVersion'>;
   readonly transport: Transport;
   readonly directory: IncarnationStorage & { readonly path: string };
-  readonly standing: Standing;
-  readonly foreignNodes: ForeignNodes;
   readonly random: Random;
   readonly log: Log;
   /** Called after the Raft core has learned of a directory, because it may have work to do. */
   readonly onChanged: () => void;
-  /** The directory was filled by `--backup-auto-restore`. */
-  readonly isAutoRestored?: boolean | undefined;
-  /** The log and the store must be moved aside, and the node restarted, with this id if given. */
-  readonly onDiscard: (reason: string, clusterId?: bigint) => void;
-  /** The member was removed, or its history was superseded for the given reason. */
-  readonly onRemoved: (reason?: string) => void;
   readonly onFatal: (cause: unknown) => void;
 };
 
 /** A peer's last introduction, and whether its directory was empty at the first. */
 type KnownPeer = FullIntroduction & { readonly hasStartedEmpty: boolean };
-
-/** How a node was met. */
-type Contact = {
-  readonly peer: NodeId;
-  readonly isDialled: boolean;
-  readonly address: string;
-  /** Whether both sides accepted the node ids in the handshake. */
-  readonly isIdConfirmed: boolean;
-};
 
 /** Guards one member's connections. Inactive if its protocol version has no incarnations. */
 export class IncarnationGuard {
@@ -165,7 +144,7 @@ export class IncarnationGuard {
     const isSole = isMember(configuration, raft.id) && isAlone(configuration, raft.id);
     const isFounding = isReplacement && isSole && raft.term > 0;
     if (isFounding || areForeign(own, theirs)) {
-      this.#meetRival(own, theirs, { peer, isDialled, address, isIdConfirmed: true });
+      meetForeignNode(this.#host, own, theirs, { peer, isDialled, address, isIdConfirmed: true });
       throw foreignError(peer, raft.id);
     }
     if (areOfDifferentClusters(own, theirs)) throw foreignError(peer, raft.id);
@@ -200,8 +179,8 @@ export class IncarnationGuard {
     const theirs = withEvidence(sent, true);
     const own = this.introduce(peer);
     const contact = { peer, isDialled, address, isIdConfirmed: false };
-    if (areForeign(own, theirs) || this.#isMistakenRestore(own, theirs))
-      this.#meetRival(own, theirs, contact);
+    if (areForeign(own, theirs) || isMistakenRestore(this.#host, own, theirs))
+      meetForeignNode(this.#host, own, theirs, contact);
     else if (!wasRemoved(raft.configuration, peer)) this.#checkPosition(peer, own, theirs);
     onChanged();
   }
@@ -241,54 +220,12 @@ export class IncarnationGuard {
     this.#recheckPositions();
   }
 
+  get #host(): MeetingHost {
+    return { ...this.#options, stop: (conflict) => this.#stop(conflict) };
+  }
+
   get #own(): OwnIncarnation {
     return this.#options.standing.own;
-  }
-
-  /** Whether the log still starts at an automatic restore, and has no command of a client. */
-  get #isProvisional(): boolean {
-    const { raft, standing, isAutoRestored = false } = this.#options;
-    const index = core.startIndex(raft);
-    return (
-      isAutoRestored && standing.ancestors.at(-1)?.index === index && isUnusedAfter(raft, index)
-    );
-  }
-
-  /** Acts on a peer of another history. */
-  #meetRival(own: FullIntroduction, theirs: FullIntroduction, contact: Contact): void {
-    const { raft, foreignNodes, onDiscard, onRemoved } = this.#options;
-    const { configuration } = raft;
-    const { peer, isDialled, address, isIdConfirmed } = contact;
-    const occupiesMember = isDialled && !theirs.evidence.isBlank;
-    foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember });
-    const isAcrossRestore = areOfDifferentClusters(own, theirs);
-    const isProvisional = this.#isProvisional;
-    const verdict = judgeRival(own, theirs, {
-      isAcrossRestore,
-      isProvisional,
-      isInMembersPlace: isDialled && isIdConfirmed && own.recorded !== NO_INCARNATION,
-      hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,
-      isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.occupy(id)),
-    });
-    if (verdict === Verdict.Rejoin) {
-      assert(own.evidence.isBlank || isProvisional, 'no write is given up', peer);
-      // Nothing may be acknowledged between now and the restart.
-      core.withdraw(raft);
-      const reason = `node ${peer} belongs to an older cluster of which this node is a member`;
-      onDiscard(reason, isAcrossRestore ? theirs.ids?.clusterId : undefined);
-    } else if (verdict !== Verdict.Continue) {
-      const conflict = { kind: verdict, peer, history: theirs.cluster };
-      this.#stop(conflict);
-      if (verdict === Verdict.Superseded) {
-        onRemoved(`${describeConflict(conflict)}${describeSuccession(own, theirs)}`);
-      }
-    }
-  }
-
-  /** A restored member has no history number yet that would differ from the peer's. */
-  #isMistakenRestore(own: FullIntroduction, theirs: FullIntroduction): boolean {
-    const isElsewhere = theirs.cluster !== NO_INCARNATION && areOfDifferentClusters(own, theirs);
-    return isElsewhere && this.#isProvisional;
   }
 
   #learnOrigin({ evidence, ids }: FullIntroduction): void {

@@ -1,0 +1,86 @@
+/** What a member does about a node of another history: it names it, and obeys the verdict. */
+
+import { type Conflict, NO_INCARNATION, type NodeId } from '../../../include/node.ts';
+import { assert } from '../../base/assert.ts';
+import { isMajorityIn } from '../raft/quorum.ts';
+import * as core from '../raft/raft.ts';
+import { describeConflict, describeSuccession } from './conflicts.ts';
+import { isUnusedAfter } from './evidence.ts';
+import type { ForeignNodes } from './foreign-nodes.ts';
+import { areOfDifferentClusters, type FullIntroduction } from './introductions.ts';
+import type { Standing } from './standing.ts';
+import { judgeRival, Verdict } from './verdict.ts';
+
+/** What a meeting needs from its member. */
+export type MeetingHost = {
+  readonly raft: core.Raft;
+  readonly standing: Standing;
+  readonly foreignNodes: ForeignNodes;
+  /** The directory was filled by `--backup-auto-restore`. */
+  readonly isAutoRestored?: boolean | undefined;
+  /** The log and the store must be moved aside, and the node restarted, with this id if given. */
+  readonly onDiscard: (reason: string, clusterId?: bigint) => void;
+  /** The member was removed, or its history was superseded for the given reason. */
+  readonly onRemoved: (reason?: string) => void;
+  readonly stop: (conflict: Conflict) => void;
+};
+
+/** How a node was met. */
+type Contact = {
+  readonly peer: NodeId;
+  readonly isDialled: boolean;
+  readonly address: string;
+  /** Whether both sides accepted the node ids in the handshake. */
+  readonly isIdConfirmed: boolean;
+};
+
+/** Acts on a peer of another history. The caller refuses the connection. */
+export function meetForeignNode(
+  host: MeetingHost,
+  own: FullIntroduction,
+  theirs: FullIntroduction,
+  { peer, isDialled, address, isIdConfirmed }: Contact,
+): void {
+  const { raft, foreignNodes } = host;
+  const { configuration } = raft;
+  const occupiesMember = isDialled && !theirs.evidence.isBlank;
+  foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember });
+  const isAcrossRestore = areOfDifferentClusters(own, theirs);
+  const isProvisional = isRestoreUnused(host);
+  const verdict = judgeRival(own, theirs, {
+    isAcrossRestore,
+    isProvisional,
+    isInMembersPlace: isDialled && isIdConfirmed && own.recorded !== NO_INCARNATION,
+    hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,
+    isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.occupy(id)),
+  });
+  if (verdict === Verdict.Rejoin) {
+    assert(own.evidence.isBlank || isProvisional, 'no write is given up', peer);
+    // Nothing may be acknowledged between now and the restart.
+    core.withdraw(raft);
+    const reason = `node ${peer} belongs to an older cluster of which this node is a member`;
+    host.onDiscard(reason, isAcrossRestore ? theirs.ids?.clusterId : undefined);
+  } else if (verdict !== Verdict.Continue) {
+    const conflict = { kind: verdict, peer, history: theirs.cluster };
+    host.stop(conflict);
+    if (verdict === Verdict.Superseded) {
+      host.onRemoved(`${describeConflict(conflict)}${describeSuccession(own, theirs)}`);
+    }
+  }
+}
+
+/** A restored member has no history number yet that would differ from the peer's. */
+export function isMistakenRestore(
+  host: MeetingHost,
+  own: FullIntroduction,
+  theirs: FullIntroduction,
+): boolean {
+  const isElsewhere = theirs.cluster !== NO_INCARNATION && areOfDifferentClusters(own, theirs);
+  return isElsewhere && isRestoreUnused(host);
+}
+
+/** Returns whether the log still starts at an automatic restore, and has no command of a client. */
+function isRestoreUnused({ raft, standing, isAutoRestored = false }: MeetingHost): boolean {
+  const index = core.startIndex(raft);
+  return isAutoRestored && standing.ancestors.at(-1)?.index === index && isUnusedAfter(raft, index);
+}
