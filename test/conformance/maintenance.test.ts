@@ -22,7 +22,7 @@ const SESSION: readonly (readonly [args: string, input?: string])[] = [
   ['put a 2'],
   ['compaction 2'],
   ['endpoint hashkv --rev=1'],
-  ['endpoint hashkv --rev=2'],
+  // etcd 3.4 rejects --rev=2, the compaction revision. Later releases and kvorum accept it.
   ['endpoint hashkv --rev=x'],
   ['endpoint hashkv'],
   ['endpoint hashkv --rev=3'],

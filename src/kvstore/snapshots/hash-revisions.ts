@@ -25,8 +25,7 @@ export function* hashRevisions(pace: StepBudget, requested: number): Steps<HashR
   for (;;) {
     const state = pace.state();
     const { compactRevision } = state;
-    // As in etcd 3.4, the compact revision itself is rejected, unless `requested` = 0 implies it.
-    if (revision < compactRevision || requested === compactRevision) return ErrorCode.Compacted;
+    if (revision < compactRevision) return ErrorCode.Compacted;
     if (revision > state.revision) return ErrorCode.FutureRevision;
     if (isSettled(state, revision)) {
       const hash = yield* hashUpTo(pace, state, revision);

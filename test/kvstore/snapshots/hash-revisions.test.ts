@@ -112,12 +112,13 @@ t.test('hashing a compacted or future revision is rejected', async (t) => {
   const store = await openStore(createMemoryLocation(), LIMITS);
   for (let number = 0; number < 9; number += 1) put(store, 'a', String(number));
   compact(store, 5);
-  t.equal(hash(store, 5), ErrorCode.Compacted);
+  t.match(hash(store, 5), { revision: 5, compactRevision: 5 }, 'it is still readable');
   t.equal(hash(store, 4), ErrorCode.Compacted);
   t.match(hash(store, 6), { revision: 6, compactRevision: 5 });
   t.equal(hash(store, 99), ErrorCode.FutureRevision);
   compact(store, store.revision());
   t.match(hash(store), { revision: 10, compactRevision: 10 });
+  t.strictSame(hash(store, 10), hash(store));
 
   const gone = hash(store, 0, () => {});
   t.type(gone, 'object');
