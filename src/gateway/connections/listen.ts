@@ -1,6 +1,6 @@
 /** Opens a listening port for etcd clients. */
 
-import { createServer, type Server } from 'node:net';
+import type { Server } from 'node:net';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { listenOptions } from '../../rpc/connections/unix-path.ts';
 
@@ -38,11 +38,4 @@ export function listen(server: Server, listenAddress: ListenAddress): Promise<nu
       resolve(typeof address === 'object' && address !== null ? address.port : port);
     });
   });
-}
-
-/** Checks that a port can be opened now, then closes it. Rejects as `listen` does. */
-export async function checkListenAddress(listenAddress: ListenAddress): Promise<void> {
-  const server = createServer();
-  await listen(server, listenAddress);
-  await new Promise((resolve) => server.close(resolve));
 }
