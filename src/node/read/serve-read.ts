@@ -258,12 +258,19 @@ function serveLease(
   }
 }
 
-/** Responds with the ids of all leases in the local store, sorted. */
+/**
+ * Responds with the ids of all leases in the local store, sorted. As in etcd, the principal needs
+ * read permission for every key that is attached to any of them.
+ */
 export function serveLeaseList(member: ReadContext, responder: Responder, id: number): void {
   if (member.isCorrupt()) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
   rejectOnCorruption(responder, id, () => {
     const ids: bigint[] = [];
     member.store.visitLeases((lease) => ids.push(lease.id));
+    for (const lease of ids) {
+      const denial = member.store.auth.checkLease(responder.principal, PermissionType.Read, lease);
+      if (denial !== 0) return responder.reject(id, denial, undefined);
+    }
     ids.sort((a, b) => (a < b ? -1 : 1));
     const head = member.header(member.store.revision());
     responder.respond(id, { type: FrameType.LeaseList, body: { ...head, ids } });

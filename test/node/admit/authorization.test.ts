@@ -93,6 +93,21 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
   t.strictSame(new Set(Object.values(all)), new Set(['ok']), JSON.stringify(all));
 });
 
+t.test('listing leases needs read permission for all their keys', async (t) => {
+  const lone = await LoneMember.start(t);
+  const root = await enableAuth(t, [lone.endpoint]);
+  await addUser(root, 'ann', 'a');
+  const ann = clientOf(t, [lone.endpoint], asUser('ann'));
+  const [own, other] = [await root.grantLease(600), await root.grantLease(600)];
+  await root.put('a', '1', { lease: own.id });
+  t.equal((await ann.leases()).ids.length, 2, 'a lease without keys needs none');
+  await root.put('b', '1', { lease: other.id });
+  await t.rejects(ann.leases(), { code: ErrorCode.PermissionDenied });
+  t.equal((await root.leases()).ids.length, 2);
+  await root.revokeLease(other.id);
+  t.strictSame((await ann.leases()).ids, [own.id]);
+});
+
 t.test('GHSA-xg4h-6gfc-h4m8: a watch from one readable key on shows no others', async (t) => {
   const lone = await LoneMember.start(t);
   const root = await enableAuth(t, [lone.endpoint]);
