@@ -19,22 +19,23 @@ export type GivenFlags = ReadonlyMap<string, string>;
  * Parses a command line.
  *
  * @param obsolete names of further flags, which take a value only after `=`
- * @returns the flags that were set, and the first non-flag argument, at which parsing stops
+ * @returns the flags that were set, and the first non-flag argument, at which parsing stops,
+ *   with its position
  * @throws CommandError
  */
 export function parseGoFlags(
   args: readonly string[],
   flags: ReadonlyMap<string, EtcdFlag>,
   obsolete: readonly string[] = [],
-): { readonly given: GivenFlags; readonly rest: string | undefined } {
+): { readonly given: GivenFlags; readonly rest: string | undefined; readonly restPlace: number } {
   const given = new Map<string, string>();
   for (let place = 0; place < args.length; place += 1) {
     const word = args[place]!;
     const match = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(word);
     if (match === null) {
-      if (word === '--') return { given, rest: args[place + 1] };
+      if (word === '--') return { given, rest: args[place + 1], restPlace: place + 1 };
       if (/^--?[-=]/.test(word)) throw usageError(`bad flag syntax: ${word}`);
-      return { given, rest: word };
+      return { given, rest: word, restPlace: place };
     }
     const [, name = '', inline] = match;
     if (obsolete.includes(name)) {
@@ -57,7 +58,7 @@ export function parseGoFlags(
     const whole = earlier === undefined ? value : `${earlier},${value}`;
     given.set(name, checkValue(`flag -${name}`, flag.kind, whole));
   }
-  return { given, rest: undefined };
+  return { given, rest: undefined, restPlace: args.length };
 }
 
 /**

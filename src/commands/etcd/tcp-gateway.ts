@@ -49,10 +49,12 @@ function flag(kind: EtcdFlag['kind'], initial: string, text: string): EtcdFlag {
 }
 
 /** Parses the arguments of `kvorum etcd gateway`. @throws CommandError */
-export function readTcpGateway([word, ...args]: readonly string[]): TcpGatewayPlan {
+export function readTcpGateway(args: readonly string[]): TcpGatewayPlan {
+  // Flags may also precede the subcommand.
+  const { rest: word, restPlace } = parseGoFlags(args, FLAGS);
   if (word !== 'start')
     throw startupError('usage: kvorum etcd gateway start --endpoints=HOST:PORT,...');
-  const { given, rest } = parseGoFlags(args, FLAGS);
+  const { given, rest } = parseGoFlags(args.toSpliced(restPlace, 1), FLAGS);
   if (rest !== undefined)
     throw startupError(`"${rest}" is not a flag of kvorum etcd gateway start`);
   const option = (name: string): string => given.get(name) ?? FLAGS.get(name)!.initial;

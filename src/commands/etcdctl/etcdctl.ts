@@ -37,6 +37,9 @@ export const IGNORED_FLAGS = {
   'no-descriptions': { type: 'boolean' },
 } as const satisfies Flags;
 
+/** etcdutl's wait for a file lock. kvorum fails at once if a directory is in use. */
+const ETCDUTL_IGNORED_FLAGS = { timeout: { type: 'string' } } as const satisfies Flags;
+
 /** etcdctl and etcdutl commands that have a different name in kvorum. */
 export const RENAMED_COMMANDS: ReadonlyMap<string, readonly string[]> = new Map([
   ['downgrade', ['downgrade', '--etcd']],
@@ -73,6 +76,7 @@ export async function readEtcdctl(
   const words = isV2 ? translateV2(given, environment) : spelled;
   const { rest, values } = takeFlags(words, {
     ...IGNORED_FLAGS,
+    ...(program === 'etcdutl' && ETCDUTL_IGNORED_FLAGS),
     ...DISCOVERY_FLAGS,
     endpoints: GLOBAL_FLAGS.endpoints,
   });

@@ -70,3 +70,12 @@ t.test('invalid gateway arguments and grpc-proxy fail with a message', async (t)
     t.match(err, message);
   }
 });
+
+t.test('flags may precede start', async (t) => {
+  const flags = ['--endpoints', 'start:1', '--retry-delay=5s'];
+  const plan = readTcpGateway(['start', ...flags]);
+  t.strictSame(readTcpGateway([...flags, 'start']), plan);
+  t.strictSame(readTcpGateway(flags.toSpliced(2, 0, 'start')), plan);
+  t.throws(() => readTcpGateway(flags), /usage: kvorum etcd gateway start/);
+  t.throws(() => readTcpGateway([...flags, 'start', 'start']), /"start" is not a flag/);
+});
