@@ -10,9 +10,10 @@ import { ERRORS, ErrorCode } from './errors.ts';
 
 /**
  * The etcd version reported to clients. From 3.5.13 on, kube-apiserver and others use watch
- * progress requests. `--report-version` overrides it.
+ * progress requests, and kubeadm requires a minimum patch release. This is the release whose test
+ * suites kvorum is checked against. `--report-version` overrides it.
  */
-export const ETCD_VERSION = '3.6.0';
+export const ETCD_VERSION = '3.6.13';
 
 /** The etcd release that a gateway reports, and the responses that depend on it. */
 export type EtcdRelease = {

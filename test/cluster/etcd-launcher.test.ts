@@ -117,6 +117,37 @@ t.test('a member lists its name and client URL before they are committed', async
   );
 });
 
+t.test("etcd's API shows a new voter as a voter while it awaits promotion", async (t) => {
+  const directory = await directoryOf(t);
+  const places = await choosePlaces(['a', 'b', 'c']);
+  const [first, second, third] = places as [Places, Places, Places];
+  await start(t, directory, first, []);
+  const add = async ({ peer }: Places, isLearner: boolean) => {
+    const body = { peerURLs: [urlOf(peer)], isLearner };
+    const { member } = await ask(first.client, 'cluster/member/add', body);
+    return member as { ID: string; isLearner?: boolean };
+  };
+  const [voter, learner] = [await add(second, false), await add(third, true)];
+  t.strictSame([voter.isLearner, learner.isLearner], [undefined, true]);
+  const { members: listed } = await ask(first.client, 'cluster/member/list', {});
+  const shown = (listed as (typeof voter)[]).flatMap(({ ID, isLearner }) => (isLearner ? ID : []));
+  t.strictSame(shown, [learner.ID]);
+  const own = await (await fetch(`${urlOf(first.client)}/ui/member`)).json();
+  t.strictSame(own, { learners: [voter.ID, learner.ID] }, 'the web UI shows the learner phase');
+
+  // A future voter that is offline delays the promotion of the other.
+  const [absent] = await choosePlaces(['d']);
+  await add(absent!, false);
+  const cluster = `--initial-cluster=${initialCluster([...places, absent!])}`;
+  for (const [place, isLearner] of [
+    [second, undefined],
+    [third, true],
+  ] as const) {
+    await start(t, directory, place, [cluster, '--initial-cluster-state=existing']);
+    t.equal((await ask(place.client, 'maintenance/status', {})).isLearner, isLearner);
+  }
+});
+
 t.test('three members bootstrap, and a fourth joins only after member add', async (t) => {
   const directory = await directoryOf(t);
   const places = await choosePlaces(['b', 'a', 'c', 'd']);

@@ -20,8 +20,8 @@ t.test('etcdctl flags, ETCDCTL_ variables and the v2 API mode are honoured', asy
   t.equal(await run('etcdctl get a'), 'a\n1\n');
   const wide = { ETCDCTL_WRITE_OUT: 'fields', KVORUM_WRITE_OUT: 'json' };
   t.match(await run('etcdctl get a', wide), /^"Key" : "a"$/m);
-  t.equal(await run('etcdctl version'), 'etcdctl version: 3.6.0\nAPI version: 3.6\n');
-  t.equal(await run('etcdutl version'), 'etcdutl version: 3.6.0\nAPI version: 3.6\n');
+  t.equal(await run('etcdctl version'), 'etcdctl version: 3.6.13\nAPI version: 3.6\n');
+  t.equal(await run('etcdutl version'), 'etcdutl version: 3.6.13\nAPI version: 3.6\n');
 
   const second = { ETCDCTL_API: '2' };
   t.equal(await run(`etcdctl --endpoints ${endpoint} set /x 2`, second), '2\n');

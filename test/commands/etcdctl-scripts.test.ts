@@ -47,6 +47,13 @@ t.test('flags are read in any position and spelling, but not after --', async (t
   t.match(await readEtcdctl(['etcdctl', '--version'], V2), { answer: /\nAPI version: 2\n$/ });
 });
 
+t.test('etcdutl accepts --timeout anywhere', async (t) => {
+  for (const given of ['--timeout 5s snapshot status f', 'snapshot status f --timeout=0']) {
+    const line = await readEtcdctl(['etcdutl', ...given.split(' ')], {});
+    t.strictSame('args' in line && line.args, ['snapshot', 'status', 'f'], given);
+  }
+});
+
 t.test('against a node', async (t) => {
   const { endpoint, client, run } = await startOneNode(t);
   const url = `http://${endpoint}`;
@@ -89,6 +96,8 @@ t.test('against a node', async (t) => {
     const added = `Added member named n with ID ${idOf(2)} to cluster\n\nETCD_NAME="n"\n`;
     t.match((await ctl(`member add n ${peer}`, V2)).out, added);
     t.match((await ctl('member list', V2)).out, `${idOf(2)}[unstarted]: peerURLs=${peer}\n`);
+    t.notMatch((await ctl('member list')).out, /true\n/, 'a future voter is shown as a voter');
+    t.match((await run('member list')).out, /true\n$/, "but not by kvorum's own command");
     const removed = await ctl(`member remove ${idOf(2)}`, V2);
     t.equal(removed.out, `Removed member ${idOf(2)} from cluster\n`);
   });

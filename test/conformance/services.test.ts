@@ -130,6 +130,6 @@ t.test('a new node is healthy, has no users and rejects an invalid peer URL', as
     message: 'etcdserver: given member URLs are invalid',
   });
   const status = await grpc.call(MaintenanceService.Status, {});
-  t.match(status, { version: '3.6.0', storageVersion: '3.6.0', isLearner: false, errors: [] });
+  t.match(status, { version: '3.6.13', storageVersion: '3.6.0', isLearner: false, errors: [] });
   t.equal(status.leader, status.header?.member_id);
 });

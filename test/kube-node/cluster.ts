@@ -18,8 +18,8 @@ export const KUBERNETES_PROGRAMS = [...RUNTIME_PROGRAMS, ...plane.CONTROL_PLANE_
 export async function startKubernetes(layout: string, ...names: readonly string[]): Promise<void> {
   await startContainerd();
   await Promise.all([
-    importLayout(layout, 'localhost/etcd:3.6.0', ...names),
-    plane.writeKubeadmFiles({ imageRepository: 'localhost', imageTag: '3.6.0' }),
+    importLayout(layout, 'localhost/etcd:3.6.13', ...names),
+    plane.writeKubeadmFiles({ imageRepository: 'localhost', imageTag: '3.6.13' }),
   ]);
   // This image does not run as root.
   await run('chown -R 65532 /var/lib/etcd /etc/kubernetes/pki/etcd');

@@ -1,6 +1,7 @@
 /** `kvorum endpoint status|health|hashkv`: queries each endpoint individually. */
 
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
+import { MemberGoal } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { hasCode } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
@@ -50,7 +51,7 @@ const endpointStatusCommand = defineCommand({
       context,
       endpoints,
       'get the status of endpoint',
-      (endpoint) => invocation.client.status({ endpoint }),
+      (endpoint) => readStatus(invocation, endpoint),
     );
     const statuses: EndpointStatus[] = responses.map(([endpoint, status]) => ({
       endpoint,
@@ -102,6 +103,18 @@ const endpointHashkvCommand = defineCommand({
     if (last !== undefined) throw new CommandError(ExitCode.Error, last);
   },
 });
+
+/** Reads a node's status. As in etcd's API, `kvorum etcdctl` shows a future voter as a voter. */
+async function readStatus(
+  { client, isEtcdctl }: Invocation,
+  endpoint: string,
+): Promise<EndpointStatus['status']> {
+  const status = await client.status({ endpoint });
+  if (!isEtcdctl || !status.isLearner) return status;
+  const reply = await client.members().catch(() => undefined);
+  const own = reply?.members.find(({ id }) => id === status.nodeId);
+  return { ...status, isLearner: own === undefined || own.goal === MemberGoal.Learner };
+}
 
 /** Calls `query` for each endpoint and logs failures to stderr. Returns responses and failures. */
 export async function queryEach<T>(

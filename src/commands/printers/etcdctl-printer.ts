@@ -1,11 +1,12 @@
 /**
  * Adapts a printer for `kvorum etcdctl`, which shows the cluster as etcd's API does: with 64-bit
- * member IDs, members in the order of those IDs, and an etcd version.
+ * member IDs, members in the order of those IDs, only permanent learners as learners, and an
+ * etcd version.
  */
 
 import type { Member, MembersReply } from '../../../include/client.ts';
 import { ETCD_VERSION } from '../../../include/gateway.ts';
-import { NO_NODE, type NodeId } from '../../../include/node.ts';
+import { MemberGoal, NO_NODE, type NodeId } from '../../../include/node.ts';
 import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
 import { omitPlacement } from '../../base/placement.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
@@ -60,6 +61,7 @@ function createMemberPrinter(
       members: sorted(reply).members.map((member) => ({
         ...omitPlacement(member),
         id: id(member.id),
+        isLearner: member.goal === MemberGoal.Learner,
       })),
       ...('added' in reply && Array.isArray(reply.added) && { added: reply.added.map(id) }),
     };

@@ -2,6 +2,7 @@
  * Operator actions that etcd's API lacks. Any member accepts them.
  *
  * - `PUT /ui/leader?to=ID`: transfers leadership to the member with that etcd ID.
+ * - `GET /ui/member`: lists the etcd IDs of all learners, including those that await promotion.
  * - `PUT /ui/member?at=HOST:PORT[&replace=ID]`: adds a member, optionally replacing another.
  * - `PUT /ui/log?level=LEVEL`: sets the log level of all members.
  */
@@ -11,6 +12,7 @@ import { LOG_LEVELS } from '../../../include/log.ts';
 import { FrameType, type MemberStep, MemberStepKind } from '../../../include/rpc.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { RpcError } from '../calls/call.ts';
+import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Caller, senderOf } from '../calls/principal.ts';
 import type { Exchange } from '../http/exchange.ts';
@@ -23,6 +25,15 @@ export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> 
   return handleAsRoot(node, exchange, async (parameters, caller) => {
     const target = await memberIn(node, parameters, 'to');
     await node.request({ type: FrameType.MoveLeader, body: { target } }, caller);
+  });
+}
+
+/** Responds with the members that do not vote. etcd's API shows a future voter as a voter. */
+export function listLearners(node: NodeClient, exchange: Exchange): Promise<void> {
+  return respondJson(exchange, async (caller) => {
+    const body = { serializable: true };
+    const { configuration } = await node.request({ type: FrameType.MemberList, body }, caller);
+    return { learners: configuration.learners.map((id) => String(memberIdOf(node.clusterId, id))) };
   });
 }
 

@@ -16,7 +16,7 @@ import { type FaultSwitch, handleFaults } from './faults-page.ts';
 import { handleLimits } from './limits-page.ts';
 import { LivePage } from './live-page.ts';
 import { createLoadPage } from './load-page.ts';
-import { addMember, moveLeader, setLevel } from './member-pages.ts';
+import { addMember, listLearners, moveLeader, setLevel } from './member-pages.ts';
 import { filePages } from './page-files.ts';
 import { handleTimes } from './times-page.ts';
 import { handleUsage } from './usage-page.ts';
@@ -48,6 +48,8 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
     if (exchange.method === 'GET') void cluster.handleLog(exchange);
     else void setLevel(node, exchange, () => cluster.findAddresses());
   };
+  const handleMember = (exchange: Exchange): void =>
+    void (exchange.method === 'GET' ? listLearners : addMember)(node, exchange);
   const pages = new Map<string, Page>([
     ['/', get(redirectBrowser)],
     ['/ui', get(redirectBrowser)],
@@ -67,7 +69,7 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
       { methods: ['GET', 'PUT', 'DELETE'], handle: (each) => void handleLimits(node, each) },
     ],
     ['/ui/leader', put((exchange) => void moveLeader(node, exchange))],
-    ['/ui/member', put((exchange) => void addMember(node, exchange))],
+    ['/ui/member', { methods: ['GET', 'PUT'], handle: handleMember }],
     ['/ui/session', put((exchange) => handleSession(exchange, isSecure))],
   ]);
   if (faults !== undefined) {

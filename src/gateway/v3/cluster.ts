@@ -1,4 +1,9 @@
-/** etcd's Cluster service: lists and changes the membership. */
+/**
+ * etcd's Cluster service: lists and changes the membership.
+ *
+ * A new voter is a learner until it has caught up. etcd has no such phase, and its clients expect
+ * the role that they requested, so this API reports only permanent learners as learners.
+ */
 
 import {
   MemberGoal,
@@ -25,6 +30,9 @@ import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Caller, GATEWAY_CALLER, senderOf } from '../calls/principal.ts';
 import { checkRoot } from './check-root.ts';
+
+/** Status must respond without a leader, so it waits only this long for a member list. */
+const OWN_RECORD_TIMEOUT_MS = 1_000;
 
 /** Default values for the fields of a membership change step. */
 export const NO_STEP: Omit<MemberStep, 'kind'> = {
@@ -90,6 +98,20 @@ export async function nodeIdOf(node: NodeClient, memberId: bigint): Promise<Node
   return found.id;
 }
 
+/** Returns whether the local member is meant to vote. False if it cannot find its own record. */
+export async function isMeantToVote(node: NodeClient): Promise<boolean> {
+  // A new member's own list lacks it until it has applied its addition.
+  for (const serializable of [true, false]) {
+    const request = { type: FrameType.MemberList, body: { serializable } } as const;
+    const reply = await node
+      .request(request, GATEWAY_CALLER, OWN_RECORD_TIMEOUT_MS)
+      .catch(() => undefined);
+    const own = reply && rosterOf(reply).members.find(({ id }) => id === node.nodeId);
+    if (own !== undefined) return own.goal !== MemberGoal.Learner;
+  }
+  return false;
+}
+
 /** Requests a membership change of one step. */
 export function changeMembers(node: NodeClient, caller: Caller, step: MemberStep) {
   const body = { steps: [checkStep(step)], force: false };
@@ -105,7 +127,7 @@ function headerOf(node: NodeClient, reply: ReplyHeader): ResponseHeader {
 /** Returns the members in etcd's format, sorted by ID. */
 export function membersOf(node: NodeClient, reply: MembersReport): Member[] {
   return rosterOf(reply)
-    .members.map((record) => memberOf(node, withAdvertised(node, record), reply))
+    .members.map((record) => memberOf(node, withAdvertised(node, record)))
     .sort((a, b) => (a.ID < b.ID ? -1 : 1));
 }
 
@@ -118,7 +140,7 @@ function withAdvertised({ nodeId, advertised }: NodeClient, record: MemberRecord
   return { ...record, name: record.name || advertised.name, ...urlsOf(advertised) };
 }
 
-function memberOf(node: NodeClient, record: MemberRecord, reply: MembersReport): Member {
+function memberOf(node: NodeClient, record: MemberRecord): Member {
   const { clusterId, peerScheme, clientScheme } = node;
   const { id, name, goal } = record;
   const { peerUrls, clientUrls } = shownUrls(record, peerScheme, clientScheme);
@@ -127,7 +149,7 @@ function memberOf(node: NodeClient, record: MemberRecord, reply: MembersReport):
     name,
     peerURLs: peerUrls,
     clientURLs: clientUrls,
-    isLearner: goal === MemberGoal.Learner || reply.configuration.learners.includes(id),
+    isLearner: goal === MemberGoal.Learner,
   };
 }
 

@@ -13,7 +13,7 @@ import type { NodeClient } from '../calls/node-client.ts';
 import type { Caller } from '../calls/principal.ts';
 import { errorsOf, handleAlarm } from './alarms.ts';
 import { checkRoot } from './check-root.ts';
-import { nodeIdOf } from './cluster.ts';
+import { isMeantToVote, nodeIdOf } from './cluster.ts';
 import { downgradeInfo, handleDowngrade } from './downgrade.ts';
 import { streamSnapshot } from './snapshot.ts';
 
@@ -85,7 +85,7 @@ async function statusResponse(
     raftAppliedIndex: status.appliedIndex,
     errors: errorsOf(node, status),
     dbSizeInUse: status.dbSizeInUseBytes,
-    isLearner: status.isLearner,
+    isLearner: status.isLearner && !(await isMeantToVote(node)),
     storageVersion: isBefore36 ? '' : clusterVersion,
     dbSizeQuota: isBefore36 ? 0 : status.quotaBytes,
     downgradeInfo: isBefore36 ? undefined : downgradeInfo(status, release),

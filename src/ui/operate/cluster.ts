@@ -1,6 +1,6 @@
-/** The cluster as the operations page reads it, through etcd's API. */
+/** The cluster as the operations page reads it, mostly through etcd's API. */
 
-import { callGateway } from '../api-client.ts';
+import { callGateway, getJson } from '../api-client.ts';
 import { memberName } from '../member-names.ts';
 import type { Attempt } from '../use-action.ts';
 
@@ -23,8 +23,9 @@ export type Cluster = {
 };
 
 export async function readCluster(): Promise<Cluster> {
-  const [list, status, alarm] = await Promise.all([
+  const [list, { learners }, status, alarm] = await Promise.all([
     callGateway<{ members: Member[] }>('cluster/member/list', {}),
+    getJson<{ learners: string[] }>('member'),
     callGateway<{ leader?: string; dbSizeInUse?: string; header: { revision?: string } }>(
       'maintenance/status',
       {},
@@ -32,7 +33,9 @@ export async function readCluster(): Promise<Cluster> {
     callGateway<{ alarms?: Alarm[] }>('maintenance/alarm', {}),
   ]);
   return {
-    members: list.members.toSorted((a, b) => displayName(a).localeCompare(displayName(b))),
+    members: list.members
+      .map((member) => ({ ...member, isLearner: learners.includes(member.ID) }))
+      .sort((a, b) => displayName(a).localeCompare(displayName(b))),
     leader: status.leader ?? '0',
     revision: Number(status.header.revision ?? 1),
     inUseBytes: Number(status.dbSizeInUse ?? 0),

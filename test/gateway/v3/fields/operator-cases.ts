@@ -1,7 +1,6 @@
 /** Field cases of the Cluster, Maintenance, health and reflection services. */
 
 import { GrpcCode } from '../../../../include/gateway.ts';
-import { MemberGoal } from '../../../../include/node.ts';
 import { ClusterService as Cluster } from '../../../../src/etcd/schema/cluster.ts';
 import { HealthService as Health } from '../../../../src/etcd/schema/health.ts';
 import { MaintenanceService as Maintenance } from '../../../../src/etcd/schema/maintenance.ts';
@@ -45,9 +44,7 @@ function addCase(fields: string, expected: unknown, peerURLs: string[]): FieldCa
   return fieldCase(Cluster.MemberAdd, fields, expected, (s) =>
     thenRemove(s, async () => {
       const { member } = await s.test({ peerURLs, isLearner: true });
-      // A future voter is also listed as a learner until it has caught up.
-      const goal = s.servers.member.raft.configuration.roster?.members.at(-1)?.goal;
-      return [member?.peerURLs, goal];
+      return [member?.peerURLs, member?.isLearner];
     }),
   );
 }
@@ -62,8 +59,8 @@ function updateCase(fields: string, expected: unknown, peerURLs: string[]): Fiel
 }
 
 const CLUSTER_CASES: readonly FieldCase[] = [
-  addCase('peerURLs isLearner', [[URL_A], MemberGoal.Learner], [URL_A]),
-  addCase('peerURLs', [[URL_A, URL_B], MemberGoal.Learner], [URL_A, URL_B]),
+  addCase('peerURLs isLearner', [[URL_A], true], [URL_A]),
+  addCase('peerURLs', [[URL_A, URL_B], true], [URL_A, URL_B]),
   updateCase('ID peerURLs', [URL_B], [URL_B]),
   updateCase('peerURLs', [URL_A, URL_B], [URL_B, URL_A]),
   fieldCase(Cluster.MemberRemove, 'ID', [], (s) =>
