@@ -74,7 +74,13 @@ t.test('against a node', async (t) => {
     });
     t.match((await ctl('put a 1 -w fields')).out, `"MemberID" : ${decimal}\n`);
     const status = await ctl('endpoint --cluster status');
-    t.match(status.out, RegExp(`^${url}, ${id}, ${ETCD_VERSION}, [^,]+, true, false, `));
+    const sizes = '[^,]+B, [^,]+B, \\d+%, [^,]+B';
+    const rest = 'true, false, \\d+, \\d+, \\d+, , , false';
+    t.match(status.out, RegExp(`^${url}, ${id}, ${ETCD_VERSION}, 3.6.0, ${sizes}, ${rest}\n$`));
+    t.match((await ctl('endpoint status -w table')).out, /STORAGE VERSION.*DOWNGRADE ENABLED/);
+    t.match((await ctl('endpoint status -w json')).out, '"storageVersion":"3.6.0"');
+    t.match((await ctl('endpoint status -w fields')).out, '"DowngradeEnabled" : false\n');
+    t.match((await ctl('endpoint hashkv')).out, /^[^,]+, \d+, 2\n$/);
     t.match((await ctl('endpoint status -w json')).out, `"leader":${decimal},`);
     t.equal((await ctl(`move-leader ${id}`)).out, `Leadership transferred from ${id} to ${id}\n`);
     t.match((await ctl('member list', V2)).out, RegExp(`^${id}: name=node-0 .* isLeader=true\n$`));

@@ -5,11 +5,13 @@
  */
 
 import type { Member, MembersReply } from '../../../include/client.ts';
-import { ETCD_VERSION } from '../../../include/gateway.ts';
+import { ETCD_VERSION, etcdRelease } from '../../../include/gateway.ts';
 import { MemberGoal, NO_NODE, type NodeId } from '../../../include/node.ts';
 import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
 import { omitPlacement } from '../../base/placement.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
+import { downgradeInfo } from '../../gateway/v3/downgrade.ts';
+import { createEndpointPrinter } from './etcdctl-endpoints.ts';
 import { createV2MemberPrinter, printMemberChange } from './etcdctl-members.ts';
 import type { MemberPrinter, Output, Printer } from './printer.ts';
 
@@ -27,18 +29,29 @@ export function createEtcdctlPrinter(
   output: Output,
   style: EtcdctlStyle,
 ): Printer {
+  const { format } = style;
+  const hasColumns = format === 'simple' || format === 'table';
+  const endpoints = hasColumns ? createEndpointPrinter(output, format) : printer;
+  const release = etcdRelease(ETCD_VERSION)!;
   return {
     ...withEtcdHeaders(printer),
     ...createMemberPrinter(printer, output, style),
     moveLeader: (reply, target) => printer.moveLeader(withEtcdId(reply), etcdId(reply, target)),
     alarms: (reply) => printer.alarms({ ...withEtcdAlarms(reply), stalled: [] }),
     endpointHash: (hashes) =>
-      printer.endpointHash(hashes.map((each) => ({ ...each, reply: withEtcdId(each.reply) }))),
+      endpoints.endpointHash(hashes.map((each) => ({ ...each, reply: withEtcdId(each.reply) }))),
     endpointStatus: (statuses) =>
-      printer.endpointStatus(
+      endpoints.endpointStatus(
         statuses.map(({ endpoint, status }) => {
           const leader = status.leader === NO_NODE ? NO_NODE : etcdId(status, status.leader);
-          return { endpoint, status: { ...withEtcdAlarms(status), leader, version: ETCD_VERSION } };
+          return {
+            endpoint,
+            status: { ...withEtcdAlarms(status), leader, version: ETCD_VERSION },
+            etcd: {
+              storageVersion: release.clusterVersion,
+              downgradeInfo: downgradeInfo(status, release),
+            },
+          };
         }),
       ),
   };

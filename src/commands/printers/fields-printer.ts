@@ -60,9 +60,10 @@ function createClusterPrinter(output: Output): Partial<ClusterPrinter> {
     printField(output, name, value);
   return {
     endpointStatus: (statuses) => {
-      for (const { endpoint, status } of statuses) {
+      for (const { endpoint, status, etcd } of statuses) {
         printHeaderFields(output, status);
         field('Version', goQuote(Buffer.from(status.version)));
+        if (etcd) field('StorageVersion', goQuote(Buffer.from(etcd.storageVersion)));
         field('DBSize', status.dbSizeBytes);
         field('DBSizeInUse', status.dbSizeInUseBytes);
         field('DBSizeQuota', status.quotaBytes);
@@ -73,6 +74,10 @@ function createClusterPrinter(output: Output): Partial<ClusterPrinter> {
         field('RaftAppliedIndex', status.appliedIndex);
         field('Errors', `[${listAlarms(status).map(alarmText).join(' ')}]`);
         field('Endpoint', goQuote(Buffer.from(endpoint)));
+        if (etcd) {
+          field('DowngradeTargetVersion', goQuote(Buffer.from(etcd.downgradeInfo.targetVersion)));
+          field('DowngradeEnabled', etcd.downgradeInfo.enabled);
+        }
         output('\n');
       }
     },

@@ -70,7 +70,7 @@ function createClusterPrinter(print: (value: Json) => void): ClusterPrinter {
     moveLeader: (reply) => print({ header: headerJson(reply) }),
     endpointStatus: (statuses) =>
       print(
-        statuses.map(({ endpoint, status }) => ({
+        statuses.map(({ endpoint, status, etcd }) => ({
           Endpoint: endpoint,
           Status: {
             header: headerJson(status),
@@ -84,6 +84,8 @@ function createClusterPrinter(print: (value: Json) => void): ClusterPrinter {
             dbSizeInUse: omitEmpty(status.dbSizeInUseBytes),
             dbSizeQuota: omitEmpty(status.quotaBytes),
             isLearner: omitEmpty(status.isLearner),
+            storageVersion: etcd?.storageVersion,
+            downgradeInfo: etcd && (etcd.downgradeInfo.enabled ? etcd.downgradeInfo : {}),
           },
         })),
       ),

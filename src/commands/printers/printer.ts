@@ -38,6 +38,7 @@ import type {
   StatusReply,
   TxnReply,
 } from '../../../include/rpc.ts';
+import type { DowngradeInfo } from '../../etcd/schema/maintenance.ts';
 
 /**
  * A printer's destination. Buffers are written unchanged, and strings as UTF-8, except that a TTY
@@ -54,7 +55,12 @@ export type PairStyle = {
 };
 
 /** The status of one endpoint that responded. */
-export type EndpointStatus = { readonly endpoint: string; readonly status: StatusReply };
+export type EndpointStatus = {
+  readonly endpoint: string;
+  readonly status: StatusReply;
+  /** The further fields of etcd's response, under `kvorum etcdctl`. */
+  readonly etcd?: { readonly storageVersion: string; readonly downgradeInfo: DowngradeInfo };
+};
 
 /** The hash of one endpoint that responded. */
 export type EndpointHash = { readonly endpoint: string; readonly reply: HashKvReply };
