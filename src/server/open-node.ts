@@ -13,6 +13,7 @@ import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { RootLogin } from './bootstrap/enable-auth.ts';
 import type { MemberIdentity } from './bootstrap/join.ts';
 import { dataDirAround } from './etcd-import/layout.ts';
+import { staleDatabaseFamily } from './etcd-import/stale-database.ts';
 import { KeptEvents } from './log/kept-events.ts';
 import { formatUrls, memberAddress, peerListeners } from './urls.ts';
 
@@ -29,6 +30,8 @@ export type NodeStart = {
   /** The secret with which the node's front-end threads authenticate. */
   readonly secret: string;
   readonly dial: OpenStream | undefined;
+  /** The path of etcd's database, if a takeover has left it behind. */
+  readonly staleDatabase?: string | undefined;
   readonly onFatal: (cause: unknown) => void;
 };
 
@@ -62,7 +65,10 @@ export async function openNode(
   const backups =
     config.backup &&
     new (await import('./backup/backups.ts')).Backups(config.backup, config.dataDir, log);
-  const collectMetrics = () => backups?.families() ?? [];
+  const collectMetrics = () => [
+    staleDatabaseFamily(start.staleDatabase),
+    ...(backups?.families() ?? []),
+  ];
   const node = await startNode(
     {
       ...nodeOptions(start),

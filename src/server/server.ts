@@ -20,6 +20,7 @@ import { keepEnablingAuth } from './bootstrap/enable-auth.ts';
 import { announceMember, findIdentity } from './bootstrap/identity.ts';
 import { checkConfig } from './check-config.ts';
 import { createDataDir, markDataDir, prepareDataDir } from './etcd-import/data-dir.ts';
+import { reportStaleDatabase } from './etcd-import/stale-database.ts';
 import type { ServerLog } from './log/log.ts';
 import { type NodeStart, openNode } from './open-node.ts';
 import type { StartObserver } from './start-observer.ts';
@@ -104,6 +105,7 @@ export async function startServer(given: ServerConfig, host: ServerHost): Promis
     rootLogin,
     secret: host.secret ?? generateSecret(),
     dial: host.dial,
+    staleDatabase: reportStaleDatabase(given.dataDir, config.dataDir, log),
     onFatal: (cause) => host.onFatal(cause, log),
   };
   const serve = async (first: NodeStart): Promise<Server> => {

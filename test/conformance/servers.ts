@@ -5,7 +5,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { type ProcessCluster, startCluster } from '../cluster/processes.ts';
+import { NodeProcess, type ProcessCluster, startCluster } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 
 /** A kvorum cluster and its client ports. */
@@ -76,4 +76,25 @@ export async function startEtcdProcess(
     if (child.exitCode !== null) throw new Error('etcd ended');
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
+}
+
+/** Starts `kvorum etcd` on the data directory `data` in `directory`. It ends with the test. */
+export async function takeOver(
+  t: Test,
+  directory: string,
+  flags: readonly string[] = [],
+): Promise<{ readonly endpoint: string; readonly node: NodeProcess }> {
+  const [client = '', peer = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const args = [
+    ...['etcd', '--data-dir=data', '--log-outputs=stdout', ...flags],
+    ...[`--listen-peer-urls=http://${peer}`, `--initial-advertise-peer-urls=http://${peer}`],
+    ...[`--listen-client-urls=http://${client}`, `--advertise-client-urls=http://${client}`],
+  ];
+  const node = new NodeProcess(0, peer, args, directory);
+  t.teardown(async () => {
+    node.kill('SIGKILL');
+    await node.ended;
+  });
+  await node.waitFor(({ event }) => event === 'gateway started');
+  return { endpoint: client, node };
 }

@@ -4,10 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { NodeProcess } from '../cluster/processes.ts';
-import { freePorts } from '../free-ports.ts';
 import { needs } from '../requirements.ts';
-import { startEtcdProcess } from './servers.ts';
+import { startEtcdProcess, takeOver } from './servers.ts';
 
 t.setTimeout(120_000);
 
@@ -78,22 +76,6 @@ async function read(endpoint: string): Promise<Json> {
   return { revision: (header as Json).revision, kvs, roles, leases };
 }
 
-async function takeOver(t: Test, directory: string): Promise<string> {
-  const [client = '', peer = ''] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
-  const args = [
-    ...['etcd', '--data-dir=data', '--log-outputs=stdout'],
-    ...[`--listen-peer-urls=http://${peer}`, `--initial-advertise-peer-urls=http://${peer}`],
-    ...[`--listen-client-urls=http://${client}`, `--advertise-client-urls=http://${client}`],
-  ];
-  const node = new NodeProcess(0, peer, args, directory);
-  t.teardown(async () => {
-    node.kill('SIGKILL');
-    await node.ended;
-  });
-  await node.waitFor(({ event }) => event === 'gateway started');
-  return client;
-}
-
 for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
   t.test(`rejected writes stay rejected after etcd got ${signal}`, needs('etcd'), async (t) => {
     const directory = await mkdtemp(join(tmpdir(), 'kvorum-take-over-'));
@@ -105,6 +87,6 @@ for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
     await write(t, etcd.endpoint);
     const expected = await read(etcd.endpoint);
     await etcd.kill(signal);
-    t.strictSame(await read(await takeOver(t, directory)), expected);
+    t.strictSame(await read((await takeOver(t, directory)).endpoint), expected);
   });
 }

@@ -8,9 +8,13 @@ import { printJson } from '../../base/go-json.ts';
 import { fullPlacement, usesPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import { printable } from '../../base/printable.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
-import { labelsOf, type NodeSample } from '../../client/operations/node-rates.ts';
+import { labelsOf, type NodeSample, numberOf } from '../../client/operations/node-rates.ts';
 import { roundTripsOf, type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
 import { describeConflict } from '../../node/standing/conflicts.ts';
+import {
+  STALE_DATABASE_METRIC,
+  STALE_DATABASE_REMEDY,
+} from '../../server/etcd-import/stale-database.ts';
 import { goQuote } from './go-quote.ts';
 import {
   drawRoundTrips,
@@ -32,6 +36,7 @@ type Row = StatusRow &
     readonly conflict: ConflictKind | undefined;
     readonly isRejoining: true | undefined;
     readonly foreignNodes: readonly ForeignNode[] | undefined;
+    readonly hasStaleEtcdDatabase: true | undefined;
   };
 
 /** A node of another history that a member refuses. */
@@ -65,6 +70,7 @@ export function printClusterStatus(
       conflict: conflict?.kind,
       isRejoining: isRejoining || undefined,
       foreignNodes: sample && foreignNodesOf(sample),
+      hasStaleEtcdDatabase: (sample && numberOf(sample, STALE_DATABASE_METRIC) === 1) || undefined,
       ...placement,
     };
   });
@@ -93,6 +99,7 @@ export function printClusterStatus(
   }
   if (rows.some(({ conflict, foreignNodes }) => conflict ?? foreignNodes))
     output('Run `kvorum diagnose` for the next step.\n');
+  output(formatWarnings(rows.filter((row) => row.hasStaleEtcdDatabase).map(describeStale)));
   if (backup !== undefined) output(describeBackup(backup));
 }
 
@@ -102,6 +109,11 @@ function foreignNodesOf(sample: NodeSample): ForeignNode[] | undefined {
   );
   const nodes = addresses.map((address, slot) => ({ address, history: histories[slot] ?? '' }));
   return nodes.length === 0 ? undefined : nodes;
+}
+
+function describeStale({ id = 0 }: Row): string {
+  const what = `node ${hexId(id)} still has etcd's member/snap/db, which is no longer updated`;
+  return `${what}: ${STALE_DATABASE_REMEDY}`;
 }
 
 function describeForeign({ address, history }: ForeignNode): string {
@@ -170,6 +182,7 @@ function printFields(output: Output, row: Row, backup: BackupView | undefined): 
   field('Conflict', row.conflict);
   field('IsRejoining', row.isRejoining);
   for (const node of row.foreignNodes ?? []) field('ForeignNode', describeForeign(node));
+  field('HasStaleEtcdDatabase', row.hasStaleEtcdDatabase);
   field('Leader', row.leader);
   field('RaftTerm', row.term);
   field('RaftAppliedIndex', row.applied);
