@@ -26,7 +26,7 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
     'lmdb',
     'map',
   ],
-  etcd: ['store', 'wal', 'database', 'bbolt', 'schema', TOP, 'protobuf'],
+  etcd: ['store', 'v2', 'wal', 'database', 'bbolt', 'schema', TOP, 'protobuf'],
   node: [
     TOP,
     'admit',

@@ -199,10 +199,64 @@ export const ConfChange: MessageType<ConfChange> = new MessageType(
 export type V2Request = {
   method: Buffer;
   path: Buffer;
+  val: Buffer;
+  dir: boolean;
+  prev_value: Buffer;
+  prev_index: number;
+  prev_exist: boolean | undefined;
+  expiration: bigint;
+  recursive: boolean;
+  time: bigint;
+  refresh: boolean;
 };
 
 export const V2Request: MessageType<V2Request> = new MessageType(
   'storage.V2Request',
-  () => ({ method: NO_BYTES, path: NO_BYTES }),
-  () => [field(2, 'method', Kind.Bytes), field(3, 'path', Kind.Bytes)],
+  () => ({
+    method: NO_BYTES,
+    path: NO_BYTES,
+    val: NO_BYTES,
+    dir: false,
+    prev_value: NO_BYTES,
+    prev_index: 0,
+    prev_exist: undefined,
+    expiration: 0n,
+    recursive: false,
+    time: 0n,
+    refresh: false,
+  }),
+  () => [
+    field(2, 'method', Kind.Bytes),
+    field(3, 'path', Kind.Bytes),
+    field(4, 'val', Kind.Bytes),
+    field(5, 'dir', Kind.Bool),
+    field(6, 'prev_value', Kind.Bytes),
+    field(7, 'prev_index', Kind.Uint64Number),
+    field(8, 'prev_exist', Kind.Bool, { oneof: '_prev_exist' }),
+    field(9, 'expiration', Kind.Int64),
+    field(12, 'recursive', Kind.Bool),
+    field(15, 'time', Kind.Int64),
+    field(17, 'refresh', Kind.Bool),
+  ],
+);
+
+export type SnapshotFile = {
+  crc: number;
+  data: Buffer;
+};
+
+export const SnapshotFile: MessageType<SnapshotFile> = new MessageType(
+  'storage.SnapshotFile',
+  () => ({ crc: 0, data: NO_BYTES }),
+  () => [field(1, 'crc', Kind.Uint32), field(2, 'data', Kind.Bytes)],
+);
+
+export type RaftSnapshot = {
+  data: Buffer;
+};
+
+export const RaftSnapshot: MessageType<RaftSnapshot> = new MessageType(
+  'storage.RaftSnapshot',
+  () => ({ data: NO_BYTES }),
+  () => [field(1, 'data', Kind.Bytes)],
 );

@@ -5,10 +5,10 @@ import { ConfChange, WalMetadata } from '../schema/storage.ts';
 import type { EtcdLog } from './read-log.ts';
 
 /** The entry type of membership changes. */
-const CONF_CHANGE = 1;
+export const CONF_CHANGE = 1;
 
 /** The types of membership changes. */
-const Change = { Add: 0, Remove: 1, Update: 2, AddLearner: 3 } as const;
+export const Change = { Add: 0, Remove: 1, Update: 2, AddLearner: 3 } as const;
 
 /** A member of an etcd cluster. */
 export type EtcdMember = { readonly name: string; readonly peerUrls: readonly string[] };

@@ -22,6 +22,8 @@ const READ_BYTES = 1024 * 1024;
 
 const FRAME_BYTES = 8;
 
+const NO_DATA = Buffer.alloc(0);
+
 /** An entry of the log. */
 export type LoggedEntry = {
   readonly index: number;
@@ -48,13 +50,23 @@ export function createLog(): EtcdLog {
   return { entries: new Map(), lastIndex: 0, term: 0, commit: 0 };
 }
 
+/** Selects the entries whose data is kept in memory. Its argument's data is a view. */
+export type EntryFilter = (entry: LoggedEntry) => boolean;
+
 /**
  * Reads a WAL segment into `log`.
  *
  * @param after entries up to and including this index are skipped
+ * @param isNeeded the data of other entries is left empty
  * @throws KvorumError FrameMalformed
  */
-export function readSegment(log: EtcdLog, source: ByteSource, name: string, after: number): void {
+export function readSegment(
+  log: EtcdLog,
+  source: ByteSource,
+  name: string,
+  after: number,
+  isNeeded: EntryFilter = () => true,
+): void {
   const records = new Records(source, name);
   const first = records.next();
   if (first?.type !== Kind.Checksum)
@@ -65,7 +77,7 @@ export function readSegment(log: EtcdLog, source: ByteSource, name: string, afte
     checksum = crc32c(data, checksum);
     if (checksum !== crc)
       throw corruptFileError(`${name} has a checksum mismatch at offset ${records.offset}`);
-    if (kind === Kind.Entry) applyEntryRecord(log, data, after);
+    if (kind === Kind.Entry) applyEntryRecord(log, data, after, isNeeded);
     else if (kind === Kind.State) applyStateRecord(log, data);
     else if (kind === Kind.Metadata) log.metadata = Buffer.from(data);
     else if (kind !== Kind.Snapshot) {
@@ -74,12 +86,26 @@ export function readSegment(log: EtcdLog, source: ByteSource, name: string, afte
   }
 }
 
-function applyEntryRecord(log: EtcdLog, bytes: Buffer, after: number): void {
-  const { type, term, index, data } = decodeRecord(RaftEntry, bytes);
+/** Returns the entries from `index` + 1 to `to`. @throws KvorumError FrameMalformed */
+export function entriesAfter(log: EtcdLog, index: number, to: number): LoggedEntry[] {
+  const entries: LoggedEntry[] = [];
+  for (let next = index + 1; next <= to; next += 1) {
+    const entry = log.entries.get(next);
+    if (entry === undefined) throw corruptFileError(`its log lacks entry ${next}`);
+    entries.push(entry);
+  }
+  return entries;
+}
+
+function applyEntryRecord(log: EtcdLog, bytes: Buffer, after: number, isNeeded: EntryFilter): void {
+  const entry = decodeRecord(RaftEntry, bytes);
+  const { type, term, index } = entry;
   // An entry that a new leader overwrote is dropped, along with all entries after it.
   for (let lost = log.lastIndex; lost > index; lost -= 1) log.entries.delete(lost);
   log.lastIndex = index;
-  if (index > after) log.entries.set(index, { index, term, type, data: Buffer.from(data) });
+  if (index <= after) return;
+  const data = isNeeded(entry) ? Buffer.from(entry.data) : NO_DATA;
+  log.entries.set(index, { index, term, type, data });
 }
 
 function applyStateRecord(log: EtcdLog, bytes: Buffer): void {

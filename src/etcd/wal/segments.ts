@@ -3,7 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { withFile } from '../file-source.ts';
-import { createLog, type EtcdLog, readSegment } from './read-log.ts';
+import { createLog, type EntryFilter, type EtcdLog, readSegment } from './read-log.ts';
 
 const SEGMENT_PATTERN = /^[0-9a-f]{16}-([0-9a-f]{16})\.wal$/;
 
@@ -22,8 +22,12 @@ export function listSegments(directory: string, index: number): string[] {
 }
 
 /** Reads consecutive segments in full. @throws KvorumError FrameMalformed (as rejection) */
-export async function readSegments(paths: readonly string[]): Promise<EtcdLog> {
+export async function readSegments(
+  paths: readonly string[],
+  isNeeded?: EntryFilter,
+): Promise<EtcdLog> {
   const log = createLog();
-  for (const path of paths) await withFile(path, (file) => readSegment(log, file, path, 0));
+  for (const path of paths)
+    await withFile(path, (file) => readSegment(log, file, path, 0, isNeeded));
   return log;
 }

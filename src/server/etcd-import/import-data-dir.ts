@@ -1,7 +1,7 @@
 /**
- * Imports the data directory of a stopped etcd: its database plus the WAL entries that follow it.
- * etcd's files are not modified, and the file `origin` in the node's directory records the state of
- * the database that was imported.
+ * Imports the data directory of a stopped etcd: its database, the WAL entries that follow it, and
+ * its v2 keys. etcd's files are not modified, and the file `origin` in the node's directory records
+ * the state of the database that was imported.
  *
  * etcd can therefore be started there again. If that happens, continuing from kvorum's state would
  * lose the writes made to etcd meanwhile, so the operator must choose which state to keep.
@@ -19,16 +19,17 @@ import { AlarmKind } from '../../../include/kvstore.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
+import { createSystemClock } from '../../base/clock.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { BoltReader } from '../../etcd/bbolt/reader.ts';
-import { corruptFileError } from '../../etcd/corruption.ts';
 import { hashContent, readAlarms, readMemberIds, readMeta } from '../../etcd/database/database.ts';
 import { withFile } from '../../etcd/file-source.ts';
 import { importEtcdFile } from '../../etcd/store/import.ts';
+import { importV2Keys } from '../../etcd/store/import-v2.ts';
+import { readV2Store } from '../../etcd/v2/read-store.ts';
 import { countMembers, type RestoredCluster, readRestoredCluster } from '../../etcd/wal/members.ts';
-import type { EtcdLog, LoggedEntry } from '../../etcd/wal/read-log.ts';
+import { entriesAfter } from '../../etcd/wal/read-log.ts';
 import { listSegments, readSegments } from '../../etcd/wal/segments.ts';
-import { mayHaveV2Keys } from '../../etcd/wal/v2-keys.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
 import { ORIGIN_NAME, restoreDirectory, restoredClusterId } from '../../node/start/restore.ts';
 import { newClusterOf } from '../discovery/new-cluster.ts';
@@ -39,10 +40,6 @@ import { alarmsAt, replay } from './replay.ts';
 
 const CORRUPT_WARNING =
   'Warning: etcd had an active CORRUPT alarm, which is not carried over. Verify the data.\n';
-
-const V2_WARNING =
-  "Warning: etcd's v2 keys are not imported. They remain in etcd's files; copy them through the " +
-  'v2 API if programs still need them.\n';
 
 /** Metadata read from etcd's database before the import. */
 type DatabaseInfo = {
@@ -86,9 +83,7 @@ export async function importDataDir(
       const remedy = 'set --wal-dir as for etcd, or restore the database with snapshot restore';
       throw new ServerError(`${walDir} holds no WAL for ${path}: ${remedy} --skip-hash-check`);
     }
-    const hasV2Keys = await mayHaveV2Keys(dirname(path), walDir);
     await importFiles(config, settings, database, observer);
-    if (hasV2Keys) observer.onNotice?.(V2_WARNING);
     return true;
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
@@ -120,7 +115,10 @@ async function importFiles(
   // An imported store is at index 1 or later. That entry adds a member, and changes no key.
   const appliedIndex = Math.max(1, meta.consistentIndex);
   // A sole member is its own quorum, so entries past its commit index are applied too.
-  const entries = entriesAfter(log, appliedIndex, memberCount > 1 ? log.commit : undefined);
+  const lastIndex = memberCount > 1 ? Math.max(log.commit, meta.consistentIndex) : log.lastIndex;
+  const entries = entriesAfter(log, appliedIndex, lastIndex);
+  const v2 = await readV2Store(dirname(path), walDir, lastIndex, meta.term === 0);
+  let v2Warnings: readonly string[] = [];
   let alarms = alarmsAt(log, meta.consistentIndex, database.alarms);
   const { revision } = await restoreDirectory({
     dataDir: nodeDirOf(dataDir),
@@ -136,11 +134,13 @@ async function importFiles(
         observer.onImportProgress?.(done, size),
       );
       alarms = await replay(map, to, entries, alarms);
+      if (v2 !== undefined) v2Warnings = await importV2Keys(map, v2, createSystemClock().wallMs());
       return map;
     },
   });
   observer.onImported?.(memberDirOf(dataDir), revision);
   if (alarms.some(({ kind }) => kind === AlarmKind.Corrupt)) observer.onNotice?.(CORRUPT_WARNING);
+  for (const warning of v2Warnings) observer.onNotice?.(`Warning: ${warning}\n`);
 }
 
 /** Describes a cluster of this member alone. @param state identifies the imported state */
@@ -198,17 +198,6 @@ function inspectDatabase(path: string): Promise<DatabaseInfo> {
     const memberIds = readMemberIds(database);
     return { meta: readMeta(database), memberIds, alarms: readAlarms(database), transaction };
   });
-}
-
-/** Returns the log entries after `index`, up to and including `to`. */
-function entriesAfter(log: EtcdLog, index: number, to = log.lastIndex): LoggedEntry[] {
-  const entries: LoggedEntry[] = [];
-  for (let next = index + 1; next <= to; next += 1) {
-    const entry = log.entries.get(next);
-    if (entry === undefined) throw corruptFileError(`its log lacks entry ${next}`);
-    entries.push(entry);
-  }
-  return entries;
 }
 
 /** Throws if etcd is running, which shows as a lock on its database in /proc/locks. */

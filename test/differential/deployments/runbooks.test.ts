@@ -1,6 +1,5 @@
 /** Procedures that restore, replace or take over a member end the same with kvorum as with etcd. */
 
-import assert from 'node:assert/strict';
 import t from 'tap';
 import { nextTick } from '../../cluster/processes.ts';
 import { needs } from '../../requirements.ts';
@@ -139,8 +138,7 @@ async function takeOverWithWalDir(site: Site): Promise<void> {
   await site.stop('SIGKILL');
   await site.start(launch);
   await site.observe('get colour');
-  await site.stop();
-  if (site.product === 'kvorum') assert.match(site.log, /etcd's v2 keys are not imported/);
+  await site.observeHttp('http://$CLIENT/v2/keys/old');
 }
 
 const DEPLOYMENTS: Readonly<Record<string, Deployment>> = {
