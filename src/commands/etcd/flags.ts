@@ -149,7 +149,7 @@ const GENERAL: [string, EtcdFlag][] = [
     ['log-level', 'info', 'Lowest level to log: debug, info, warn, error, panic or fatal'],
     ['log-outputs', 'default', 'Where the log is written: a list of stderr, stdout and files'],
     ['log-output', '', 'The name of --log-outputs before etcd 3.4'],
-    ['log-format', 'json', 'Log format: json, or console, which is the default on a terminal'],
+    ['log-format', 'json', 'Log format: json or console'],
     [
       'log-rotation-config-json',
       '{"maxsize": 100}',

@@ -17,7 +17,7 @@ const STDERR_NAMES = ['', 'default', 'systemd/journal', '/dev/stderr'];
 const BYTES_PER_MB = 1024 * 1024;
 
 /**
- * Reads the logging flags. Without a format, a TTY gets human-readable lines and all else JSON.
+ * Reads the logging flags. As in etcd, the default format is JSON on a TTY too.
  *
  * @throws CommandError
  */
@@ -32,9 +32,9 @@ export function readEtcdLog(given: GivenFlags, terminal: Terminal): LogConfig {
   if (typeof output === 'object' || moreOutputs.length > 0) {
     return { level, style: format === 'console' ? 'plain' : 'json', output, moreOutputs };
   }
-  if (format === 'json') return { level, style: 'json', output };
+  if (format !== 'console') return { level, style: 'json', output };
   const style = logStyleOf(output === 'stdout' ? terminal.output : terminal.errorOutput, terminal);
-  return { level, style: format === 'console' && style === 'json' ? 'plain' : style, output };
+  return { level, style: style === 'json' ? 'plain' : style, output };
 }
 
 function readLevel(text: string): LogLevel {

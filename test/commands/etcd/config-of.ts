@@ -10,8 +10,9 @@ import { createTerminal } from '../../../src/commands/terminal/terminal.ts';
 export async function configOf(
   args: readonly string[],
   environment: Readonly<Record<string, string>> = {},
+  errorOutput: PassThrough = new PassThrough(),
 ): Promise<ServerConfig> {
-  const streams = { input: undefined, output: new PassThrough(), errorOutput: new PassThrough() };
+  const streams = { input: undefined, output: new PassThrough(), errorOutput };
   const { given, warnings } = await readOptions(args, environment);
   const options = { given: withDefaultHost(given), warnings };
   return readEtcdConfig(options, createTerminal(streams, environment));

@@ -3,6 +3,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
 import t from 'tap';
 import { readOptions } from '../../../src/commands/etcd/options.ts';
 import { runCommand } from '../fake-terminal.ts';
@@ -209,6 +210,12 @@ t.test('the log format and rotation flags are parsed', async (t) => {
     path: 'a.log',
     rotation: { bytesMax: 1_048_576, daysMax: 0, filesMax: 3 },
   });
+});
+
+t.test('a terminal gets the log as JSON, unless the format is console', async (t) => {
+  const tty = Object.assign(new PassThrough(), { isTTY: true });
+  t.equal((await configOf([], {}, tty)).log?.style, 'json');
+  t.equal((await configOf(['--log-format=console'], {}, tty)).log?.style, 'coloured');
 });
 
 t.test('an ignored flag causes a warning unless it has its default value', async (t) => {
