@@ -89,6 +89,20 @@ t.test('a new password must be non-empty and typed the same twice', async (t) =>
   t.equal(node.requests.length, 0, 'no request was sent');
 });
 
+t.test(
+  'only etcdctl adds a user with an empty password, from a pipe or after a colon',
+  async (t) => {
+    const root = await startFakeNode(0, ({ reject }) => reject(ErrorCode.PermissionDenied));
+    t.teardown(() => root.close());
+    const options = { environment: { KVORUM_ENDPOINTS: root.endpoint }, input: '\n' };
+    for (const words of [['ann:'], ['ann', '--interactive=false']]) {
+      const add = ['user', 'add', ...words, `--endpoints=${root.endpoint}`];
+      t.equal((await runCommand(add, options)).err, 'Error: empty password\n');
+      t.match((await runCommand(['etcdctl', ...add], options)).err, 'permission denied');
+    }
+  },
+);
+
 t.test('a password typed on a TTY is not echoed', async (t) => {
   const screen = { isTTY: true, rows: 24, columns: 80 } as const;
   const command = startCommand(['get', 'a', '--user', 'ann'], environment, screen);

@@ -30,9 +30,9 @@ export async function promptNewPassword(terminal: Terminal, user: string): Promi
 }
 
 /** Reads a new password from stdin without a prompt. @throws CommandError */
-export async function readPassword(terminal: Terminal): Promise<string> {
+export async function readPassword(terminal: Terminal, mayBeEmpty = false): Promise<string> {
   const password = await readSecret(terminal);
-  if (password === '') rejectArguments('empty password');
+  if (password === '' && !mayBeEmpty) rejectArguments('empty password');
   return password;
 }
 

@@ -51,10 +51,11 @@ const addCommand = defineCommand({
 
 /**
  * Reads the new user's name and password. Like etcdctl, splits `name:password` only if no flag
- * decides the password.
+ * decides the password. etcdctl accepts an empty password except at its prompt, and scripts add
+ * users for client certificates that way.
  */
 async function readNewUser(
-  { terminal }: CommandContext,
+  { terminal, isEtcdctl = false }: CommandContext,
   given: string,
   flags: InferredOptionTypes<typeof USER_ADD_FLAGS>,
 ): Promise<{ readonly user: string; readonly password?: string }> {
@@ -65,11 +66,11 @@ async function readNewUser(
   if (colon === 0) rejectArguments('empty user name is not allowed');
   if (colon > 0) {
     const inlinePassword = given.slice(colon + 1);
-    if (inlinePassword === '') rejectArguments('empty password');
+    if (inlinePassword === '' && !isEtcdctl) rejectArguments('empty password');
     return { user: given.slice(0, colon), password: inlinePassword };
   }
-  const prompted = interactive ? promptNewPassword(terminal, given) : readPassword(terminal);
-  return { user: given, password: await prompted };
+  if (interactive) return { user: given, password: await promptNewPassword(terminal, given) };
+  return { user: given, password: await readPassword(terminal, isEtcdctl) };
 }
 
 const deleteCommand = defineCommand({
