@@ -22,11 +22,12 @@ const BLOB_BYTES_MAX = 32 * 1024;
 /** Streams a snapshot of the node's own state. */
 export function streamSnapshot(
   node: NodeClient,
-  { version, isBefore36 }: EtcdRelease,
+  { clusterVersion, isBefore36 }: EtcdRelease,
   call: Call<SnapshotResponse>,
   log: Log,
 ): void {
-  new SnapshotCall(node, isBefore36 ? '' : version, call).run(log).then(
+  // The response carries the storage version, which has no patch number.
+  new SnapshotCall(node, isBefore36 ? '' : clusterVersion, call).run(log).then(
     () => call.end(OK),
     (error) => failCall(call, error),
   );

@@ -2,7 +2,6 @@
 
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import { ETCD_VERSION } from '../../../include/gateway.ts';
 import { BoltReader } from '../../../src/etcd/bbolt/reader.ts';
 import { computeSnapshotStatus } from '../../../src/etcd/database/snapshot-status.ts';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
@@ -20,7 +19,7 @@ t.test('every snapshot message reports the remaining bytes', async (t) => {
   const { code, messages } = await grpc.ask(path, envelope(Buffer.alloc(0)));
   t.equal(code, '0');
   const answers = messages.map((message) => decode(SnapshotResponse, message, 0, message.length));
-  t.ok(answers.every(({ version }) => version === ETCD_VERSION));
+  t.ok(answers.every(({ version }) => version === '3.6.0'));
   t.ok(answers.every(({ blob }) => blob.length > 0 && blob.length <= 32 * 1024));
 
   const hash = answers.pop()?.blob;
