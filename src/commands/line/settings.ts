@@ -59,7 +59,7 @@ export const GLOBAL_FLAGS = {
     type: 'string',
     valueType: 'duration',
     requiresArg: true,
-    describe: 'timeout for establishing a connection',
+    describe: 'timeout for establishing a connection; 0 leaves only --command-timeout',
     defaultDescription: '2s',
   },
   'command-timeout': {
@@ -156,6 +156,7 @@ export function readSettings(
     const given = text(name);
     return given === undefined ? defaultMs : timeoutFlag(name)(given);
   };
+  const requestTimeoutMs = duration('command-timeout', REQUEST_TIMEOUT_MS);
   const given = text(MAX_REQUEST_BYTES_FLAG);
 
   return {
@@ -163,8 +164,8 @@ export function readSettings(
     hasDefaultEndpoints: text('endpoints') === undefined,
     format: readFormat(text('write-out') ?? 'simple'),
     hex: boolean('hex'),
-    dialTimeoutMs: duration('dial-timeout', DIAL_TIMEOUT_MS),
-    requestTimeoutMs: duration('command-timeout', REQUEST_TIMEOUT_MS),
+    dialTimeoutMs: duration('dial-timeout', DIAL_TIMEOUT_MS) || requestTimeoutMs,
+    requestTimeoutMs,
     hasDefaultTimeout: text('command-timeout') === undefined,
     // Servers read the same variable, so it may have a unit.
     requestBytesMax:
