@@ -117,6 +117,34 @@ t.test('a member lists its name and client URL before they are committed', async
   );
 });
 
+t.test(
+  'a removal that costs the majority tells a stopped voter from an unstarted one',
+  async (t) => {
+    const directory = await directoryOf(t);
+    const places = await choosePlaces(['a', 'b', 'c']);
+    const [first, second, third] = places as [Places, Places, Places];
+    const flags = [`--initial-cluster=${initialCluster(places)}`];
+    const nodes = await Promise.all(
+      [first, second].map((each) => start(t, directory, each, flags)),
+    );
+    await Promise.all(
+      nodes.map((node) => node.waitFor(({ event }) => event === 'member published')),
+    );
+    const { header } = await ask(second.client, 'kv/range', { key: 'YQ==' });
+    const { member_id: ID } = header as { member_id: string };
+    const remove = () => ask(first.client, 'cluster/member/remove', { ID });
+    await t.rejects(remove(), /not enough started members/);
+
+    const last = await start(t, directory, third, flags);
+    await last.waitFor(({ event }) => event === 'member published');
+    await ask(first.client, 'kv/range', { key: 'YQ==' });
+    last.kill('SIGKILL');
+    const isOffline = ({ event, peer }: LogLine): boolean => event === 'peer offline' && peer === 2;
+    await Promise.all(nodes.map((node) => node.waitFor(isOffline)));
+    await t.rejects(remove(), /etcdserver: unhealthy cluster/);
+  },
+);
+
 t.test("etcd's API shows a new voter as a voter while it awaits promotion", async (t) => {
   const directory = await directoryOf(t);
   const places = await choosePlaces(['a', 'b', 'c']);

@@ -66,7 +66,7 @@ export function addCluster(methods: Methods, node: NodeClient): void {
       ...NO_STEP,
       kind,
       id: await nodeIdOf(node, id),
-    });
+    }).catch((error: unknown) => rejectRemoval(node, id, error));
     return { header: headerOf(node, reply), members: membersOf(node, reply) };
   });
   methods.unaryAsync(ClusterService.MemberUpdate, async ({ ID: id, peerURLs }, call) => {
@@ -86,6 +86,21 @@ export function addCluster(methods: Methods, node: NodeClient): void {
     });
     return { header: headerOf(node, reply), members: membersOf(node, reply) };
   });
+}
+
+/**
+ * Throws the error of a rejected removal. For etcd, a voter that has published its client URLs is
+ * started even while it is down, and a majority that is only down makes the cluster unhealthy.
+ */
+async function rejectRemoval(node: NodeClient, memberId: bigint, error: unknown): Promise<never> {
+  if (!(error instanceof KvorumError) || error.code !== ErrorCode.NotEnoughStarted) throw error;
+  const body = { serializable: true };
+  const reply = await node.request({ type: FrameType.MemberList, body }, GATEWAY_CALLER);
+  const voters = membersOf(node, reply).filter(
+    ({ ID, isLearner }) => !isLearner && ID !== memberId,
+  );
+  const started = voters.filter(({ clientURLs }) => clientURLs.length > 0);
+  throw started.length > voters.length / 2 ? new KvorumError(ErrorCode.UnhealthyCluster) : error;
 }
 
 /** Returns the node ID for an etcd member ID. @throws KvorumError MemberNotFound */
