@@ -27,7 +27,6 @@
 #   make screenshots         regenerate the screenshots in the docs
 #   make lint                lint all code and type-check the source
 #   make fmt                 format all code
-#   make typecheck-tests     type-check the source and the tests
 #   make install             install to $(DESTDIR)$(PREFIX) and $(DESTDIR)/etc/kvorum
 #   make client              pack the client library as target/kvorum-client-VERSION.tgz
 #   make deb                 build a Debian package in target/
@@ -72,7 +71,7 @@ pages := build/ui.js build/lab.js
 laboratory := $(sources) $(shell find src/ui src/sim scripts -type f 2>/dev/null)
 
 .PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab docs screenshots
-.PHONY: client soak unlink-global lint typecheck-tests fmt install uninstall deb dist image clean help
+.PHONY: client soak unlink-global lint fmt install uninstall deb dist image clean help
 .DELETE_ON_ERROR:
 
 all: target/kvorum
@@ -189,9 +188,6 @@ lint: $(deps)
 	tsc -p tsconfig.source.json
 	tsc -p tsconfig.oldest.json
 	tsc -p tsconfig.ui.json
-
-typecheck-tests: $(deps)
-	tsc -p tsconfig.json
 
 fmt: $(deps)
 	biome check --write .

@@ -70,7 +70,7 @@ await runSteps({
     await run(`${UPGRADE} --set replicas=4 --wait`);
     await run(`${UPGRADE} --set replicas=3,antiAffinity=required`);
     await untilPending('kvorum-2');
-    await run('helm rollback kvorum --wait');
+    await follow('Roll back');
     await expectMembers(t, [...THREE, '6 kvorum-3']);
     await run(`${UPGRADE} --set replicas=3 --wait`);
     await expectMembers(t, THREE);
