@@ -1,8 +1,10 @@
 /** Commands against a fake node: the requests that they send, their output and exit codes. */
 
 import t from 'tap';
-import { SortOrder, SortTarget } from '../../include/kvstore.ts';
+import { AlarmKind, SortOrder, SortTarget } from '../../include/kvstore.ts';
+import { NO_NODE } from '../../include/node.ts';
 import { ErrorCode, FrameType } from '../../include/rpc.ts';
+import { nextStep } from '../../src/commands/monitoring/status.ts';
 import { redirectTo, serve, startFakeNode, unusedPort } from '../client/fake-node.ts';
 import { runCommand } from './fake-terminal.ts';
 
@@ -133,7 +135,15 @@ t.test('status lists both reachable and unreachable nodes', async (t) => {
   t.match(out, /\| {2}0 \| 127\.0\.0\.1:\d+ \| {6}leader \| {4}2 \| {6}14 \| {3}0 \|/);
   t.match(out, /\| {2}\? \| 127\.0\.0\.1:\d+ \| unreachable \|/);
   t.match(err, `${endpoint}: connection refused`);
+  t.match(err, /Run `kvorum diagnose` for the next step.\n$/);
   t.equal(exitCode, 1);
+});
+
+t.test('status names the next command only if something is wrong', async (t) => {
+  const stepFor = (more = {}) => nextStep([{ status: { leader: 0, alarms: [], ...more } }]);
+  t.equal(stepFor(), undefined);
+  t.match(stepFor({ leader: NO_NODE }), 'kvorum diagnose');
+  t.match(stepFor({ alarms: [{ nodeId: 0, kind: AlarmKind.NoSpace }] }), 'kvorum alarm list');
 });
 
 t.test('--verbose prints each redirect on stderr', async (t) => {
