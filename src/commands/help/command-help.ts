@@ -25,8 +25,8 @@ const PROGRAM: Description = {
   summary: 'the client and the server of a distributed, strongly consistent key-value store',
   usage: '<command> [flags]',
   details:
-    'Start a local cluster with `kvorum dev`, or a server with `kvorum serve`. If a cluster has a ' +
-    'problem, start with `kvorum status`.\n\n' +
+    'Start a local cluster with `kvorum dev`, or a server with `kvorum serve`. If a cluster ' +
+    'has a problem, start with `kvorum status`.\n\n' +
     'Run `kvorum help <command>` for the flags and examples of a command. Global flags can ' +
     'also be set as variables, such as KVORUM_ENDPOINTS for --endpoints.',
   examples: ['kvorum dev', 'kvorum put app/mode fast', 'kvorum get app/ --prefix'],
