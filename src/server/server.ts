@@ -7,12 +7,11 @@
  */
 
 import type { Duplex } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Log, NO_LOG } from '../../include/log.ts';
-import { FOUNDING_WAIT_MS, NO_NODE, type NodeId, TICK_MS } from '../../include/node.ts';
+import type { NodeId } from '../../include/node.ts';
 import type { ServerConfig } from '../../include/server.ts';
-import { isAlone } from '../base/configuration.ts';
 import type { Node, StopOptions } from '../node/node.ts';
+import { awaitSoleVoter } from '../node/sole-voter.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import { End, openEnd } from '../rpc/connections/memory-pair.ts';
 import { createStateVersionMemory } from '../rpc/connections/state-version.ts';
@@ -27,24 +26,6 @@ import type { StartObserver } from './start-observer.ts';
 import { checkPortsFree } from './threads/busy-ports.ts';
 import { createFrontends, gatewayListeners, generateSecret } from './threads/frontends.ts';
 import { choosePort, ownEndpoint } from './urls.ts';
-
-// Delays the client ports of a sole member that is founding or forcing its cluster until it leads.
-// Scripts and service managers take an open port of a single node to mean that it serves.
-
-/** Polls after which the ports open anyway, so that health checks can report a stalled disk. */
-const POLLS_MAX = (2 * FOUNDING_WAIT_MS) / TICK_MS;
-
-/** Resolves when the node leads, or a peer has contradicted it, or it was not waiting alone. */
-async function awaitFounding({ member }: Node): Promise<void> {
-  const { raft } = member;
-  const { standing } = member.cluster;
-  if (!raft.isAwaitingPeers || !isAlone(raft.configuration, raft.id)) return;
-  for (let count = 0; count < POLLS_MAX; count += 1) {
-    const isContradicted = standing.own.isRejoining || standing.conflict !== undefined;
-    if (raft.leader !== NO_NODE || isContradicted || member.isStopped) return;
-    await sleep(TICK_MS);
-  }
-}
 
 /** What the caller provides to a server, apart from its configuration. */
 export type ServerHost = StartObserver & {
@@ -211,7 +192,7 @@ async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
         ? { stateVersion: stateVersionMemory, onRestored }
         : { stateVersion: stateVersionMemory },
     );
-    await awaitFounding(node);
+    await awaitSoleVoter(node.member);
     await frontends.open();
   } catch (cause) {
     await frontends.stop();

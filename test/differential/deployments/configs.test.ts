@@ -147,9 +147,6 @@ async function bitnami(site: Site): Promise<void> {
       ETCD_SNAPSHOTS_DIR=snapshots ETCD_EXTRA_AUTH_FLAGS=--insecure-skip-tls-verify
       ETCD_ROOT_PASSWORD=secret ETCD_SERVICE_PORT_CLIENT=2379 ETCD_BCRYPT_COST=4`,
   });
-  // kvorum opens its port briefly to check that it is free, before it generates the certificate.
-  await site.shell(`timeout 120 sh -c 'for name in cert key; do
-    until test -s data/fixtures/client/$name.pem; do sleep 0.05; done; done'`);
   site.clientFlags = `--endpoints=https://$CLIENT --insecure-skip-tls-verify
     --cert=data/fixtures/client/cert.pem --key=data/fixtures/client/key.pem`;
   await observeBasics(site);
