@@ -124,9 +124,10 @@ t.test('NO_COLOR disables colours in the log', async (t) => {
   t.equal(await dev.ended(), 0);
 });
 
-for (const [command, redirection] of [
-  ['serve --id 0', ''],
-  ['etcd', '2>&1 >/dev/null'],
+// As in etcd, text on a terminal needs a flag under `kvorum etcd`.
+for (const [command, textFlag, redirection] of [
+  ['serve --id 0', '', ''],
+  ['etcd', '--log-format console', '2>&1 >/dev/null'],
 ] as const) {
   const name = command.split(' ')[0];
   t.test(`${name} logs text to a terminal and JSON to a pipe`, async (t) => {
@@ -138,7 +139,8 @@ for (const [command, redirection] of [
       name === 'etcd'
         ? `${urls} ${clients} --advertise-client-urls http://127.0.0.1:${client}`
         : '--data-dir data';
-    const seen = new PseudoTerminal(t, kvorum(`${command} ${rest}`), { cwd: directory });
+    const asText = kvorum(`${command} ${rest} ${textFlag}`);
+    const seen = new PseudoTerminal(t, asText, { cwd: directory });
     await seen.shown('gateway started at 127.0.0.1');
     t.match(seen.output, '\x1b[');
     t.notMatch(seen.output, '{');
