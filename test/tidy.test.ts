@@ -20,6 +20,7 @@ import {
   findNames,
   findPromises,
   findSizes,
+  findStrayTests,
   findUndocumented,
   PROMISES,
 } from './tidy/shape.ts';
@@ -36,6 +37,7 @@ const checks: readonly (readonly [string, (sources: readonly Source[]) => string
   ['every file of src is reachable from an entry point', findUnreachable],
   ['no source uses a banned call', findBans],
   ['file names are kebab-case and not generic', findNames],
+  ['test/ mirrors src/', findStrayTests],
   ['lines are short', findSizes],
   ['functions are short', findLongFunctions],
   ['no comment marks unfinished work', findPromises],
@@ -221,6 +223,13 @@ t.test('canary: file names that are not kebab-case or are too generic', async (t
   t.match(findNames(sources(['src/rpc/utils.ts', ''])), ['src/rpc/utils.ts: utils names nothing']);
   t.match(findNames(sources(['src/common/a.ts', ''])), ['src/common/a.ts: common names nothing']);
   t.strictSame(findNames(sources(['test/node/raft-log.test.ts', ''])), []);
+});
+
+t.test('canary: a test in a folder that its module lacks', async (t) => {
+  const paths = ['src/rpc/frames/a.ts', 'test/rpc/frames/a.test.ts', 'test/rpc/attic/a.test.ts'];
+  t.strictSame(findStrayTests(paths.map((path) => createSource(path, ''))), [
+    'test/rpc/attic/a.test.ts: there is no src/rpc/attic/',
+  ]);
 });
 
 t.test('canary: a line one over its limit', async (t) => {

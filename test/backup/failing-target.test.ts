@@ -19,8 +19,8 @@ import { embeddedConfig, throwUncaught } from '../../src/server/embedded.ts';
 import { startServer } from '../../src/server/server.ts';
 import { readBackup } from '../../src/server/settings/backup.ts';
 import { freePorts } from '../free-ports.ts';
-import { FaultyS3, FULL, HANG } from './faulty-s3.ts';
 import { Operator, stateOf } from './fixture.ts';
+import { FaultyS3, FULL, HANG } from './target/faulty-s3.ts';
 
 t.setTimeout(900_000);
 

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t, { type Test } from 'tap';
-import { etcdctl } from '../commands/real-etcdctl.ts';
+import { etcdctl } from '../commands/etcdctl/real-etcdctl.ts';
 import { needs } from '../requirements.ts';
 import { startEtcd, startGateways } from './servers.ts';
 

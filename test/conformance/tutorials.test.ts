@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { NodeProcess } from '../cluster/processes.ts';
-import { PATIENT_V2 } from '../commands/real-etcdctl.ts';
+import { PATIENT_V2 } from '../commands/etcdctl/real-etcdctl.ts';
 import { startVoting } from '../examples/start-voting.ts';
 import { freePorts } from '../free-ports.ts';
 import { COMMAND } from '../program.ts';

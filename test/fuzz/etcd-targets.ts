@@ -9,8 +9,8 @@ import { createLog, readSegment } from '../../src/etcd/wal/read-log.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { alarmChangeOf, changeOf, principalOf } from '../../src/server/etcd-import/raft-request.ts';
 import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
-import { type EntryText, segmentOf } from '../etcd/log-bytes.ts';
 import { savedFor, sourceOf } from '../etcd/memory-source.ts';
+import { type EntryText, segmentOf } from '../etcd/wal/log-bytes.ts';
 import { applyRandomCommands } from './random-store.ts';
 import { readOrRefuse, type Target } from './target.ts';
 

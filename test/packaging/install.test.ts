@@ -200,7 +200,7 @@ t.test(`the tarball on Node ${OLDEST_NODE}`, needsNamespace(), async (t) => {
   await t.test('runs a development cluster', (t) => putAndGet(t, [kvorum], env));
 
   cpSync(join(import.meta.dirname, 'oldest-node.mjs'), join(project, 'oldest-node.mjs'));
-  const s3 = readFileSync(join(import.meta.dirname, '../backup/faulty-s3.ts'));
+  const s3 = readFileSync(join(import.meta.dirname, '../backup/target/faulty-s3.ts'));
   writeFileSync(join(project, 'faulty-s3.mjs'), transformSync(s3, { loader: 'ts' }).code);
   mkdirSync(join(project, 'work'));
   const isolated = ['unshare', '-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];

@@ -50,6 +50,6 @@ t.test('the longest files start first, then each suite in turn', async (t) => {
 t.test('a browser never runs beside a file that changes the network', async (t) => {
   const [browser, bridged] = ['test/ui/users.test.ts', 'test/chaos/namespaces.test.ts'];
   t.ok(areExclusive(browser, bridged) && areExclusive(bridged, browser));
-  t.notOk(areExclusive(browser, 'test/ui/lab.test.ts'));
+  t.notOk(areExclusive(browser, 'test/ui/lab/lab.test.ts'));
   t.notOk(areExclusive(bridged, 'test/chaos/interrupted.test.ts'));
 });

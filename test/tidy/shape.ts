@@ -1,6 +1,6 @@
 /** Checks file names, sizes, docstrings in include/, and markers of unfinished work. */
 
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { lineAt, type Source } from './source.ts';
 
 export const COLUMNS_MAX = 100;
@@ -20,6 +20,18 @@ export function findNames(sources: readonly Source[]): string[] {
       ...words.filter((word) => !/^[a-z0-9]+(-[a-z0-9]+)*$/.test(word)).map(() => 'not kebab-case'),
       ...words.filter((word) => VAGUE_NAMES.includes(word)).map((word) => `${word} names nothing`),
     ].map((why) => `${path}: ${why}`);
+  });
+}
+
+/** Finds tests of a module in a folder that src/ lacks. Other top folders of test/ span modules. */
+export function findStrayTests(sources: readonly Source[]): string[] {
+  const hasFolder = (folder: string): boolean =>
+    sources.some(({ path }) => path.startsWith(`${folder}/`));
+  return sources.flatMap(({ path }) => {
+    if (!path.endsWith('.test.ts')) return [];
+    const mirror = dirname(path).replace(/^test/, 'src');
+    const isStray = hasFolder(mirror.split('/', 2).join('/')) && !hasFolder(mirror);
+    return isStray ? [`${path}: there is no ${mirror}/`] : [];
   });
 }
 
