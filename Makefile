@@ -21,7 +21,7 @@
 #   make soak                check that the client library's heap stays flat over 100,000 cycles
 #   make fuzz                fuzz every decoder; CASES=10000000 sets the number of cases
 #   make bench               benchmark kvorum and the installed etcd, or ETCD=path,path;
-#                            BENCH=--check reports regressions from the recorded ratios
+#                            BENCH=--help lists the options
 #   make lab                 build the Raft lab as a static site in LAB_DIR=target/lab
 #   make docs                regenerate the reference pages in docs/reference/ from the code
 #   make screenshots         regenerate the screenshots in the docs

@@ -12,7 +12,6 @@ import { askAll, type Bench, median, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { etcdListBody, etcdRequestBody } from './etcd-messages.ts';
 import { cpuMicros } from './proc.ts';
-import type { Window } from './ratios.ts';
 import { keyOf, Operation } from './wire.ts';
 import type { SystemName } from './wires.ts';
 
@@ -40,14 +39,14 @@ type GatewayLoad = {
   readonly inflightPerConnection: number;
 };
 
-/** The result of one window. */
-type GatewayWindow = Window & {
+/** The result of one window, or the medians of several. */
+export type GatewayCell = {
+  readonly perSecond: number;
+  /** CPU time of all nodes per request. */
+  readonly serverCpuMicros: number;
   /** CPU time of the load tool per request. The tool shares the machine with the nodes. */
   readonly clientCpuMicros: number;
 };
-
-/** Medians of the windows. */
-export type GatewayCell = GatewayWindow & { readonly windows: readonly Window[] };
 
 /** The number of successful requests, and the load tool's CPU time. */
 type Driven = { readonly count: number; readonly usedMicros: number };
@@ -145,7 +144,7 @@ async function measureLoad(
   clusters: readonly Cluster[],
   load: GatewayLoad,
 ): Promise<GatewayRow> {
-  const windows: GatewayWindow[][] = clusters.map(() => []);
+  const windows: GatewayCell[][] = clusters.map(() => []);
   const firstSeconds = Math.round((FIRST_WARMUPS * bench.options.warmupMs) / 1_000);
   for (const cluster of clusters) await warmUp(bench, cluster, load, firstSeconds);
   for (let window = 0; window < bench.options.windowCount; window += 1) {
@@ -158,7 +157,7 @@ async function measureLoad(
     const perSecond = median(own.map((window) => window.perSecond));
     const serverCpuMicros = median(own.map((window) => window.serverCpuMicros));
     const clientCpuMicros = median(own.map((window) => window.clientCpuMicros));
-    const cell = { perSecond, serverCpuMicros, clientCpuMicros, windows: own };
+    const cell = { perSecond, serverCpuMicros, clientCpuMicros };
     return [cluster.system.name, cell] as const;
   });
   const told = cells.map(([name, { perSecond }]) => `${name} ${Math.round(perSecond)}/s`);
@@ -184,7 +183,7 @@ async function measureWindow(
   bench: Bench,
   cluster: Cluster,
   load: GatewayLoad,
-): Promise<GatewayWindow> {
+): Promise<GatewayCell> {
   const seconds = Math.max(1, Math.round(bench.options.windowMs / 1_000));
   const drive = await warmUp(bench, cluster, load, WARMUP_SECONDS);
   await sleep(SETTLE_MS);

@@ -8,7 +8,6 @@ import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
 import { buildGenerator, type GoJob, LIST, QUIET, type RunGo, warmUp } from './go-generator.ts';
 import { cpuMicros, memoryOfLargest } from './proc.ts';
-import type { Line } from './ratios.ts';
 
 const job = (connectionCount, op, clientCount, more = {}): GoJob => ({
   connectionCount,
@@ -48,10 +47,10 @@ const QUIET_JOBS: readonly GoJob[] = [
 /** Pause for the flush after a window. Its CPU time is charged to that window. */
 const SETTLE_MS = 700;
 
-/** Measures and prints the part `go-client`. Returns no rows if Go or the client is missing. */
-export async function measureGoClient(bench: Bench): Promise<Line[]> {
+/** Measures and prints the part `go-client`, unless Go or the client is missing. */
+export async function measureGoClient(bench: Bench): Promise<void> {
   const runGo = await buildGenerator(bench);
-  if (runGo === undefined) return [];
+  if (runGo === undefined) return;
   const clusters: Cluster[] = [];
   for (const system of bench.options.systems) {
     clusters.push(await bench.startCluster(system, 'gateways'));
@@ -60,13 +59,11 @@ export async function measureGoClient(bench: Bench): Promise<Line[]> {
   const memory = () => new Map(clusters.map((c) => [c.system.name, memoryOfLargest(c.pids)]));
   const memoryRow = (when) =>
     pair(`largest member ${when}, anon MiB`, memory(), (m) => m.anonBytes / 2 ** 20, whole);
-  const lines = [];
   const rows = [headsOf(memory())];
   for (const [group, jobs] of Object.entries(GROUPS)) {
     for (const [label, each] of Object.entries(jobs)) {
       const cells = await measureCells(bench, runGo, clusters, each);
       progress(`${label}: measured`);
-      lines.push({ label, cells });
       rows.push(
         pair(
           `${label}, per second`,
@@ -106,7 +103,6 @@ export async function measureGoClient(bench: Bench): Promise<Line[]> {
   }
   console.log(align([...rows, memoryRow('after the quiet rows')]));
   for (const cluster of clusters) bench.destroyCluster(cluster);
-  return lines;
 }
 
 function medianOf(figure) {

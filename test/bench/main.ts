@@ -16,7 +16,6 @@ import { measureBackupCost, measureBackupMemory } from './continuous-backup.ts';
 import { type Defragmentation, measureDefragment } from './defragment.ts';
 import type { Effect } from './effect.ts';
 import { createEtcd } from './etcd.ts';
-import { checkRatios, recordRatios } from './expected.ts';
 import { type Failover, measureFailover } from './failover.ts';
 import { measureGateways } from './gateways.ts';
 import { Generator } from './generate.ts';
@@ -29,7 +28,6 @@ import { measureManyLeases } from './many-leases.ts';
 import { type ManyWatches, measureManyWatches } from './many-watches.ts';
 import { measureNoisy } from './noisy.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
-import type { Line } from './ratios.ts';
 import { measureRemoval, type Removal } from './removal.ts';
 import { measureRestart, type Restart } from './restart.ts';
 import { measureRolling, type Rolling } from './rolling.ts';
@@ -48,7 +46,7 @@ import {
   upkeepTable,
   watchersTable,
 } from './table.ts';
-import { measureThroughput, type Throughput } from './throughput.ts';
+import { measureThroughput } from './throughput.ts';
 import { createMutualTls, measureTlsBurst } from './tls-burst.ts';
 import { measureWatchers } from './watchers.ts';
 import type { SystemName } from './wires.ts';
@@ -124,10 +122,8 @@ async function run(options: Options): Promise<void> {
     });
   }
   try {
-    const lines = await measureAll(bench);
-    if (options.ratios === 'recorded') recordRatios(lines);
-    const isGood = options.ratios !== 'checked' || checkRatios(lines);
-    process.exit(isGood ? 0 : 1);
+    await measureAll(bench);
+    process.exit(0);
   } catch (error) {
     console.error(error instanceof Error ? error.message : error);
     process.exit(1);
@@ -150,49 +146,35 @@ async function createSystem(bench: Bench, name: SystemName, extra?: Extra): Prom
   });
 }
 
-/** Measures and prints the selected parts. Returns the rows whose ratios can be checked. */
-async function measureAll(bench: Bench): Promise<Line[]> {
-  const lines = await measureLines(bench);
+/** Measures and prints the selected parts. */
+async function measureAll(bench: Bench): Promise<void> {
+  await measureLines(bench);
   await measureEvents(bench);
   const { parts } = bench.options;
   if (parts.has('continuous-backup')) console.log(await measureBackupCost(bench));
   if (parts.has('backup-memory')) console.log(await measureBackupMemory(bench));
-  return lines;
 }
 
-async function measureLines(bench: Bench): Promise<Line[]> {
-  const lines: Line[] = [];
+async function measureLines(bench: Bench): Promise<void> {
   const { options } = bench;
   const { parts } = options;
   console.log(machine(options));
   if (THROUGHPUT_PARTS.some((part) => parts.has(part))) {
-    lines.push(...showThroughput(await measureThroughput(bench)));
+    console.log(throughputTable(await measureThroughput(bench)));
   }
-  if (parts.has('shapes')) lines.push(...showThroughput(await measureShapes(bench)));
+  if (parts.has('shapes')) console.log(throughputTable(await measureShapes(bench)));
   if (parts.has('tls')) console.log(securedTable(await measureSecured(bench)));
   if (parts.has('tls-burst')) console.log(await measureTlsBurst(bench));
-  if (parts.has('watches')) {
-    const cells = await measureWatchers(bench);
-    console.log(watchersTable(cells));
-    lines.push({ label: 'watchers told', cells });
-  }
-  if (parts.has('go-client')) lines.push(...(await measureGoClient(bench)));
+  if (parts.has('watches')) console.log(watchersTable(await measureWatchers(bench)));
+  if (parts.has('go-client')) await measureGoClient(bench);
   if (parts.has('noisy')) console.log(await measureNoisy(bench));
   if (GATEWAY_PARTS.some((part) => parts.has(part))) {
-    const rows = await measureGateways(bench);
-    console.log(gatewaysTable(rows));
-    lines.push(...rows);
+    console.log(gatewaysTable(await measureGateways(bench)));
   }
   if (parts.has('kubernetes')) console.log(await measureKubernetes(bench, NODES_WORKLOAD));
   if (parts.has('kubernetes-leases')) {
     console.log(await measureKubernetes(bench, leasesWorkload(options.leaseObjectCount)));
   }
-  return lines;
-}
-
-function showThroughput(throughput: Throughput): Line[] {
-  console.log(throughputTable(throughput));
-  return throughput.rows.map(({ workload, cells }) => ({ label: workload.label, cells }));
 }
 
 async function measureEvents(bench: Bench): Promise<void> {

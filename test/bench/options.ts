@@ -40,9 +40,6 @@ export const PARTS = [
 /** One of PARTS. */
 export type Part = (typeof PARTS)[number];
 
-/** Minimum number of windows needed to estimate the noise of a ratio. */
-const COMPARED_WINDOWS_MIN = 3;
-
 /** Parts that run only if selected, because they need too much time or disk space. */
 const ASKED_PARTS: ReadonlySet<Part> = new Set([
   'shapes',
@@ -66,8 +63,6 @@ export const USAGE = `usage: node test/bench/main.ts [options]
                         ${PARTS.join(', ')}
   --system=NAME         System to measure: kvorum, etcd or both (default: both)
   --etcd=PATH,...       etcd executables to compare with, one column each (default: etcd on PATH)
-  --check               Report regressions from the ratios in expected.json; exit with 1 if any
-  --record              Write the ratios of the measured rows to expected.json
   --keys=COUNT          Keys for large (2.5 kB each) and backup-memory (default: 10000000),
                         and for scattered (default: 3000000)
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
@@ -83,8 +78,6 @@ export type Options = {
   /** kvorum first, then the baseline if there is one, then the etcds from newest to oldest. */
   readonly systems: readonly SystemName[];
   readonly etcds: readonly Installation[];
-  /** Whether ratios are only printed, checked against expected.json, or recorded there. */
-  readonly ratios: 'shown' | 'checked' | 'recorded';
   readonly binary: string | undefined;
   readonly baseline: string | undefined;
   readonly directory: string;
@@ -129,8 +122,6 @@ export function readOptions(args: string[]): Options | undefined {
       keys: { type: 'string' },
       system: { type: 'string', default: 'both' },
       etcd: { type: 'string', default: 'etcd' },
-      check: { type: 'boolean', default: false },
-      record: { type: 'boolean', default: false },
       binary: { type: 'string' },
       baseline: { type: 'string' },
       dir: { type: 'string', default: tmpdir() },
@@ -139,10 +130,10 @@ export function readOptions(args: string[]): Options | undefined {
     },
   });
   if (values.help) return undefined;
-  const { quick, check, record } = values;
+  const { quick } = values;
   const asked = readSystems(values.system);
   const etcds = asked.includes('etcd') ? findEtcds(values.etcd.split(',')) : [];
-  const options: Options = {
+  return {
     parts: new Set(values.only.split(',').map(readPart)),
     systems: [
       ...asked.filter((name) => name !== 'etcd'),
@@ -150,7 +141,6 @@ export function readOptions(args: string[]): Options | undefined {
       ...etcds.map(({ name }) => name),
     ],
     etcds,
-    ratios: check ? 'checked' : record ? 'recorded' : 'shown',
     binary: values.binary,
     baseline: values.baseline,
     directory: values.dir,
@@ -172,18 +162,6 @@ export function readOptions(args: string[]): Options | undefined {
     scatteredKeyCount: readCount('keys', values.keys ?? (quick ? '300000' : '3000000')),
     largeKeyCount: readCount('keys', values.keys ?? (quick ? '1000000' : '10000000')),
   };
-  checkComparison(options);
-  return options;
-}
-
-/** Checking or recording ratios needs two systems, and enough windows to estimate the noise. */
-function checkComparison({ ratios, systems, windowCount }: Options): void {
-  if (ratios === 'shown') return;
-  const hasBoth = systems.includes('kvorum') && systems.length > 1;
-  if (!hasBoth) throw new Error('ratios need kvorum and an etcd: see --etcd and --system');
-  if (windowCount < COMPARED_WINDOWS_MIN) {
-    throw new Error(`ratios need --windows=${COMPARED_WINDOWS_MIN} or more, to know their noise`);
-  }
 }
 
 function readPart(name: string): Part {

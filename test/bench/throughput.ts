@@ -18,7 +18,6 @@ import type { Cluster } from './cluster.ts';
 import { perSecond } from './effect.ts';
 import type { LoadResult } from './load.ts';
 import { cpuMicros, type Memory, memoryOfLargest } from './proc.ts';
-import type { Window } from './ratios.ts';
 import { Operation } from './wire.ts';
 import type { SystemName } from './wires.ts';
 import { isKvorum } from './wires.ts';
@@ -48,7 +47,6 @@ export type Cell = {
   readonly generatorCpuMicros: number;
   readonly failedCount: number;
   readonly memory: Memory;
-  readonly windows: readonly Window[];
 };
 
 /** A row of the table. */
@@ -267,10 +265,6 @@ function cellOf(results: readonly LoadResult[], placement: Placement, memory: Me
     generatorCpuMicros: middle((result) => result.generatorCpuMicros / result.answeredCount),
     failedCount: results.reduce((sum, result) => sum + result.failedCount, 0),
     memory,
-    windows: results.map((result) => ({
-      perSecond: perSecond(result),
-      serverCpuMicros: serverCpuMicros(result),
-    })),
   };
 }
 

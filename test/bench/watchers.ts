@@ -8,7 +8,6 @@
 import { type Bench, median, progress, undisturbed } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import type { FanOutResult } from './fan-out.ts';
-import type { Window } from './ratios.ts';
 import type { Placement } from './throughput.ts';
 import type { SystemName } from './wires.ts';
 
@@ -27,7 +26,6 @@ export type Watching = {
   readonly eventsPerSecond: number;
   /** CPU time of all three nodes per delivered event. */
   readonly serverCpuMicros: number;
-  readonly windows: readonly Window[];
 };
 
 /** Starts and measures the clusters. */
@@ -84,17 +82,12 @@ async function runWindow(
 
 function watchingOf(results: readonly FanOutResult[], placement: Placement): Watching {
   const middle = (value: (result: FanOutResult) => number): number => median(results.map(value));
-  const windows = results.map(({ putCount, elapsedMs, serverCpuMicros }) => ({
-    perSecond: (putCount * WATCHERS * 1_000) / elapsedMs,
-    serverCpuMicros: serverCpuMicros / (putCount * WATCHERS),
-  }));
   return {
     placement,
     halfP50Micros: middle((result) => result.halfP50Micros),
     lastP50Micros: middle((result) => result.lastP50Micros),
     lastP99Micros: middle((result) => result.lastP99Micros),
-    eventsPerSecond: median(windows.map(({ perSecond }) => perSecond)),
-    serverCpuMicros: median(windows.map(({ serverCpuMicros }) => serverCpuMicros)),
-    windows,
+    eventsPerSecond: middle(({ putCount, elapsedMs }) => (putCount * WATCHERS * 1_000) / elapsedMs),
+    serverCpuMicros: middle((result) => result.serverCpuMicros / (result.putCount * WATCHERS)),
   };
 }
