@@ -108,6 +108,7 @@ class Hub {
       sink,
       watches: new Map(),
       queue: new Set(),
+      unnotified: new Set(),
       isBlocked: false,
       isDue: false,
       isClosed: false,
@@ -124,6 +125,7 @@ class Hub {
       },
       drained: () => {
         stream.isBlocked = false;
+        this.#progress.resume(stream, this.#live);
         this.#schedule(stream);
       },
       count: () => (stream.isClosed ? 0 : stream.watches.size),

@@ -34,6 +34,8 @@ export type StreamState = {
   readonly watches: Map<number, Watch>;
   /** Lagging watches that are in no cohort: blocked by backpressure, or waiting to be served. */
   readonly queue: Set<Watch>;
+  /** Watches that missed a progress notification because the stream was full. */
+  readonly unnotified: Set<Watch>;
   /** The sink was full. Nothing is delivered until it has drained. */
   isBlocked: boolean;
   /** The stream is scheduled to be served. */

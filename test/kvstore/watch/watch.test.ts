@@ -222,7 +222,13 @@ t.test('progress is reported only to synced, idle watches that requested it', as
   stream.cancel(1);
   listener.isFull = true;
   store.watches.notifyProgress();
+  store.watches.notifyProgress();
   t.strictSame(listener.take(), []);
+  stream.cancel(4);
+  listener.isFull = false;
+  stream.drained();
+  stream.drained();
+  t.strictSame(listener.take(), ['2: progress 3'], 'a full stream gets one when it drains');
   await store.close();
 });
 
