@@ -84,9 +84,14 @@ function spoil(path: string): void {
   syncBuiltinESMExports();
 }
 
-/** Returns the fault to inject now, or an empty string. */
+/** Returns the fault to inject now, or an empty string. A test may remove the file at any time. */
 function read(path: string): string {
-  return fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '';
+  try {
+    return fs.readFileSync(path, 'utf8');
+  } catch (error) {
+    if (error.code === 'ENOENT') return '';
+    throw error;
+  }
 }
 
 function isOfLog(file: number): boolean {
