@@ -1,5 +1,6 @@
 /** Repeats the failed steps of an uploader's loops, and reports their errors. */
 
+import { backoffMs } from '../../base/backoff.ts';
 import type { BackupTask } from '../../../include/backup.ts';
 import type { Clock } from '../../base/clock.ts';
 import { reasonOf } from '../target/target.ts';
@@ -41,7 +42,8 @@ export class Retries {
   async run<T>(loop: Loop, step: () => Promise<T>): Promise<T | undefined> {
     const { stop, onError } = this.#options;
     const task = loop === 'retention' ? loop : 'upload';
-    for (let pauseMs = RETRY_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX[loop])) {
+    const backoff = { minMs: RETRY_MS_MIN, maxMs: RETRY_MS_MAX[loop] };
+    for (let failedCount = 0; ; failedCount += 1) {
       try {
         const result = await step();
         const wasFailing = this.#failing.delete(loop);
@@ -52,7 +54,7 @@ export class Retries {
         if (stop.aborted) return undefined;
         this.#failing.set(loop, task);
         onError(task, reasonOf(cause));
-        await this.pause(pauseMs);
+        await this.pause(backoffMs(backoff, failedCount));
       }
     }
   }

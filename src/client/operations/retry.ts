@@ -4,7 +4,7 @@ import { ErrorCode, KvorumError, Retry } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
 import { hasCode } from '../../base/errors.ts';
 import { retry } from '../../base/retry.ts';
-import { backoffMs, RETRY } from '../routing/backoff.ts';
+import { jitteredBackoffMs, RETRY } from '../../base/backoff.ts';
 import { DeadlineTimer } from '../routing/deadline-timer.ts';
 import { runtimeOf } from './runtime.ts';
 
@@ -29,15 +29,11 @@ export async function persist<T>(
   signal: AbortSignal | undefined,
   attempt: () => Promise<T>,
 ): Promise<T> {
-  for (let failedCount = 1; ; failedCount += 1) {
-    signal?.throwIfAborted();
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!isTransient(error)) throw error;
-    }
-    await backOff(failedCount, signal, client);
-  }
+  signal?.throwIfAborted();
+  return retry(attempt, (error, failedCount) => {
+    if (!isTransient(error)) throw error;
+    return backOff(failedCount, signal, client);
+  });
 }
 
 /** Repeats a step that a rate limit rejects, because its operation has already been admitted. */
@@ -63,7 +59,7 @@ export function backOff(
   signal: AbortSignal | undefined,
   client: object = {},
 ): Promise<void> {
-  return pause(client, backoffMs(RETRY, failedCount, runtimeOf(client).random), signal);
+  return pause(client, jitteredBackoffMs(RETRY, failedCount, runtimeOf(client).random), signal);
 }
 
 /** Waits on a client's clock. @throws the reason of `signal`; Stopped if the client is closed */

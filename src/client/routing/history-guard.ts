@@ -8,6 +8,7 @@
  * Invariant: the client never returns to a history that it remembers having left.
  */
 
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { ANCESTORS_MAX, NO_INCARNATION } from '../../../include/node.ts';
 import {
   ErrorCode,
@@ -20,8 +21,8 @@ import {
 import type { Link } from './link.ts';
 import type { ProbeOptions } from './probe.ts';
 
-/** Maximum milliseconds between requests for the history of a cluster that is being founded. */
-const POLL_MS_MAX = 1_000;
+/** The delay between requests for the history of a cluster that is being founded. */
+const POLL: Backoff = { minMs: 1, maxMs: 1_000 };
 
 /** A history, and those that came before it. */
 export type KnownHistory = Pick<Lineage, 'history' | 'ancestors'>;
@@ -121,7 +122,7 @@ export class HistoryGuard {
     this.#pollDueMs = Number.POSITIVE_INFINITY;
     const pause = (): void => {
       this.#pollCount += 1;
-      this.#pollDueMs = clock.nowMs() + Math.min(2 ** this.#pollCount, POLL_MS_MAX);
+      this.#pollDueMs = clock.nowMs() + backoffMs(POLL, this.#pollCount);
     };
     send(
       { type: FrameType.Standing },

@@ -28,7 +28,7 @@ import type { Random } from '../../base/random.ts';
 import type { OpenStream } from '../../rpc/connections/dial.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
 import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
-import { backoffMs, RECONNECT, RETRY } from './backoff.ts';
+import { jitteredBackoffMs, RECONNECT, RETRY } from '../../base/backoff.ts';
 import {
   CallKind,
   CallState,
@@ -226,7 +226,7 @@ export class Router implements LinkOwner {
     if (this.#isClosed) return;
     const nowMs = this.clock.nowMs();
     link.recordFailure(reason, nowMs);
-    const pauseMs = backoffMs(RECONNECT, link.failedCount, this.#random);
+    const pauseMs = jitteredBackoffMs(RECONNECT, link.failedCount, this.#random);
     link.notBeforeMs = nowMs + pauseMs;
     this.#nodes.failOverFrom(link);
     this.#onEvent({ kind: 'disconnected', endpoint: link.endpoint.name, reason });
@@ -413,7 +413,7 @@ export class Router implements LinkOwner {
   /** Parks a call for a backoff that grows with its failures. */
   #backOff(call: LinkCall, nowMs: number): void {
     call.failedCount += 1;
-    const pauseMs = backoffMs(RETRY, call.failedCount, this.#random);
+    const pauseMs = jitteredBackoffMs(RETRY, call.failedCount, this.#random);
     this.#parkUntil(call, nowMs + pauseMs);
   }
 

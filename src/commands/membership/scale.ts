@@ -169,7 +169,7 @@ export async function scaleMembers(
       if (changes.length === 0) return;
       onChanged(await client.changeMembers(changes), removed);
     } catch (cause) {
-      if (!isTransient(cause) || attempt >= ATTEMPTS_MAX) {
+      if (!needsNewPlan(cause) || attempt >= ATTEMPTS_MAX) {
         await mark((await client.members()).members, []);
         throw cause;
       }
@@ -179,7 +179,7 @@ export async function scaleMembers(
 }
 
 /** The outcome is unknown if, for example, the removed member was the one to respond. */
-function isTransient(cause: unknown): boolean {
+function needsNewPlan(cause: unknown): boolean {
   if (!(cause instanceof KvorumError)) return false;
   return cause.code === ErrorCode.ChangeUnderWay || cause.retry === Retry.Unknown;
 }

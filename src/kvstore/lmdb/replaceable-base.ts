@@ -24,7 +24,7 @@ import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
-import { untilAborted } from '../../base/until-aborted.ts';
+import { unlessAborted } from '../../base/abort.ts';
 import type { MapBase } from '../map/base.ts';
 import { createLmdbBase, type LmdbFileBase } from './base.ts';
 import { CorruptionTracker } from './checksum.ts';
@@ -218,7 +218,7 @@ export class ReplaceableBase implements MapBase {
    */
   #exclusively<T>(step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const earlier = this.#queueEnded;
-    const result = (signal === undefined ? earlier : untilAborted(earlier, signal)).then(step);
+    const result = unlessAborted(signal, earlier).then(step);
     this.#queueEnded = Promise.allSettled([earlier, result]).then(() => {});
     return result;
   }

@@ -9,6 +9,7 @@
  * rejected. Failures are tracked for FAILURES_KEPT_MAX lanes; the least recent is evicted first.
  */
 
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 
 /**
@@ -25,11 +26,8 @@ export const FAILURES_KEPT_MAX = 10_000;
 /** Consecutive wrong passwords allowed before backoff starts, because people mistype. */
 const FREE_FAILURES = 3;
 
-/** Initial backoff in milliseconds. It doubles with each further failure. */
-const BACKOFF_MIN_MS = 100;
-
-/** Maximum backoff in milliseconds. */
-const BACKOFF_MAX_MS = 10_000;
+/** The delay of a lane after further wrong passwords. */
+const BACKOFF: Backoff = { minMs: 100, maxMs: 10_000 };
 
 /** Checks a password and calls `done` with whether it was correct. */
 export type PasswordCheck = (done: (isCorrect: boolean) => void) => void;
@@ -98,11 +96,11 @@ export class LoginQueue {
   /** Dequeues the next eligible check, or returns the milliseconds until a backoff ends. */
   #take(): Waiting | number {
     const nowMs = this.#clock.nowMs();
-    let backoffMs = BACKOFF_MAX_MS;
+    let waitMs = BACKOFF.maxMs;
     for (const [origin, waiting] of this.#waiting) {
       const slot = waiting.findIndex(({ lane }) => {
         const leftMs = (this.#failures.get(lane)?.untilMs ?? 0) - nowMs;
-        if (leftMs > 0) backoffMs = Math.min(backoffMs, leftMs);
+        if (leftMs > 0) waitMs = Math.min(waitMs, leftMs);
         return leftMs <= 0;
       });
       if (slot < 0) continue;
@@ -113,7 +111,7 @@ export class LoginQueue {
       if (waiting.length > 0) this.#waiting.set(origin, waiting);
       return taken!;
     }
-    return backoffMs;
+    return waitMs;
   }
 
   #recordResult(lane: string, isCorrect: boolean): void {
@@ -121,8 +119,8 @@ export class LoginQueue {
     this.#failures.delete(lane);
     if (isCorrect) return;
     const doublings = count - FREE_FAILURES - 1;
-    const backoffMs = doublings < 0 ? 0 : Math.min(BACKOFF_MIN_MS * 2 ** doublings, BACKOFF_MAX_MS);
-    this.#failures.set(lane, { count, untilMs: this.#clock.nowMs() + backoffMs });
+    const waitMs = doublings < 0 ? 0 : backoffMs(BACKOFF, doublings);
+    this.#failures.set(lane, { count, untilMs: this.#clock.nowMs() + waitMs });
     if (this.#failures.size <= FAILURES_KEPT_MAX) return;
     for (const oldest of this.#failures.keys()) {
       this.#failures.delete(oldest);

@@ -21,7 +21,7 @@ import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/
 import { formatByteSize } from '../../base/byte-size.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { untilAborted } from '../../base/until-aborted.ts';
+import { unlessAborted } from '../../base/abort.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Throttle } from './throttle.ts';
@@ -149,7 +149,7 @@ export class Defragmenter {
     const { store, log, schedulePump, onFatal } = this.#options;
     await this.#finishCompaction(signal);
     this.#checkOpen();
-    await untilAborted(store.flush().then(schedulePump, onFatal), signal);
+    await unlessAborted(signal, store.flush().then(schedulePump, onFatal));
     this.#checkOpen();
     const { dbSizeBytes: beforeBytes, dbSizeInUseBytes: inUseBytes } = store.size();
     await this.#checkSpace(inUseBytes, isAutomatic);
@@ -169,7 +169,7 @@ export class Defragmenter {
       store.hurryCompaction();
       schedulePump();
       const slept = new Promise<void>((resolve) => void clock.after(COMPACTION_POLL_MS, resolve));
-      await untilAborted(slept, signal);
+      await unlessAborted(signal, slept);
       this.#checkOpen();
     }
   }
@@ -212,7 +212,7 @@ export class Defragmenter {
     const { clock, throttle } = this.#options;
     if (clock.nowMs() - this.#sliceBeganMs < SLICE_MS) return undefined;
     const paused = new Promise<void>((resolve) => throttle.after(PAUSE_MS, resolve));
-    return untilAborted(paused, signal).then(() => {
+    return unlessAborted(signal, paused).then(() => {
       this.#sliceBeganMs = clock.nowMs();
     });
   }

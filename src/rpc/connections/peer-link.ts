@@ -12,6 +12,7 @@
  * immediately, never held for a later connection, because Raft retransmits what it needs.
  */
 
+import { backoffMs, RECONNECT } from '../../base/backoff.ts';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import { ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
@@ -446,10 +447,8 @@ export class PeerLink {
   /** Redials after a backoff that doubles with each failure, jittered to 50-100% of its value. */
   #waitAndDial(waitMsMax: number = RECONNECT_MAX_MS): void {
     const { clock, random } = this.#options;
-    const doublings = Math.min(this.#failedAttempts, 16);
-    const backoffMs = Math.min(RECONNECT_MIN_MS * 2 ** doublings, RECONNECT_MAX_MS);
+    const half = backoffMs(RECONNECT, this.#failedAttempts) / 2;
     this.#failedAttempts += 1;
-    const half = backoffMs / 2;
     const waitMs = Math.min(half + random.below(half + 1), waitMsMax);
     this.#backoffTimer = clock.after(waitMs, () => this.#dial());
   }

@@ -7,6 +7,7 @@
  * voted, and that state is in its data directory: without the directory it is rejected.
  */
 
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { MEMBER_NAME_BYTES_MAX } from '../../../include/node.ts';
@@ -17,8 +18,8 @@ import { isAddress, NODES_MAX } from '../../node/peers/nodes-conf.ts';
 import type { NewMember } from './new-cluster.ts';
 import { type Registration, type Registry, UnavailableError } from './registry.ts';
 
-/** Cap on the exponential backoff between retries to an unavailable registry, in seconds. */
-const RETRY_SECONDS_MAX = 64;
+/** The delay between retries to an unavailable registry. */
+const BACKOFF: Backoff = { minMs: 2_000, maxMs: 64_000 };
 
 /** The member that registers. */
 export type Registrant = {
@@ -86,9 +87,9 @@ function retryWithBackoff<T>(
 ): Promise<T> {
   return retry(attempt, (cause, count) => {
     if (!(cause instanceof UnavailableError)) throw cause;
-    const seconds = Math.min(2 ** count, RETRY_SECONDS_MAX);
-    report(`${cause.message}; retrying in ${seconds} s`);
-    return pause(seconds * 1_000);
+    const pauseMs = backoffMs(BACKOFF, count - 1);
+    report(`${cause.message}; retrying in ${pauseMs / 1_000} s`);
+    return pause(pauseMs);
   });
 }
 

@@ -5,6 +5,7 @@
  * A thread that crashes is logged and restarted. The node keeps running meanwhile.
  */
 
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import type { Worker } from 'node:worker_threads';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { ServerError } from '../../../include/server.ts';
@@ -21,8 +22,7 @@ import {
 const FAILED = { dns: 'DNS failed', gateway: 'gateway failed' } as const;
 
 /** Restart delay in milliseconds. It doubles after each consecutive failure. */
-const RESTART_MIN_MS = 100;
-const RESTART_MAX_MS = 10_000;
+const RESTART: Backoff = { minMs: 100, maxMs: 10_000 };
 
 /** Messages from a front-end thread to its parent. */
 export type ThreadMessage =
@@ -76,7 +76,7 @@ class ThreadSupervisor implements FrontendThread {
   readonly #connect: ConnectToNode;
   #thread: Thread;
   #isStopping = false;
-  #pauseMs = RESTART_MIN_MS;
+  #failedCount = 0;
 
   constructor(
     startWorker: StartWorker,
@@ -96,7 +96,7 @@ class ThreadSupervisor implements FrontendThread {
     worker.postMessage(OpenMessage);
     const reason = await Promise.race([started, ended]);
     if (reason !== undefined) throw new ServerError(reason);
-    this.#pauseMs = RESTART_MIN_MS;
+    this.#failedCount = 0;
     void ended.then((reason) => this.#restart(reason));
   }
 
@@ -134,9 +134,10 @@ class ThreadSupervisor implements FrontendThread {
   async #restart(reason: string): Promise<void> {
     if (this.#isStopping) return;
     const thread = this.#data.kind === 'gateway' ? this.#data.place?.number : undefined;
-    this.#log.error(FAILED[this.#data.kind], { reason, againMs: this.#pauseMs, thread });
-    await new Promise((resolve) => setTimeout(resolve, this.#pauseMs));
-    this.#pauseMs = Math.min(this.#pauseMs * 2, RESTART_MAX_MS);
+    const againMs = backoffMs(RESTART, this.#failedCount);
+    this.#log.error(FAILED[this.#data.kind], { reason, againMs, thread });
+    await new Promise((resolve) => setTimeout(resolve, againMs));
+    this.#failedCount += 1;
     if (this.#isStopping) return;
     this.#thread = this.#start();
     await this.open().catch((cause: Error) => this.#restart(cause.message));

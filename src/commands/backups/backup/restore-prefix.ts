@@ -11,7 +11,7 @@ import type { ArgumentsCamelCase } from 'yargs';
 import { planRestore } from '../../../backup/restore/plan.ts';
 import { withRestoredStore } from '../../../backup/restore/restore.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
-import { untilAborted } from '../../../base/until-aborted.ts';
+import { unlessAborted } from '../../../base/abort.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { rejectArguments } from '../../line/errors.ts';
 import { warnOfNoMatch } from '../../line/unknown-names.ts';
@@ -37,7 +37,7 @@ export async function restorePrefix(context: CommandContext, argv: ArgumentsCame
     const { id, goal } = readSelection(argv);
     // Fail before the download if the cluster cannot be reached or read.
     const probe = client.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true });
-    const wasEmpty = (await untilAborted(probe, signal)).kvs.length === 0;
+    const wasEmpty = (await unlessAborted(signal, probe)).kvs.length === 0;
     const chosen = id || (await findOwnTimeline(client, reader.target));
     const timeline = await requireTimeline(reader, chosen, goal.timeMs);
     const plan = await planRestore(reader, timeline, { ...goal, isKeysOnly: true });

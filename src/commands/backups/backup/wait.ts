@@ -8,7 +8,7 @@ import { Role } from '../../../../include/node.ts';
 import { ErrorCode, type StatusReply } from '../../../../include/rpc.ts';
 import { createSystemClock } from '../../../base/clock.ts';
 import { hasCode, messageOf } from '../../../base/errors.ts';
-import { untilAborted } from '../../../base/until-aborted.ts';
+import { unlessAborted } from '../../../base/abort.ts';
 import { backupViewOf } from '../../../client/operations/backup-view.ts';
 import { ClusterMonitor } from '../../../client/operations/cluster-monitor.ts';
 import { numberOf } from '../../../client/operations/node-rates.ts';
@@ -49,9 +49,9 @@ export async function untilBackedUp(
   let index: number | undefined;
   for (;;) {
     // A linearizable read: the member that serves it has then applied every acknowledged write.
-    if (index === undefined) await untilAborted(client.alarms(), signal);
+    if (index === undefined) await unlessAborted(signal, client.alarms());
     const waitedSeconds = (clock.nowMs() - startMs) / 1_000;
-    const nodes = await untilAborted(monitor.poll(), signal);
+    const nodes = await unlessAborted(signal, monitor.poll());
     if (nodes.every(({ sample }) => sample === undefined)) await checkPermission(client, signal);
     index ??= appliedIndexOf(nodes.map(({ status }) => status));
     const view = backupViewOf(nodes);

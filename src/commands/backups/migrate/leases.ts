@@ -7,7 +7,7 @@
  */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { isTransient } from '../transfer/retry.ts';
+import { isUnavailable } from '../transfer/retry.ts';
 import type { Side } from './side.ts';
 
 /** Interval between checks for leases that are due for renewal, in milliseconds. */
@@ -131,7 +131,7 @@ async function repeat(
     try {
       await act();
     } catch (error) {
-      if (!isTransient(error)) throw error; // the write path reports transient errors
+      if (!isUnavailable(error)) throw error; // the write path reports transient errors
     }
     await wait(pauseMs, undefined, { signal }).catch(() => {}); // the loop handles abort
   }

@@ -8,7 +8,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { WatchError } from '../../../../include/client.ts';
 import { groupByRevision } from '../transfer/mirror.ts';
-import { isTransient, retryTransient } from '../transfer/retry.ts';
+import { isUnavailable, retryTransient } from '../transfer/retry.ts';
 import { withBackgroundTask } from './background-task.ts';
 import { Lag } from './lag.ts';
 import type { LeaseMirror } from './leases.ts';
@@ -101,7 +101,7 @@ export class Migration {
             `the source has compacted its history before revision ${compactRevision}`,
           );
         }
-        if (!isTransient(error)) throw error;
+        if (!isUnavailable(error)) throw error;
       }
       // The watch has ended. Restart it once the source is available.
       await this.#retry('source', signal, (side) => side.revision());

@@ -5,7 +5,7 @@ import type { Client, SnapshotOptions } from '../../../../include/client.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
 import { createSystemClock } from '../../../base/clock.ts';
-import { untilAborted } from '../../../base/until-aborted.ts';
+import { unlessAborted } from '../../../base/abort.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { withInterruptCleanup } from '../../line/interrupts.ts';
@@ -81,7 +81,7 @@ async function download(
   destination: Destination,
   options: SnapshotOptions & { readonly signal: AbortSignal },
 ): Promise<void> {
-  const { dbSizeInUseBytes } = await untilAborted(client.status(), options.signal);
+  const { dbSizeInUseBytes } = await unlessAborted(options.signal, client.status());
   const line = new ProgressLine(terminal);
   const progress = new Progress(line);
   let doneBytes = 0;

@@ -17,8 +17,8 @@ export type RetryOptions = {
   readonly onWarning: (text: string) => void;
 };
 
-/** Returns true if an error from kvorum's client or from an HTTP API is transient. */
-export function isTransient(error: unknown): error is Error {
+/** Returns true if the same request, to kvorum or to an HTTP API, may succeed later. */
+export function isUnavailable(error: unknown): error is Error {
   if (error instanceof UnavailableError) return true;
   return error instanceof KvorumError && error.retry !== Retry.Never;
 }
@@ -31,7 +31,7 @@ export async function retryTransient<T>(
   signal.throwIfAborted();
   let hasFailed = false;
   const result = await retry(attempt, async (error) => {
-    if (!isTransient(error)) throw error;
+    if (!isUnavailable(error)) throw error;
     if (!hasFailed) onWarning(`${serverName} is unavailable: ${error.message}`);
     hasFailed = true;
     await wait(RETRY_PAUSE_MS, undefined, { signal }).catch(() => signal.throwIfAborted());

@@ -8,7 +8,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client } from '../../../../include/client.ts';
 import type { Registration, ServiceEndpoint } from '../../../../include/recipes.ts';
-import { untilAborted } from '../../../base/until-aborted.ts';
+import { unlessAborted } from '../../../base/abort.ts';
 import { isTransient } from '../../../client/operations/retry.ts';
 import { registerService } from '../../../client/recipes/services.ts';
 import { CommandError, exitCodeOf } from '../../line/errors.ts';
@@ -59,7 +59,7 @@ export async function keepRegistered(options: KeepOptions, signal: AbortSignal):
       failedMs = undefined;
       if (registration === undefined) {
         const pending = register(options);
-        const result = await untilAborted(pending, signal).catch(() => undefined);
+        const result = await unlessAborted(signal, pending).catch(() => undefined);
         if (result === undefined) return deregister(pending);
         if (!(result instanceof Error)) {
           registration = result;

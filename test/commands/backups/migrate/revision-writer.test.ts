@@ -10,7 +10,7 @@ import type {
   TxnOutcome,
   Write,
 } from '../../../../src/commands/backups/migrate/side.ts';
-import { isTransient } from '../../../../src/commands/backups/transfer/retry.ts';
+import { isUnavailable } from '../../../../src/commands/backups/transfer/retry.ts';
 import { UnavailableError } from '../../../../src/server/discovery/registry.ts';
 
 /** What happens to a write on its way. */
@@ -98,7 +98,7 @@ t.test('each revision is applied once and in order despite lost or late writes',
     const writer = new RevisionWriter(destination.side);
     while (writer.revision < 31) {
       await writer.write(revisions).catch((error: unknown) => {
-        if (!isTransient(error)) throw error;
+        if (!isUnavailable(error)) throw error;
       });
     }
     const expected = revisions.flat().map(({ kind, kv }) => {
