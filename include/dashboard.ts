@@ -131,7 +131,7 @@ export type NamedCount = { readonly name: string; readonly count: number };
 
 /** The sources of a gateway's load, highest count first. Returned by `GET /ui/load`. */
 export type LoadView = {
-  /** A sample of recent calls, counted by client address. */
+  /** Recent requests per second, by client address. */
   readonly callers: readonly NamedCount[];
   /** Watches, counted by start key (base64). */
   readonly watches: readonly NamedCount[];

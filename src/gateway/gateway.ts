@@ -97,8 +97,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
   const drain = siblings.share('drain', (): void => dispatcher.drain());
   const counted = { meters, traffic, healthCounts, siblings, streams };
   const operatorPages = createPages({ node, methods, release, clock, drain, ...counted });
-  const { callers } = meters;
-  const sources = { node, callers, streams, siblings, faults: options.faults };
+  const sources = { node, streams, siblings, faults: options.faults };
   const ui = options.hasUi === true ? createUiPages(sources) : undefined;
   const pages = new Map([...operatorPages, ...(ui?.pages ?? [])]);
   const common = { clock, log, tls, node, release, traffic, threadCount: place.count };

@@ -9,7 +9,6 @@ import type { Clock } from '../../base/clock.ts';
 import { counter, Histogram, histogram } from '../../base/metrics.ts';
 import type { Method } from '../../etcd/protobuf/schema.ts';
 import { SharedCounters, singleThreadSlot } from '../threads/shared-counters.ts';
-import { CallerSampler } from './caller-sampler.ts';
 import { ClientVersions } from './client-versions.ts';
 
 /** Status code names by number, as grpc-go spells them. */
@@ -62,7 +61,6 @@ export class CallMeters {
   readonly clock: Pick<Clock, 'nowMs'>;
   /** Counts unary calls in flight across threads. */
   readonly counts: SharedCounters;
-  readonly callers = new CallerSampler();
   readonly clients = new ClientVersions();
   readonly #meters: CallMeter[] = [];
 

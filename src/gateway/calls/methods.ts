@@ -75,7 +75,6 @@ export class Methods {
   ): void {
     const meters = this.#meters;
     const admitted = (request: Request, call: Call<Response>): void => {
-      meters.callers.record(call);
       if (meters.counts.hasTooManyCalls && !this.#makeRoom()) return call.end(TOO_MANY);
       this.#admission.admit(call, () => {
         if (!call.isEnded) handle(request, call);

@@ -3,7 +3,6 @@
  * everything else, it calls the JSON gateway at `/ui/v3/…`, where its cookie is accepted.
  */
 
-import type { CallerSampler } from '../calls/caller-sampler.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { handleSession } from '../http/cookie.ts';
 import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
@@ -24,7 +23,6 @@ import { handleUsage } from './usage-page.ts';
 /** The data sources of the web UI. */
 export type UiSources = {
   readonly node: NodeClient;
-  readonly callers: CallerSampler;
   readonly streams: WatchStreams;
   readonly siblings: Siblings;
   /** Fault injection for a development cluster; undefined disables it. */
@@ -35,7 +33,7 @@ export type UiSources = {
 const NAMES = ['keys', 'services', 'clients', 'quotas', 'raft', 'operate', 'users'] as const;
 
 /** Creates the web UI's endpoints. `close` stops their background polling. */
-export function createUiPages({ node, callers, streams, siblings, faults }: UiSources): {
+export function createUiPages({ node, streams, siblings, faults }: UiSources): {
   readonly pages: Pages;
   readonly close: () => void;
 } {
@@ -60,7 +58,7 @@ export function createUiPages({ node, callers, streams, siblings, faults }: UiSo
     ['/ui/history', get((exchange) => void cluster.handleHistory(exchange))],
     ['/ui/times', get((exchange) => void handleTimes(node, exchange))],
     ['/ui/live', get((exchange) => void live.handle(exchange))],
-    ['/ui/load', get(createLoadPage(node, callers, streams, siblings))],
+    ['/ui/load', get(createLoadPage(node, streams, siblings))],
     ['/ui/callers', { methods: ['GET', 'PUT'], handle: (each) => void handleClients(node, each) }],
     ['/ui/log', { methods: ['GET', 'PUT'], handle: handleLog }],
     ['/ui/usage', get((exchange) => void handleUsage(node, exchange))],

@@ -30,8 +30,8 @@ export function Load({ revision, attempt }: { revision: number; attempt: Attempt
     <>
       <h2>Load</h2>
       <p class="quiet">
-        Estimated from up to 2,000 recent changes, 20 values per folder and 1 in 64 calls to this
-        node. Each analysis costs the node a few milliseconds.
+        Estimated from up to 2,000 recent changes, 20 values per folder and a sample of this node's
+        recent requests. Each analysis costs the node a few milliseconds.
       </p>
       <button type="button" onClick={() => void refresh()}>
         {now === undefined ? 'Analyze load' : 'Analyze again'}

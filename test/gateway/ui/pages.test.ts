@@ -66,6 +66,7 @@ t.test('--listen-ui serves the web UI with its log, load and member endpoints', 
   await fetch(`${place}/v3/watch`, { method: 'POST', body, signal: watching.signal });
   const load = (await (await fetch(`${place}/load`)).json()) as LoadView;
   t.strictSame(load.watches, [{ name: Buffer.from('jobs/').toString('base64'), count: 1 }]);
+  t.match(load.callers, [{ name: '127.0.0.1', count: /^[1-9]/ }]);
 
   const put = (path: string) => fetch(`${place}/${path}`, { method: 'PUT' });
   t.equal((await put('log?level=loud')).status, 400);
