@@ -16,7 +16,7 @@
 import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
 import { Bag, type BagItem } from '../../base/bag.ts';
 import type { Clock } from '../../base/clock.ts';
-import { Share } from '../fairness/scheduler.ts';
+import type { Accounts } from '../fairness/scheduler.ts';
 
 /** A read request that is subject to backpressure. */
 export type Read = BagItem & {
@@ -30,8 +30,8 @@ export type Read = BagItem & {
 export class Outbox {
   /** The id under which the node knows the connection (client-notices.ts). */
   readonly connectionId: number | undefined;
-  /** The connection's place in the fair queues. */
-  readonly share: Share = new Share();
+  /** The connection's accounts in the fair queues. */
+  readonly accounts: Accounts = new Map();
   readonly #all: Outboxes;
   readonly #disconnect: () => void;
   readonly #inFlight: Bag<Read> = new Bag();

@@ -8,7 +8,7 @@
 import { CLUSTER } from '../../../include/kvstore.ts';
 import { type ForwardedPrincipal, TOKEN_BYTES_MAX } from '../../../include/rpc.ts';
 import type { Sender } from '../../client/routing/member-client.ts';
-import type { Share } from '../fairness/scheduler.ts';
+import type { Accounts } from '../fairness/scheduler.ts';
 import type { PendingRequests } from './pending-requests.ts';
 
 /** Optional prefix of a token in `authorization`, as recent etcd releases accept. */
@@ -18,9 +18,9 @@ const BEARER = 'Bearer ';
 export type Caller = Sender & {
   /** The call's pending requests, cancelled when it ends. Omit to prevent cancellation. */
   readonly pendingRequests?: PendingRequests;
-  /** A request without its connection's share bypasses the fair queues. */
+  /** A request without its connection's accounts bypasses the fair queues. */
   readonly outbox?:
-    | { readonly connectionId: number | undefined; readonly share?: Share }
+    | { readonly connectionId: number | undefined; readonly accounts?: Accounts }
     | undefined;
 };
 
@@ -37,7 +37,7 @@ export const GATEWAY_CALLER: Caller = { principal: CLUSTER };
 
 /** Returns a caller's principal and address, for a request that continues if its call ends. */
 export function senderOf({ principal, origin, outbox }: Caller): Sender {
-  // Without a share, so that the release of a lock is never shed.
+  // Without accounts, so that the release of a lock is never shed.
   return { principal, origin, outbox: outbox && { connectionId: outbox.connectionId } };
 }
 

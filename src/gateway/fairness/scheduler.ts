@@ -1,35 +1,46 @@
 /**
  * Decides when each client's request goes to the node (docs/internals/architecture.md).
  *
+ * A request is a Ticket. Each kind of request has a Window, which limits the work in flight, and a
+ * fair queue for the tickets that do not fit. A connection has an Account in each queue.
+ *
  *   submit --> queued --> in flight --> done
- *                            ^   |  the node reports a rate limit
- *                            |   v
- *                          throttled
+ *                ^           |  the node reports a rate limit
+ *                |           v
+ *                '------ throttled
  *
- * A throttled request waits apart from its connection's other requests, which may name keys that
- * have another limit or none. One per connection and limit is tried again at each tick, and two
- * after each success.
+ * A throttled ticket waits in one further queue, apart from its connection's other requests, which
+ * may name keys that have another limit or none. One per connection and limit is tried again at
+ * each tick, and two after each success.
  *
- * Limit: beyond `queuedWorkMax`, the connection with the most queued work loses its newest request.
+ * Invariants: a ticket waits in one queue, is in flight, or is done. The ticker runs while a ticket
+ * waits. Beyond `queuedWorkMax`, the account with the most queued work loses its newest ticket.
  */
 
 import { Kind, REQUEST_WORK, THROTTLE_MS_MAX } from '../../../include/fairness.ts';
 import type { WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError, type OwnRequest, type Reply } from '../../../include/rpc.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { FairQueue, Flow } from '../../base/fair-queue.ts';
 import type { ProtectedKeys } from '../../rpc/codecs/protected-keys.ts';
-import { Account, Lane } from './lane.ts';
+import { Window } from './window.ts';
 import { kindOf, pairWork, replyWork, requestWork } from './work.ts';
 
 /** Milliseconds between checks of the waiting requests. */
 const TICK_MS = 25;
 
-/** Ticks in a period of the lanes. */
-const PERIOD_TICKS = 10;
+/** Ticks in a generation of the windows. */
+const GENERATION_TICKS = 10;
+
+/** The most work of a request that counts as small. */
+const SMALL_WORK = 4 * REQUEST_WORK;
 
 /** The work that a connection's first list is expected to be. */
 const FIRST_LIST_WORK = 16 * REQUEST_WORK;
+
+/** The factor by which each small reply lowers what the next is expected to cost. */
+const FORGET_FACTOR = 4;
 
 /** Sends a request to the node. Returns a function that cancels it without a callback. */
 export type Send<Caller> = (
@@ -40,52 +51,45 @@ export type Send<Caller> = (
   timeoutMs: number,
 ) => () => void;
 
-/** What a scheduler keeps for one connection. */
-export class Share {
-  readonly accounts: (Account<Ticket> | undefined)[] = Object.values(Kind).map(() => undefined);
-  /** The throttled requests by their error message, which names the limit. */
-  #throttled: Map<string, Flow<Ticket>> | undefined = undefined;
+/** One connection's tickets in one queue. */
+class Account extends Flow<Ticket> {
+  readonly queue: FairQueue<Ticket>;
+  inFlightCount = 0;
+  /** The work that its next reply is expected to show. */
+  expectedWork: number;
 
-  accountOf(kind: Kind): Account<Ticket> {
-    this.accounts[kind] ??= new Account(kind === Kind.List ? FIRST_LIST_WORK : 0);
-    return this.accounts[kind];
-  }
-
-  /** Returns the flow of the requests that wait for the limit which an error names. */
-  throttledBy({ message }: KvorumError): Flow<Ticket> {
-    this.#throttled ??= new Map();
-    const known = this.#throttled.get(message);
-    if (known !== undefined) return known;
-    for (const [name, { oldest }] of this.#throttled) {
-      if (oldest === undefined) this.#throttled.delete(name);
-    }
-    const flow = new Flow<Ticket>();
-    this.#throttled.set(message, flow);
-    return flow;
+  constructor(queue: FairQueue<Ticket>, expectedWork: number) {
+    super();
+    this.queue = queue;
+    this.expectedWork = expectedWork;
   }
 }
 
-const State = { Queued: 0, InFlight: 1, Throttled: 2, Done: 3 } as const;
+/** A connection's accounts: by kind, and by the message of each rate limit that it has met. */
+export type Accounts = Map<Kind | string, Account>;
 
 /** A request from its submission to its outcome. */
 type Ticket = {
   readonly work: number;
   older: Ticket | undefined;
   newer: Ticket | undefined;
-  readonly account: Account<Ticket>;
   occupied: number;
-  period: number;
-  readonly start: () => void;
-  readonly lane: Lane<Ticket>;
-  readonly share: Share;
+  generation: number;
+  readonly window: Window;
+  /** The account of its kind, among those of its connection. */
+  readonly account: Account;
+  readonly accounts: Accounts;
+  /** Sends it, and returns the function that cancels it. */
+  readonly send: (timeoutMs: number) => () => void;
+  cancel: (() => void) | undefined;
   readonly reject: (error: KvorumError) => void;
   readonly timeoutMs: number;
-  state: (typeof State)[keyof typeof State];
+  /** Where it is queued or throttled, if it is. */
+  waitsIn: Account | undefined;
   /** When it first had to wait; undefined if it never did. */
   sinceMs: number | undefined;
   /** The rate limit that it has met. */
   limitError: KvorumError | undefined;
-  cancel: (() => void) | undefined;
 };
 
 /** What a Scheduler needs. */
@@ -96,22 +100,23 @@ export type SchedulerOptions<Caller> = {
   readonly send: Send<Caller>;
 };
 
-/** The queues of one gateway thread. Requests of a caller without a share never wait. */
+/** The queues of one gateway thread. Requests of a caller without accounts never wait. */
 export class Scheduler<
-  Caller extends { readonly outbox?: { readonly share?: Share } | undefined },
+  Caller extends { readonly outbox?: { readonly accounts?: Accounts } | undefined },
 > {
   readonly #options: SchedulerOptions<Caller>;
-  readonly #lanes: readonly Lane<Ticket>[];
   readonly #throttled: FairQueue<Ticket> = new FairQueue();
+  /** Both are indexed by kind. The last queue is that of the throttled tickets. */
+  readonly #windows: readonly Window[];
   readonly #queues: readonly FairQueue<Ticket>[];
-  /** Runs only while requests wait. */
   #ticker: Timer | undefined = undefined;
   #tickCount = 0;
+  #isFilling = false;
 
   constructor(options: SchedulerOptions<Caller>) {
     this.#options = options;
-    this.#lanes = Object.values(Kind).map(() => new Lane(options.clock));
-    this.#queues = [...this.#lanes.map(({ queue }) => queue), this.#throttled];
+    this.#windows = Object.values(Kind).map(() => new Window(options.clock));
+    this.#queues = [...this.#windows.map(() => new FairQueue<Ticket>()), this.#throttled];
   }
 
   /** The number of requests that wait. */
@@ -121,54 +126,48 @@ export class Scheduler<
 
   /** Sends a request now, or when its connection has its turn. */
   readonly submit: Send<Caller> = (request, caller, resolve, reject, timeoutMs) => {
-    const { send, protectedKeys, clock } = this.#options;
-    const share = caller.outbox?.share;
+    const { send, protectedKeys } = this.#options;
+    const accounts = caller.outbox?.accounts;
     const kind = kindOf(request, protectedKeys);
-    if (share === undefined || kind === undefined) {
+    if (accounts === undefined || kind === undefined) {
       return send(request, caller, resolve, reject, timeoutMs);
     }
-    const lane = this.#lanes[kind]!;
     const onReply = (reply: Reply): void => {
-      ticket.state = State.Done;
-      lane.finish(ticket, replyWork(request, reply));
+      this.#charge(ticket, replyWork(request, reply));
+      this.#finish(ticket);
       resolve(reply);
-      if (ticket.limitError !== undefined) this.#retry(share.throttledBy(ticket.limitError), 2);
-      lane.run();
+      if (ticket.limitError) this.#retry(accounts.get(ticket.limitError.message), 2);
+      this.#fill(ticket.window, ticket.account.queue);
     };
-    const start = (): void => {
-      const waitedMs = ticket.sinceMs === undefined ? 0 : clock.nowMs() - ticket.sinceMs;
-      const onError = (error: KvorumError): void => this.#onError(ticket, error);
-      ticket.state = State.InFlight;
-      ticket.cancel = send(request, caller, onReply, onError, Math.max(1, timeoutMs - waitedMs));
-    };
+    const onError = (error: KvorumError): void => this.#onError(ticket, error);
     const ticket: Ticket = {
       work: requestWork(request),
       older: undefined,
       newer: undefined,
-      account: share.accountOf(kind),
       occupied: 0,
-      period: 0,
-      start,
-      lane,
-      share,
+      generation: 0,
+      window: this.#windows[kind]!,
+      account: this.#accountOf(accounts, kind),
+      accounts,
+      send: (leftMs) => send(request, caller, onReply, onError, leftMs),
+      cancel: undefined,
       reject,
       timeoutMs,
-      state: State.Queued,
+      waitsIn: undefined,
       sinceMs: undefined,
       limitError: undefined,
-      cancel: undefined,
     };
     this.#admit(ticket);
     return () => this.#drop(ticket);
   };
 
   /** Charges a connection's reads for the events that its watches receive. */
-  chargeEvents(share: Share, events: readonly WatchEvent[]): void {
+  chargeEvents(accounts: Accounts, events: readonly WatchEvent[]): void {
     for (const kind of [Kind.Get, Kind.List]) {
-      const { queue } = this.#lanes[kind]!;
+      const queue = this.#queues[kind]!;
       if (queue.count === 0) continue;
       const work = events.reduce((sum, { kv }) => sum + pairWork(kv), 0);
-      queue.charge(share.accountOf(kind), work);
+      queue.charge(this.#accountOf(accounts, kind), work);
     }
   }
 
@@ -189,57 +188,120 @@ export class Scheduler<
     this.#ticker?.cancel();
   }
 
-  #admit(ticket: Ticket): void {
-    if (ticket.lane.tryStart(ticket)) return;
-    ticket.state = State.Queued;
-    this.#hold(ticket.lane.queue, ticket.account, ticket);
+  #accountOf(accounts: Accounts, kind: Kind): Account {
+    const known = accounts.get(kind);
+    if (known !== undefined) return known;
+    const account = new Account(this.#queues[kind]!, kind === Kind.List ? FIRST_LIST_WORK : 0);
+    accounts.set(kind, account);
+    return account;
   }
 
-  #hold(queue: FairQueue<Ticket>, flow: Flow<Ticket>, ticket: Ticket): void {
+  /**
+   * Starts a ticket while its window has free space, and otherwise queues it. A small request of a
+   * connection with nothing else pending may fill a second window, so a quiet client does not wait.
+   */
+  #admit(ticket: Ticket): void {
+    const { account, window, work } = ticket;
+    if (account.queue.count > 0 || window.load >= 1) {
+      const isQuiet = account.inFlightCount === 0 && account.oldest === undefined;
+      const isSmall = work + account.expectedWork <= SMALL_WORK;
+      if (!isQuiet || !isSmall || window.load >= 2) return this.#wait(ticket, account);
+      account.queue.charge(account, work);
+    }
+    this.#start(ticket);
+  }
+
+  #wait(ticket: Ticket, account: Account): void {
     const { clock, queuedWorkMax } = this.#options;
+    assert(ticket.waitsIn === undefined && ticket.occupied === 0, 'a ticket is in one place');
+    ticket.waitsIn = account;
     ticket.sinceMs ??= clock.nowMs();
-    queue.push(flow, ticket);
+    account.queue.push(account, ticket);
     this.#ticker ??= clock.every(TICK_MS, () => this.#tick());
-    while (this.#queues.reduce((sum, { work }) => sum + work, 0) > queuedWorkMax) this.shed();
+    while (this.#queues.reduce((sum, { work }) => sum + work, 0) > queuedWorkMax) {
+      assert(this.shed(), 'queued work belongs to a ticket that can be rejected');
+    }
+  }
+
+  /** Starts queued tickets while their window has free space. */
+  #fill(window: Window, queue: FairQueue<Ticket>): void {
+    assert(queue.count === 0 || this.#ticker !== undefined, 'the ticker runs while tickets wait');
+    if (this.#isFilling) return; // a request can fail as it starts
+    this.#isFilling = true;
+    while (queue.count > 0 && window.load < 1) {
+      const ticket = queue.shift()!;
+      assert(ticket.waitsIn === ticket.account, 'a queued ticket waits in the account of its kind');
+      ticket.waitsIn = undefined;
+      this.#start(ticket);
+    }
+    this.#isFilling = false;
+  }
+
+  #start(ticket: Ticket): void {
+    const { account, sinceMs } = ticket;
+    account.inFlightCount += 1;
+    ticket.window.enter(ticket, ticket.work + account.expectedWork);
+    const waitedMs = sinceMs === undefined ? 0 : this.#options.clock.nowMs() - sinceMs;
+    ticket.cancel = ticket.send(Math.max(1, ticket.timeoutMs - waitedMs));
+  }
+
+  /** Accounts for the work that a reply shows. */
+  #charge(ticket: Ticket, work: number): void {
+    const { account } = ticket;
+    account.expectedWork = Math.max(work, Math.floor(account.expectedWork / FORGET_FACTOR));
+    account.queue.charge(account, work);
+    ticket.window.replied(ticket, account.queue.count > 0);
+  }
+
+  #finish(ticket: Ticket): void {
+    assert(ticket.account.inFlightCount > 0, 'an account counts its tickets in flight');
+    ticket.account.inFlightCount -= 1;
+    ticket.window.leave(ticket);
   }
 
   #onError(ticket: Ticket, error: KvorumError): void {
-    const { lane, share } = ticket;
-    lane.finish(ticket, undefined);
-    if (error.code === ErrorCode.RateLimited) ticket.limitError = error;
-    if (ticket.limitError === error && !isOverdue(ticket, this.#options.clock.nowMs())) {
-      ticket.state = State.Throttled;
-      this.#hold(this.#throttled, share.throttledBy(error), ticket);
-    } else {
-      ticket.state = State.Done;
-      ticket.reject(error);
-    }
-    lane.run();
+    this.#finish(ticket);
+    const isLimited = error.code === ErrorCode.RateLimited;
+    if (isLimited) ticket.limitError = error;
+    if (isLimited && !isOverdue(ticket, this.#options.clock.nowMs())) this.#throttle(ticket, error);
+    else ticket.reject(error);
+    this.#fill(ticket.window, ticket.account.queue);
   }
 
-  #retry(flow: Flow<Ticket>, count: number): void {
-    for (let left = count; left > 0 && flow.oldest !== undefined; left -= 1) {
-      const ticket = flow.oldest;
-      this.#throttled.remove(flow, ticket);
+  /** Makes a ticket wait for the rate limit that an error's message names. */
+  #throttle(ticket: Ticket, { message }: KvorumError): void {
+    const { accounts } = ticket;
+    if (!accounts.has(message)) {
+      for (const [name, { queue, oldest }] of accounts) {
+        if (queue === this.#throttled && oldest === undefined) accounts.delete(name);
+      }
+      accounts.set(message, new Account(this.#throttled, 0));
+    }
+    this.#wait(ticket, accounts.get(message)!);
+  }
+
+  /** Tries the oldest throttled tickets of an account again. */
+  #retry(account: Flow<Ticket> | undefined, count: number): void {
+    for (let left = count; left > 0 && account?.oldest !== undefined; left -= 1) {
+      const ticket = account.oldest;
+      this.#drop(ticket);
       this.#admit(ticket);
     }
   }
 
+  /** Takes a ticket out of its queue, or cancels it at the node. Does nothing if it is done. */
   #drop(ticket: Ticket): void {
-    const { state, lane } = ticket;
-    ticket.state = State.Done;
-    if (state === State.Queued) lane.queue.remove(ticket.account, ticket);
-    else if (state === State.Throttled)
-      this.#throttled.remove(ticket.share.throttledBy(ticket.limitError!), ticket);
-    else if (state === State.InFlight) {
-      // The next reply or tick uses the room. A connection that is closing cancels its requests one
-      // by one, and each would otherwise start the next.
-      ticket.cancel?.();
-      lane.finish(ticket, undefined);
-    }
+    ticket.waitsIn?.queue.remove(ticket.waitsIn, ticket);
+    ticket.waitsIn = undefined;
+    if (ticket.occupied === 0) return;
+    // The next reply or tick fills the window. A connection that is closing cancels its requests
+    // one by one, and each would otherwise start the next.
+    ticket.cancel?.();
+    this.#finish(ticket);
   }
 
   #fail(ticket: Ticket, code: ErrorCode): void {
+    assert(ticket.waitsIn !== undefined, 'only a waiting ticket is shed or expires');
     this.#drop(ticket);
     ticket.reject(ticket.limitError ?? new KvorumError(code));
   }
@@ -254,12 +316,12 @@ export class Scheduler<
 
   #tick(): void {
     this.#tickCount += 1;
-    if (this.#tickCount % PERIOD_TICKS === 0) {
+    if (this.#tickCount % GENERATION_TICKS === 0) {
       this.#expire(this.#options.clock.nowMs(), ErrorCode.TimedOut);
-      for (const lane of this.#lanes) lane.age();
+      for (const window of this.#windows) window.age();
     }
-    for (const lane of this.#lanes) lane.run();
-    for (const flow of this.#throttled.flows()) this.#retry(flow, 1);
+    for (const [kind, window] of this.#windows.entries()) this.#fill(window, this.#queues[kind]!);
+    for (const account of this.#throttled.flows()) this.#retry(account, 1);
     if (this.queuedCount > 0) return;
     this.#ticker?.cancel();
     this.#ticker = undefined;

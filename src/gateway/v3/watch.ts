@@ -141,7 +141,7 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
       fragment: isFragment,
     };
     const call = this.#call;
-    this.#node.scheduler.chargeEvents(call.outbox.share, events);
+    this.#node.scheduler.chargeEvents(call.outbox.accounts, events);
     if (call.sendEncoded === undefined) call.send({ ...response, events: eventsOf(events) });
     else call.sendEncoded(response, encodeEvents(events));
     this.#queryProgress();

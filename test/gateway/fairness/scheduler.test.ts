@@ -3,7 +3,8 @@
 import t from 'tap';
 import { THROTTLE_MS_MAX, WINDOW_WORK_MAX, WINDOW_WORK_MIN } from '../../../include/fairness.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
-import { Scheduler, Share } from '../../../src/gateway/fairness/scheduler.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { Scheduler } from '../../../src/gateway/fairness/scheduler.ts';
 import { Window } from '../../../src/gateway/fairness/window.ts';
 import { ProtectedKeys } from '../../../src/rpc/codecs/protected-keys.ts';
 import { putOf, putOp, rangeOf, txnOf, txnOp } from '../../kvstore/store-requests.ts';
@@ -34,10 +35,10 @@ function start(queuedWorkMax = Number.POSITIVE_INFINITY) {
     },
   });
   const connect =
-    (share = new Share()) =>
+    (accounts = new Map()) =>
     (request) => {
       const fail = ({ code }) => failed.push([nameOf(request), code]);
-      return scheduler.submit(request, { outbox: { share } }, () => {}, fail, TIMEOUT_MS);
+      return scheduler.submit(request, { outbox: { accounts } }, () => {}, fail, TIMEOUT_MS);
     };
   /** Responds to the oldest request, with a body or an error code, and returns its name. */
   const respond = (outcomeOf = (_name) => ({ kvs: [], count: 0 })) => {
@@ -108,7 +109,7 @@ t.test('busy connections get equal bytes, not equal requests', async (t) => {
 
 t.test('scanned keys and watch events count against a reader', async (t) => {
   const { scheduler, connect, respond } = start();
-  const watcher = new Share();
+  const watcher = new Map();
   const readers = { scans: connect(), watches: connect(watcher), light: connect() };
   for (const [name, send] of Object.entries(readers)) times(200, () => send(list(name)));
   const kv = { key: Buffer.of(1), value: Buffer.alloc(4_000_000) };
@@ -188,12 +189,46 @@ t.test('a health check passes a flood of gets, even of protected keys', async (t
 });
 
 t.test('a window grows with distance, and shrinks when requests queue in the node', async (t) => {
-  const window = new Window();
+  const clock = new ManualClock();
+  const window = new Window(clock);
   const sizeAfter = (tookMs, isLimiting) => {
-    times(20, () => window.measured(tookMs, 1, isLimiting));
+    times(10, () => {
+      const request = { occupied: 0, generation: 0 };
+      window.enter(request, 1);
+      clock.advance(tookMs);
+      window.replied(request, isLimiting);
+      window.leave(request);
+    });
     return window.size;
   };
   t.equal(sizeAfter(80, false), WINDOW_WORK_MIN);
   t.equal(sizeAfter(80, true), WINDOW_WORK_MAX);
   t.equal(sizeAfter(400, true), WINDOW_WORK_MIN);
+});
+
+t.test('under random load, each request that is not cancelled ends exactly once', async (t) => {
+  const { clock, scheduler, connect, respond, sent, failed } = start(20 * LARGE);
+  const random = createRandom(1);
+  const senders = times(5, () => connect());
+  const cancels = new Map();
+  const replied = [];
+  const serve = () => {
+    const error = [undefined, ErrorCode.RateLimited, ErrorCode.NoLeader][random.below(3)];
+    const name = respond(() => error ?? { kvs: [], count: random.below(10_000) });
+    if (error === undefined) replied.push(name);
+  };
+  const cancelled = times(2_000, (at) => {
+    const request = [get, list, (key) => put(key, random.below(LARGE))][random.below(3)](`${at}`);
+    cancels.set(`${at}`, senders[random.below(senders.length)](request));
+    if (random.below(2) === 0 && sent().length > 0) serve();
+    clock.advance(random.below(5));
+    if (at % 10 !== 9) return [];
+    const name = `${at - random.below(10)}`;
+    cancels.get(name)();
+    return name;
+  }).flat();
+  for (; sent().length + scheduler.queuedCount > 0; clock.advance(1)) if (sent().length) serve();
+  const ended = [...replied, ...failed.map(([name]) => name)];
+  t.equal(new Set(ended).size, ended.length);
+  t.equal(new Set([...ended, ...cancelled]).size, cancels.size);
 });
