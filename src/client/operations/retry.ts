@@ -2,9 +2,9 @@
 
 import { ErrorCode, KvorumError, Retry } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
+import { jitteredBackoffMs, RETRY } from '../../base/backoff.ts';
 import { hasCode } from '../../base/errors.ts';
 import { retry } from '../../base/retry.ts';
-import { jitteredBackoffMs, RETRY } from '../../base/backoff.ts';
 import { DeadlineTimer } from '../routing/deadline-timer.ts';
 import { runtimeOf } from './runtime.ts';
 

@@ -33,9 +33,6 @@ export const PROBE_MS_MAX = 500;
 /** Fraction of a call's timeout that is reserved for the status probe. */
 const PROBE_PART = 0.2;
 
-/** Maximum number of retries after a new login. Permissions may keep changing between them. */
-const LOGINS_MAX = 8;
-
 const PRECEDE_DEDUPLICATION: readonly ErrorCode[] = [
   ErrorCode.NoSpace,
   ErrorCode.RateLimited,
@@ -207,11 +204,6 @@ export function mayRetry<LinkType>(call: Call<LinkType>, { retry, code }: Kvorum
   return retry === Retry.Safe || (retry === Retry.Unknown && isRepeatable(call));
 }
 
-/** Returns true if a rejected call may be retried after the client logs in (again). */
-export function mayLogInAgain<LinkType>({ loginCount }: Call<LinkType>, code: ErrorCode): boolean {
-  return requiresLogin(code) && loginCount < LOGINS_MAX;
-}
-
 /** Returns true if this error means that the client must log in (again). */
 export function requiresLogin(code: ErrorCode): boolean {
   return (
@@ -233,29 +225,4 @@ export function mayHaveTakenEffect<LinkType>(call: Call<LinkType>): boolean {
 export function isWatchCancel(request: Request): boolean {
   const { type } = request.type === FrameType.As ? request.request : request;
   return type === FrameType.WatchCancel;
-}
-
-/** Returns true if a call means the same in a restored cluster, and so may continue there. */
-export function survivesRestore<LinkType>(call: Call<LinkType>): boolean {
-  if (mayHaveTakenEffect(call)) return false;
-  const request = call.write ?? call.request;
-  switch (request.type) {
-    case FrameType.Range:
-      return request.body.revision === 0;
-    case FrameType.Put:
-      return request.body.lease === 0n;
-    case FrameType.V2Wait:
-      return request.body.fromIndex === 0;
-    case FrameType.DeleteRange:
-    case FrameType.LeaseGrant:
-    case FrameType.SessionOpen:
-    case FrameType.Login:
-    case FrameType.Status:
-    case FrameType.MemberList:
-    case FrameType.V2Read:
-    case FrameType.WatchCreate: // a resumed watch ends itself, with the new revision
-      return true;
-    default:
-      return false;
-  }
 }

@@ -8,7 +8,6 @@
  * Invariant: the client never returns to a history that it remembers having left.
  */
 
-import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { ANCESTORS_MAX, NO_INCARNATION } from '../../../include/node.ts';
 import {
   ErrorCode,
@@ -18,6 +17,7 @@ import {
   REQUEST_TIMEOUT_MS,
   type StandingReply,
 } from '../../../include/rpc.ts';
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import type { Link } from './link.ts';
 import type { ProbeOptions } from './probe.ts';
 

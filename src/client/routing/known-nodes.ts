@@ -87,22 +87,6 @@ export class KnownNodes {
     return this.linkTo({ host: address, port, name: formatEndpoint(address, port) });
   }
 
-  /**
-   * Chooses the node for a call that `from` has redirected to `leader`.
-   *
-   * @returns undefined if the call must back off
-   */
-  afterRedirect(from: Link, leader: Link, nowMs: number): Link | undefined {
-    // The local node redirects only to a leader of an older release. It may forward to this one.
-    if (from !== this.local && this.local?.isConnected === true) return this.local;
-    const isBackingOff = nowMs < leader.notBeforeMs;
-    if (!leader.isUnreachable || !from.requestForwarding(nowMs)) {
-      return isBackingOff ? undefined : leader;
-    }
-    if (!isBackingOff) leader.reconnect();
-    return from;
-  }
-
   /** Adds the members as endpoints after the single configured one. */
   learn(members: readonly Pick<Redirect, 'address' | 'port'>[]): void {
     const [given, ...before] = this.#endpoints;

@@ -88,13 +88,19 @@ export type NoticeChannel = {
   readonly onDisconnect: (connectionId: number) => void;
 };
 
-/** The settings and callbacks that a link gets from its router. */
-export type LinkOwner = {
-  readonly clock: Clock;
-  readonly flushQueue: FlushQueue;
+/** How a link connects. */
+export type DialOptions = {
   readonly openStream: OpenStream;
+  /** How a member connects to other nodes, if not as a client. */
   readonly memberRole?: MemberRole | undefined;
   readonly dialTimeoutMs: number;
+};
+
+/** The settings and callbacks that a link gets from its router. */
+export type LinkOwner = {
+  readonly options: DialOptions;
+  readonly clock: Clock;
+  readonly flushQueue: FlushQueue;
   /** Login credentials; undefined for an anonymous client. */
   readonly credentials: Credentials | undefined;
   /** The cluster's ID; 0n before its first response. */
@@ -293,7 +299,8 @@ export class Link {
    */
   #connect(redirect?: Redirect, isAsClient = false, hasSameId = true): void {
     const { address, port } = redirect ?? { ...this.endpoint, address: this.endpoint.host };
-    const { clock, flushQueue, memberRole, guard, dialTimeoutMs: timeoutMs } = this.#owner;
+    const { clock, flushQueue, guard, options } = this.#owner;
+    const { memberRole, dialTimeoutMs: timeoutMs } = options;
     const member = !isAsClient && memberRole?.appliesTo(this.endpoint) ? memberRole : undefined;
     const hello = {
       version: PROTOCOL_VERSION,
@@ -302,7 +309,7 @@ export class Link {
       nodeId: member?.nodeId ?? NO_NODE,
       targetId: NO_NODE,
     };
-    const { openStream } = member ?? this.#owner;
+    const { openStream } = member ?? options;
     this.#connection = dial(
       { address, port, hello, limits: this.#limits, timeoutMs, clock, flushQueue, openStream },
       {
@@ -342,6 +349,7 @@ export class Link {
     }
     const isFinal = this.#loginError.retry === Retry.Never;
     for (const call of this.takeQueued()) {
+      if (call.state === CallState.Done) continue; // the callback of an earlier call ended it
       if (isFinal) this.#owner.onLoginRejected(call, this.#loginError);
       else this.#owner.onRejected(this, call, this.#loginError);
     }

@@ -12,7 +12,7 @@ import type { Endpoint } from './endpoint.ts';
 import type { KnownNodes } from './known-nodes.ts';
 import type { Link } from './link.ts';
 
-/** The router components that probes need. */
+/** What probes need of the dispatcher. */
 export type ProbeOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly nodes: KnownNodes;

@@ -1,13 +1,15 @@
 /** The router's options. */
 
 import type { ClientEvent } from '../../../include/client.ts';
+import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
 import type { Credentials } from './credentials.ts';
 import type { Endpoint } from './endpoint.ts';
-import type { LinkOwner, MemberRole } from './link.ts';
+import type { DialOptions } from './link.ts';
 
 /** Options for creating a router. */
-export type RouterOptions = Pick<LinkOwner, 'clock' | 'dialTimeoutMs' | 'openStream'> & {
+export type RouterOptions = DialOptions & {
+  readonly clock: Clock;
   /** At least one. */
   readonly endpoints: readonly Endpoint[];
   /** The cluster to accept. Defaults to that of the first response. */
@@ -20,8 +22,6 @@ export type RouterOptions = Pick<LinkOwner, 'clock' | 'dialTimeoutMs' | 'openStr
   readonly zone?: string | undefined;
   /** The first endpoint is this process's own node, which forwards requests if it can. */
   readonly isLocal?: boolean;
-  /** How a member connects to other nodes, if not as a client. */
-  readonly memberRole?: MemberRole | undefined;
   /** Give writes session sequence numbers, so that retries are deduplicated. */
   readonly hasSessions: boolean;
   /** Login credentials. The client is anonymous if omitted. */

@@ -19,21 +19,17 @@ import { CallState, sessionHeaderOf, withoutSequenceNumber, withSequenceNumber }
 import type { LinkCall } from './link.ts';
 import { Session } from './session.ts';
 
-/** The router functions that session management needs. */
+/** What sessions need of the dispatcher. */
 export type SessionsOwner = {
-  /** Sends a request without a deadline. */
   readonly send: (
     command: Command,
-    resolve: (reply: Reply) => void,
-    reject: (error: KvorumError) => void,
+    only: undefined,
+    timeoutMs: number,
+    resolve: LinkCall['resolve'],
+    reject: LinkCall['reject'],
   ) => LinkCall | undefined;
-  /** Cancels a request that is no longer needed. */
-  readonly cancel: (call: LinkCall) => void;
-  /** Resumes a waiting call once the session is open. */
-  readonly proceed: (call: LinkCall) => void;
-  /** Fails a waiting call because the session could not be opened. */
   readonly fail: (call: LinkCall, error: KvorumError) => void;
-};
+} & Readonly<Record<'cancel' | 'dispatch' | 'backOff', (call: LinkCall) => void>>;
 
 /** Manages a client's session and assigns sequence numbers to writes. */
 export class Sessions {
@@ -77,6 +73,8 @@ export class Sessions {
     this.#current = undefined;
     this.#opening = this.#owner.send(
       { type: FrameType.SessionOpen, body: { ttlSeconds: SESSION_TTL_SECONDS } },
+      undefined,
+      Number.POSITIVE_INFINITY,
       (reply) => this.#onOpened(reply),
       (error) => this.#onFailed(error),
     );
@@ -99,13 +97,23 @@ export class Sessions {
     call.session = undefined;
   }
 
-  /** Returns true if a write had no effect because its session has expired or is full. */
-  isOver({ session, isOutcomeUnknown }: LinkCall, { code }: KvorumError): boolean {
-    if (session === undefined) return false;
+  /**
+   * Resends a write that had no effect because its session has expired or is full: immediately the
+   * first time, then with backoff. Returns true if it does.
+   */
+  retryInNewSession(call: LinkCall, { code }: KvorumError): boolean {
+    if (call.session === undefined) return false;
     if (code !== ErrorCode.SessionExpired && code !== ErrorCode.SessionFull) return false;
-    session.isOver = true;
+    call.session.isOver = true;
     // An earlier attempt may have taken effect while the session was alive.
-    return !isOutcomeUnknown;
+    if (call.isOutcomeUnknown) return false;
+    this.renumber(call);
+    if (call.failedCount > 0) this.#owner.backOff(call);
+    else {
+      call.failedCount = 1;
+      this.#owner.dispatch(call);
+    }
+    return true;
   }
 
   /**
@@ -116,9 +124,9 @@ export class Sessions {
     const session = this.#current;
     this.#current = undefined;
     if (session === undefined || session.isOver) return;
-    const body = { session: session.id };
+    const end = { type: FrameType.SessionEnd, body: { session: session.id } } as const;
     const ignore = (): void => {};
-    this.#owner.send({ type: FrameType.SessionEnd, body }, ignore, ignore);
+    this.#owner.send(end, undefined, Number.POSITIVE_INFINITY, ignore, ignore);
   }
 
   /** Drops the session without ending it. A restored cluster may give its ID to another client. */
@@ -138,7 +146,7 @@ export class Sessions {
     assert(reply.type === FrameType.SessionOpen, 'the reply type matches the request');
     this.#opening = undefined;
     this.#current = new Session(reply.body.session);
-    for (const call of this.#release()) this.#owner.proceed(call);
+    for (const call of this.#release()) this.#owner.dispatch(call);
   }
 
   #onFailed(error: KvorumError): void {
@@ -149,7 +157,7 @@ export class Sessions {
         // A block lets administration and revokes pass, and rejects any other write by itself.
         call.request = withoutSequenceNumber(call.request);
         call.write = undefined;
-        this.#owner.proceed(call);
+        this.#owner.dispatch(call);
       }
     }
   }
