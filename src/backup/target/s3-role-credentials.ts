@@ -1,21 +1,27 @@
-/** Fetches the temporary credentials of a role with AWS's providers. */
+/** Fetches the temporary credentials of a role with AWS's providers, and renews them. */
 
 import { fromHttp } from '@aws-sdk/credential-provider-http';
-import { type FromWebTokenInit, fromWebToken } from '@aws-sdk/credential-provider-web-identity';
+import { fromWebToken } from '@aws-sdk/credential-provider-web-identity';
 import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds';
-import type { AwsCredentialIdentity, Logger } from '@smithy/types';
 import { assert } from '../../base/assert.ts';
+import { retry } from '../../base/retry.ts';
 import { readUserFile } from '../../base/user-file.ts';
-import { createBackoff } from './s3-backoff.ts';
-import { S3CredentialsError } from './s3-credentials.ts';
+import { type S3Credentials, S3CredentialsError } from './s3-credentials.ts';
 import type { S3Role } from './s3-role.ts';
-import { type Patience, reasonOf } from './target.ts';
+import { type Patience, pauseBeforeRetry, reasonOf } from './target.ts';
 
 /** Without a logger, the providers write warnings to the console. */
-export const SILENT: Logger = { debug() {}, info() {}, warn() {}, error() {} };
+const SILENT = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** Most failures are wrong settings, which the operator should see soon. */
 const RETRIES_MAX = 2;
+
+/** Milliseconds before the expiry from which a renewal starts, and from which requests await it. */
+const RENEW_BEFORE_MS = 300_000;
+const AWAIT_BEFORE_MS = 60_000;
+
+/** Milliseconds for which the old credentials are used after a renewal has failed. */
+const FAILURE_PAUSE_MS = 60_000;
 
 /** The metadata service takes three requests, and all must fit into one attempt's time. */
 const TIMEOUTS_PER_ATTEMPT = 4;
@@ -27,28 +33,70 @@ const REMEDIES: Readonly<Record<S3Role['kind'], string>> = {
   instance: 'check that the instance has a role, and a metadata hop limit of 2 for containers',
 };
 
-type StsConfig = FromWebTokenInit['clientConfig'];
+type StsConfig = Parameters<typeof fromWebToken>[0]['clientConfig'];
 
-/** Returns new credentials. A token file is read each time. @throws S3CredentialsError */
-export async function fetchRoleCredentials(
-  role: S3Role,
-  sts: StsConfig,
-  { retryCount, stallMsMax }: Patience,
-): Promise<AwsCredentialIdentity> {
-  for (const backOff = createBackoff(Math.min(retryCount, RETRIES_MAX)); ; ) {
+type Issued = S3Credentials & { readonly expiration?: Date };
+
+/** The current credentials of a role. A failed renewal keeps the old ones. */
+export class RoleCredentials {
+  /** Why the last renewal failed; undefined if it did not. */
+  renewalFailure: string | undefined = undefined;
+  readonly #fetch: () => Promise<Issued>;
+  #current: Issued | undefined = undefined;
+  #expiresMs = 0;
+  #pausedUntilMs = 0;
+  #renewal: Promise<void> | undefined = undefined;
+
+  constructor(role: S3Role, sts: StsConfig, patience: Patience) {
+    this.#fetch = () => fetchCredentials(role, sts, patience);
+  }
+
+  /** @throws S3CredentialsError if the role has never had credentials */
+  async read(): Promise<S3Credentials> {
+    const leftMs = this.#expiresMs - Date.now();
+    if (leftMs < RENEW_BEFORE_MS && Date.now() >= this.#pausedUntilMs) {
+      this.#renewal ??= this.#renew().finally(() => {
+        this.#renewal = undefined;
+      });
+      if (leftMs < AWAIT_BEFORE_MS) await this.#renewal;
+    }
+    return this.#current!;
+  }
+
+  /** Makes the next request wait for a renewal, because S3 has called the credentials expired. */
+  expire(): void {
+    this.#expiresMs = 0;
+  }
+
+  async #renew(): Promise<void> {
     try {
-      return await within(stallMsMax, fetchOnce(role, sts, stallMsMax / TIMEOUTS_PER_ATTEMPT));
+      this.#current = await this.#fetch();
+      this.#expiresMs = this.#current.expiration?.getTime() ?? Number.POSITIVE_INFINITY;
+      this.renewalFailure = undefined;
     } catch (cause) {
-      if (await backOff()) continue;
-      // The parser's message would quote the response, which may hold a secret.
-      const reason = cause instanceof SyntaxError ? 'the response is not JSON' : reasonOf(cause);
-      const what = `no S3 credentials for the ${role.kind} role: ${reason}`;
-      throw new S3CredentialsError(`${what}; ${REMEDIES[role.kind]}`);
+      if (this.#current === undefined) throw cause;
+      this.renewalFailure = reasonOf(cause);
+      this.#pausedUntilMs = Date.now() + FAILURE_PAUSE_MS;
     }
   }
 }
 
-function fetchOnce(role: S3Role, sts: StsConfig, timeout: number): Promise<AwsCredentialIdentity> {
+/** Returns new credentials. A token file is read each time. @throws S3CredentialsError */
+function fetchCredentials(role: S3Role, sts: StsConfig, patience: Patience): Promise<Issued> {
+  const { retryCount, stallMsMax } = patience;
+  return retry(
+    () => within(stallMsMax, fetchOnce(role, sts, stallMsMax / TIMEOUTS_PER_ATTEMPT)),
+    (cause, count) => {
+      if (count <= Math.min(retryCount, RETRIES_MAX)) return pauseBeforeRetry(count - 1);
+      // The parser's message would quote the response, which may hold a secret.
+      const reason = cause instanceof SyntaxError ? 'the response is not JSON' : reasonOf(cause);
+      const what = `no S3 credentials for the ${role.kind} role: ${reason}`;
+      throw new S3CredentialsError(`${what}; ${REMEDIES[role.kind]}`);
+    },
+  );
+}
+
+function fetchOnce(role: S3Role, sts: StsConfig, timeout: number): Promise<Issued> {
   const options = { logger: SILENT, maxRetries: 0, timeout };
   switch (role.kind) {
     case 'web identity':
@@ -57,7 +105,7 @@ function fetchOnce(role: S3Role, sts: StsConfig, timeout: number): Promise<AwsCr
         webIdentityToken: readToken(role.tokenFile),
         roleArn: role.roleArn,
         roleSessionName: role.sessionName,
-        clientConfig: { ...sts, endpoint: role.endpoint, maxAttempts: 1 },
+        clientConfig: { ...sts, ...(role.endpoint && { endpoint: role.endpoint }), maxAttempts: 1 },
       })();
     case 'container':
       return fromHttp({

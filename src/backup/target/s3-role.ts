@@ -12,7 +12,8 @@ import type { Environment } from './target.ts';
 export type S3Role =
   | {
       readonly kind: 'web identity';
-      readonly endpoint: string;
+      /** Undefined for the STS of the bucket's region. */
+      readonly endpoint: string | undefined;
       readonly tokenFile: string;
       readonly roleArn: string;
       readonly sessionName: string;
@@ -29,12 +30,12 @@ export type S3Role =
 /**
  * Returns the role that the variables select, if any.
  *
- * @param awsSts the region's STS, or undefined if the bucket may not be at AWS
+ * @param isAws false if the bucket has its own endpoint
  * @throws BackupError if the variables are incomplete
  */
-export function readRole(environment: Environment, awsSts: string | undefined): S3Role | undefined {
+export function readRole(environment: Environment, isAws: boolean): S3Role | undefined {
   if (environment.AWS_WEB_IDENTITY_TOKEN_FILE || environment.AWS_ROLE_ARN) {
-    return readWebIdentity(environment, awsSts);
+    return readWebIdentity(environment, isAws);
   }
   const {
     AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: relativeUri = '',
@@ -56,14 +57,14 @@ export function readEndpoint(environment: Environment, service: 'S3' | 'STS'): s
   return variable && parseS3Endpoint(variable, environment[variable]!);
 }
 
-function readWebIdentity(environment: Environment, awsSts: string | undefined): S3Role {
+function readWebIdentity(environment: Environment, isAws: boolean): S3Role {
   const { AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile, AWS_ROLE_ARN: roleArn } = environment;
   if (!tokenFile || !roleArn) {
     const remedy = 'set both AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN, or neither';
     throw new BackupError(`no S3 credentials: the web identity is incomplete: ${remedy}`);
   }
-  const endpoint = readEndpoint(environment, 'STS') ?? awsSts;
-  if (endpoint === undefined) {
+  const endpoint = readEndpoint(environment, 'STS');
+  if (endpoint === undefined && !isAws) {
     const remedy = 'set AWS_ENDPOINT_URL_STS to the server that accepts the web identity token';
     throw new BackupError(`no S3 credentials: the target has its own endpoint: ${remedy}`);
   }

@@ -6,14 +6,12 @@
 
 import { STATUS_CODES } from 'node:http';
 import { Readable } from 'node:stream';
-import { S3Client } from '@aws-sdk/client-s3';
-import { createCredentialRefreshProvider } from '@aws-sdk/core/client';
-import { isThrottlingError, isTransientError } from '@smithy/core/retry';
+import { S3Client, type S3ServiceException } from '@aws-sdk/client-s3';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
-import type { AwsCredentialIdentity, AwsCredentialIdentityProvider, SdkError } from '@smithy/types';
 import { BackupError } from '../../../include/backup.ts';
+import { codeOf } from '../../base/errors.ts';
 import { S3CredentialsError } from './s3-credentials.ts';
-import { fetchRoleCredentials, SILENT } from './s3-role-credentials.ts';
+import { RoleCredentials } from './s3-role-credentials.ts';
 import type { S3Settings } from './s3-settings.ts';
 import { type Patience, readAll, reasonOf } from './target.ts';
 
@@ -30,11 +28,16 @@ type SentStatus = { readonly sentStatus?: number };
 
 /** A pool of connections. It follows no redirect. */
 class S3Transport extends NodeHttpHandler {
+  /** The server of the last request, as the SDK has resolved it. */
+  origin = 'the endpoint';
+
   constructor(ca: Buffer | undefined, stallMsMax: number) {
     super({ connectionTimeout: stallMsMax, socketTimeout: stallMsMax, httpsAgent: { ca } });
   }
 
   override async handle(...[request, options]: Parameters<Handle>): ReturnType<Handle> {
+    const { protocol, hostname, port } = request;
+    this.origin = `${protocol}//${hostname}${port ? `:${port}` : ''}`;
     const { response } = await super.handle(request, options);
     const isAccepted = response.statusCode < 300;
     const root = rootElementOf(request);
@@ -66,8 +69,14 @@ const REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^(5|429)|InternalError|SlowDown/, 'the S3 server is failing or overloaded: see its log'],
 ];
 
+/** The HTTP statuses and S3 error codes of rejections that waiting may remove. */
+const TEMPORARY = /^(429|50[0234])|SlowDown|RequestTime|ExpiredToken/;
+
 /** What the client throws. `Code` is that of the response's XML. */
-type ClientError = SdkError & { readonly Code?: string; readonly $response?: SentStatus };
+type ClientError = Partial<S3ServiceException> & {
+  readonly Code?: string;
+  readonly $response?: SentStatus;
+};
 
 /** A request that failed after its retries. */
 export class S3Error extends BackupError {
@@ -82,36 +91,37 @@ export class S3Error extends BackupError {
 
 /** The connections to one S3 server. */
 export class S3Session {
-  readonly #origin: string;
+  readonly #transport: S3Transport;
   readonly #stallMsMax: number;
   readonly #client: S3Client;
   readonly #closing = new AbortController();
-  /** Why a role's credentials were not renewed. The SDK keeps using the old ones meanwhile. */
-  #renewalFailure: string | undefined;
+  readonly #role: RoleCredentials | undefined;
 
-  constructor({ origin, isPathStyle, region, ca, credentials }: S3Settings, patience: Patience) {
-    this.#origin = origin;
+  constructor({ endpoint, region, ca, credentials }: S3Settings, patience: Patience) {
+    this.#transport = new S3Transport(ca, patience.stallMsMax);
     this.#stallMsMax = patience.stallMsMax;
     // The warning is about later versions of the SDK than those that package.json pins.
     process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
     const shared = {
       region,
-      requestHandler: new S3Transport(ca, patience.stallMsMax),
+      requestHandler: this.#transport,
       defaultsMode: 'standard',
       retryMode: 'standard',
+      ignoreConfiguredEndpointUrls: true,
       useDualstackEndpoint: false,
       useFipsEndpoint: false,
     } as const;
+    const source =
+      credentials.kind === 'keys'
+        ? credentials
+        : new RoleCredentials(credentials, shared, patience);
+    if (source instanceof RoleCredentials) this.#role = source;
     this.#client = new S3Client({
       ...shared,
-      endpoint: origin,
-      forcePathStyle: isPathStyle,
+      ...(endpoint && { endpoint, forcePathStyle: true }),
       maxAttempts: patience.retryCount + 1,
-      // The client does not cache keys that have expired, so it reads a rotated file at once.
-      credentials:
-        credentials.kind === 'keys'
-          ? async () => ({ ...credentials.read(), expiration: new Date(0) })
-          : this.#renewing(() => fetchRoleCredentials(credentials, shared, patience)),
+      // The client does not cache credentials that have expired, so it sees a rotation at once.
+      credentials: async () => ({ ...(await source.read()), expiration: new Date(0) }),
       // Not all S3-compatible servers and proxies support what the defaults of these would send.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
@@ -130,7 +140,11 @@ export class S3Session {
   /** Makes calls of the client. @param what starts an error's message @throws S3Error */
   async call<T>(what: string, use: (client: S3Client) => Promise<T>): Promise<T> {
     try {
-      return await use(this.#client);
+      return await use(this.#client).catch((cause: ClientError) => {
+        if (this.#role === undefined || cause.Code !== 'ExpiredToken') throw cause;
+        this.#role.expire();
+        return use(this.#client);
+      });
     } catch (cause) {
       throw this.errorOf(what, cause);
     }
@@ -144,13 +158,14 @@ export class S3Session {
     if (status < 300 && code === undefined) return this.#connectionError(what, cause);
     const details = code === undefined ? [STATUS_CODES[status]] : [code, error.message];
     const text = [`HTTP ${status}`, ...details].join(': ').replace(/[.: ]+$/, '');
+    const renewalFailure = this.#role?.renewalFailure;
     // The response to HEAD has no code that would tell expired credentials from another fault.
-    if (this.#renewalFailure !== undefined && [400, 403].includes(status)) {
-      return new S3Error(`${what}: ${text}; ${this.#renewalFailure}`, true);
+    if (renewalFailure !== undefined && [400, 403].includes(status)) {
+      return new S3Error(`${what}: ${text}; ${renewalFailure}`, true);
     }
     const [, remedy = 'check the target and its endpoint'] =
       REMEDIES.find(([pattern]) => pattern.test(`${status} ${code}`)) ?? [];
-    const isTemporary = isThrottlingError(error) || isTransientError(error);
+    const isTemporary = TEMPORARY.test(`${error.$metadata?.httpStatusCode} ${code}`);
     const isMissing = error.name === 'NoSuchKey' || error.name === 'NotFound';
     return new S3Error(`${what}: ${text}; ${remedy}`, isTemporary, isMissing);
   }
@@ -163,27 +178,16 @@ export class S3Session {
 
   /** Returns the error for a failure of the connection, or for a response that is not S3's. */
   #connectionError(what: string, cause: unknown): S3Error {
-    // The SDK appends advice for programmers, and its timeouts name its own options.
-    const [line = ''] = reasonOf(cause).split('\n');
-    const isStalled = line.startsWith('@smithy/node-http-handler');
+    const code = codeOf(cause);
+    // The SDK's own timeouts have no system error code, and their text names the SDK's options.
+    const isStalled = (cause as Error).name === 'TimeoutError' && code === undefined;
+    // Further lines are the SDK's advice for programmers.
+    const [line] = reasonOf(cause).split('\n');
     const reason = isStalled ? `no progress for ${this.#stallMsMax} ms` : line;
-    const remedy = /certificate/.test(reason)
-      ? `check the certificate of ${this.#origin}, and set AWS_CA_BUNDLE if it has a private CA`
-      : `check that ${this.#origin} is a reachable S3 server`;
+    const { origin } = this.#transport;
+    const remedy = /CERT|LEAF_SIGNATURE/.test(String(code))
+      ? `check the certificate of ${origin}, and set AWS_CA_BUNDLE if it has a private CA`
+      : `check that ${origin} is a reachable S3 server`;
     return new S3Error(`${what}: ${reason}; ${remedy}`, true);
-  }
-
-  /** Caches credentials, and renews them before they expire or once S3 calls them expired. */
-  #renewing(fetchNew: AwsCredentialIdentityProvider): AwsCredentialIdentityProvider {
-    const renew = async (): Promise<AwsCredentialIdentity> => {
-      this.#renewalFailure = undefined;
-      try {
-        return await fetchNew();
-      } catch (cause) {
-        this.#renewalFailure = reasonOf(cause);
-        throw cause;
-      }
-    };
-    return createCredentialRefreshProvider(renew, { logger: SILENT });
   }
 }

@@ -9,9 +9,8 @@ import { type Environment, reasonOf } from './target.ts';
 
 /** How to reach a bucket. */
 export type S3Settings = {
-  readonly origin: string;
-  /** Whether the bucket is named in the path instead of the host name. */
-  readonly isPathStyle: boolean;
+  /** Undefined for AWS, whose SDK derives the host name from the region. */
+  readonly endpoint: string | undefined;
   readonly region: string;
   /** The CAs that verify the server's certificate. Undefined for Node's own. */
   readonly ca: Buffer | undefined;
@@ -30,18 +29,15 @@ export function readS3Settings(
     throw new BackupError(`S3 region "${region}": expected a name such as eu-west-1`);
   }
   const endpoint = location.endpoint ?? readEndpoint(environment, 'S3');
-  const domain = `${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
-  const origin = endpoint ?? `https://s3.${domain}`;
   const role = expectsKeys(credentialsFile, environment)
     ? undefined
-    : readRole(environment, endpoint === undefined ? `https://sts.${domain}` : undefined);
+    : readRole(environment, endpoint === undefined);
   const read = (): S3Credentials => readCredentials(credentialsFile, environment);
   if (role === undefined) read();
-  const origins = role?.kind === 'web identity' ? [origin, role.endpoint] : [origin];
-  const usesTls = origins.some((each) => each.startsWith('https:'));
+  const endpoints = role?.kind === 'web identity' ? [endpoint, role.endpoint] : [endpoint];
+  const usesTls = endpoints.some((each) => !each?.startsWith('http:'));
   return {
-    origin,
-    isPathStyle: endpoint !== undefined,
+    endpoint,
     region,
     ca: usesTls && AWS_CA_BUNDLE ? readCa(AWS_CA_BUNDLE) : undefined,
     credentials: role ?? { kind: 'keys', read },

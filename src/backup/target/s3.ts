@@ -10,11 +10,17 @@ import {
   PutObjectCommand,
 } from '@aws-sdk/client-s3';
 import { BackupError, type S3Location } from '../../../include/backup.ts';
-import { createBackoff } from './s3-backoff.ts';
 import { contentOf, MultipartUploads, PART_BYTES, type S3Object } from './s3-multipart.ts';
 import { S3Session } from './s3-session.ts';
 import type { S3Settings } from './s3-settings.ts';
-import { type Body, type Listed, missingFile, type Patience, type Target } from './target.ts';
+import {
+  type Body,
+  type Listed,
+  missingFile,
+  type Patience,
+  pauseBeforeRetry,
+  type Target,
+} from './target.ts';
 
 /** AWS's limit on the keys in one page of a listing. Other servers would send more. */
 const PAGE_KEYS_MAX = 1_000;
@@ -48,7 +54,7 @@ export class S3Target implements Target {
   /** A download that breaks continues where it stopped. Any progress renews its retries. */
   async *get(name: string): AsyncIterable<Buffer> {
     const what = `cannot read ${this.url}/${name}`;
-    let backOff = createBackoff(this.#retryCount);
+    let retriedCount = 0;
     let firstEtag: string | undefined;
     for (let doneBytes = 0; ; ) {
       const offset = doneBytes;
@@ -66,8 +72,12 @@ export class S3Target implements Target {
         }
         return;
       } catch (cause) {
-        if (doneBytes > offset) backOff = createBackoff(this.#retryCount);
-        else if (!(await backOff())) throw this.#session.errorOf(what, cause);
+        if (doneBytes > offset) retriedCount = 0;
+        else if (retriedCount >= this.#retryCount) throw this.#session.errorOf(what, cause);
+        else {
+          await pauseBeforeRetry(retriedCount);
+          retriedCount += 1;
+        }
       }
     }
   }

@@ -1,7 +1,10 @@
 /** The interface of a backup target: a store of files with names such as `folder/file`. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { BackupError } from '../../../include/backup.ts';
+import { type Backoff, jitteredBackoffMs } from '../../base/backoff.ts';
 import { messageOf } from '../../base/errors.ts';
+import { createRandom, generateSeed } from '../../base/random.ts';
 
 /** The content of a file to store. */
 export type Body = {
@@ -40,6 +43,14 @@ export type Patience = {
   /** Milliseconds for which it may make no progress. */
   readonly stallMsMax: number;
 };
+
+/** The delays between the attempts that kvorum makes itself. They are those of AWS's SDK. */
+const BACKOFF: Backoff = { minMs: 50, maxMs: 20_000 };
+
+/** Waits before the next attempt, after `count` earlier retries. */
+export function pauseBeforeRetry(count: number): Promise<void> {
+  return sleep(jitteredBackoffMs(BACKOFF, count, createRandom(generateSeed())));
+}
 
 /** The process's environment variables. */
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,7 +1,7 @@
 /** Repeats the failed steps of an uploader's loops, and reports their errors. */
 
-import { backoffMs } from '../../base/backoff.ts';
 import type { BackupTask } from '../../../include/backup.ts';
+import { backoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import { reasonOf } from '../target/target.ts';
 import { OtherWriter } from './claims.ts';
