@@ -4,7 +4,7 @@ import t from 'tap';
 import { AlarmKind, SortOrder, SortTarget } from '../../include/kvstore.ts';
 import { NO_NODE } from '../../include/node.ts';
 import { ErrorCode, FrameType } from '../../include/rpc.ts';
-import { nextStep } from '../../src/commands/monitoring/status.ts';
+import { nextStep, printClusterStatus } from '../../src/commands/printers/cluster-status.ts';
 import { redirectTo, serve, startFakeNode, unusedPort } from '../client/fake-node.ts';
 import { runCommand } from './fake-terminal.ts';
 
@@ -144,6 +144,16 @@ t.test('status names the next command only if something is wrong', async (t) => 
   t.equal(stepFor(), undefined);
   t.match(stepFor({ leader: NO_NODE }), 'kvorum diagnose');
   t.match(stepFor({ alarms: [{ nodeId: 0, kind: AlarmKind.NoSpace }] }), 'kvorum alarm list');
+});
+
+t.test('status names diagnose once if a node is foreign and another unreachable', async (t) => {
+  const samples = [{ labels: [['address', 'a:1']], value: 1 }];
+  const sample = { families: [{ name: 'kvorum_foreign_node_info', samples }] };
+  const nodes = [{ endpoint: 'b:1', status: undefined, error: 'refused', sample }];
+  let out = '';
+  const next = printClusterStatus((text) => (out += text), 'table', nodes);
+  t.match(out, /Run `kvorum diagnose` for the next step.\n$/);
+  t.equal(next, undefined);
 });
 
 t.test('--verbose prints each redirect on stderr', async (t) => {

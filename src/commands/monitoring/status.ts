@@ -1,9 +1,7 @@
 /** `kvorum status`: prints the status of all nodes in one table. */
 
 import type { Client, OperatorClient } from '../../../include/client.ts';
-import { NO_NODE } from '../../../include/node.ts';
 import { KvorumError } from '../../../include/rpc.ts';
-import { listAlarms } from '../../base/alarms.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
 import { rejectPositionals } from '../line/arguments.ts';
@@ -28,25 +26,13 @@ export const command: Command = defineCommand({
     const nodes = await surveyNodes(client);
     const sampled = await Promise.all(nodes.map((node) => withSample(client, node)));
     const standings = await Promise.all(nodes.map((node) => standingOf(client, node)));
-    printClusterStatus(context.terminal.write, format, sampled, backupViewOf(sampled), standings);
+    const { write } = context.terminal;
+    const next = printClusterStatus(write, format, sampled, backupViewOf(sampled), standings);
     for (const { error } of nodes) if (error !== '') context.terminal.writeError(`${error}\n`);
-    // The table itself names the next step after a conflict.
-    const isTable = format === 'simple' || format === 'table';
-    const next = isTable && !standings.some((each) => each?.conflict) && nextStep(nodes);
     if (next) context.terminal.writeError(`${next}\n`);
     if (nodes.some((node) => node.status === undefined)) throw new ReportedFailure(ExitCode.Error);
   },
 });
-
-/** Returns what to do about the most serious problem of the nodes, if they have one. */
-export function nextStep(nodes: readonly DiscoveredNode[]): string | undefined {
-  const statuses = nodes.flatMap(({ status }) => status ?? []);
-  if (statuses.length < nodes.length || statuses.some(({ leader }) => leader === NO_NODE)) {
-    return 'A node is unreachable or has no leader. Run `kvorum diagnose` for the next step.';
-  }
-  const hasAlarm = statuses.some((status) => listAlarms(status).length > 0);
-  return hasAlarm ? 'An alarm is active. Run `kvorum alarm list` to see it.' : undefined;
-}
 
 /** Returns a node's standing, if the node provides it. */
 async function standingOf(client: OperatorClient, { endpoint, status }: DiscoveredNode) {

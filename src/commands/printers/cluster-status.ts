@@ -1,9 +1,10 @@
 /** Prints the cluster's status, one row per node, including nodes that did not respond. */
 
 import type { BackupView } from '../../../include/dashboard.ts';
-import type { Configuration, ConflictKind } from '../../../include/node.ts';
+import { type Configuration, type ConflictKind, NO_NODE } from '../../../include/node.ts';
 import type { Placement } from '../../../include/placement.ts';
 import type { StandingReply } from '../../../include/rpc.ts';
+import { listAlarms } from '../../base/alarms.ts';
 import { printJson } from '../../base/go-json.ts';
 import { fullPlacement, usesPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import { printable } from '../../base/printable.ts';
@@ -46,6 +47,7 @@ type ForeignNode = { readonly address: string; readonly history: string };
  * Prints the status: a table for `simple` and `table`, otherwise one object or block per node.
  *
  * @param standings in the order of `nodes`
+ * @returns the next step after a table, for stderr, unless the table itself names one
  */
 export function printClusterStatus(
   output: Output,
@@ -53,7 +55,7 @@ export function printClusterStatus(
   nodes: readonly (DiscoveredNode & { readonly sample?: NodeSample })[],
   backup?: BackupView,
   standings: readonly (Standing | undefined)[] = [],
-): void {
+): string | undefined {
   const placed = placedConfiguration(standings);
   const warnings = placed === undefined ? [] : zoneWarnings(voterRecords(placed));
   const rows = statusRows(nodes).map((row, slot): Row => {
@@ -83,11 +85,11 @@ export function printClusterStatus(
       backup: row === owner ? backup : undefined,
     }));
     output(`${printJson(records)}\n`);
-    return;
+    return undefined;
   }
   if (format === 'fields') {
     for (const row of rows) printFields(output, row, row === owner ? backup : undefined);
-    return;
+    return undefined;
   }
   output(drawTable(placed ? [...HEADERS, ...PLACEMENT_HEADERS] : HEADERS, rows.map(cells)));
   if (placed) output(drawRoundTrips(nodes) + formatWarnings(warnings));
@@ -97,10 +99,21 @@ export function printClusterStatus(
       output(`Node ${hexId(id)} has stopped: ${describeConflict(conflict)}\n`);
     for (const node of foreignNodes) output(`Node ${hexId(id)} refuses ${describeForeign(node)}\n`);
   }
-  if (rows.some(({ conflict, foreignNodes }) => conflict ?? foreignNodes))
-    output('Run `kvorum diagnose` for the next step.\n');
+  const hasConflict = rows.some(({ conflict, foreignNodes }) => conflict ?? foreignNodes);
+  if (hasConflict) output('Run `kvorum diagnose` for the next step.\n');
   output(formatWarnings(rows.filter((row) => row.hasStaleEtcdDatabase).map(describeStale)));
   if (backup !== undefined) output(describeBackup(backup));
+  return hasConflict ? undefined : nextStep(nodes);
+}
+
+/** Returns what to do about the most serious problem of the nodes, if they have one. */
+export function nextStep(nodes: readonly DiscoveredNode[]): string | undefined {
+  const statuses = nodes.flatMap(({ status }) => status ?? []);
+  if (statuses.length < nodes.length || statuses.some(({ leader }) => leader === NO_NODE)) {
+    return 'A node is unreachable or has no leader. Run `kvorum diagnose` for the next step.';
+  }
+  const hasAlarm = statuses.some((status) => listAlarms(status).length > 0);
+  return hasAlarm ? 'An alarm is active. Run `kvorum alarm list` to see it.' : undefined;
 }
 
 function foreignNodesOf(sample: NodeSample): ForeignNode[] | undefined {

@@ -21,10 +21,10 @@ import {
   StoreError,
 } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { unlessAborted } from '../../base/abort.ts';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
-import { unlessAborted } from '../../base/abort.ts';
 import type { MapBase } from '../map/base.ts';
 import { createLmdbBase, type LmdbFileBase } from './base.ts';
 import { CorruptionTracker } from './checksum.ts';

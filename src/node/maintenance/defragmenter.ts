@@ -18,10 +18,10 @@ import {
   type MaintenanceSettings,
 } from '../../../include/node.ts';
 import { type DefragmentResult, ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { unlessAborted } from '../../base/abort.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
-import { unlessAborted } from '../../base/abort.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Throttle } from './throttle.ts';

@@ -12,7 +12,6 @@
  * immediately, never held for a later connection, because Raft retransmits what it needs.
  */
 
-import { backoffMs, RECONNECT } from '../../base/backoff.ts';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import { ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
@@ -41,6 +40,7 @@ import {
   sinceVersion,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
+import { backoffMs, RECONNECT } from '../../base/backoff.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { Histogram } from '../../base/metrics.ts';
 import type { Random } from '../../base/random.ts';

@@ -7,11 +7,11 @@
  * voted, and that state is in its data directory: without the directory it is rejected.
  */
 
-import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { MEMBER_NAME_BYTES_MAX } from '../../../include/node.ts';
 import { ServerError } from '../../../include/server.ts';
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { retry } from '../../base/retry.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { isAddress, NODES_MAX } from '../../node/peers/nodes-conf.ts';

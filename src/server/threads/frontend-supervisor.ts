@@ -5,10 +5,10 @@
  * A thread that crashes is logged and restarted. The node keeps running meanwhile.
  */
 
-import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import type { Worker } from 'node:worker_threads';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { ServerError } from '../../../include/server.ts';
+import { type Backoff, backoffMs } from '../../base/backoff.ts';
 import { End, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
 import {
   type ConnectMessage,

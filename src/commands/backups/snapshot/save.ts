@@ -3,9 +3,9 @@
 import { statSync } from 'node:fs';
 import type { Client, SnapshotOptions } from '../../../../include/client.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
+import { unlessAborted } from '../../../base/abort.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
 import { createSystemClock } from '../../../base/clock.ts';
-import { unlessAborted } from '../../../base/abort.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { withInterruptCleanup } from '../../line/interrupts.ts';
