@@ -18,8 +18,9 @@ import { type CommandContext, type Invocation, openInvocation } from '../line/co
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import type { Flags, Format } from '../line/settings.ts';
 import { readTimeFlag } from '../line/time-flag.ts';
-import { printPair } from '../printers/pair-lines.ts';
 import type { PairStyle } from '../printers/printer.ts';
+import { printText } from '../printers/printer.ts';
+import { pairLines } from '../printers/simple-printer.ts';
 import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
 
 /** Flags of `kvorum get`. A get inside a transaction takes GET_FLAGS only. */
@@ -107,7 +108,7 @@ async function printPages(
   const { countOnly, sortOrder, sortTarget, ...kept } = options;
   const pageOptions: PageOptions = kept;
   for await (const { kvs } of client.pages(key, pageOptions)) {
-    for (const pair of kvs) printPair(terminal.write, pair, style);
+    for (const pair of kvs) printText(terminal.write, pairLines(pair, style));
     await terminal.drained();
   }
 }

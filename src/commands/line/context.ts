@@ -72,7 +72,7 @@ export async function openInvocation(
   const { isEtcdctl = false } = context;
   const own = await createPrinter(context.terminal, given);
   const printer = isEtcdctl ? await adaptToEtcdctl(own, context, given) : own;
-  if (responseKind !== undefined && printer.unsupported.includes(responseKind)) {
+  if (responseKind !== undefined && !(responseKind in own)) {
     const reason = `${given.format} not supported as output format`;
     throw new CommandError(ExitCode.BadFeature, reason);
   }

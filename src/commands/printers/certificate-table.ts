@@ -2,9 +2,10 @@
 
 import type { CertificateInfo } from '../../../include/certificates.ts';
 import { printJson } from '../../base/go-json.ts';
-import { goQuote } from './go-quote.ts';
+import type { Columns } from './columns.ts';
+import { drawRows } from './columns.ts';
+import { quotedBlock } from './fields-printer.ts';
 import type { Output } from './printer.ts';
-import { drawTable } from './table.ts';
 
 /** The displayed fields of one certificate. */
 export type CertificateRow = CertificateInfo & {
@@ -13,7 +14,15 @@ export type CertificateRow = CertificateInfo & {
   readonly daysLeft: number;
 };
 
-const HEADERS = ['file', 'name', 'hosts', 'usages', 'issuer', 'expires', 'days left'];
+const COLUMNS: Columns<CertificateRow> = {
+  file: ({ file }) => file,
+  name: ({ commonName }) => commonName,
+  hosts: ({ hosts }) => hosts.join(', '),
+  usages: ({ usages }) => usages.join(', '),
+  issuer: ({ issuer }) => issuer,
+  expires: ({ endsAtMs }) => dateTime(endsAtMs).slice(0, 10),
+  'days left': ({ daysLeft }) => (daysLeft < 0 ? 'expired' : daysLeft),
+};
 
 /** Prints certificates: a table for `simple` and `table`, otherwise one object or block each. */
 export function printCertificates(
@@ -22,36 +31,26 @@ export function printCertificates(
   rows: readonly CertificateRow[],
 ): void {
   if (format === 'json') output(`${printJson(rows.map(membersOf))}\n`);
-  else if (format === 'fields') for (const row of rows) printFields(output, row);
-  else output(drawTable(HEADERS, rows.map(cells)));
+  else if (format === 'fields') output(rows.map(fieldsOf).join(''));
+  else output(drawRows(COLUMNS, rows));
 }
 
 function membersOf({ startsAtMs, endsAtMs, commonName, ...row }: CertificateRow) {
   return { ...row, name: commonName, starts: dateTime(startsAtMs), expires: dateTime(endsAtMs) };
 }
 
-function cells(row: CertificateRow): string[] {
-  const { file, commonName, hosts, usages, issuer, endsAtMs, daysLeft } = row;
-  const left = daysLeft < 0 ? 'expired' : String(daysLeft);
-  const expires = dateTime(endsAtMs).slice(0, 10);
-  return [file, commonName, hosts.join(', '), usages.join(', '), issuer, expires, left];
-}
-
-function printFields(output: Output, row: CertificateRow): void {
-  const field = (name: string, value: string | number): void => {
-    const text = typeof value === 'string' ? goQuote(Buffer.from(value)) : value;
-    output(`"${name}" : ${text}\n`);
-  };
-  field('File', row.file);
-  field('Name', row.commonName);
-  for (const host of row.hosts) field('Host', host);
-  for (const usage of row.usages) field('Usage', usage);
-  field('Issuer', row.issuer);
-  field('SerialNumber', row.serialNumber);
-  field('Starts', dateTime(row.startsAtMs));
-  field('Expires', dateTime(row.endsAtMs));
-  field('DaysLeft', row.daysLeft);
-  output('\n');
+function fieldsOf(row: CertificateRow): string {
+  return quotedBlock({
+    File: row.file,
+    Name: row.commonName,
+    Host: row.hosts,
+    Usage: row.usages,
+    Issuer: row.issuer,
+    SerialNumber: row.serialNumber,
+    Starts: dateTime(row.startsAtMs),
+    Expires: dateTime(row.endsAtMs),
+    DaysLeft: row.daysLeft,
+  });
 }
 
 function dateTime(timeMs: number): string {

@@ -1,12 +1,13 @@
-/** Prints reports on clients, as tables or as JSON. */
+/** Shows reports on clients as text. */
 
 import type { ClientPart, ClientsReport } from '../../../include/clients.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
-import { type Columns, clientTables, LOAD_LISTS } from '../../base/client-tables.ts';
-import type { Json } from '../../base/go-json.ts';
+import { clientTables, LOAD_LISTS } from '../../base/client-tables.ts';
 import { printable } from '../../base/printable.ts';
-import { type ClientPrinter, hexId, type Output, printLine } from './printer.ts';
-import { drawTable } from './table.ts';
+import type { Columns } from './columns.ts';
+import { cellsOf, drawRows } from './columns.ts';
+import type { Forms, Text } from './printer.ts';
+import { hexId, line } from './printer.ts';
 
 type Report = ClientsReport<Buffer>;
 
@@ -20,34 +21,11 @@ const TABLES = clientTables<Buffer>({
 /** Columns that the names in a list of load keep on a narrow terminal. */
 const NAME_COLUMNS_MIN = 48;
 
-/** The fields of a report that belong to each part. */
-const FIELDS: Readonly<Record<ClientPart, readonly (keyof Report)[]>> = {
-  load: LOAD_LISTS.map(([list]) => list),
-  connections: ['connections', 'connectionCount'],
-  watches: ['watches', 'watchCount'],
-  slowRequests: ['slowRequests'],
-  blocks: ['blocks'],
+/** The forms for the simple and table formats. */
+export const CLIENT_FORMS: Pick<Forms<Text>, 'clients' | 'clientControl'> = {
+  clients: drawPart,
+  clientControl: (_result, done) => line(printable(done)),
 };
-
-/** Creates the printer for the simple and table formats. */
-export function createTextClientPrinter(output: Output): ClientPrinter {
-  return {
-    clients: (report, part) => output(drawPart(report, part)),
-    clientControl: (_result, done) => printLine(output, printable(done)),
-  };
-}
-
-/** Creates the printer for the JSON format. Keys are base64. */
-export function createJsonClientPrinter(print: (value: Json) => void): ClientPrinter {
-  return {
-    clients: (report, part) => {
-      const fields = Object.fromEntries(FIELDS[part].map((field) => [field, report[field]]));
-      print({ ...fields, missing: report.missing });
-    },
-    clientControl: ({ disconnected, wasBlocked, missing }) =>
-      print({ disconnected, wasBlocked, missing }),
-  };
-}
 
 /**
  * Draws the lists of load without borders, so that they fit on one screen.
@@ -70,12 +48,12 @@ export function drawLoad(report: Report, columnsMax: number = Number.POSITIVE_IN
   });
   const widest = (part: 0 | 1): number => Math.max(...lists.map(([head]) => head![part].length));
   const width = Math.min(widest(0), Math.max(NAME_COLUMNS_MIN, columnsMax - widest(1) - 1));
-  const line = ([names, rates]: readonly [string, string]): string => {
+  const fit = ([names, rates]: readonly [string, string]): string => {
     const text = names.trimEnd();
     const fitted = text.length > width ? `${text.slice(0, width - 1)}…` : text.padEnd(width);
     return `${fitted} ${rates}\n`;
   };
-  return lists.map((rows) => rows.map(line).join('')).join('\n');
+  return lists.map((rows) => rows.map(fit).join('')).join('\n');
 }
 
 function drawPart(report: Report, part: ClientPart): string {
@@ -102,11 +80,5 @@ function drawList<Row>(
 ): string {
   if (rows.length === 0) return `No ${noun}\n`;
   const more = `${rows.length} of ${count} ${noun}; raise --limit or add a filter to see others\n`;
-  return (
-    drawTable(Object.keys(columns), cellsOf(columns, rows)) + (count > rows.length ? more : '')
-  );
-}
-
-function cellsOf<Row>(columns: Columns<Row>, rows: readonly Row[]): string[][] {
-  return rows.map((row) => Object.values(columns).map((cell) => cell(row)));
+  return drawRows(columns, rows) + (count > rows.length ? more : '');
 }

@@ -16,17 +16,28 @@ import {
   STALE_DATABASE_METRIC,
   STALE_DATABASE_REMEDY,
 } from '../../server/etcd-import/stale-database.ts';
-import { goQuote } from './go-quote.ts';
-import {
-  drawRoundTrips,
-  formatWarnings,
-  PLACEMENT_HEADERS,
-  placementCells,
-} from './placement-lines.ts';
+import type { Columns } from './columns.ts';
+import { drawRows } from './columns.ts';
+import { quotedBlock } from './fields-printer.ts';
+import { drawRoundTrips, formatWarnings } from './placement-lines.ts';
 import { hexId, type Output } from './printer.ts';
-import { drawTable } from './table.ts';
 
-const HEADERS = ['id', 'address', 'role', 'term', 'applied', 'lag', 'peers', 'version'];
+const COLUMNS: Columns<Row> = {
+  id: ({ id }) => (id === undefined ? '?' : hexId(id)),
+  address: ({ address }) => address,
+  role: roleCell,
+  term: ({ term }) => term ?? '',
+  applied: ({ applied }) => applied ?? '',
+  lag: ({ lag }) => lag ?? '',
+  peers: ({ peers, peersOnline }) => (peers === undefined ? '' : `${peersOnline}/${peers}`),
+  version: versionCell,
+};
+
+const PLACED_COLUMNS: Columns<Row> = {
+  ...COLUMNS,
+  zone: ({ zone }) => zone ?? '',
+  priority: ({ leaderPriority }) => leaderPriority ?? '',
+};
 
 type Standing = Pick<StandingReply, 'conflict' | 'isRejoining' | 'configuration' | 'commitIndex'>;
 
@@ -88,10 +99,10 @@ export function printClusterStatus(
     return undefined;
   }
   if (format === 'fields') {
-    for (const row of rows) printFields(output, row, row === owner ? backup : undefined);
+    for (const row of rows) output(fieldsOf(row, row === owner ? backup : undefined));
     return undefined;
   }
-  output(drawTable(placed ? [...HEADERS, ...PLACEMENT_HEADERS] : HEADERS, rows.map(cells)));
+  output(drawRows(placed ? PLACED_COLUMNS : COLUMNS, rows));
   if (placed) output(drawRoundTrips(nodes) + formatWarnings(warnings));
   for (const [slot, { id = 0, foreignNodes = [] }] of rows.entries()) {
     const conflict = standings[slot]?.conflict;
@@ -155,20 +166,6 @@ function describeBackup(backup: BackupView): string {
   return lines.map(([name, text]) => (text ? `Backup ${name}: ${text}\n` : '')).join('');
 }
 
-function cells(row: Row): string[] {
-  return [
-    row.id === undefined ? '?' : hexId(row.id),
-    row.address,
-    roleCell(row),
-    number(row.term),
-    number(row.applied),
-    number(row.lag),
-    row.peers === undefined ? '' : `${row.peersOnline}/${row.peers}`,
-    versionCell(row),
-    ...(row.zone === undefined ? [] : placementCells(row)),
-  ];
-}
-
 function roleCell({ role, conflict, isRejoining }: Row): string {
   if (conflict !== undefined) return 'conflict';
   return isRejoining ? 'rejoining' : role;
@@ -179,42 +176,35 @@ function versionCell({ version, protocolVersion = 0, clusterVersion = 0 }: Statu
   return clusterVersion < protocolVersion ? `${version} (protocol ${clusterVersion})` : version;
 }
 
-function number(value: number | undefined): string {
-  return value === undefined ? '' : String(value);
-}
-
-function printFields(output: Output, row: Row, backup: BackupView | undefined): void {
-  const field = (name: string, value: string | number | true | undefined): void => {
-    if (value === undefined) return;
-    const text = typeof value === 'string' ? goQuote(Buffer.from(value)) : value;
-    output(`"${name}" : ${text}\n`);
-  };
-  field('ID', row.id);
-  field('Address', row.address);
-  field('Role', row.role);
-  field('Conflict', row.conflict);
-  field('IsRejoining', row.isRejoining);
-  for (const node of row.foreignNodes ?? []) field('ForeignNode', describeForeign(node));
-  field('HasStaleEtcdDatabase', row.hasStaleEtcdDatabase);
-  field('Leader', row.leader);
-  field('RaftTerm', row.term);
-  field('RaftAppliedIndex', row.applied);
-  field('Lag', row.lag);
-  field('PeersOnline', row.peersOnline);
-  field('Peers', row.peers);
-  field('Version', row.version === '' ? undefined : row.version);
-  field('ProtocolVersion', row.protocolVersion);
-  field('ClusterVersion', row.clusterVersion);
-  field('Zone', row.zone);
-  field('LeaderPriority', row.leaderPriority);
-  for (const [id, ms] of Object.entries(row.roundTripMs ?? {})) field(`RoundTripMsTo${id}`, ms);
-  for (const warning of row.zoneWarnings ?? []) field('ZoneWarning', warning);
-  field('BackupTarget', backup?.target);
-  field('BackupAgeSeconds', backup?.ageSeconds);
-  field('BackupRevision', backup?.revision);
-  field('BackupError', backup?.error || undefined);
-  field('BackupTimeline', backup?.timeline);
-  field('BackupRetentionError', backup?.retentionError);
-  field('Error', row.error === '' ? undefined : row.error);
-  output('\n');
+function fieldsOf(row: Row, backup: BackupView | undefined): string {
+  const roundTrips = Object.entries(row.roundTripMs ?? {});
+  return quotedBlock({
+    ID: row.id,
+    Address: row.address,
+    Role: row.role,
+    Conflict: row.conflict,
+    IsRejoining: row.isRejoining,
+    ForeignNode: row.foreignNodes?.map(describeForeign),
+    HasStaleEtcdDatabase: row.hasStaleEtcdDatabase,
+    Leader: row.leader,
+    RaftTerm: row.term,
+    RaftAppliedIndex: row.applied,
+    Lag: row.lag,
+    PeersOnline: row.peersOnline,
+    Peers: row.peers,
+    Version: row.version || undefined,
+    ProtocolVersion: row.protocolVersion,
+    ClusterVersion: row.clusterVersion,
+    Zone: row.zone,
+    LeaderPriority: row.leaderPriority,
+    ...Object.fromEntries(roundTrips.map(([id, ms]) => [`RoundTripMsTo${id}`, ms])),
+    ZoneWarning: row.zoneWarnings,
+    BackupTarget: backup?.target,
+    BackupAgeSeconds: backup?.ageSeconds,
+    BackupRevision: backup?.revision,
+    BackupError: backup?.error || undefined,
+    BackupTimeline: backup?.timeline,
+    BackupRetentionError: backup?.retentionError,
+    Error: row.error || undefined,
+  });
 }

@@ -11,9 +11,11 @@ import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
 import { omitPlacement } from '../../base/placement.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
 import { downgradeInfo } from '../../gateway/v3/downgrade.ts';
-import { createEndpointPrinter } from './etcdctl-endpoints.ts';
+import type { Columns } from './columns.ts';
+import { drawRows, ENDPOINT_HASH, ETCDCTL_STATUS, listRows } from './columns.ts';
 import { createV2MemberPrinter, printMemberChange } from './etcdctl-members.ts';
-import type { MemberPrinter, Output, Printer } from './printer.ts';
+import type { EndpointHash, Forms, MemberPrinter, Output, Printer, Text } from './printer.ts';
+import { printerOf, printText } from './printer.ts';
 
 /** What selects etcdctl's output. */
 export type EtcdctlStyle = {
@@ -23,6 +25,11 @@ export type EtcdctlStyle = {
   readonly isV2: boolean;
 };
 
+const ETCDCTL_HASH: Columns<EndpointHash> = {
+  ...ENDPOINT_HASH,
+  'hash revision': ({ reply }) => reply.hashRevision,
+};
+
 /** Returns a printer that shows etcd's IDs and version wherever `printer` shows kvorum's. */
 export function createEtcdctlPrinter(
   printer: Printer,
@@ -30,8 +37,13 @@ export function createEtcdctlPrinter(
   style: EtcdctlStyle,
 ): Printer {
   const { format } = style;
+  const show = format === 'table' ? drawRows : listRows;
+  const columns: Partial<Forms<Text>> = {
+    endpointStatus: (statuses) => show(ETCDCTL_STATUS, statuses),
+    endpointHash: (hashes) => show(ETCDCTL_HASH, hashes),
+  };
   const hasColumns = format === 'simple' || format === 'table';
-  const endpoints = hasColumns ? createEndpointPrinter(output, format) : printer;
+  const endpoints = hasColumns ? printerOf(columns, (text) => printText(output, text)) : printer;
   const release = etcdRelease(ETCD_VERSION)!;
   return {
     ...withEtcdHeaders(printer),
@@ -97,8 +109,7 @@ function createMemberPrinter(
 
 /** Wraps each print method, so that a response that has a header shows etcd's member ID. */
 function withEtcdHeaders(printer: Printer): Printer {
-  const { unsupported: _kinds, ...methods } = printer;
-  const wrapped = Object.entries(methods).map(([kind, print]) => [
+  const wrapped = Object.entries(printer).map(([kind, print]) => [
     kind,
     (response: unknown, ...rest: unknown[]) =>
       Reflect.apply(print, printer, [
@@ -106,7 +117,7 @@ function withEtcdHeaders(printer: Printer): Printer {
         ...rest,
       ]),
   ]);
-  return { ...printer, ...Object.fromEntries(wrapped) };
+  return Object.fromEntries(wrapped);
 }
 
 function hasHeader(response: unknown): response is ReplyHeader {

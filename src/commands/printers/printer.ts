@@ -1,5 +1,5 @@
 /**
- * The interface of the output formats (-w). Each format has one printer, which writes to an Output.
+ * The interface of the output formats (-w). A format is a table with one function per response.
  *
  * Source: etcdctl's simple, fields, json and table formats.
  */
@@ -17,7 +17,8 @@ import type {
 } from '../../../include/client.ts';
 import type { ClientControlResult, ClientPart, ClientsReport } from '../../../include/clients.ts';
 import type { EtcdHash } from '../../../include/etcd-files.ts';
-import type { KeyValue } from '../../../include/kvstore.ts';
+import type { KeyValue, ReportedAlarm, TxnOpResult } from '../../../include/kvstore.ts';
+import { ALARM_KIND_NAMES, EventKind, NO_TIME, OpKind } from '../../../include/kvstore.ts';
 import type {
   AlarmsReply,
   AuthReply,
@@ -75,83 +76,8 @@ export type EndpointHealth = {
   readonly error: string;
 };
 
-/** Prints put, range and delete responses. */
-export type KeyPrinter = {
-  readonly put: (reply: PutReply, style: PairStyle) => void;
-  readonly range: (reply: RangeReply, style: PairStyle) => void;
-  readonly delete: (reply: DeleteRangeReply, style: PairStyle) => void;
-};
-
-/** Prints transaction responses. */
-export type TxnPrinter = {
-  readonly txn: (reply: TxnReply, style: PairStyle) => void;
-};
-
-/** Prints watch responses. */
-export type WatchPrinter = {
-  readonly watch: (batch: WatchEvents, style: PairStyle) => void;
-  /** Reports that the watch was cancelled because its next revision is compacted. */
-  readonly watchCancelled: (compactRevision: number) => void;
-  /** Prints the current value of an observed key, such as an election's leader. */
-  readonly observed: (pair: KeyValue, style: PairStyle) => void;
-};
-
 /** A revision of a key, with Unix milliseconds or NO_TIME if its time is to be printed. */
 export type TimedEntry = HistoryEntry & { readonly timeMs?: number };
-
-/** Prints the history of a key. */
-export type HistoryPrinter = {
-  readonly history: (entry: TimedEntry, style: PairStyle) => void;
-};
-
-/** Whether attached keys were requested, which a response without keys does not show. */
-export type KeysWanted = { readonly keys: boolean };
-
-/** Prints lease responses. */
-export type LeasePrinter = {
-  readonly leaseGrant: (reply: LeaseGrantReply) => void;
-  readonly leaseRevoke: (reply: LeaseRevokeReply, id: bigint) => void;
-  readonly leaseKeepAlive: (reply: LeaseKeepAliveReply) => void;
-  /** Reports that a lease being kept alive has expired or was revoked. */
-  readonly leaseGone: (id: bigint) => void;
-  readonly leaseTimeToLive: (reply: LeaseTimeToLiveReply, wanted: KeysWanted) => void;
-  readonly leaseList: (reply: LeaseListReply) => void;
-};
-
-/** Prints leader transfer and endpoint responses. */
-export type ClusterPrinter = {
-  readonly moveLeader: (reply: MoveLeaderReply, target: number) => void;
-  readonly endpointStatus: (statuses: readonly EndpointStatus[]) => void;
-  readonly endpointHash: (hashes: readonly EndpointHash[]) => void;
-  readonly endpointHealth: (healths: readonly EndpointHealth[]) => void;
-};
-
-/** Prints responses about clients. */
-export type ClientPrinter = {
-  readonly clients: (report: ClientsReport<Buffer>, part: ClientPart) => void;
-  /** @param done human-readable confirmation message */
-  readonly clientControl: (result: ClientControlResult, done: string) => void;
-};
-
-/** Prints alarms. */
-export type AlarmPrinter = {
-  readonly alarms: (reply: AlarmsReply) => void;
-};
-
-/** Prints usage reports, quotas and rate limits. */
-export type QuotaPrinter = {
-  readonly usage: (report: UsageReport) => void;
-  readonly quotaList: (reply: QuotaListReply) => void;
-  readonly rateLimitList: (reply: QuotaListReply) => void;
-  /** @param what such as `Quota set` */
-  readonly limitChanged: (reply: ReplyHeader, what: string, target: RateLimitTarget) => void;
-};
-
-/** Prints session responses. */
-export type SessionPrinter = {
-  readonly sessionList: (reply: SessionListReply) => void;
-  readonly sessionEnd: (reply: SessionEndReply) => void;
-};
 
 /** A change to a member. `became` is etcdctl's wording between the member ID and "cluster". */
 export type MemberChanged = {
@@ -164,32 +90,6 @@ export type MemberChanged = {
 /** The scheme of member URLs. The cluster does not report it, so the client supplies its own. */
 export type MemberScheme = 'http' | 'https';
 
-/** Prints member responses. */
-export type MemberPrinter = {
-  /** `leader` is given only for etcdctl v2, which prints it. */
-  readonly memberList: (
-    reply: MembersReply & { readonly leader?: number },
-    scheme: MemberScheme,
-  ) => void;
-  readonly memberChange: (
-    reply: ChangedMembersReply,
-    changes: readonly MemberChanged[],
-    scheme: MemberScheme,
-  ) => void;
-};
-
-/** Prints user and role responses. */
-export type AuthPrinter = {
-  /** @param done human-readable confirmation message */
-  readonly authChange: (reply: AuthReply, done: string | Buffer) => void;
-  readonly authStatus: (reply: AuthStatusReply) => void;
-  readonly userList: (reply: NamesReply) => void;
-  readonly roleList: (reply: NamesReply) => void;
-  /** Prints a user's roles. */
-  readonly rolesOf: (reply: NamesReply, user: string) => void;
-  readonly role: (reply: RoleReply, name: string) => void;
-};
-
 /** A summary of a snapshot file. */
 export type SnapshotStatus = {
   readonly hash: number;
@@ -198,40 +98,90 @@ export type SnapshotStatus = {
   readonly sizeBytes: number;
 };
 
-/** Prints the status or hash of a snapshot file. */
-export type SnapshotPrinter = {
-  readonly snapshotStatus: (status: SnapshotStatus) => void;
-  readonly snapshotHash: (hash: EtcdHash) => void;
+/** What each kind of response is printed from. `done` is a confirmation for people. */
+type Responses = {
+  put: [reply: PutReply, style: PairStyle];
+  range: [reply: RangeReply, style: PairStyle];
+  delete: [reply: DeleteRangeReply, style: PairStyle];
+  txn: [reply: TxnReply, style: PairStyle];
+  watch: [batch: WatchEvents, style: PairStyle];
+  /** The watch was cancelled because its next revision is compacted. */
+  watchCancelled: [compactRevision: number];
+  /** The current value of an observed key, such as an election's leader. */
+  observed: [pair: KeyValue, style: PairStyle];
+  history: [entry: TimedEntry, style: PairStyle];
+  leaseGrant: [reply: LeaseGrantReply];
+  leaseRevoke: [reply: LeaseRevokeReply, id: bigint];
+  leaseKeepAlive: [reply: LeaseKeepAliveReply];
+  /** A lease being kept alive has expired or was revoked. */
+  leaseGone: [id: bigint];
+  /** A response without keys does not show whether they were wanted. */
+  leaseTimeToLive: [reply: LeaseTimeToLiveReply, wanted: { readonly keys: boolean }];
+  leaseList: [reply: LeaseListReply];
+  usage: [report: UsageReport];
+  quotaList: [reply: QuotaListReply];
+  rateLimitList: [reply: QuotaListReply];
+  limitChanged: [reply: ReplyHeader, done: string, target: RateLimitTarget];
+  alarms: [reply: AlarmsReply];
+  sessionList: [reply: SessionListReply];
+  sessionEnd: [reply: SessionEndReply];
+  clients: [report: ClientsReport<Buffer>, part: ClientPart];
+  clientControl: [result: ClientControlResult, done: string];
+  /** `leader` is given only for etcdctl v2, which prints it. */
+  memberList: [reply: MembersReply & { readonly leader?: number }, scheme: MemberScheme];
+  memberChange: [reply: ChangedMembersReply, changes: readonly MemberChanged[], MemberScheme];
+  authChange: [reply: AuthReply, done: string | Buffer];
+  authStatus: [reply: AuthStatusReply];
+  userList: [reply: NamesReply];
+  roleList: [reply: NamesReply];
+  rolesOf: [reply: NamesReply, user: string];
+  role: [reply: RoleReply, name: string];
+  snapshotStatus: [status: SnapshotStatus];
+  snapshotHash: [hash: EtcdHash];
+  moveLeader: [reply: MoveLeaderReply, target: number];
+  endpointStatus: [statuses: readonly EndpointStatus[]];
+  endpointHash: [hashes: readonly EndpointHash[]];
+  endpointHealth: [healths: readonly EndpointHealth[]];
 };
-
-/** The print methods for all kinds of response. */
-export type ResponsePrinters = KeyPrinter &
-  SnapshotPrinter &
-  TxnPrinter &
-  ClientPrinter &
-  WatchPrinter &
-  HistoryPrinter &
-  LeasePrinter &
-  QuotaPrinter &
-  AlarmPrinter &
-  SessionPrinter &
-  MemberPrinter &
-  AuthPrinter &
-  ClusterPrinter;
 
 /** A kind of response that can be printed. */
-export type ResponseKind = keyof ResponsePrinters;
+export type ResponseKind = keyof Responses;
 
-/** One output format. */
-export type Printer = ResponsePrinters & {
-  /** Responses that this format does not support. Check this before sending the request. */
-  readonly unsupported: readonly ResponseKind[];
-};
+/** How a format shows each kind of response. */
+export type Forms<Shown> = { readonly [Kind in ResponseKind]: (...args: Responses[Kind]) => Shown };
 
-/** Prints a line that contains users' text. On a TTY, that text cannot start another line. */
-export function printLine(output: Output, line: string | Buffer): void {
-  output(line, 'inline');
-  output('\n');
+/** Prints responses. Before sending a request, check that the printer has the method for it. */
+export type Printer = Forms<void>;
+
+/** The printers of member responses. */
+export type MemberPrinter = Pick<Printer, 'memberList' | 'memberChange'>;
+
+/** Chunks to print in order. See Output for `inline`. */
+export type Text = string | Buffer | { readonly inline: string | Buffer } | readonly Text[];
+
+/** Creates the printer of the responses that a format has a form for. */
+export function printerOf<Shown>(forms: Partial<Forms<Shown>>, print: (shown: Shown) => void) {
+  const methods = Object.entries<(...args: never[]) => Shown>(forms as never).map(
+    ([kind, form]) => [kind, (...args: never[]) => print(form(...args))],
+  );
+  return Object.fromEntries(methods) as Printer;
+}
+
+/** Prints text. */
+export function printText(output: Output, text: Text): void {
+  if (typeof text === 'string' || Buffer.isBuffer(text)) output(text);
+  else if ('inline' in text) output(text.inline, 'inline');
+  else for (const part of text) printText(output, part);
+}
+
+/** Returns a line that contains users' text. On a TTY, that text cannot start another line. */
+export function line(text: string | Buffer): Text {
+  return [{ inline: text }, '\n'];
+}
+
+/** Prints such a line. */
+export function printLine(output: Output, text: string | Buffer): void {
+  printText(output, line(text));
 }
 
 /** Formats a node ID as etcdctl formats member IDs: unpadded hex. */
@@ -242,4 +192,39 @@ export function hexId(id: number | bigint): string {
 /** Formats a lease ID as etcdctl does: 16 hex digits. */
 export function leaseName(id: bigint): string {
   return id.toString(16).padStart(16, '0');
+}
+
+/** Formats an alarm as etcd does, including the trailing space. */
+export function alarmText({ nodeId, kind }: ReportedAlarm): string {
+  return `memberID:${nodeId} alarm:${ALARM_KIND_NAMES[kind]} `;
+}
+
+/** Returns the name of an event type. */
+export function eventName(kind: EventKind): 'PUT' | 'DELETE' {
+  return kind === EventKind.Put ? 'PUT' : 'DELETE';
+}
+
+/** Formats the time of a revision; undefined if it is unknown. */
+export function timeText(timeMs: number = NO_TIME): string | undefined {
+  return timeMs === NO_TIME ? undefined : new Date(timeMs).toISOString();
+}
+
+/** Shows the result of a transaction's operation like the response to that operation alone. */
+export function showResult<Shown>(
+  forms: Pick<Forms<Shown>, 'put' | 'range' | 'delete' | 'txn'>,
+  { kind, result }: TxnOpResult,
+  style: PairStyle,
+): Shown {
+  // As in etcd, only the revision of the header is set.
+  const header = { clusterId: 0n, nodeId: 0, revision: result.revision, term: 0 };
+  switch (kind) {
+    case OpKind.Range:
+      return forms.range({ ...result, ...header }, style);
+    case OpKind.Put:
+      return forms.put({ ...result, ...header }, style);
+    case OpKind.DeleteRange:
+      return forms.delete({ ...result, ...header }, style);
+    case OpKind.Txn:
+      return forms.txn({ ...result, ...header }, style);
+  }
 }

@@ -7,7 +7,6 @@
 
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { encodeBorrowed } from '../../etcd/protobuf/encode.ts';
-import type { MessageType } from '../../etcd/protobuf/schema.ts';
 import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import {
   DeleteRangeResponse,
@@ -22,20 +21,19 @@ import {
   rangeResponse,
   txnResponse,
 } from '../../gateway/v3/kv-responses.ts';
-import { withDefaultPrinter } from './default-printer.ts';
-import type { Printer } from './printer.ts';
+import type { Forms, Printer } from './printer.ts';
+import { printerOf } from './printer.ts';
+
+const PROTOBUF: Partial<Forms<Buffer>> = {
+  put: (reply) => encodeBorrowed(PutResponse, putResponse(headerOf(reply), reply)),
+  range: (reply) => encodeBorrowed(RangeResponse, rangeResponse(headerOf(reply), reply)),
+  delete: (reply) => encodeBorrowed(DeleteRangeResponse, deleteResponse(headerOf(reply), reply)),
+  txn: (reply) => encodeBorrowed(TxnResponse, txnResponse(headerOf(reply), reply)),
+};
 
 /** Creates the protobuf printer. */
 export function createProtobufPrinter(write: (bytes: Buffer) => void): Printer {
-  const print = <T>(type: MessageType<T>, message: T): void => {
-    write(Buffer.from(encodeBorrowed(type, message)));
-  };
-  return withDefaultPrinter({
-    put: (reply) => print(PutResponse, putResponse(headerOf(reply), reply)),
-    range: (reply) => print(RangeResponse, rangeResponse(headerOf(reply), reply)),
-    delete: (reply) => print(DeleteRangeResponse, deleteResponse(headerOf(reply), reply)),
-    txn: (reply) => print(TxnResponse, txnResponse(headerOf(reply), reply)),
-  });
+  return printerOf(PROTOBUF, (bytes) => write(Buffer.from(bytes)));
 }
 
 function headerOf({ clusterId, nodeId, revision, term }: ReplyHeader): ResponseHeader {

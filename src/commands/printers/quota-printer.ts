@@ -1,65 +1,30 @@
-/** Prints usage reports, quotas and rate limits. */
+/** Shows usage reports, quotas and rate limits as text. */
 
-import type { PrefixUsage, QuotaStatus, RateLimit, UsageReport } from '../../../include/kvstore.ts';
+import type { QuotaStatus, RateLimit, UsageReport } from '../../../include/kvstore.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
-import type { Json } from '../../base/go-json.ts';
 import { printable } from '../../base/printable.ts';
 import { quotaStateOf } from '../../base/quotas.ts';
-import { headerJson } from './json-parts.ts';
-import type { Output, QuotaPrinter } from './printer.ts';
+import type { Forms, Text } from './printer.ts';
 import type { drawTable } from './table.ts';
 
-/** Creates the quota printer for the simple format, or with `drawTable` for the table format. */
-export function createTextQuotaPrinter(
-  output: Output,
-  draw: typeof drawTable = drawColumns,
-): QuotaPrinter {
-  return {
-    usage: (report) => output(drawUsage(report, draw)),
-    quotaList: ({ quotas }) => {
-      const headers = [
-        'keys',
-        'soft',
-        'hard',
-        'bytes',
-        'soft',
-        'hard',
-        'exceeded',
-        'state',
-        'prefix',
-      ];
-      output(quotas.length === 0 ? 'No quotas\n' : draw(headers, quotas.map(quotaCells)));
-    },
-    rateLimitList: ({ rateLimits }) => {
-      const headers = ['requests/s', 'bytes/s', 'watches', 'mode', 'applies to'];
-      output(
-        rateLimits.length === 0 ? 'No rate limits\n' : draw(headers, rateLimits.map(limitCells)),
-      );
-    },
-    limitChanged: (_reply, what, target) => {
-      const name =
-        'user' in target
-          ? `user ${printable(target.user)}`
-          : `prefix ${showPrefix(Buffer.from(target.prefix))}`;
-      output(`${what} for ${name}\n`);
-    },
-  };
-}
+const LEVELS = ['soft', 'hard'];
+const QUOTA_HEADERS = ['keys', ...LEVELS, 'bytes', ...LEVELS, 'exceeded', 'state', 'prefix'];
+const LIMIT_HEADERS = ['requests/s', 'bytes/s', 'watches', 'mode', 'applies to'];
 
-/** Creates the quota printer for the JSON format. As elsewhere, keys and prefixes are base64. */
-export function createJsonQuotaPrinter(print: (value: Json) => void): QuotaPrinter {
+/** Returns the forms for the simple format, or with `drawTable` for the table format. */
+export function quotaForms(
+  draw: typeof drawTable = drawColumns,
+): Pick<Forms<Text>, 'usage' | 'quotaList' | 'rateLimitList' | 'limitChanged'> {
   return {
-    usage: ({ total, prefixes, omittedCount, largest }) =>
-      print({
-        total: usageJson(total),
-        prefixes: prefixes.map(usageJson),
-        omitted: omittedCount,
-        largest: largest.map(({ key, sizeBytes }) => ({ key, bytes: sizeBytes })),
-      }),
-    quotaList: (reply) => print({ header: headerJson(reply), quotas: reply.quotas.map(quotaJson) }),
-    rateLimitList: (reply) =>
-      print({ header: headerJson(reply), rate_limits: reply.rateLimits.map(limitJson) }),
-    limitChanged: (reply) => print({ header: headerJson(reply) }),
+    usage: (report) => drawUsage(report, draw),
+    quotaList: ({ quotas }) =>
+      quotas.length === 0 ? 'No quotas\n' : draw(QUOTA_HEADERS, quotas.map(quotaCells)),
+    rateLimitList: ({ rateLimits: limits }) =>
+      limits.length === 0 ? 'No rate limits\n' : draw(LIMIT_HEADERS, limits.map(limitCells)),
+    limitChanged: (_reply, done, target) =>
+      'user' in target
+        ? `${done} for user ${printable(target.user)}\n`
+        : `${done} for prefix ${showPrefix(Buffer.from(target.prefix))}\n`,
   };
 }
 
@@ -121,29 +86,4 @@ function limitCells(limit: RateLimit): string[] {
     limit.isLogOnly ? 'log-only' : 'enforce',
     `${limit.scope} ${showPrefix(limit.target)}`,
   ];
-}
-
-function usageJson({ prefix, keys, liveBytes, historyBytes }: PrefixUsage): Json {
-  return { prefix, keys, live_bytes: liveBytes, history_bytes: historyBytes };
-}
-
-function quotaJson(quota: QuotaStatus): Json {
-  return {
-    prefix: quota.prefix,
-    state: quotaStateOf(quota),
-    keys: { used: quota.usedKeys, soft: quota.softKeys, hard: quota.hardKeys },
-    bytes: { used: quota.usedBytes, soft: quota.softBytes, hard: quota.hardBytes },
-    exceeded: quota.exceededCount,
-    log_only: quota.isLogOnly,
-  };
-}
-
-function limitJson(limit: RateLimit): Json {
-  return {
-    [limit.scope]: limit.scope === 'user' ? limit.target.toString() : limit.target,
-    requests_per_second: limit.requestsPerSecond,
-    bytes_per_second: limit.bytesPerSecond,
-    watches: limit.watchesMax,
-    log_only: limit.isLogOnly,
-  };
 }

@@ -1,65 +1,42 @@
-/** `-w table`: endpoints, members, sessions and snapshots. Like etcdctl, it rejects the rest. */
+/** `-w table`: the responses that have rows. Like etcdctl, it rejects the rest. */
 
-import { formatByteSize } from '../../base/byte-size.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
-import { createTextClientPrinter } from './client-printer.ts';
-import { withDefaultPrinter } from './default-printer.ts';
-import { drawMembers } from './member-printer.ts';
-import type { EndpointStatus, Output, Printer } from './printer.ts';
-import { createTextQuotaPrinter } from './quota-printer.ts';
-import { drawSessions } from './session-printer.ts';
-import { hashCells, statusCells } from './simple-printer.ts';
-import { createTableSnapshotPrinter } from './snapshot-printer.ts';
+import { CLIENT_FORMS } from './client-printer.ts';
+import type { Columns } from './columns.ts';
+import {
+  drawRows,
+  ENDPOINT_HASH,
+  memberColumns,
+  SESSION,
+  SNAPSHOT_HASH,
+  SNAPSHOT_STATUS,
+  TABLE_STATUS,
+} from './columns.ts';
+import type { EndpointHealth, Forms, Output, Printer, Text } from './printer.ts';
+import { printerOf, printText } from './printer.ts';
+import { quotaForms } from './quota-printer.ts';
 import { drawTable } from './table.ts';
 
-const STATUS_HEADERS = [
-  'endpoint',
-  'ID',
-  'version',
-  'db size',
-  'in use',
-  'quota',
-  'is leader',
-  'is learner',
-  'raft term',
-  'raft index',
-  'raft applied index',
-  'errors',
-];
+const HEALTH: Columns<EndpointHealth> = {
+  endpoint: ({ endpoint }) => endpoint,
+  health: ({ isHealthy }) => isHealthy,
+  took: ({ tookMs }) => formatGoDuration(tookMs),
+  error: ({ error }) => error,
+};
 
-const HASH_HEADERS = ['endpoint', 'hash'];
-
-const HEALTH_HEADERS = ['endpoint', 'health', 'took', 'error'];
+const TABLE: Partial<Forms<Text>> = {
+  ...quotaForms(drawTable),
+  ...CLIENT_FORMS,
+  sessionList: ({ sessions }) => drawRows(SESSION, sessions),
+  memberList: ({ members }, scheme) => drawRows(memberColumns(members, scheme), members),
+  snapshotStatus: (status) => drawRows(SNAPSHOT_STATUS, [status]),
+  snapshotHash: (hash) => drawRows(SNAPSHOT_HASH, [hash]),
+  endpointStatus: (statuses) => drawRows(TABLE_STATUS, statuses),
+  endpointHash: (hashes) => drawRows(ENDPOINT_HASH, hashes),
+  endpointHealth: (healths) => drawRows(HEALTH, healths),
+};
 
 /** Creates the printer for the table format. */
 export function createTablePrinter(output: Output): Printer {
-  return withDefaultPrinter({
-    memberList: (reply, scheme) => output(drawMembers(reply, scheme)),
-    sessionList: (reply) => output(drawSessions(reply)),
-    ...createTextQuotaPrinter(output, drawTable),
-    ...createTableSnapshotPrinter(output),
-    ...createTextClientPrinter(output),
-    endpointStatus: (statuses) => output(drawTable(STATUS_HEADERS, statuses.map(statusRow))),
-    endpointHash: (hashes) => output(drawTable(HASH_HEADERS, hashes.map(hashCells))),
-    endpointHealth: (healths) =>
-      output(
-        drawTable(
-          HEALTH_HEADERS,
-          healths.map(({ endpoint, isHealthy, tookMs, error }) => [
-            endpoint,
-            String(isHealthy),
-            formatGoDuration(tookMs),
-            error,
-          ]),
-        ),
-      ),
-  });
-}
-
-/** Returns the columns of etcdctl 3.4, plus the quota columns of 3.6. */
-function statusRow(each: EndpointStatus): string[] {
-  const [endpoint = '', id = '', version = '', dbSize = '', ...rest] = statusCells(each);
-  const { dbSizeInUseBytes, quotaBytes } = each.status;
-  const sizes = [dbSize, formatByteSize(dbSizeInUseBytes), formatByteSize(quotaBytes)];
-  return [endpoint, id, version, ...sizes, ...rest];
+  return printerOf(TABLE, (text) => printText(output, text));
 }

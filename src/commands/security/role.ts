@@ -14,7 +14,7 @@ import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { SPAN_FLAGS } from '../line/key-arguments.ts';
 import type { Flags } from '../line/settings.ts';
-import { describeKeys } from '../printers/auth-printer.ts';
+import { describeKeys } from '../printers/role-lines.ts';
 
 const ROLE_GRANT_FLAGS = {
   ...SPAN_FLAGS,

@@ -241,19 +241,17 @@ t.test('endpoint status and health are drawn as aligned tables', async (t) => {
   );
 });
 
-t.test('each format lists the responses that it does not support', async (t) => {
+t.test('a format has no method for the responses that it does not support', async (t) => {
   const output = (): void => {};
-  t.strictSame(createSimplePrinter(output, output).unsupported, []);
-  t.strictSame(createJsonPrinter(output).unsupported, []);
+  const all = Object.keys(createJsonPrinter(output));
+  const lacking = (printer) => all.filter((kind) => !(kind in printer));
+  t.strictSame(lacking(createSimplePrinter(output, output)), []);
   // As etcdctl has it, but for kvorum's own responses.
   const quotas = ['usage', 'quotaList', 'rateLimitList', 'limitChanged'];
   const clients = ['clients', 'clientControl'];
   const withoutFields = ['memberChange', 'authStatus', 'userList', 'rolesOf', 'moveLeader'];
-  t.strictSame(createFieldsPrinter(output).unsupported, [...quotas, ...clients, ...withoutFields]);
-  const { unsupported, ...answers } = createTablePrinter(output);
-  const shown = Object.keys(answers).filter(
-    (answer) => !unsupported.some((name) => name === answer),
-  );
+  t.strictSame(lacking(createFieldsPrinter(output)), [...quotas, ...clients, ...withoutFields]);
+  const shown = all.filter((kind) => kind in createTablePrinter(output));
   t.strictSame(shown, [
     ...quotas,
     'sessionList',

@@ -6,7 +6,7 @@ import type { WatchEvent } from '../../../../include/kvstore.ts';
 import type { CommandContext, Invocation } from '../../line/context.ts';
 import { ExitCode, ReportedFailure } from '../../line/errors.ts';
 import { goQuote } from '../../printers/go-quote.ts';
-import { eventName } from '../../printers/watch-printer.ts';
+import { eventName } from '../../printers/printer.ts';
 import { runChild } from '../../terminal/child-command.ts';
 
 /** How a watch ended: closed by the user, or cancelled by the server. */
