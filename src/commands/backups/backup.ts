@@ -1,7 +1,7 @@
 /** `kvorum backup list|verify|wait|drill|restore|restore-prefix`: works with continuous backups. */
 
 import { type Command, defineCommand } from '../line/command.ts';
-import { countFlag, durationFlag } from '../line/flag-values.ts';
+import { countFlag, durationFlag, TAKES } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 import { flagsOf } from '../server/flags.ts';
 import { SNAPSHOT_RESTORE_FLAGS } from './snapshot.ts';
@@ -11,17 +11,14 @@ const BACKUP_LIST_FLAGS: Flags = flagsOf(['backup-credentials-file']);
 const BACKUP_VERIFY_FLAGS: Flags = {
   ...flagsOf(['backup-credentials-file', 'backup-identity-file']),
   timeline: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'timeline to use, as `backup list` prints it; needed if clusters share the target',
   },
 };
 
 const BACKUP_WAIT_FLAGS: Flags = {
   timeout: {
-    type: 'string',
-    valueType: 'duration',
-    requiresArg: true,
+    ...TAKES.duration,
     coerce: durationFlag('timeout'),
     describe: 'how long to wait for the backup before failing',
     defaultDescription: '10m',
@@ -36,21 +33,17 @@ const BACKUP_DRILL_FLAGS: Flags = {
 const POINT_FLAGS: Flags = {
   ...BACKUP_VERIFY_FLAGS,
   revision: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     coerce: countFlag('revision'),
     describe: 'restore the state at this revision',
     defaultDescription: 'the latest',
   },
   time: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'restore the state at this time (2030-01-31T14:05:00Z), or this long ago (15m)',
   },
   point: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'restore exactly the state for which `backup restore` printed this token',
   },
 };
@@ -61,7 +54,7 @@ const BACKUP_RESTORE_FLAGS: Flags = { ...POINT_FLAGS, ...MEMBER_FLAGS };
 
 const BACKUP_PREFIX_FLAGS: Flags = {
   ...POINT_FLAGS,
-  prefix: { type: 'string', requiresArg: true, describe: 'prefix of the keys to restore' },
+  prefix: { ...TAKES.text, describe: 'prefix of the keys to restore' },
   'dry-run': { type: 'boolean', describe: 'print the differences, and change nothing' },
   'only-missing': {
     type: 'boolean',

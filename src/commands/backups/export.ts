@@ -4,27 +4,15 @@ import type { Client } from '../../../include/client.ts';
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { COUNT_FORM, parseCount } from '../../base/quantities.ts';
-import { commandArguments } from '../line/arguments.ts';
+import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
-import { rejectArguments } from '../line/errors.ts';
-import { ownFlag } from '../line/flag-values.ts';
+import { ownFlag, TAKES } from '../line/flag-values.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
 import { warnOfNoMatch } from '../line/unknown-names.ts';
 import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
 import { type RecordLease, writeRecord } from './transfer/pair-record.ts';
-
-const EXPORT_FLAGS = {
-  prefix: { type: 'string', requiresArg: true, describe: 'export only keys with this prefix' },
-  rev: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'revision to export; the current revision if omitted',
-  },
-} as const satisfies Flags;
 
 const DETAILS = `\
 Writes one JSON object per key to stdout, such as {"key":"a","value":"10"}. Bytes that are not \
@@ -35,10 +23,13 @@ export const command: Command = defineCommand({
   summary: 'export keys and values as JSON lines',
   usage: '[flags] > file',
   details: DETAILS,
-  flags: EXPORT_FLAGS,
+  flags: {
+    prefix: { ...TAKES.text, describe: 'export only keys with this prefix' },
+    rev: { ...TAKES.integer, describe: 'revision to export; the current revision if omitted' },
+  },
   examples: ['kvorum export --prefix app/ > app.jsonl'],
   run: async (argv, context) => {
-    if (commandArguments(argv).length > 0) rejectArguments('export command accepts no arguments');
+    rejectPositionals(argv, 1, 'export command accepts no arguments');
     const revision = argv.rev === undefined ? 0 : ownFlag('rev', parseCount, COUNT_FORM)(argv.rev);
     const prefix = textToBytes(argv.prefix ?? '');
     const { client } = await openInvocation(context, argv, undefined);

@@ -18,6 +18,7 @@ import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { CommandError, exitCodeOf, rejectArguments } from '../line/errors.ts';
+import { TAKES } from '../line/flag-values.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
@@ -39,13 +40,11 @@ const IMPORT_FLAGS = {
     describe: 'check the input and count its keys, without connecting to a cluster',
   },
   encoding: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'encoding of input without a byte order mark, such as windows-1252; UTF-8 if omitted',
   },
   'leased-keys': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'skip or detach (make permanent) the keys whose lease has no TTL in the input',
   },
 } as const satisfies Flags;

@@ -9,63 +9,45 @@ import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import { TXN_OPS_MAX } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
-import { commandArguments } from '../line/arguments.ts';
+import { onlyArgument } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, completeLogin, openClient, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { integerFlag } from '../line/flag-values.ts';
+import { integerFlag, TAKES } from '../line/flag-values.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
 import { type Flags, readLogin, type Settings } from '../line/settings.ts';
 import { readTls } from '../line/tls-flags.ts';
 import { Mirror } from './transfer/mirror.ts';
 
 const MAKE_MIRROR_FLAGS = {
-  prefix: { type: 'string', requiresArg: true, describe: 'mirror only keys with this prefix' },
+  prefix: { ...TAKES.text, describe: 'mirror only keys with this prefix' },
   'dest-prefix': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'replace --prefix with this prefix in the destination keys',
   },
   'no-dest-prefix': { type: 'boolean', describe: 'remove --prefix from the destination keys' },
   'dest-cacert': {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
+    ...TAKES.file,
     describe: 'CA bundle used to verify the certificates of the destination cluster',
   },
-  'dest-cert': {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe: 'TLS client certificate for the destination cluster',
-  },
-  'dest-key': {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe: 'private key file for --dest-cert',
-  },
+  'dest-cert': { ...TAKES.file, describe: 'TLS client certificate for the destination cluster' },
+  'dest-key': { ...TAKES.file, describe: 'private key file for --dest-cert' },
   'dest-insecure-transport': {
     type: 'boolean',
     describe: 'allow plaintext connections to the destination; =false enables TLS',
     defaultDescription: 'true',
   },
   'dest-user': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'destination user as name[:password]; prompts for the password if omitted',
   },
-  'dest-password': { type: 'string', requiresArg: true, describe: 'password for --dest-user' },
+  'dest-password': { ...TAKES.text, describe: 'password for --dest-user' },
   rev: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     describe: 'skip the initial copy and replicate changes from this revision on',
   },
   'max-txn-ops': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     describe: 'maximum number of operations per transaction on the destination',
     defaultDescription: String(TXN_OPS_MAX),
   },
@@ -97,21 +79,19 @@ export const command: Command = defineCommand({
   json: 'messages',
   examples: ['kvorum make-mirror --prefix app/ 10.0.1.10:7001,10.0.1.11:7001'],
   run: async (argv, context) => {
-    const args = commandArguments(argv);
-    if (args.length !== 1) rejectArguments('make-mirror takes one destination argument');
+    const given = onlyArgument(argv, 1, 'make-mirror takes one destination argument');
     const prefix = textToBytes(argv.prefix ?? '');
     const destinationPrefix = readDestinationPrefix(argv, prefix);
     const startRevision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
     const operationsMax = readOperationsMax(argv);
     const { client, settings } = await openInvocation(context, argv, undefined);
-    const endpoints = (args[0] ?? '').split(',');
     const destinationSettings = await completeLogin(context, {
       ...settings,
       ...readDestination(argv),
     });
     const mirror = new Mirror({
       source: client,
-      destination: openClient(context, destinationSettings, endpoints, DESTINATION_FILES),
+      destination: openClient(context, destinationSettings, given.split(','), DESTINATION_FILES),
       prefix,
       destinationPrefix,
       startRevision,

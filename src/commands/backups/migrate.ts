@@ -5,10 +5,11 @@
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { JsonGatewayOptions } from '../../server/discovery/json-gateway.ts';
-import { commandArguments } from '../line/arguments.ts';
+import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, completeLogin, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure, rejectArguments } from '../line/errors.ts';
+import { TAKES } from '../line/flag-values.ts';
 import {
   EXIT_INTERRUPTED,
   untilInterrupted,
@@ -22,50 +23,30 @@ import type { Side } from './migrate/side.ts';
 
 const MIGRATE_FLAGS = {
   from: {
-    type: 'string',
-    valueType: 'list',
-    requiresArg: true,
+    ...TAKES.list,
     describe: 'endpoints of the etcd cluster to migrate from, comma-separated',
   },
-  to: {
-    type: 'string',
-    valueType: 'list',
-    requiresArg: true,
-    describe: 'endpoints of the etcd cluster to migrate to, comma-separated',
-  },
+  to: { ...TAKES.list, describe: 'endpoints of the etcd cluster to migrate to, comma-separated' },
   'until-equal': {
     type: 'boolean',
     describe: 'catch up, compare and exit without waiting for Ctrl-C; stop all writers first',
   },
   verify: { type: 'boolean', describe: 'compare the two clusters without replicating' },
   'etcd-cacert': {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
+    ...TAKES.file,
     describe: 'CA bundle used to verify the certificates of the etcd cluster',
   },
-  'etcd-cert': {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe: 'TLS client certificate for the etcd cluster',
-  },
-  'etcd-key': {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe: 'private key file for --etcd-cert',
-  },
+  'etcd-cert': { ...TAKES.file, describe: 'TLS client certificate for the etcd cluster' },
+  'etcd-key': { ...TAKES.file, describe: 'private key file for --etcd-cert' },
   'etcd-insecure-skip-tls-verify': {
     type: 'boolean',
     describe: 'do not verify the certificates of the etcd cluster (for testing only)',
   },
   'etcd-user': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'etcd user as name[:password]; prompts for the password if omitted',
   },
-  'etcd-password': { type: 'string', requiresArg: true, describe: 'password for --etcd-user' },
+  'etcd-password': { ...TAKES.text, describe: 'password for --etcd-user' },
 } as const satisfies Flags;
 
 const DETAILS = `\
@@ -90,7 +71,7 @@ export const command: Command = defineCommand({
     'kvorum migrate --from http://10.0.0.9:2379 --verify',
   ],
   run: async (argv, context) => {
-    if (commandArguments(argv).length > 0) rejectArguments('migrate takes no arguments');
+    rejectPositionals(argv, 1, 'migrate takes no arguments');
     const { from, to } = argv;
     const given = from ?? to;
     if (given === undefined || (from !== undefined && to !== undefined)) {

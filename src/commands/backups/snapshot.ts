@@ -1,11 +1,11 @@
 /** `kvorum snapshot save|status|restore|hashkv`: creates, inspects and restores backups. */
 
 import { ENDPOINT_DEFAULT } from '../../../include/client.ts';
-import { commandArguments } from '../line/arguments.ts';
+import { onlyName, type ParsedArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { integerFlag } from '../line/flag-values.ts';
+import { integerFlag, TAKES } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 import { flagsOf } from '../server/flags.ts';
 
@@ -17,10 +17,9 @@ const SNAPSHOT_SAVE_FLAGS = {
     defaultDescription: 'kvorum',
   },
   'backup-recipients': {
-    type: 'string',
+    ...TAKES.text,
     array: true,
     nargs: 1,
-    requiresArg: true,
     describe: 'public keys (age1...) to which the snapshot is encrypted; comma-separated',
     defaultDescription: 'no encryption',
   },
@@ -32,56 +31,37 @@ const SNAPSHOT_READ_FLAGS: Flags = flagsOf(['backup-identity-file']);
 /** Flags of `snapshot restore`. */
 export const SNAPSHOT_RESTORE_FLAGS = {
   ...SNAPSHOT_READ_FLAGS,
-  id: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'ID in nodes.conf of the node to restore',
-  },
+  id: { ...TAKES.integer, describe: 'ID in nodes.conf of the node to restore' },
   conf: {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
+    ...TAKES.file,
     describe: 'nodes.conf file that lists the members of the new cluster',
     defaultDescription: 'nodes.conf',
   },
   listen: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'for a single node without a nodes.conf: the host:port it will listen on',
     defaultDescription: ENDPOINT_DEFAULT,
   },
   'data-dir': {
-    type: 'string',
-    valueType: 'directory',
-    requiresArg: true,
+    ...TAKES.directory,
     describe: 'data directory to create; must be empty or not exist',
     defaultDescription: 'data, or NAME.etcd for etcdutl',
   },
-  name: {
-    type: 'string',
-    requiresArg: true,
-    describe: 'name in --initial-cluster of the member to restore',
-  },
+  name: { ...TAKES.text, describe: 'name in --initial-cluster of the member to restore' },
   'initial-cluster': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'members of a new `kvorum etcd` cluster as NAME=URL,…, instead of --id and --conf',
   },
   'initial-advertise-peer-urls': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'with --initial-cluster: peer URLs of the member to restore',
   },
   'initial-cluster-token': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'token for the new cluster; restores with different tokens get different cluster IDs',
   },
   'bump-revision': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     coerce: integerFlag('bump-revision'),
     describe: 'add this amount to the revision of the snapshot; requires --mark-compacted',
   },
@@ -93,18 +73,6 @@ export const SNAPSHOT_RESTORE_FLAGS = {
   'skip-hash-check': {
     type: 'boolean',
     describe: 'skip the checksum of an etcd snapshot; needed for a copy of member/snap/db',
-  },
-} as const satisfies Flags;
-
-const SNAPSHOT_HASHKV_FLAGS = {
-  ...SNAPSHOT_READ_FLAGS,
-  rev: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'hash the key history up to this revision',
-    defaultDescription: 'the latest revision',
-    coerce: integerFlag('rev'),
   },
 } as const satisfies Flags;
 
@@ -122,7 +90,7 @@ const saveCommand = defineCommand({
     'kvorum snapshot save etcd.db --format etcd',
   ],
   run: async (argv, context) => {
-    const path = onlyPath(argv, 'save');
+    const path = onlyPath(argv);
     const { client } = await openInvocation(context, argv, undefined, 'node');
     if (client.endpoints.length !== 1) {
       const given = client.endpoints.join(' ');
@@ -145,7 +113,7 @@ const snapshotStatusCommand = defineCommand({
   flags: SNAPSHOT_READ_FLAGS,
   examples: ['kvorum snapshot status backup.db -w table'],
   run: async (argv, context) => {
-    const path = onlyPath(argv, 'status');
+    const path = onlyPath(argv);
     const { printer } = await openInvocation(context, argv, 'snapshotStatus', 'node');
     const { readSnapshotStatus } = await import('./snapshot/open-snapshot.ts');
     const { withDecryptedFile } = await import('./snapshot/decrypted-file.ts');
@@ -164,7 +132,7 @@ const restoreCommand = defineCommand({
   json: 'messages',
   examples: ['kvorum snapshot restore backup.db --id 0 --conf nodes.conf --data-dir new'],
   run: async (argv, context) => {
-    const path = onlyPath(argv, 'restore');
+    const path = onlyPath(argv);
     const { restoreSnapshot } = await import('./snapshot/restore.ts');
     const bumpRevision = argv['bump-revision'] ?? 0;
     const marksCompacted = argv['mark-compacted'] ?? false;
@@ -175,10 +143,18 @@ const restoreCommand = defineCommand({
 const hashkvCommand = defineCommand({
   summary: 'print the hash of the key history in an etcd snapshot, as etcd computes it',
   usage: '<file> [flags]',
-  flags: SNAPSHOT_HASHKV_FLAGS,
+  flags: {
+    ...SNAPSHOT_READ_FLAGS,
+    rev: {
+      ...TAKES.integer,
+      describe: 'hash the key history up to this revision',
+      defaultDescription: 'the latest revision',
+      coerce: integerFlag('rev'),
+    },
+  },
   examples: ['kvorum snapshot save etcd.db --format etcd', 'kvorum snapshot hashkv etcd.db'],
   run: async (argv, context) => {
-    const path = onlyPath(argv, 'hashkv');
+    const path = onlyPath(argv);
     const { printer } = await openInvocation(context, argv, 'snapshotHash', 'node');
     const { readSnapshotHash } = await import('./snapshot/open-snapshot.ts');
     const { withDecryptedFile } = await import('./snapshot/decrypted-file.ts');
@@ -188,11 +164,8 @@ const hashkvCommand = defineCommand({
   },
 });
 
-function onlyPath(argv: Parameters<typeof commandArguments>[0], command: string): string {
-  const args = commandArguments(argv, 2);
-  const [path] = args;
-  if (args.length === 1 && path !== undefined && path !== '') return path;
-  return rejectArguments(`snapshot ${command} expects one argument`);
+function onlyPath(argv: ParsedArguments): string {
+  return onlyName(argv, `snapshot ${argv._[1]} expects one argument`);
 }
 
 export const command: Command = defineCommand({

@@ -8,16 +8,7 @@ import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
 import { cancelled, readHeld } from './lock.ts';
-
-const ELECT_FLAGS = {
-  listen: {
-    alias: 'l',
-    type: 'boolean',
-    describe: 'observe the election and print each leader, instead of campaigning',
-  },
-} as const satisfies Flags;
 
 const DETAILS = `\
 Waits to be elected, prints the leader's key and value, and stays leader until Ctrl-C. The \
@@ -27,7 +18,13 @@ export const command: Command = defineCommand({
   summary: 'campaign in a leader election, or observe it',
   usage: '[flags] <name> [value]',
   details: DETAILS,
-  flags: ELECT_FLAGS,
+  flags: {
+    listen: {
+      alias: 'l',
+      type: 'boolean',
+      describe: 'observe the election and print each leader, instead of campaigning',
+    },
+  },
   examples: ['kvorum elect scheduler host-a', 'kvorum elect scheduler --listen'],
   byteArguments: { start: 0 },
   run: async (argv, context) => {

@@ -10,20 +10,9 @@ import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
-import { secondsFlag } from '../line/flag-values.ts';
+import { secondsFlag, TAKES } from '../line/flag-values.ts';
 import { whenAborted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
 import { runChild } from '../terminal/child-command.ts';
-
-const LOCK_FLAGS = {
-  ttl: {
-    type: 'string',
-    valueType: 'seconds',
-    requiresArg: true,
-    describe: 'TTL in seconds: the lock is released this long after its holder crashes',
-    defaultDescription: '10',
-  },
-} as const satisfies Flags;
 
 const DETAILS = `\
 Without a command, acquires the lock, prints its key and holds it until Ctrl-C.
@@ -35,7 +24,13 @@ export const command: Command = defineCommand({
   summary: 'acquire a distributed lock, or run a command under it',
   usage: '[flags] <name> [-- command...]',
   details: DETAILS,
-  flags: LOCK_FLAGS,
+  flags: {
+    ttl: {
+      ...TAKES.seconds,
+      describe: 'TTL in seconds: the lock is released this long after its holder crashes',
+      defaultDescription: '10',
+    },
+  },
   examples: [
     'kvorum lock deploy',
     'kvorum lock deploy --ttl 30 -- sh -c \'echo "token $KVORUM_LOCK_TOKEN"\'',

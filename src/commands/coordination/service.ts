@@ -10,11 +10,13 @@ import {
   argumentsAfterDashes,
   argumentsBeforeDashes,
   commandArguments,
+  onlyArgument,
+  rejectPositionals,
 } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
-import { countFlag, durationFlag, ownFlag, readPort } from '../line/flag-values.ts';
+import { countFlag, durationFlag, ownFlag, readPort, TAKES } from '../line/flag-values.ts';
 import { untilInterrupted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import { warnOfNoMatch } from '../line/unknown-names.ts';
@@ -25,68 +27,43 @@ import { checksOf } from './service/checks.ts';
 import { type KeepOptions, keepRegistered } from './service/keep-registered.ts';
 
 const TAG_FLAG = {
-  tag: {
-    type: 'string',
-    array: true,
-    requiresArg: true,
-    describe: 'tag to attach to the instance; may be repeated',
-  },
+  tag: { ...TAKES.text, array: true, describe: 'tag to attach to the instance; may be repeated' },
 } as const satisfies Flags;
 
 const SERVICE_REGISTER_FLAGS = {
-  port: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'port on which the service listens (required)',
-  },
+  port: { ...TAKES.integer, describe: 'port on which the service listens (required)' },
   address: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'host name or IP address at which clients reach the service',
     defaultDescription: 'the first external address of this machine',
   },
   ...TAG_FLAG,
   weight: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     describe: 'load-balancing weight, relative to the other instances',
     defaultDescription: '100',
   },
   'check-http': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'health check: this URL, or this path on --port, must return a 2xx status',
   },
   'check-tcp': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'health check: this host:port, or local port, must accept TCP connections',
   },
-  'check-cmd': {
-    type: 'string',
-    requiresArg: true,
-    describe: 'health check: this shell command must exit with 0',
-  },
+  'check-cmd': { ...TAKES.text, describe: 'health check: this shell command must exit with 0' },
   interval: {
-    type: 'string',
-    valueType: 'duration',
-    requiresArg: true,
+    ...TAKES.duration,
     describe: 'interval between health checks, which is also their timeout',
     defaultDescription: '2s',
   },
   'deregister-after': {
-    type: 'string',
-    valueType: 'duration',
-    requiresArg: true,
+    ...TAKES.duration,
     describe: 'deregister the instance after health checks have failed for this long',
     defaultDescription: '0s',
   },
   ttl: {
-    type: 'string',
-    valueType: 'seconds',
-    requiresArg: true,
+    ...TAKES.seconds,
     describe: 'lease TTL in seconds: the registration expires this long after a crash',
     defaultDescription: '10',
   },
@@ -211,7 +188,7 @@ const listCommand = defineCommand({
   usage: '[flags]',
   examples: ['kvorum service list'],
   run: async (argv, context) => {
-    if (commandArguments(argv, 2).length > 0) rejectArguments('service list takes no argument');
+    rejectPositionals(argv, 2, 'service list takes no argument');
     const { client, settings } = await openInvocation(context, argv, undefined);
     const isJson = wantsJson(settings);
     const counts = await countServices(client, SERVICES_PREFIX);
@@ -228,10 +205,7 @@ const resolveCommand = defineCommand({
   flags: SERVICE_FIND_FLAGS,
   examples: ['kvorum service resolve web'],
   run: async (argv, context) => {
-    const [name, ...rest] = commandArguments(argv, 2);
-    if (name === undefined || rest.length > 0) {
-      return rejectArguments('service resolve needs exactly one service name');
-    }
+    const name = onlyArgument(argv, 2, 'service resolve needs exactly one service name');
     const { client, settings } = await openInvocation(context, argv, undefined);
     const isJson = wantsJson(settings);
     const found = withTags(await resolveService(client, `${SERVICES_PREFIX}${name}`), argv.tag);

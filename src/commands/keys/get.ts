@@ -16,10 +16,10 @@ import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
+import { TAKES } from '../line/flag-values.ts';
 import type { Flags, Format } from '../line/settings.ts';
 import { readTimeFlag } from '../line/time-flag.ts';
-import type { PairStyle } from '../printers/printer.ts';
-import { printText } from '../printers/printer.ts';
+import { type PairStyle, printText } from '../printers/printer.ts';
 import { pairLines } from '../printers/simple-printer.ts';
 import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
 
@@ -27,8 +27,7 @@ import { GET_FLAGS, type RangeFlags, readRange } from './operations/range.ts';
 const GET_COMMAND_FLAGS = {
   ...GET_FLAGS,
   time: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'read as of a time such as 2030-01-31T14:05:00Z, or an age such as 15m',
   },
   stream: {

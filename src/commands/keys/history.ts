@@ -5,12 +5,10 @@ import { NO_TIME, TIMES_REVISIONS_MAX } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { hasCode } from '../../base/errors.ts';
-import { commandArguments } from '../line/arguments.ts';
+import { onlyArgument } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
-import { rejectArguments } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
 import { warnOfNoMatch } from '../line/unknown-names.ts';
 import type { TimedEntry } from '../printers/printer.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
@@ -19,13 +17,6 @@ const DETAILS = `\
 Prints one line per revision, oldest first: the revision, PUT or DELETE, the version and the \
 value. With --times, each line starts with the time of the write, or - if that is unknown.`;
 
-const HISTORY_FLAGS = {
-  times: {
-    type: 'boolean',
-    describe: 'print when each revision was written; the default on a terminal',
-  },
-} as const satisfies Flags;
-
 /** Bytes of values that may wait for their times. */
 const BATCH_BYTES_MAX = 1024 * 1024;
 
@@ -33,18 +24,22 @@ export const command: Command = defineCommand({
   summary: 'print all uncompacted revisions of a key',
   usage: '[flags] <key>',
   details: DETAILS,
-  flags: HISTORY_FLAGS,
+  flags: {
+    times: {
+      type: 'boolean',
+      describe: 'print when each revision was written; the default on a terminal',
+    },
+  },
   examples: ['kvorum history app/mode'],
   byteArguments: { start: 0 },
   keyCount: 1,
   run: async (argv, context) => {
-    const args = commandArguments(argv);
-    if (args.length !== 1) rejectArguments('history command needs 1 argument');
+    const key = onlyArgument(argv, 1, 'history command needs 1 argument');
     const { client, printer, style } = await openInvocation(context, argv, 'history');
     // Scripts rely on the output without times.
     const { times = isTtyStream(context.terminal.output) } = argv;
     await untilInterrupted(context, async (signal) => {
-      const entries = client.history(textToBytes(args[0] ?? ''));
+      const entries = client.history(textToBytes(key));
       let isEmpty = true;
       for await (const entry of times ? withTimes(client, entries) : entries) {
         signal.throwIfAborted();
@@ -52,7 +47,7 @@ export const command: Command = defineCommand({
         printer.history(entry, style);
         await context.terminal.drained();
       }
-      if (isEmpty) warnOfNoMatch(context.terminal, 'there is no revision of the key', args[0]);
+      if (isEmpty) warnOfNoMatch(context.terminal, 'there is no revision of the key', key);
     });
   },
 });

@@ -2,21 +2,12 @@
 
 import { ERRORS, ErrorCode, KvorumError } from '../../../include/errors.ts';
 import { messageOf } from '../../base/errors.ts';
-import { commandArguments, rejectPositionals } from '../line/arguments.ts';
+import { onlyArgument, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, failAsConnection, rejectArguments } from '../line/errors.ts';
 import { parseLeaseArgument, parseSeconds } from '../line/flag-values.ts';
 import { untilInterrupted, whenAborted } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
-
-const LEASE_TIMETOLIVE_FLAGS = {
-  keys: { type: 'boolean', describe: 'also print the keys attached to the lease' },
-} as const satisfies Flags;
-
-const LEASE_KEEP_ALIVE_FLAGS = {
-  once: { type: 'boolean', describe: 'renew the lease once and exit' },
-} as const satisfies Flags;
 
 const leaseGrantCommand = defineCommand({
   summary: 'create a lease with a TTL in seconds',
@@ -26,9 +17,7 @@ const leaseGrantCommand = defineCommand({
     'kvorum put workers/a alive --lease "$id"',
   ],
   run: async (argv, context) => {
-    const args = commandArguments(argv, 2);
-    if (args.length !== 1) rejectArguments('lease grant command needs TTL argument');
-    const ttlSeconds = readSeconds(args[0] ?? '');
+    const ttlSeconds = readSeconds(onlyArgument(argv, 2, 'lease grant command needs TTL argument'));
     const { client, printer } = await openInvocation(context, argv, 'leaseGrant');
     const reply = await client.grantLease(ttlSeconds).catch(explain('failed to grant lease'));
     printer.leaseGrant(reply);
@@ -40,9 +29,7 @@ const leaseRevokeCommand = defineCommand({
   usage: '[flags] <id>',
   examples: ["id=$(kvorum lease grant 60 | cut -d' ' -f2)", 'kvorum lease revoke "$id"'],
   run: async (argv, context) => {
-    const args = commandArguments(argv, 2);
-    if (args.length !== 1) rejectArguments('lease revoke command needs 1 argument');
-    const id = parseLeaseArgument(args[0] ?? '');
+    const id = parseLeaseArgument(onlyArgument(argv, 2, 'lease revoke command needs 1 argument'));
     const { client, printer } = await openInvocation(context, argv, 'leaseRevoke');
     const reply = await client.revokeLease(id).catch(explain('failed to revoke lease'));
     printer.leaseRevoke(reply, id);
@@ -52,12 +39,12 @@ const leaseRevokeCommand = defineCommand({
 const leaseTimeToLiveCommand = defineCommand({
   summary: 'print the remaining TTL of a lease',
   usage: '[flags] <id>',
-  flags: LEASE_TIMETOLIVE_FLAGS,
+  flags: { keys: { type: 'boolean', describe: 'also print the keys attached to the lease' } },
   examples: ["id=$(kvorum lease grant 60 | cut -d' ' -f2)", 'kvorum lease timetolive "$id" --keys'],
   run: async (argv, context) => {
-    const args = commandArguments(argv, 2);
-    if (args.length !== 1) rejectArguments('lease timetolive command needs lease ID as argument');
-    const id = parseLeaseArgument(args[0] ?? '');
+    const id = parseLeaseArgument(
+      onlyArgument(argv, 2, 'lease timetolive command needs lease ID as argument'),
+    );
     const keys = argv.keys ?? false;
     const { client, printer } = await openInvocation(context, argv, 'leaseTimeToLive');
     const reply = await client.leaseTimeToLive(id, { keys }).catch(failAsConnection);
@@ -79,12 +66,12 @@ const leaseListCommand = defineCommand({
 const leaseKeepAliveCommand = defineCommand({
   summary: 'keep renewing a lease until Ctrl-C or until it is revoked',
   usage: '[flags] <id>',
-  flags: LEASE_KEEP_ALIVE_FLAGS,
+  flags: { once: { type: 'boolean', describe: 'renew the lease once and exit' } },
   examples: ["id=$(kvorum lease grant 60 | cut -d' ' -f2)", 'kvorum lease keep-alive "$id"'],
   run: async (argv, context) => {
-    const args = commandArguments(argv, 2);
-    if (args.length !== 1) rejectArguments('lease keep-alive command needs lease ID as argument');
-    const id = parseLeaseArgument(args[0] ?? '');
+    const id = parseLeaseArgument(
+      onlyArgument(argv, 2, 'lease keep-alive command needs lease ID as argument'),
+    );
     const invocation = await openInvocation(context, argv, 'leaseKeepAlive');
     if (argv.once === true) return renewOnce(invocation, id);
     await untilInterrupted(context, (signal) => keepAlive(context, invocation, id, signal));

@@ -1,21 +1,11 @@
 /** `kvorum txn`: runs a transaction read from stdin, as a script or interactively. */
 
-import { commandArguments } from '../line/arguments.ts';
+import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
-import { rejectArguments } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
 import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
 import { readTransaction } from './txn/script.ts';
-
-const TXN_FLAGS = {
-  interactive: {
-    alias: 'i',
-    type: 'boolean',
-    describe: 'prompt for each section of the transaction',
-  },
-} as const satisfies Flags;
 
 /** How long to wait for more of a complete script. A program may keep stdin open for the result. */
 const IDLE_MS = 500;
@@ -33,15 +23,19 @@ export const command: Command = defineCommand({
   summary: 'run an atomic transaction read from stdin',
   usage: '[flags]',
   details: DETAILS,
-  flags: TXN_FLAGS,
+  flags: {
+    interactive: {
+      alias: 'i',
+      type: 'boolean',
+      describe: 'prompt for each section of the transaction',
+    },
+  },
   examples: [
     'printf \'version("a") = "0"\\n\\nput a 1\\n\\nget a\\n\\n\' | kvorum txn',
     'kvorum txn --interactive',
   ],
   run: async (argv, context) => {
-    if (commandArguments(argv).length > 0) {
-      rejectArguments('txn command does not accept argument');
-    }
+    rejectPositionals(argv, 1, 'txn command does not accept argument');
     const { terminal } = context;
     const { client, printer, style } = await openInvocation(context, argv, 'txn');
     const prompt = (text: string): void => {

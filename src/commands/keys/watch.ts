@@ -4,19 +4,9 @@ import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
 import { readWatch, WATCH_LINE_FLAGS, type WatchSpec } from './watch/arguments.ts';
 import { watchLines } from './watch/lines.ts';
 import { printWatch } from './watch/print.ts';
-
-const WATCH_FLAGS = {
-  ...WATCH_LINE_FLAGS,
-  interactive: {
-    alias: 'i',
-    type: 'boolean',
-    describe: 'read watch requests from stdin, one per line',
-  },
-} as const satisfies Flags;
 
 const DETAILS = `\
 A command after -- runs for each event. Its environment has ETCD_WATCH_REVISION and the quoted \
@@ -29,7 +19,14 @@ export const command: Command = defineCommand({
   summary: 'watch a key, a range or a prefix for changes',
   usage: '[flags] [key] [range_end] [-- command...]',
   details: DETAILS,
-  flags: WATCH_FLAGS,
+  flags: {
+    ...WATCH_LINE_FLAGS,
+    interactive: {
+      alias: 'i',
+      type: 'boolean',
+      describe: 'read watch requests from stdin, one per line',
+    },
+  },
   examples: [
     'kvorum watch app/ --prefix',
     'kvorum watch app/mode -- sh -c \'echo "$ETCD_WATCH_VALUE"\'',

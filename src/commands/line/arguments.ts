@@ -36,11 +36,23 @@ export function argumentsAfterDashes(argv: ParsedArguments): string[] | undefine
  * would start a different cluster than intended.
  *
  * @param wordCount number of words in the command name
+ * @param fault replaces the usual message, as where etcdctl has its own
  * @throws CommandError
  */
-export function rejectPositionals(argv: ParsedArguments, wordCount = 1): void {
+export function rejectPositionals(argv: ParsedArguments, wordCount = 1, fault?: string): void {
   const [word] = commandArguments(argv, wordCount);
   if (word === undefined) return;
   const command = argv._.slice(0, wordCount).join(' ');
-  rejectArguments(`${command} accepts flags only, not ${JSON.stringify(word)}`);
+  rejectArguments(fault ?? `${command} accepts flags only, not ${JSON.stringify(word)}`);
+}
+
+/** Returns a command's only argument. @throws CommandError `fault` if it has none or several */
+export function onlyArgument(argv: ParsedArguments, wordCount: number, fault: string): string {
+  const [only, ...more] = commandArguments(argv, wordCount);
+  return only === undefined || more.length > 0 ? rejectArguments(fault) : only;
+}
+
+/** Like `onlyArgument` for a subcommand, and rejects an empty argument too. */
+export function onlyName(argv: ParsedArguments, fault: string): string {
+  return onlyArgument(argv, 2, fault) || rejectArguments(fault);
 }

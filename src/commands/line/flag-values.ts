@@ -18,6 +18,20 @@ import {
 } from '../../base/quantities.ts';
 import { CommandError, ExitCode, rejectArguments, UsageError } from './errors.ts';
 
+const TEXT = { type: 'string', requiresArg: true } as const;
+
+/** What the definitions of flags with a value start from, by the type that help shows. */
+export const TAKES = {
+  text: TEXT,
+  directory: { ...TEXT, valueType: 'directory' },
+  duration: { ...TEXT, valueType: 'duration' },
+  file: { ...TEXT, valueType: 'file' },
+  integer: { ...TEXT, valueType: 'integer' },
+  list: { ...TEXT, valueType: 'list' },
+  seconds: { ...TEXT, valueType: 'seconds' },
+  size: { ...TEXT, valueType: 'size' },
+} as const;
+
 const INT64_MAX = 2n ** 63n - 1n;
 
 /** Returns a yargs `coerce` for an integer flag of etcdctl. Values over 2^53 fail. */

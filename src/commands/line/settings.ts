@@ -10,7 +10,7 @@ import { REQUEST_TIMEOUT_MS } from '../../../include/rpc.ts';
 import type { TlsClientSettings } from '../../../include/tls.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { CommandError, ExitCode } from './errors.ts';
-import { byteSizeFlag, ownFlag, timeoutFlag } from './flag-values.ts';
+import { byteSizeFlag, ownFlag, TAKES, timeoutFlag } from './flag-values.ts';
 import { readTls, TLS_FLAGS } from './tls-flags.ts';
 
 /** A flag's definition, as yargs takes it. Commands parse the values themselves, from strings. */
@@ -41,55 +41,43 @@ const MAX_REQUEST_BYTES_FLAG = 'max-request-bytes';
 /** The flags that every command has. Values are read by `readSettings`. */
 export const GLOBAL_FLAGS = {
   endpoints: {
-    type: 'string',
-    valueType: 'list',
-    requiresArg: true,
+    ...TAKES.list,
     describe: 'addresses (host:port) of the nodes to connect to, comma-separated',
     defaultDescription: `${ENDPOINT_DEFAULT}; if it is down, the members in ./nodes.conf`,
   },
   'write-out': {
+    ...TAKES.text,
     alias: 'w',
-    type: 'string',
-    requiresArg: true,
     describe: 'output format: simple, json, fields, table or protobuf',
     defaultDescription: 'simple',
   },
   hex: { type: 'boolean', describe: 'print keys and values in hexadecimal' },
   'dial-timeout': {
-    type: 'string',
-    valueType: 'duration',
-    requiresArg: true,
+    ...TAKES.duration,
     describe: 'timeout for establishing a connection; 0 leaves only --command-timeout',
     defaultDescription: '2s',
   },
   'command-timeout': {
-    type: 'string',
-    valueType: 'duration',
-    requiresArg: true,
+    ...TAKES.duration,
     describe: 'timeout for a request, including retries',
     defaultDescription: '5s',
   },
   [MAX_REQUEST_BYTES_FLAG]: {
-    type: 'string',
-    valueType: 'size',
-    requiresArg: true,
+    ...TAKES.size,
     describe: 'maximum size of a write request; use the value that the servers have',
     defaultDescription: String(REQUEST_BYTES_MAX),
   },
   ...TLS_FLAGS,
   user: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'user to authenticate as: name[:password]; prompts if no password is given',
   },
   password: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'password of the user; visible to others in the process list',
   },
   'auth-jwt-token': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'token to authenticate with, instead of a user and password',
   },
   verbose: {

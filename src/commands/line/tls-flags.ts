@@ -2,28 +2,13 @@
 
 import type { TlsClientSettings } from '../../../include/tls.ts';
 import type { FileSettings } from '../../tls/server-side.ts';
-import { parseBoolean, readFlag } from './flag-values.ts';
+import { parseBoolean, readFlag, TAKES } from './flag-values.ts';
 
 /** The TLS flags, which every command accepts. */
 export const TLS_FLAGS = {
-  cacert: {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe: 'CA bundle used to verify server certificates',
-  },
-  cert: {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe: 'client certificate (PEM) to present to servers',
-  },
-  key: {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe: 'private key (PEM) of the client certificate',
-  },
+  cacert: { ...TAKES.file, describe: 'CA bundle used to verify server certificates' },
+  cert: { ...TAKES.file, describe: 'client certificate (PEM) to present to servers' },
+  key: { ...TAKES.file, describe: 'private key (PEM) of the client certificate' },
   'insecure-skip-tls-verify': {
     type: 'boolean',
     describe: 'do not verify server certificates (for tests only)',

@@ -10,18 +10,8 @@ import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type Invocation, openInvocation } from '../line/context.ts';
 import { ExitCode, ReportedFailure } from '../line/errors.ts';
-import type { Flags } from '../line/settings.ts';
+import { TAKES } from '../line/flag-values.ts';
 import { chooseEndpoints, ENDPOINT_FLAGS, targetOf } from '../monitoring/endpoint.ts';
-
-const DEFRAG_FLAGS = {
-  ...ENDPOINT_FLAGS,
-  'data-dir': {
-    type: 'string',
-    valueType: 'directory',
-    requiresArg: true,
-    describe: 'defragment this data directory of a stopped member instead of the endpoints',
-  },
-} as const satisfies Flags;
 
 const NOT_TAKEN_OVER =
   "left unchanged: kvorum copies etcd's data without its free space at start-up";
@@ -29,7 +19,13 @@ const NOT_TAKEN_OVER =
 export const command: Command = defineCommand({
   summary: 'return free space to the file system while the members keep serving',
   usage: '[flags]',
-  flags: DEFRAG_FLAGS,
+  flags: {
+    ...ENDPOINT_FLAGS,
+    'data-dir': {
+      ...TAKES.directory,
+      describe: 'defragment this data directory of a stopped member instead of the endpoints',
+    },
+  },
   json: 'messages',
   examples: ['kvorum defrag --cluster'],
   run: async (argv, context) => {

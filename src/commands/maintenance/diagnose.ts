@@ -1,14 +1,13 @@
 /** `kvorum diagnose`: compares members, data directories and backups, and advises on recovery. */
 
 import { type Command, defineCommand } from '../line/command.ts';
+import { TAKES } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 import { flagsOf } from '../server/flags.ts';
 
 const DIAGNOSE_FLAGS: Flags = {
   conf: {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
+    ...TAKES.file,
     describe: 'nodes.conf that the printed commands start the members with',
     defaultDescription: './nodes.conf, if it exists',
   },

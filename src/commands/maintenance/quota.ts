@@ -1,10 +1,9 @@
 /** `kvorum quota set|list|delete`: limits the keys and bytes under a prefix. */
 
 import { textToBytes } from '../../base/byte-text.ts';
-import { commandArguments, type ParsedArguments, rejectPositionals } from '../line/arguments.ts';
+import { onlyArgument, type ParsedArguments, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
-import { rejectArguments } from '../line/errors.ts';
 import { byteSizeFlag, countFlag } from '../line/flag-values.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
@@ -86,9 +85,8 @@ const deleteCommand = defineCommand({
 });
 
 function readPrefix(argv: ParsedArguments): Buffer {
-  const [prefix, ...more] = commandArguments(argv, 2);
-  if (prefix !== undefined && more.length === 0) return textToBytes(prefix);
-  return rejectArguments(`quota ${argv._[1]} needs one prefix as argument; "" covers all keys`);
+  const fault = `quota ${argv._[1]} needs one prefix as argument; "" covers all keys`;
+  return textToBytes(onlyArgument(argv, 2, fault));
 }
 
 export const command: Command = defineCommand({

@@ -4,7 +4,7 @@ import type { Client } from '../../../include/client.ts';
 import type { SessionInfo } from '../../../include/kvstore.ts';
 import type { SessionListReply } from '../../../include/rpc.ts';
 import { parseCount } from '../../base/quantities.ts';
-import { commandArguments } from '../line/arguments.ts';
+import { onlyArgument, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, failAsConnection, rejectArguments } from '../line/errors.ts';
@@ -14,9 +14,7 @@ const sessionListCommand = defineCommand({
   usage: '[flags]',
   examples: ['kvorum session list -w table'],
   run: async (argv, context) => {
-    if (commandArguments(argv, 2).length > 0) {
-      rejectArguments('session list command accepts no arguments');
-    }
+    rejectPositionals(argv, 2, 'session list command accepts no arguments');
     const { client, printer } = await openInvocation(context, argv, 'sessionList');
     printer.sessionList(await listAll(client).catch(failAsConnection));
   },
@@ -27,9 +25,9 @@ const sessionEndCommand = defineCommand({
   usage: '[flags] <id>',
   examples: ['kvorum session end 42  # an ID printed by session list'],
   run: async (argv, context) => {
-    const args = commandArguments(argv, 2);
-    if (args.length !== 1) rejectArguments('session end command needs a session ID as argument');
-    const id = readSession(args[0] ?? '');
+    const id = readSession(
+      onlyArgument(argv, 2, 'session end command needs a session ID as argument'),
+    );
     const { client, printer } = await openInvocation(context, argv, 'sessionEnd');
     const reply = await client.endSession(id);
     if (!reply.ended) throw new CommandError(ExitCode.Error, `session ${id} not found`);

@@ -12,14 +12,6 @@ import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import type { Flags } from '../line/settings.ts';
-
-const DOWNGRADE_FLAGS = {
-  etcd: {
-    type: 'boolean',
-    describe: 'use etcd version numbers, where 3.5 means the previous kvorum release',
-  },
-} as const satisfies Flags;
 
 /** The etcd minor version that kvorum emulates, and the previous one. */
 const { minor, previousMinor } = etcdRelease(ETCD_VERSION)!;
@@ -53,7 +45,12 @@ function actionCommand(word: Subcommand, summary: string): Command {
   return defineCommand({
     summary,
     usage: argumentCount === 0 ? '[flags]' : '<TARGET_VERSION> [flags]',
-    flags: DOWNGRADE_FLAGS,
+    flags: {
+      etcd: {
+        type: 'boolean',
+        describe: 'use etcd version numbers, where 3.5 means the previous kvorum release',
+      },
+    },
     examples: [`kvorum downgrade ${word}${exampleTarget}`],
     run: async (argv, context) => {
       const args = commandArguments(argv, 2);

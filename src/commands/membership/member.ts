@@ -20,11 +20,16 @@ import {
 import { parseCount } from '../../base/quantities.ts';
 import { parseReplicaName, REPLICAS_MAX } from '../../base/replica-names.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
-import { commandArguments, rejectPositionals } from '../line/arguments.ts';
+import {
+  commandArguments,
+  onlyArgument,
+  type ParsedArguments,
+  rejectPositionals,
+} from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
-import { readPort } from '../line/flag-values.ts';
+import { readPort, TAKES } from '../line/flag-values.ts';
 import { findNodeId, parseAnyMemberId, parseMemberId } from '../line/member-ids.ts';
 import type { Flags } from '../line/settings.ts';
 import { surveyMembers } from '../line/survey.ts';
@@ -49,112 +54,51 @@ const WAIT_FLAGS = {
 } as const satisfies Flags;
 
 const ADDRESS_FLAGS = {
-  'peer-urls': {
-    type: 'string',
-    requiresArg: true,
-    describe: 'peer URL of the member, as http://host:port',
-  },
-  'client-port': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'port on which the member serves etcd clients',
-  },
+  'peer-urls': { ...TAKES.text, describe: 'peer URL of the member, as http://host:port' },
+  'client-port': { ...TAKES.integer, describe: 'port on which the member serves etcd clients' },
 } as const satisfies Flags;
 
 const PLACEMENT_FLAGS = {
-  zone: { type: 'string', requiresArg: true, describe: 'zone or site of the member; "" for none' },
+  zone: { ...TAKES.text, describe: 'zone or site of the member; "" for none' },
   'leader-priority': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     describe:
       `leader priority, from 0 to ${LEADER_PRIORITY_MAX} and at first ` +
       `${LEADER_PRIORITY_DEFAULT}; the healthy voter with the highest one leads`,
   },
 } as const satisfies Flags;
 
-const MEMBER_LIST_FLAGS = {
-  consistency: {
-    choices: ['l', 's'],
-    requiresArg: true,
-    describe: 'read consistency: l (linearizable) or s (serializable)',
-  },
-} as const satisfies Flags;
-
-const MEMBER_ADD_FLAGS = {
-  ...ADDRESS_FLAGS,
-  ...PLACEMENT_FLAGS,
-  learner: {
-    type: 'boolean',
-    describe: 'add a learner, which replicates the log but does not vote until promoted',
-  },
-  ...WAIT_FLAGS,
-  ...FORCE_FLAGS,
-} as const satisfies Flags;
-
-/** The flags of `member promote` and `member remove`. */
-const MEMBER_FORCE_FLAGS = FORCE_FLAGS;
-
-const MEMBER_UPDATE_FLAGS = {
-  ...ADDRESS_FLAGS,
-  ...PLACEMENT_FLAGS,
-  name: { type: 'string', requiresArg: true, describe: 'new name of the member' },
-} as const satisfies Flags;
-
 const MEMBER_CHANGE_FLAGS = {
   add: {
-    type: 'string',
+    ...TAKES.text,
     array: true,
-    requiresArg: true,
     describe: 'peer URL of a member to add; it becomes a voter once it has caught up',
   },
   'add-learner': {
-    type: 'string',
+    ...TAKES.text,
     array: true,
-    requiresArg: true,
     describe: 'peer URL of a learner to add, as http://host:port',
   },
-  promote: {
-    type: 'string',
-    array: true,
-    requiresArg: true,
-    describe: 'ID of a learner to promote to voter',
-  },
+  promote: { ...TAKES.text, array: true, describe: 'ID of a learner to promote to voter' },
   remove: {
-    type: 'string',
+    ...TAKES.text,
     array: true,
-    requiresArg: true,
     describe: 'ID of a member to remove once the added members have caught up',
   },
   ...WAIT_FLAGS,
   ...FORCE_FLAGS,
 } as const satisfies Flags;
 
-const MEMBER_SCALE_FLAGS = {
-  'peer-urls': {
-    type: 'string',
-    requiresArg: true,
-    describe: 'peer URL of any pod of the StatefulSet, as http://NAME-ORDINAL.DOMAIN:PORT',
-  },
-  drain: {
-    type: 'boolean',
-    describe: `make a member fail /readyz for ${DRAIN_MS / 1000} s before it is removed`,
-  },
-  'pods-file': {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe:
-      "current pods' host names, comma-separated; no cluster is needed if this file is missing " +
-      'and no pod runs, or if one or two pods stay and the last is down',
-  },
-} as const satisfies Flags;
-
 const listCommand = defineCommand({
   summary: 'list the members of the cluster',
   usage: '[flags]',
-  flags: MEMBER_LIST_FLAGS,
+  flags: {
+    consistency: {
+      choices: ['l', 's'],
+      requiresArg: true,
+      describe: 'read consistency: l (linearizable) or s (serializable)',
+    },
+  },
   examples: ['kvorum member list -w table'],
   run: async (argv, context) => {
     rejectPositionals(argv, 2);
@@ -172,7 +116,16 @@ const listCommand = defineCommand({
 const addCommand = defineCommand({
   summary: 'add a member and print the variables needed to start it',
   usage: '<name> [flags]',
-  flags: MEMBER_ADD_FLAGS,
+  flags: {
+    ...ADDRESS_FLAGS,
+    ...PLACEMENT_FLAGS,
+    learner: {
+      type: 'boolean',
+      describe: 'add a learner, which replicates the log but does not vote until promoted',
+    },
+    ...WAIT_FLAGS,
+    ...FORCE_FLAGS,
+  },
   examples: ['kvorum member add node-3 --peer-urls http://127.0.0.1:7004 --learner'],
   run: async (argv, context) => {
     const args = commandArguments(argv, 2);
@@ -203,7 +156,7 @@ const addCommand = defineCommand({
 const promoteCommand = defineCommand({
   summary: 'promote a learner that has caught up to a voter',
   usage: '<id> [flags]',
-  flags: MEMBER_FORCE_FLAGS,
+  flags: FORCE_FLAGS,
   examples: ['kvorum member promote 3'],
   run: async (argv, context) => {
     const given = onlyId(argv);
@@ -218,7 +171,7 @@ const promoteCommand = defineCommand({
 const removeCommand = defineCommand({
   summary: 'permanently remove a member from the cluster',
   usage: '<id> [flags]',
-  flags: MEMBER_FORCE_FLAGS,
+  flags: FORCE_FLAGS,
   examples: ['kvorum member remove 2'],
   run: async (argv, context) => {
     const given = onlyId(argv);
@@ -234,7 +187,11 @@ const updateCommand = defineCommand({
   summary: 'change the peer URL, client port, name, zone or leader priority of a member',
   details: 'Restart the member after a change of its peer URL or client port.',
   usage: '<id> [flags]',
-  flags: MEMBER_UPDATE_FLAGS,
+  flags: {
+    ...ADDRESS_FLAGS,
+    ...PLACEMENT_FLAGS,
+    name: { ...TAKES.text, describe: 'new name of the member' },
+  },
   examples: [
     'kvorum member update 2 --peer-urls http://127.0.0.1:7013',
     'kvorum member update 2 --zone west --leader-priority 0',
@@ -303,7 +260,22 @@ const changeCommand = defineCommand({
 const scaleCommand = defineCommand({
   summary: 'add or remove members before the number of pods of a StatefulSet changes',
   usage: '<replicas> [flags]',
-  flags: MEMBER_SCALE_FLAGS,
+  flags: {
+    'peer-urls': {
+      ...TAKES.text,
+      describe: 'peer URL of any pod of the StatefulSet, as http://NAME-ORDINAL.DOMAIN:PORT',
+    },
+    drain: {
+      type: 'boolean',
+      describe: `make a member fail /readyz for ${DRAIN_MS / 1000} s before it is removed`,
+    },
+    'pods-file': {
+      ...TAKES.file,
+      describe:
+        "current pods' host names, comma-separated; no cluster is needed if this file is missing " +
+        'and no pod runs, or if one or two pods stay and the last is down',
+    },
+  },
   examples: ['kvorum member scale 5 --peer-urls http://kv-0.kv-peers:7001'],
   run: async (argv, context) => {
     const scale = readScale(commandArguments(argv, 2), argv['peer-urls']);
@@ -353,10 +325,8 @@ function readScale(args: readonly string[], url: string | undefined): Scale {
   return rejectArguments(`--peer-urls has the host ${host}: expected NAME-ORDINAL.DOMAIN`);
 }
 
-function onlyId(argv: Parameters<typeof commandArguments>[0]): bigint {
-  const args = commandArguments(argv, 2);
-  if (args.length !== 1) rejectArguments('member ID is not provided');
-  return parseMemberId(args[0] ?? '');
+function onlyId(argv: ParsedArguments): bigint {
+  return parseMemberId(onlyArgument(argv, 2, 'member ID is not provided'));
 }
 
 function newMember(url: string, isLearner: boolean): NewMember {

@@ -10,7 +10,7 @@ import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure } from '../line/errors.ts';
-import { durationFlag } from '../line/flag-values.ts';
+import { durationFlag, TAKES } from '../line/flag-values.ts';
 import { withInterruptCleanup } from '../line/interrupts.ts';
 import type { Flags } from '../line/settings.ts';
 import { KEYS, Progress, ProgressLine, type Unit } from '../terminal/progress-line.ts';
@@ -18,15 +18,9 @@ import { type PutStats, putAll } from './put-load.ts';
 
 /** Flags shared by `check perf` and `check datascale`. */
 const CHECK_FLAGS = {
-  load: {
-    type: 'string',
-    requiresArg: true,
-    describe: 'workload size: s, m, l or xl',
-    defaultDescription: 's',
-  },
+  load: { ...TAKES.text, describe: 'workload size: s, m, l or xl', defaultDescription: 's' },
   prefix: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'prefix for the test keys, which are deleted afterwards; must have no keys yet',
     defaultDescription: '/etcdctl-check-.../',
   },
@@ -37,18 +31,6 @@ const CHECK_FLAGS = {
   'auto-defrag': {
     type: 'boolean',
     describe: 'defragment each endpoint after the test keys are deleted',
-  },
-} as const satisfies Flags;
-
-const CHECK_PERF_FLAGS = {
-  ...CHECK_FLAGS,
-  duration: {
-    type: 'string',
-    valueType: 'duration',
-    requiresArg: true,
-    describe: 'how long to run the write load',
-    defaultDescription: '60s',
-    coerce: durationFlag('duration'),
   },
 } as const satisfies Flags;
 
@@ -81,7 +63,15 @@ const SECONDS: Unit = (count) => `${count} s`;
 const checkPerfCommand = defineCommand({
   summary: 'run a write load and check its throughput and latency',
   usage: '[flags]',
-  flags: CHECK_PERF_FLAGS,
+  flags: {
+    ...CHECK_FLAGS,
+    duration: {
+      ...TAKES.duration,
+      describe: 'how long to run the write load',
+      defaultDescription: '60s',
+      coerce: durationFlag('duration'),
+    },
+  },
   examples: ['kvorum check perf --load m --duration 30s'],
   run: async (argv, context) => {
     rejectPositionals(argv, 2);

@@ -7,18 +7,17 @@ import { commandArguments, type ParsedArguments, rejectPositionals } from '../li
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
-import { countFlag, durationFlag } from '../line/flag-values.ts';
+import { countFlag, durationFlag, TAKES } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 import { warnOfNoMatch, warnOfUnknownUser } from '../line/unknown-names.ts';
 import { hexId } from '../printers/printer.ts';
 
-const TEXT = { type: 'string', requiresArg: true } as const;
-const COUNT = { ...TEXT, valueType: 'int' } as const;
+const COUNT = { ...TAKES.text, valueType: 'int' } as const;
 
 const LIST_FLAGS = {
-  'of-user': { ...TEXT, describe: 'show only this user' },
-  address: { ...TEXT, describe: 'show only this IP address' },
-  prefix: { ...TEXT, describe: 'show only keys with this prefix' },
+  'of-user': { ...TAKES.text, describe: 'show only this user' },
+  address: { ...TAKES.text, describe: 'show only this IP address' },
+  prefix: { ...TAKES.text, describe: 'show only keys with this prefix' },
   limit: {
     ...COUNT,
     describe: 'maximum rows per table',
@@ -120,8 +119,7 @@ const blockCommand = defineCommand({
     'A member forgets its blocks when it restarts.',
   flags: {
     for: {
-      ...TEXT,
-      valueType: 'duration',
+      ...TAKES.duration,
       describe: 'how long the block lasts, up to 24h',
       default: '10m',
       coerce: durationFlag('for'),

@@ -6,18 +6,9 @@ import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { ReportedFailure } from '../line/errors.ts';
 import { untilInterrupted } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
 import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import { hexId } from '../printers/printer.ts';
 import { checkHealth } from './endpoint.ts';
-
-const CLUSTER_HEALTH_FLAGS = {
-  forever: {
-    alias: 'f',
-    type: 'boolean',
-    describe: 'repeat the check every 10 seconds until Ctrl-C',
-  },
-} as const satisfies Flags;
 
 const REPEAT_MS = 10_000;
 
@@ -30,7 +21,13 @@ type Target = { readonly id: string; readonly url: string | undefined; readonly 
 export const command: Command = defineCommand({
   summary: 'check the health of every member',
   usage: '[flags]',
-  flags: CLUSTER_HEALTH_FLAGS,
+  flags: {
+    forever: {
+      alias: 'f',
+      type: 'boolean',
+      describe: 'repeat the check every 10 seconds until Ctrl-C',
+    },
+  },
   json: 'messages',
   examples: ['kvorum cluster-health'],
   run: async (argv, context) => {

@@ -13,7 +13,7 @@ import {
   openInvocation,
 } from '../line/context.ts';
 import { CommandError, ExitCode, ReportedFailure } from '../line/errors.ts';
-import { integerFlag } from '../line/flag-values.ts';
+import { integerFlag, TAKES } from '../line/flag-values.ts';
 import type { Flags } from '../line/settings.ts';
 import { clientUrlsOf, surveyMembers } from '../line/survey.ts';
 import type { EndpointHealth, EndpointStatus } from '../printers/printer.ts';
@@ -21,18 +21,6 @@ import type { EndpointHealth, EndpointStatus } from '../printers/printer.ts';
 /** Flags of `kvorum endpoint`. */
 export const ENDPOINT_FLAGS = {
   cluster: { type: 'boolean', describe: 'use all members of the cluster, not only --endpoints' },
-} as const satisfies Flags;
-
-const ENDPOINT_HASHKV_FLAGS = {
-  ...ENDPOINT_FLAGS,
-  rev: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'hash the key history up to this revision',
-    defaultDescription: 'the current revision',
-    coerce: integerFlag('rev'),
-  },
 } as const satisfies Flags;
 
 /** The key that a health check reads; it need not exist. */
@@ -84,7 +72,15 @@ const endpointHealthCommand = defineCommand({
 const endpointHashkvCommand = defineCommand({
   summary: 'print a hash of the key history on each endpoint',
   usage: '[flags]',
-  flags: ENDPOINT_HASHKV_FLAGS,
+  flags: {
+    ...ENDPOINT_FLAGS,
+    rev: {
+      ...TAKES.integer,
+      describe: 'hash the key history up to this revision',
+      defaultDescription: 'the current revision',
+      coerce: integerFlag('rev'),
+    },
+  },
   examples: ['kvorum endpoint hashkv --cluster -w table'],
   run: async (argv, context) => {
     rejectPositionals(argv, 2);

@@ -13,9 +13,8 @@ import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { durationFlag } from '../line/flag-values.ts';
+import { durationFlag, TAKES } from '../line/flag-values.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
 import { drawLoad } from '../printers/client-printer.ts';
 import { drawTop } from '../printers/top-table.ts';
 import { Screen } from '../terminal/screen.ts';
@@ -31,23 +30,19 @@ const LOAD_ROWS = 5;
 /** Polls, and returns a function that draws the result for a width. */
 type Poll = () => Promise<(columns: number) => readonly [nodes: string, load: string]>;
 
-const TOP_FLAGS = {
-  ...DEPTH_FLAGS,
-  load: { type: 'boolean', describe: 'print the heaviest clients in a pipe too' },
-  interval: {
-    type: 'string',
-    valueType: 'duration',
-    requiresArg: true,
-    describe: 'refresh interval',
-    default: '1s',
-    coerce: durationFlag('interval'),
-  },
-} as const satisfies Flags;
-
 export const command: Command = defineCommand({
   summary: 'show live throughput and latency per node, and the heaviest clients',
   usage: '[--interval 1s]',
-  flags: TOP_FLAGS,
+  flags: {
+    ...DEPTH_FLAGS,
+    load: { type: 'boolean', describe: 'print the heaviest clients in a pipe too' },
+    interval: {
+      ...TAKES.duration,
+      describe: 'refresh interval',
+      default: '1s',
+      coerce: durationFlag('interval'),
+    },
+  },
   json: 'rejected',
   examples: ['kvorum top --interval 2s'],
   run: async (argv, context) => {

@@ -2,8 +2,7 @@
 
 import type { CertificateInfo } from '../../../include/certificates.ts';
 import { printJson } from '../../base/go-json.ts';
-import type { Columns } from './columns.ts';
-import { drawRows } from './columns.ts';
+import { type Columns, drawRows } from './columns.ts';
 import { quotedBlock } from './fields-printer.ts';
 import type { Output } from './printer.ts';
 

@@ -4,10 +4,8 @@ import type { ClientPart, ClientsReport } from '../../../include/clients.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { clientTables, LOAD_LISTS } from '../../base/client-tables.ts';
 import { printable } from '../../base/printable.ts';
-import type { Columns } from './columns.ts';
-import { cellsOf, drawRows } from './columns.ts';
-import type { Forms, Text } from './printer.ts';
-import { hexId, line } from './printer.ts';
+import { type Columns, cellsOf, drawRows } from './columns.ts';
+import { type Forms, hexId, line, type Text } from './printer.ts';
 
 type Report = ClientsReport<Buffer>;
 

@@ -16,8 +16,7 @@ import {
   STALE_DATABASE_METRIC,
   STALE_DATABASE_REMEDY,
 } from '../../server/etcd-import/stale-database.ts';
-import type { Columns } from './columns.ts';
-import { drawRows } from './columns.ts';
+import { type Columns, drawRows } from './columns.ts';
 import { quotedBlock } from './fields-printer.ts';
 import { drawRoundTrips, formatWarnings } from './placement-lines.ts';
 import { hexId, type Output } from './printer.ts';

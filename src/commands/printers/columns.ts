@@ -8,14 +8,16 @@ import { listAlarms } from '../../base/alarms.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { shownUrls } from '../../base/member-urls.ts';
 import { fullPlacement, hasPlacement } from '../../base/placement.ts';
-import type {
-  EndpointHash,
-  EndpointStatus,
-  MemberScheme,
-  SnapshotStatus,
-  Text,
+import {
+  alarmText,
+  type EndpointHash,
+  type EndpointStatus,
+  hexId,
+  line,
+  type MemberScheme,
+  type SnapshotStatus,
+  type Text,
 } from './printer.ts';
-import { alarmText, hexId, line } from './printer.ts';
 import { drawTable } from './table.ts';
 
 /** A table's cells by their headings. */

@@ -11,11 +11,18 @@ import type { AlarmsReply, ReplyHeader } from '../../../include/rpc.ts';
 import { omitPlacement } from '../../base/placement.ts';
 import { memberIdOf } from '../../gateway/calls/member-id.ts';
 import { downgradeInfo } from '../../gateway/v3/downgrade.ts';
-import type { Columns } from './columns.ts';
-import { drawRows, ENDPOINT_HASH, ETCDCTL_STATUS, listRows } from './columns.ts';
+import { type Columns, drawRows, ENDPOINT_HASH, ETCDCTL_STATUS, listRows } from './columns.ts';
 import { createV2MemberPrinter, printMemberChange } from './etcdctl-members.ts';
-import type { EndpointHash, Forms, MemberPrinter, Output, Printer, Text } from './printer.ts';
-import { printerOf, printText } from './printer.ts';
+import {
+  type EndpointHash,
+  type Forms,
+  type MemberPrinter,
+  type Output,
+  type Printer,
+  printerOf,
+  printText,
+  type Text,
+} from './printer.ts';
 
 /** What selects etcdctl's output. */
 export type EtcdctlStyle = {

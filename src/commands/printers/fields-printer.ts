@@ -3,16 +3,25 @@
  * between nodes, so its header has only the revision.
  */
 
-import type { KeyValue } from '../../../include/kvstore.ts';
-import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
+import { ALARM_KIND_NAMES, type KeyValue } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
 import { shownUrls } from '../../base/member-urls.ts';
 import { goQuote } from './go-quote.ts';
-import type { Forms, Output, Printer, Text } from './printer.ts';
-import { alarmText, eventName, printerOf, printText, showResult, timeText } from './printer.ts';
+import {
+  alarmText,
+  eventName,
+  type Forms,
+  type Output,
+  type Printer,
+  printerOf,
+  printText,
+  showResult,
+  type Text,
+  timeText,
+} from './printer.ts';
 
 type Value = string | number | bigint | boolean | Buffer | undefined;
 

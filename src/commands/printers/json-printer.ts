@@ -8,31 +8,38 @@
 
 import type { Member } from '../../../include/client.ts';
 import type { ClientPart, ClientsReport } from '../../../include/clients.ts';
-import type {
-  DeleteRangeResult,
-  KeyValue,
-  PrefixUsage,
-  PutResult,
-  QuotaStatus,
-  RangeResult,
-  RateLimit,
-  TxnOpResult,
-  TxnResult,
-  WatchEvent,
+import {
+  type DeleteRangeResult,
+  type KeyValue,
+  OpKind,
+  type PrefixUsage,
+  type PutResult,
+  type QuotaStatus,
+  type RangeResult,
+  type RateLimit,
+  type TxnOpResult,
+  type TxnResult,
+  type WatchEvent,
 } from '../../../include/kvstore.ts';
-import { OpKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import { LOAD_LISTS } from '../../base/client-tables.ts';
 import { formatGoDuration } from '../../base/go-duration.ts';
-import type { Json } from '../../base/go-json.ts';
-import { omitEmpty, printJson } from '../../base/go-json.ts';
+import { type Json, omitEmpty, printJson } from '../../base/go-json.ts';
 import { shownUrls } from '../../base/member-urls.ts';
 import { placementOf } from '../../base/placement.ts';
 import { quotaStateOf } from '../../base/quotas.ts';
-import type { EndpointStatus, Forms, MemberScheme, Output, Printer } from './printer.ts';
-import { alarmText, printerOf, timeText } from './printer.ts';
+import {
+  alarmText,
+  type EndpointStatus,
+  type Forms,
+  type MemberScheme,
+  type Output,
+  type Printer,
+  printerOf,
+  timeText,
+} from './printer.ts';
 
 type Members = { readonly [name: string]: Json | undefined };
 

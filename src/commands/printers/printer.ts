@@ -17,8 +17,15 @@ import type {
 } from '../../../include/client.ts';
 import type { ClientControlResult, ClientPart, ClientsReport } from '../../../include/clients.ts';
 import type { EtcdHash } from '../../../include/etcd-files.ts';
-import type { KeyValue, ReportedAlarm, TxnOpResult } from '../../../include/kvstore.ts';
-import { ALARM_KIND_NAMES, EventKind, NO_TIME, OpKind } from '../../../include/kvstore.ts';
+import {
+  ALARM_KIND_NAMES,
+  EventKind,
+  type KeyValue,
+  NO_TIME,
+  OpKind,
+  type ReportedAlarm,
+  type TxnOpResult,
+} from '../../../include/kvstore.ts';
 import type {
   AlarmsReply,
   AuthReply,

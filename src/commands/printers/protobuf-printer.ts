@@ -21,8 +21,7 @@ import {
   rangeResponse,
   txnResponse,
 } from '../../gateway/v3/kv-responses.ts';
-import type { Forms, Printer } from './printer.ts';
-import { printerOf } from './printer.ts';
+import { type Forms, type Printer, printerOf } from './printer.ts';
 
 const PROTOBUF: Partial<Forms<Buffer>> = {
   put: (reply) => encodeBorrowed(PutResponse, putResponse(headerOf(reply), reply)),

@@ -4,11 +4,14 @@
  */
 
 import type { RoleReply } from '../../../include/client.ts';
-import type { KeySpan, Permission } from '../../../include/kvstore.ts';
-import { FROM_KEY, PermissionType } from '../../../include/kvstore.ts';
+import {
+  FROM_KEY,
+  type KeySpan,
+  type Permission,
+  PermissionType,
+} from '../../../include/kvstore.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
-import type { Text } from './printer.ts';
-import { line } from './printer.ts';
+import { line, type Text } from './printer.ts';
 
 const BRACKET = Buffer.from(')');
 

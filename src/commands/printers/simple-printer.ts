@@ -22,16 +22,20 @@ import {
   SNAPSHOT_STATUS,
 } from './columns.ts';
 import { goQuote, hexString } from './go-quote.ts';
-import type { Forms, Output, PairStyle, Printer, Text } from './printer.ts';
 import {
   alarmText,
   eventName,
+  type Forms,
   hexId,
   leaseName,
   line,
+  type Output,
+  type PairStyle,
+  type Printer,
   printerOf,
   printText,
   showResult,
+  type Text,
   timeText,
 } from './printer.ts';
 import { quotaForms } from './quota-printer.ts';

@@ -2,8 +2,8 @@
 
 import { formatGoDuration } from '../../base/go-duration.ts';
 import { CLIENT_FORMS } from './client-printer.ts';
-import type { Columns } from './columns.ts';
 import {
+  type Columns,
   drawRows,
   ENDPOINT_HASH,
   memberColumns,
@@ -12,8 +12,15 @@ import {
   SNAPSHOT_STATUS,
   TABLE_STATUS,
 } from './columns.ts';
-import type { EndpointHealth, Forms, Output, Printer, Text } from './printer.ts';
-import { printerOf, printText } from './printer.ts';
+import {
+  type EndpointHealth,
+  type Forms,
+  type Output,
+  type Printer,
+  printerOf,
+  printText,
+  type Text,
+} from './printer.ts';
 import { quotaForms } from './quota-printer.ts';
 import { drawTable } from './table.ts';
 

@@ -5,23 +5,16 @@ import { codeTextOf } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
-import { type Flags, flagReader, NODES_CONF_DEFAULT } from '../line/settings.ts';
+import { TAKES } from '../line/flag-values.ts';
+import { flagReader, NODES_CONF_DEFAULT } from '../line/settings.ts';
 import { DEV_NODES_CONF } from '../server/conf-file.ts';
-
-const INIT_FLAGS = {
-  conf: {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
-    describe: 'file to create',
-    defaultDescription: NODES_CONF_DEFAULT,
-  },
-} as const satisfies Flags;
 
 export const command: Command = defineCommand({
   summary: 'write a commented nodes.conf for three nodes',
   usage: '[flags]',
-  flags: INIT_FLAGS,
+  flags: {
+    conf: { ...TAKES.file, describe: 'file to create', defaultDescription: NODES_CONF_DEFAULT },
+  },
   json: 'messages',
   examples: ['kvorum init --conf nodes.conf'],
   isStandalone: true,

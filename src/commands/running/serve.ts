@@ -4,15 +4,14 @@ import { SETTING_NAMES } from '../../server/settings/table.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import type { CommandContext } from '../line/context.ts';
+import { TAKES } from '../line/flag-values.ts';
 import { type Flags, flagReader } from '../line/settings.ts';
 import { CHECK_CONFIG_FLAG, flagsOf, readServerSettings } from '../server/flags.ts';
 
 /** Flags of `kvorum serve`. */
 export const SERVE_FLAGS: Flags = {
   config: {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
+    ...TAKES.file,
     describe: 'YAML config file; its keys are the names of the other server flags',
     group: 'Config file',
   },

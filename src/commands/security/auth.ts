@@ -4,10 +4,9 @@ import type { Client } from '../../../include/client.ts';
 import { ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { hasCode } from '../../base/errors.ts';
-import { commandArguments, type ParsedArguments } from '../line/arguments.ts';
+import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
-import { rejectArguments } from '../line/errors.ts';
 
 const enableCommand = defineCommand({
   summary: 'enable authentication and RBAC; the user root must exist',
@@ -15,7 +14,7 @@ const enableCommand = defineCommand({
   json: 'messages',
   examples: ['kvorum user add root', 'kvorum auth enable'],
   run: async (argv, context) => {
-    rejectAnyArguments(argv, 'enable');
+    rejectPositionals(argv, 2, 'auth enable command does not accept any arguments');
     const { client } = await openInvocation(context, argv, undefined);
     await enable(client);
     context.terminal.write('Authentication Enabled\n');
@@ -42,7 +41,7 @@ const disableCommand = defineCommand({
   json: 'messages',
   examples: ['kvorum auth disable --user root'],
   run: async (argv, context) => {
-    rejectAnyArguments(argv, 'disable');
+    rejectPositionals(argv, 2, 'auth disable command does not accept any arguments');
     const { client } = await openInvocation(context, argv, undefined);
     await client.disableAuth();
     context.terminal.write('Authentication Disabled\n');
@@ -54,16 +53,11 @@ const statusCommand = defineCommand({
   usage: '[flags]',
   examples: ['kvorum auth status'],
   run: async (argv, context) => {
-    rejectAnyArguments(argv, 'status');
+    rejectPositionals(argv, 2, 'auth status command does not accept any arguments');
     const { client, printer } = await openInvocation(context, argv, 'authStatus');
     printer.authStatus(await client.authStatus());
   },
 });
-
-function rejectAnyArguments(argv: ParsedArguments, command: string): void {
-  if (commandArguments(argv, 2).length === 0) return;
-  rejectArguments(`auth ${command} command does not accept any arguments`);
-}
 
 export const command: Command = defineCommand({
   summary: 'enable or disable authentication and RBAC',

@@ -10,7 +10,7 @@ import { parseTimeIn } from '../../base/quantities.ts';
 import { commandArguments, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { UsageError } from '../line/errors.ts';
-import { ownFlag } from '../line/flag-values.ts';
+import { ownFlag, TAKES } from '../line/flag-values.ts';
 import { type Flags, readSettings } from '../line/settings.ts';
 
 const DIRECTORY_DEFAULT = 'certs';
@@ -18,9 +18,7 @@ const NAME_DEFAULT = 'kvorum CA';
 
 /** The `--dir` flag, shared by all subcommands. */
 const DIRECTORY = {
-  type: 'string',
-  valueType: 'directory',
-  requiresArg: true,
+  ...TAKES.directory,
   describe: 'directory that holds the certificates and private keys',
   defaultDescription: DIRECTORY_DEFAULT,
 } as const;
@@ -29,71 +27,35 @@ const force = (describe: string) => ({ type: 'boolean', describe }) as const;
 
 const days = (defaultDescription: string) =>
   ({
-    type: 'string',
-    requiresArg: true,
-    valueType: 'integer',
+    ...TAKES.integer,
     coerce: readDays,
     describe: 'validity period of the certificate, in days',
     defaultDescription,
   }) as const;
 
-const CERT_INIT_FLAGS = {
-  dir: DIRECTORY,
-  name: {
-    type: 'string',
-    requiresArg: true,
-    describe: 'common name (CN) of the CA certificate',
-    defaultDescription: NAME_DEFAULT,
-  },
-  days: days(String(AUTHORITY_DAYS)),
-  force: force('replace an existing CA; certificates that it signed must be issued again'),
-} as const satisfies Flags;
-
 const CERT_ISSUE_FLAGS = {
   dir: DIRECTORY,
   conf: {
-    type: 'string',
-    valueType: 'file',
-    requiresArg: true,
+    ...TAKES.file,
     describe: 'nodes.conf file that lists the nodes to issue certificates for',
     defaultDescription: 'nodes.conf',
   },
-  id: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'issue a certificate only for the node with this ID',
-  },
+  id: { ...TAKES.integer, describe: 'issue a certificate only for the node with this ID' },
   hosts: {
-    type: 'string',
-    valueType: 'list',
-    requiresArg: true,
+    ...TAKES.list,
     describe: 'extra host names and IP addresses (SANs) for node certificates, comma-separated',
   },
   server: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'issue a certificate for the `kvorum etcd` member with this name, instead of --conf',
   },
   client: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'issue a client certificate for this user, instead of node certificates',
   },
   days: days(String(CERTIFICATE_DAYS)),
   force: force('replace existing certificates and their private keys'),
 } as const satisfies Flags;
-
-const CERT_RENEW_FLAGS = {
-  dir: DIRECTORY,
-  due: {
-    type: 'boolean',
-    describe: `renew only certificates that expire within ${CERTIFICATE_WARNING_DAYS} days`,
-  },
-  days: days(`${CERTIFICATE_DAYS}, or ${AUTHORITY_DAYS} for the CA`),
-} as const satisfies Flags;
-
-const CERT_SHOW_FLAGS = { dir: DIRECTORY } as const satisfies Flags;
 
 const RENEW_DETAILS = `\
 Each name is a file name without .crt, such as node-0 or alice; ca is the CA. Without names, \
@@ -103,7 +65,16 @@ the renewed certificates.`;
 const initCommand = defineCommand({
   summary: 'create a private certificate authority (CA)',
   usage: '[flags]',
-  flags: CERT_INIT_FLAGS,
+  flags: {
+    dir: DIRECTORY,
+    name: {
+      ...TAKES.text,
+      describe: 'common name (CN) of the CA certificate',
+      defaultDescription: NAME_DEFAULT,
+    },
+    days: days(String(AUTHORITY_DAYS)),
+    force: force('replace an existing CA; certificates that it signed must be issued again'),
+  },
   json: 'messages',
   examples: ["kvorum cert init --dir certs --name 'Example CA'"],
   run: async (argv, { terminal }) => {
@@ -137,7 +108,14 @@ const renewCommand = defineCommand({
   summary: 'renew certificates with a later expiry date',
   usage: '[name…] [flags]',
   details: RENEW_DETAILS,
-  flags: CERT_RENEW_FLAGS,
+  flags: {
+    dir: DIRECTORY,
+    due: {
+      type: 'boolean',
+      describe: `renew only certificates that expire within ${CERTIFICATE_WARNING_DAYS} days`,
+    },
+    days: days(`${CERTIFICATE_DAYS}, or ${AUTHORITY_DAYS} for the CA`),
+  },
   json: 'messages',
   examples: ['kvorum cert renew --due', 'kvorum cert renew alice --days 90'],
   run: async (argv, { terminal }) => {
@@ -151,7 +129,7 @@ const renewCommand = defineCommand({
 const showCommand = defineCommand({
   summary: 'print the names, issuer and expiry date of certificates',
   usage: '[file…] [flags]',
-  flags: CERT_SHOW_FLAGS,
+  flags: { dir: DIRECTORY },
   examples: ['kvorum cert show', 'kvorum cert show certs/ca.crt -w json'],
   run: async (argv, { terminal }) => {
     const { format } = readSettings(argv, terminal.environment);

@@ -8,30 +8,17 @@ import type { KeySpan } from '../../../include/client.ts';
 import { PermissionType } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { spanOf } from '../../client/requests/key-requests.ts';
-import { commandArguments, type ParsedArguments } from '../line/arguments.ts';
+import {
+  commandArguments,
+  onlyName,
+  type ParsedArguments,
+  rejectPositionals,
+} from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { SPAN_FLAGS } from '../line/key-arguments.ts';
-import type { Flags } from '../line/settings.ts';
 import { describeKeys } from '../printers/role-lines.ts';
-
-const ROLE_GRANT_FLAGS = {
-  ...SPAN_FLAGS,
-  deny: {
-    type: 'boolean',
-    describe: 'add a deny rule, which overrides any permission that allows the access',
-  },
-} as const satisfies Flags;
-
-const ROLE_REVOKE_FLAGS = SPAN_FLAGS;
-
-const ROLE_FILTER_FLAGS = {
-  off: {
-    type: 'boolean',
-    describe: 'turn filtering off, so that partly readable ranges are rejected',
-  },
-} as const satisfies Flags;
 
 const TYPES: ReadonlyMap<string, PermissionType> = new Map([
   ['read', PermissionType.Read],
@@ -44,7 +31,7 @@ const addCommand = defineCommand({
   usage: '<name> [flags]',
   examples: ['kvorum role add reader'],
   run: async (argv, context) => {
-    const role = onlyRole(argv, 'add');
+    const role = onlyRole(argv);
     const { client, printer } = await openInvocation(context, argv, 'authChange');
     printer.authChange(await client.addRole(role), `Role ${role} created`);
   },
@@ -55,7 +42,7 @@ const deleteCommand = defineCommand({
   usage: '<name> [flags]',
   examples: ['kvorum role delete reader'],
   run: async (argv, context) => {
-    const role = onlyRole(argv, 'delete');
+    const role = onlyRole(argv);
     const { client, printer } = await openInvocation(context, argv, 'authChange');
     printer.authChange(await client.deleteRole(role), `Role ${role} deleted`);
   },
@@ -66,7 +53,7 @@ const getCommand = defineCommand({
   usage: '<name> [flags]',
   examples: ['kvorum role get reader'],
   run: async (argv, context) => {
-    const role = onlyRole(argv, 'get');
+    const role = onlyRole(argv);
     const { client, printer } = await openInvocation(context, argv, 'role');
     printer.role(await client.role(role), role);
   },
@@ -77,9 +64,7 @@ const listCommand = defineCommand({
   usage: '[flags]',
   examples: ['kvorum role list'],
   run: async (argv, context) => {
-    if (commandArguments(argv, 2).length > 0) {
-      rejectArguments('role list command requires no arguments');
-    }
+    rejectPositionals(argv, 2, 'role list command requires no arguments');
     const { client, printer } = await openInvocation(context, argv, 'roleList');
     printer.roleList(await client.roles());
   },
@@ -88,7 +73,13 @@ const listCommand = defineCommand({
 const grantCommand = defineCommand({
   summary: 'grant a role read or write permission on a key or range',
   usage: '<role> <read|write|readwrite> <key> [range_end] [flags]',
-  flags: ROLE_GRANT_FLAGS,
+  flags: {
+    ...SPAN_FLAGS,
+    deny: {
+      type: 'boolean',
+      describe: 'add a deny rule, which overrides any permission that allows the access',
+    },
+  },
   examples: [
     'kvorum role grant-permission reader read app/ --prefix',
     'kvorum role grant-permission reader read app/secrets/ --prefix --deny',
@@ -114,7 +105,7 @@ const grantCommand = defineCommand({
 const revokeCommand = defineCommand({
   summary: 'remove the permission or deny rule for exactly this key or range',
   usage: '<role> <key> [range_end] [flags]',
-  flags: ROLE_REVOKE_FLAGS,
+  flags: SPAN_FLAGS,
   examples: ['kvorum role revoke-permission reader app/ --prefix'],
   run: async (argv, context) => {
     const [role = '', ...keys] = commandArguments(argv, 2);
@@ -137,20 +128,23 @@ const revokeCommand = defineCommand({
 const filterCommand = defineCommand({
   summary: 'return the readable keys of a partly readable range instead of an error',
   usage: '<name> [flags]',
-  flags: ROLE_FILTER_FLAGS,
+  flags: {
+    off: {
+      type: 'boolean',
+      describe: 'turn filtering off, so that partly readable ranges are rejected',
+    },
+  },
   examples: ['kvorum role filter-ranges reader'],
   run: async (argv, context) => {
-    const role = onlyRole(argv, 'filter-ranges');
+    const role = onlyRole(argv);
     const { client, printer } = await openInvocation(context, argv, 'authChange');
     const reply = await client.filterRanges(role, argv.off !== true);
     printer.authChange(reply, `Role ${role} updated`);
   },
 });
 
-function onlyRole(argv: ParsedArguments, command: string): string {
-  const [role = '', ...rest] = commandArguments(argv, 2);
-  if (role !== '' && rest.length === 0) return role;
-  return rejectArguments(`role ${command} command requires role name as its argument`);
+function onlyRole(argv: ParsedArguments): string {
+  return onlyName(argv, `role ${argv._[1]} command requires role name as its argument`);
 }
 
 /** Parses a permission's key range. Invalid combinations produce etcdctl's error messages. */

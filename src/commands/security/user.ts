@@ -1,10 +1,16 @@
 /** `kvorum user add|delete|get|list|passwd|grant-role|revoke-role`: manages users. */
 
 import type { InferredOptionTypes } from 'yargs';
-import { commandArguments, type ParsedArguments } from '../line/arguments.ts';
+import {
+  commandArguments,
+  onlyName,
+  type ParsedArguments,
+  rejectPositionals,
+} from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
+import { TAKES } from '../line/flag-values.ts';
 import { promptNewPassword, readPassword } from '../line/password-prompt.ts';
 import type { Flags } from '../line/settings.ts';
 import { printLine } from '../printers/printer.ts';
@@ -19,8 +25,7 @@ const INTERACTIVE = {
 const USER_ADD_FLAGS = {
   interactive: INTERACTIVE,
   'new-user-password': {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'password for the new user (visible in the process list)',
   },
   'no-password': {
@@ -29,19 +34,13 @@ const USER_ADD_FLAGS = {
   },
 } as const satisfies Flags;
 
-const USER_PASSWD_FLAGS = { interactive: INTERACTIVE } as const satisfies Flags;
-
-const USER_GET_FLAGS = {
-  detail: { type: 'boolean', describe: 'also print the permissions of each role' },
-} as const satisfies Flags;
-
 const addCommand = defineCommand({
   summary: 'add a user',
   usage: '<name>[:<password>] [flags]',
   flags: USER_ADD_FLAGS,
   examples: ['kvorum user add alice', 'kvorum user add backup-agent --no-password'],
   run: async (argv, context) => {
-    const given = onlyUser(argv, 'add');
+    const given = onlyUser(argv);
     const { user, password } = await readNewUser(context, given, argv);
     const { client, printer } = await openInvocation(context, argv, 'authChange');
     const reply = await client.addUser(user, password === undefined ? {} : { password });
@@ -78,7 +77,7 @@ const deleteCommand = defineCommand({
   usage: '<name> [flags]',
   examples: ['kvorum user delete alice'],
   run: async (argv, context) => {
-    const user = onlyUser(argv, 'delete');
+    const user = onlyUser(argv);
     const { client, printer } = await openInvocation(context, argv, 'authChange');
     printer.authChange(await client.deleteUser(user), `User ${user} deleted`);
   },
@@ -87,10 +86,10 @@ const deleteCommand = defineCommand({
 const getCommand = defineCommand({
   summary: 'print the roles of a user',
   usage: '<name> [flags]',
-  flags: USER_GET_FLAGS,
+  flags: { detail: { type: 'boolean', describe: 'also print the permissions of each role' } },
   examples: ['kvorum user get alice --detail'],
   run: async (argv, context) => {
-    const user = onlyUser(argv, 'get');
+    const user = onlyUser(argv);
     const responseKind = argv.detail === true ? 'role' : 'rolesOf';
     const { client, printer, isEtcdctl } = await openInvocation(context, argv, responseKind);
     const reply = await client.rolesOf(user);
@@ -114,9 +113,7 @@ const listCommand = defineCommand({
   usage: '[flags]',
   examples: ['kvorum user list'],
   run: async (argv, context) => {
-    if (commandArguments(argv, 2).length > 0) {
-      rejectArguments('user list command requires no arguments');
-    }
+    rejectPositionals(argv, 2, 'user list command requires no arguments');
     const { client, printer } = await openInvocation(context, argv, 'userList');
     printer.userList(await client.users());
   },
@@ -125,11 +122,11 @@ const listCommand = defineCommand({
 const passwdCommand = defineCommand({
   summary: 'change the password of a user',
   usage: '<name> [flags]',
-  flags: USER_PASSWD_FLAGS,
+  flags: { interactive: INTERACTIVE },
   examples: ['kvorum user passwd alice'],
   run: async (argv, context) => {
     const { terminal } = context;
-    const user = onlyUser(argv, 'passwd');
+    const user = onlyUser(argv);
     const password = await (argv.interactive
       ? promptNewPassword(terminal, user)
       : readPassword(terminal));
@@ -168,10 +165,8 @@ const revokeRoleCommand = defineCommand({
   },
 });
 
-function onlyUser(argv: ParsedArguments, command: string): string {
-  const [user = '', ...rest] = commandArguments(argv, 2);
-  if (user !== '' && rest.length === 0) return user;
-  return rejectArguments(`user ${command} command requires user name as its argument`);
+function onlyUser(argv: ParsedArguments): string {
+  return onlyName(argv, `user ${argv._[1]} command requires user name as its argument`);
 }
 
 export const command: Command = defineCommand({

@@ -4,16 +4,12 @@ import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { PutOptions } from '../../../../include/client.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
 import { rejectArguments } from '../../line/errors.ts';
-import { parseLeaseId } from '../../line/flag-values.ts';
+import { parseLeaseId, TAKES } from '../../line/flag-values.ts';
 import type { Flags } from '../../line/settings.ts';
 
 /** Flags of a put operation. */
 export const PUT_FLAGS = {
-  lease: {
-    type: 'string',
-    requiresArg: true,
-    describe: 'attach the key to the lease with this ID (hexadecimal)',
-  },
+  lease: { ...TAKES.text, describe: 'attach the key to the lease with this ID (hexadecimal)' },
   'prev-kv': { type: 'boolean', describe: 'print the previous key and value' },
   'ignore-value': { type: 'boolean', describe: 'keep the current value of the key' },
   'ignore-lease': { type: 'boolean', describe: 'keep the current lease of the key' },

@@ -4,7 +4,7 @@ import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
 import type { RangeOptions } from '../../../../include/client.ts';
 import { SortOrder, SortTarget } from '../../../../include/kvstore.ts';
 import { CommandError, ExitCode, rejectArguments } from '../../line/errors.ts';
-import { integerFlag } from '../../line/flag-values.ts';
+import { integerFlag, TAKES } from '../../line/flag-values.ts';
 import { readKeySpan, SPAN_FLAGS } from '../../line/key-arguments.ts';
 import type { Flags } from '../../line/settings.ts';
 
@@ -12,28 +12,13 @@ import type { Flags } from '../../line/settings.ts';
 export const GET_FLAGS = {
   ...SPAN_FLAGS,
   consistency: {
-    type: 'string',
-    requiresArg: true,
+    ...TAKES.text,
     describe: 'read consistency: l (linearizable) or s (serializable)',
   },
-  order: { type: 'string', requiresArg: true, describe: 'sort order: ASCEND or DESCEND' },
-  'sort-by': {
-    type: 'string',
-    requiresArg: true,
-    describe: 'sort target: CREATE, KEY, MODIFY, VALUE or VERSION',
-  },
-  limit: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'maximum number of keys to return',
-  },
-  rev: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'read at this revision instead of the current one',
-  },
+  order: { ...TAKES.text, describe: 'sort order: ASCEND or DESCEND' },
+  'sort-by': { ...TAKES.text, describe: 'sort target: CREATE, KEY, MODIFY, VALUE or VERSION' },
+  limit: { ...TAKES.integer, describe: 'maximum number of keys to return' },
+  rev: { ...TAKES.integer, describe: 'read at this revision instead of the current one' },
   'keys-only': { type: 'boolean', describe: 'return keys without their values' },
   'print-value-only': { type: 'boolean', describe: 'print values only (simple format)' },
   'count-only': {
@@ -41,27 +26,19 @@ export const GET_FLAGS = {
     describe: 'return only the number of keys (needs -w json or -w fields)',
   },
   'min-mod-rev': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     describe: 'return only keys last modified at or after this revision',
   },
   'max-mod-rev': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     describe: 'return only keys last modified at or before this revision',
   },
   'min-create-rev': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     describe: 'return only keys created at or after this revision',
   },
   'max-create-rev': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
+    ...TAKES.integer,
     describe: 'return only keys created at or before this revision',
   },
 } as const satisfies Flags;

@@ -1,26 +1,21 @@
 /** The names, flags and help texts of the `kvorum v2` subcommands, which follow etcdctl v2. */
 
 import type { Description } from '../../line/command.ts';
+import { TAKES } from '../../line/flag-values.ts';
 import type { Flags } from '../../line/settings.ts';
 
 /** Flags shared by all v2 subcommands. */
 export const V2_FLAGS = {
   output: {
+    ...TAKES.text,
     alias: 'o',
-    type: 'string',
-    requiresArg: true,
     describe: 'output format: simple, extended or json',
     defaultDescription: 'simple',
   },
 } as const satisfies Flags;
 
 const TTL = {
-  ttl: {
-    type: 'string',
-    valueType: 'seconds',
-    requiresArg: true,
-    describe: 'time to live in seconds (0 never expires)',
-  },
+  ttl: { ...TAKES.seconds, describe: 'time to live in seconds (0 never expires)' },
 } as const satisfies Flags;
 
 const READ = {
@@ -34,12 +29,7 @@ const READ = {
 } as const satisfies Flags;
 
 const WATCH = {
-  'after-index': {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'start with the first change after this index',
-  },
+  'after-index': { ...TAKES.integer, describe: 'start with the first change after this index' },
   recursive: { alias: 'r', type: 'boolean', describe: 'also watch all keys below this directory' },
 } as const satisfies Flags;
 
@@ -57,15 +47,9 @@ export const V2_SUBCOMMANDS = {
     examples: ['kvorum v2 set /app/mode blue --ttl 60'],
     flags: {
       ...TTL,
-      'swap-with-value': {
-        type: 'string',
-        requiresArg: true,
-        describe: 'proceed only if the key has this value',
-      },
+      'swap-with-value': { ...TAKES.text, describe: 'proceed only if the key has this value' },
       'swap-with-index': {
-        type: 'string',
-        valueType: 'integer',
-        requiresArg: true,
+        ...TAKES.integer,
         describe: 'proceed only if the key has this modified index',
       },
     },
@@ -99,15 +83,9 @@ export const V2_SUBCOMMANDS = {
         type: 'boolean',
         describe: 'remove a directory with all its contents',
       },
-      'with-value': {
-        type: 'string',
-        requiresArg: true,
-        describe: 'proceed only if the key has this value',
-      },
+      'with-value': { ...TAKES.text, describe: 'proceed only if the key has this value' },
       'with-index': {
-        type: 'string',
-        valueType: 'integer',
-        requiresArg: true,
+        ...TAKES.integer,
         describe: 'proceed only if the key has this modified index',
       },
     },

@@ -9,18 +9,13 @@ import type { WatchOptions } from '../../../../include/client.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
 import { argumentsAfterDashes, argumentsBeforeDashes } from '../../line/arguments.ts';
 import { rejectArguments } from '../../line/errors.ts';
-import { integerFlag } from '../../line/flag-values.ts';
+import { integerFlag, TAKES } from '../../line/flag-values.ts';
 import type { Flags } from '../../line/settings.ts';
 
 /** The flags of a watch, on the command line and in the lines of `watch -i`. */
 export const WATCH_LINE_FLAGS = {
   prefix: { type: 'boolean', describe: 'watch all keys with this prefix' },
-  rev: {
-    type: 'string',
-    valueType: 'integer',
-    requiresArg: true,
-    describe: 'start watching at this revision',
-  },
+  rev: { ...TAKES.integer, describe: 'start watching at this revision' },
   'prev-kv': { type: 'boolean', describe: 'also print the previous key and value for each event' },
   'progress-notify': {
     type: 'boolean',
