@@ -21,3 +21,8 @@ export function codeTextOf(cause: unknown): string {
 export function hasCode(cause: unknown, code: ErrorCode): boolean {
   return cause instanceof KvorumError && cause.code === code;
 }
+
+/** A `catch` handler for a request whose result is optional. Rethrows all but a KvorumError. */
+export function ignoreRequestError(cause: unknown): undefined {
+  if (!(cause instanceof KvorumError)) throw cause;
+}

@@ -1,4 +1,12 @@
-/** Prefixes of binary keys. */
+/** Prefixes and neighbours of binary keys. */
+
+/** The smallest key. As a range end, it means all keys from the start on. */
+export const FIRST_KEY: Buffer = Buffer.from([0]);
+
+/** Returns the key that immediately follows `key` in sort order. */
+export function keyAfter(key: Buffer): Buffer {
+  return Buffer.concat([key, FIRST_KEY]);
+}
 
 /** Returns whether a key starts with a prefix. For short keys, a loop beats Buffer.compare. */
 export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {

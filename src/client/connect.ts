@@ -97,12 +97,7 @@ type ClientParts = {
   readonly router: Router;
   readonly send: SendRequest;
   readonly keeper: LeaseKeeper;
-  /** Returns a watch ID that is unique within this client. */
-  readonly nextWatchId: () => number;
 };
-
-/** Watch IDs range from 1 to this value. */
-const WATCH_ID_MAX = 0xffff_ffff;
 
 const ignoreEvent = (_event: ClientEvent): void => {};
 
@@ -151,8 +146,7 @@ export function connect(
     router.close();
     transport.close();
   });
-  const nextWatchId = createWatchIdGenerator();
-  const parts: ClientParts = { ...lifetime, clock, router, send, keeper, nextWatchId };
+  const parts: ClientParts = { ...lifetime, clock, router, send, keeper };
 
   return {
     ...lifetime,
@@ -160,7 +154,7 @@ export function connect(
     ...keyRequests(parts),
     ...txnRequests(parts),
     ...watchRequests(parts),
-    v2: v2Requests(send, router, parts.nextWatchId),
+    v2: v2Requests(send, router),
     ...leaseRequests(parts),
     ...quotaRequests(parts),
     ...clusterRequests(parts),
@@ -258,7 +252,7 @@ function txnRequests({ send }: ClientParts): TxnRequests {
 
 type WatchRequests = Pick<Client, 'watch' | 'history'>;
 
-function watchRequests({ clock, router, send, nextWatchId }: ClientParts): WatchRequests {
+function watchRequests({ clock, router, send }: ClientParts): WatchRequests {
   const watch = (key: Bytes, callOptions: WatchOptions = {}) => {
     const only =
       callOptions.endpoint === undefined ? undefined : parseEndpoint(callOptions.endpoint);
@@ -266,21 +260,12 @@ function watchRequests({ clock, router, send, nextWatchId }: ClientParts): Watch
       router,
       request: watchRequest(key, callOptions),
       only,
-      nextWatchId,
       signal: callOptions.signal,
     });
   };
   return {
     watch,
     history: (key, callOptions = {}) => readHistory({ send, watch, clock }, key, callOptions),
-  };
-}
-
-function createWatchIdGenerator(): () => number {
-  let watchId = 0;
-  return () => {
-    watchId = (watchId % WATCH_ID_MAX) + 1;
-    return watchId;
   };
 }
 

@@ -10,6 +10,7 @@ import { CLUSTER, EventKind, type KeyValue } from '../../include/kvstore.ts';
 import type { Log } from '../../include/log.ts';
 import { ErrorCode, FrameType, KvorumError } from '../../include/rpc.ts';
 import { messageOf } from '../base/errors.ts';
+import { keyAfter } from '../base/key-prefix.ts';
 import { ResumableWatch, type WatchSink } from '../client/operations/resumable-watch.ts';
 import { rangeRequest, watchRequest } from '../client/requests/key-requests.ts';
 import type { MemberClient } from '../client/routing/member-client.ts';
@@ -18,8 +19,6 @@ import type { NameTable } from './name-table.ts';
 
 /** Delay before retrying a failed read. */
 const RETRY_MS = 500;
-
-const ONE_ZERO: Buffer = Buffer.from([0]);
 
 /** Options for following a prefix. */
 export type PrefixMirrorOptions = {
@@ -96,7 +95,6 @@ export class PrefixMirror implements WatchSink {
       router: node.router,
       principal: CLUSTER,
       only: node.endpoint,
-      nextWatchId: node.nextWatchId,
       request: watchRequest(prefix, { prefix: true, startRevision: this.revision + 1 }),
       sink: this,
     });
@@ -118,7 +116,7 @@ export class PrefixMirror implements WatchSink {
       if (body.revision === 0) this.revision = revision;
       const last = kvs.at(-1);
       if (last === undefined || !more) return keys;
-      body = { ...body, key: Buffer.concat([last.key, ONE_ZERO]), revision: this.revision };
+      body = { ...body, key: keyAfter(last.key), revision: this.revision };
     }
   }
 

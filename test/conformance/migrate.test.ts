@@ -6,8 +6,9 @@
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
+import { FIRST_KEY } from '../../src/base/key-prefix.ts';
 import { createEtcdSide } from '../../src/commands/backups/migrate/etcd-side.ts';
-import { FIRST_KEY, type Side, type Write } from '../../src/commands/backups/migrate/side.ts';
+import type { Side, Write } from '../../src/commands/backups/migrate/side.ts';
 import { createCluster, type ProcessCluster, runCommand } from '../cluster/processes.ts';
 import { startCommand } from '../commands/fake-terminal.ts';
 import { needs } from '../requirements.ts';

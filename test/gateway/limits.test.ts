@@ -187,8 +187,8 @@ t.test('too many pending lease renewals end the stream', async (t) => {
 
 t.test('too many requests queued behind a pending watch end the stream', async (t) => {
   const methods = new Methods(ADMIT_ALL, new CallMeters(createSystemClock()));
-  const router = { start: () => undefined, cancel: () => {} };
-  const node = { router, limits: LIMITS, nextWatchId: () => 1 } as unknown as NodeClient;
+  const router = { start: () => undefined, cancel: () => {}, nextWatchId: () => 1 };
+  const node = { router, limits: LIMITS } as unknown as NodeClient;
   addWatch(methods, node, new Set());
   let ended: RpcStatus | undefined;
   const call: Partial<Call> = {

@@ -22,6 +22,7 @@ import {
   FrameType,
   LoginMethod,
 } from '../../../include/rpc.ts';
+import { FIRST_KEY } from '../../base/key-prefix.ts';
 import { checkPassword } from '../../base/passwords/check-password.ts';
 import type { Passwords } from '../../base/passwords/passwords.ts';
 import { spanOf } from '../requests/key-requests.ts';
@@ -129,7 +130,7 @@ function roleChanges(change: AuthRequests['changeAuth']): RoleChanges {
 /** Returns a permission's key range. As in etcd, an empty key means the smallest key. */
 function keysOf(key: Bytes, span: KeySpan): { key: Buffer; rangeEnd: Buffer } {
   const keys = spanOf(key, span);
-  return keys.key.length > 0 ? keys : { ...keys, key: Buffer.from([0]) };
+  return keys.key.length > 0 ? keys : { ...keys, key: FIRST_KEY };
 }
 
 /** Returns a password hash function that loads the hashing module on first use. */

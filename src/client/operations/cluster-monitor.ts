@@ -2,8 +2,8 @@
 
 import type { Client } from '../../../include/client.ts';
 import type { MemberActivity, RequestStats } from '../../../include/dashboard.ts';
-import { KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
+import { ignoreRequestError } from '../../base/errors.ts';
 import { type DiscoveredNode, discoverNodes } from './discovery.ts';
 import {
   countOf,
@@ -42,17 +42,13 @@ export class ClusterMonitor {
   /** Polls all nodes. The first poll has no rates or latencies, which need two samples. */
   async poll(): Promise<MonitoredNode[]> {
     const nodes = await discoverNodes(this.#client);
-    const samples = await Promise.all(
-      nodes.map(({ endpoint, status }) =>
-        status === undefined ? undefined : this.#fetchMetrics(endpoint),
-      ),
-    );
-    const before = this.#previousSamples;
     const now = new Map<string, NodeSample>();
-    for (const [slot, { endpoint }] of nodes.entries()) {
-      const sample = samples[slot];
-      if (sample !== undefined) now.set(endpoint, sample);
-    }
+    const sampling = nodes.map(async ({ endpoint, status }) => {
+      const reply = status && (await this.#client.metrics({ endpoint }).catch(ignoreRequestError));
+      if (reply) now.set(endpoint, { families: reply.families, atMs: this.#clock.nowMs() });
+    });
+    await Promise.all(sampling);
+    const before = this.#previousSamples;
     this.#previousSamples = now;
     return nodes.map((node) => {
       const sample = now.get(node.endpoint);
@@ -61,16 +57,6 @@ export class ClusterMonitor {
       const requests = requestsOf(last, sample);
       return { ...node, sample, work: activityOf(last, sample), requests };
     });
-  }
-
-  async #fetchMetrics(endpoint: string): Promise<NodeSample | undefined> {
-    try {
-      const { families } = await this.#client.metrics({ endpoint });
-      return { families, atMs: this.#clock.nowMs() };
-    } catch (failure) {
-      if (!(failure instanceof KvorumError)) throw failure;
-      return undefined;
-    }
   }
 }
 

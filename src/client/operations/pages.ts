@@ -6,11 +6,10 @@
 import { type Bytes, PAGE_BYTES, type Page, type PageOptions } from '../../../include/client.ts';
 import type { RangeRequest } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import { rangeRequest } from '../requests/key-requests.ts';
 import type { SendRequest } from '../routing/send-request.ts';
 import { outwaitRateLimit } from './retry.ts';
-
-const ONE_ZERO: Buffer = Buffer.from([0]);
 
 /** Reads a range page by page. A rate limit can reject the first page, and delays the others. */
 export async function* readPages(
@@ -29,9 +28,8 @@ export async function* readPages(
   yield { revision, kvs: reply.kvs };
   for (let last = reply.kvs.at(-1); last !== undefined && reply.more; last = reply.kvs.at(-1)) {
     if (first.limit > 0 && left <= 0) return;
-    const start = Buffer.concat([last.key, ONE_ZERO]);
     const limit = first.limit > 0 ? left : 0;
-    const next = { ...first, key: start, limit, revision };
+    const next = { ...first, key: keyAfter(last.key), limit, revision };
     reply = await outwaitRateLimit(client, options.signal, () => readPage(next));
     left -= reply.kvs.length;
     yield { revision, kvs: reply.kvs };

@@ -78,8 +78,6 @@ export type ResumableWatchOptions = {
   readonly isResumed?: boolean;
   /** The only node to use; undefined for any node. */
   readonly only: Endpoint | undefined;
-  /** Returns a watch ID that is unique within this client. */
-  readonly nextWatchId: () => number;
   readonly sink: WatchSink;
 };
 
@@ -245,8 +243,8 @@ export class ResumableWatch implements WatchListener<Link> {
 
   /** Creates the watch at a node, starting at the first revision not yet received. */
   #create(): void {
-    const { router, request, principal, only, nextWatchId, sink } = this.#options;
-    this.#watchId = nextWatchId();
+    const { router, request, principal, only, sink } = this.#options;
+    this.#watchId = router.nextWatchId();
     const body = {
       ...request,
       watchId: this.#watchId,

@@ -48,8 +48,6 @@ export type V2WaitOptions = {
   readonly principal?: ForwardedPrincipal | undefined;
   /** The gateway's id for its client's connection. */
   readonly connectionId?: number | undefined;
-  /** Returns an ID that is unique among this client's watches and waits. */
-  readonly nextWatchId: () => number;
   readonly sink: V2WaitSink;
 };
 
@@ -74,8 +72,8 @@ export class V2Wait implements WatchListener<Link> {
 
   /** Starts the wait. Call it once; it may invoke the sink synchronously. */
   start(): void {
-    const { router, request, principal, nextWatchId } = this.#options;
-    this.#watchId = nextWatchId();
+    const { router, request, principal } = this.#options;
+    this.#watchId = router.nextWatchId();
     const body = { ...request, fromIndex: this.#fromIndex, watchId: this.#watchId };
     const wait = { type: FrameType.V2Wait, body } as const;
     this.#call = router.start(

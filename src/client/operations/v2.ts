@@ -15,11 +15,7 @@ import type { SendRequest } from '../routing/send-request.ts';
 import { waitForV2 } from './v2-wait.ts';
 
 /** Creates the client's v2 methods. */
-export function v2Requests(
-  send: SendRequest,
-  router: Router,
-  nextWatchId: () => number,
-): V2Requests {
+export function v2Requests(send: SendRequest, router: Router): V2Requests {
   const write = (body: V2WriteRequest) => ({ type: FrameType.V2Write, body }) as const;
   const wait = async (
     path: string,
@@ -33,7 +29,7 @@ export function v2Requests(
       eventsMax,
     };
     const timeoutMs = options.timeoutMs ?? Number.POSITIVE_INFINITY;
-    return waitForV2({ router, request, nextWatchId }, timeoutMs, options.signal);
+    return waitForV2({ router, request }, timeoutMs, options.signal);
   };
   return {
     get: (path, options = {}) => {

@@ -28,11 +28,8 @@ import {
 } from '../../../include/kvstore.ts';
 import { NODE_ID_MAX, type NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError, type MoveLeaderRequest } from '../../../include/rpc.ts';
-import { keyAfterPrefix } from '../../base/key-prefix.ts';
+import { FIRST_KEY, keyAfterPrefix } from '../../base/key-prefix.ts';
 import { TYPES, wrongType } from './argument-checks.ts';
-
-/** The smallest key: with FROM_KEY it means every key. */
-const FIRST_KEY: Buffer = Buffer.from([0]);
 
 /** Builds a put request. */
 export function putRequest(key: Bytes, value: Bytes, options: PutOptions): PutRequest {

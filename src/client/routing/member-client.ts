@@ -33,9 +33,6 @@ import {
 import { Router } from './router.ts';
 import { bodyOf } from './send-request.ts';
 
-/** Watch IDs range from 1 to this value. */
-const WATCH_ID_MAX = 0xffff_ffff;
-
 /** The party on whose behalf a request is sent. */
 export type Sender = {
   /** The principal; undefined for an anonymous client. */
@@ -74,7 +71,6 @@ export class MemberClient {
   readonly #dialer: MemberTransport;
   readonly #openOwn: MemberClientOptions['openOwn'];
   readonly #forwardsOrigins: boolean;
-  #watchId = 0;
 
   constructor(options: MemberClientOptions) {
     const { clock, random, secret, limits = LIMITS, forwardsOrigins = false } = options;
@@ -130,12 +126,6 @@ export class MemberClient {
   openFor(client: RelayedClient): Duplex {
     return this.#openOwn?.(client) ?? this.openStream(this.endpoint.host, this.endpoint.port);
   }
-
-  /** Returns a watch ID unique in this client. Bound, so that watches can share the function. */
-  readonly nextWatchId = (): number => {
-    this.#watchId = (this.#watchId % WATCH_ID_MAX) + 1;
-    return this.#watchId;
-  };
 
   /** Fails in-flight requests and closes the connections. */
   close(): void {

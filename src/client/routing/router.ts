@@ -30,6 +30,9 @@ import { ZonePreference } from './zone-preference.ts';
 /** Ticks between checks that a node with watches knows a leader (3 s). */
 const LEADER_CHECK_TICKS = 6;
 
+/** Watch IDs range from 1 to this value. */
+const WATCH_ID_MAX = 0xffff_ffff;
+
 /** Sends requests to the nodes of a cluster. */
 export class Router implements LinkOwner {
   readonly options: RouterOptions;
@@ -46,6 +49,7 @@ export class Router implements LinkOwner {
   readonly #zone: ZonePreference | undefined;
   #history = new AbortController();
   #tickCount = 0;
+  #watchId = 0;
 
   constructor(options: RouterOptions) {
     this.options = options;
@@ -70,6 +74,12 @@ export class Router implements LinkOwner {
   /** True if the client has a connection to any node. */
   get isConnected(): boolean {
     return this.#nodes.all.some((link) => link.isConnected);
+  }
+
+  /** Returns an ID that is unique among this client's watches and v2 waits. */
+  nextWatchId(): number {
+    this.#watchId = (this.#watchId % WATCH_ID_MAX) + 1;
+    return this.#watchId;
   }
 
   /** Attaches a gateway's notices to the link to its own node. */

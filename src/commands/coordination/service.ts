@@ -18,7 +18,7 @@ import { type CommandContext, type Invocation, openInvocation } from '../line/co
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { countFlag, durationFlag, ownFlag, readPort, TAKES } from '../line/flag-values.ts';
 import { untilInterrupted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
-import type { Flags } from '../line/settings.ts';
+import { type Flags, unsupportedFormat } from '../line/settings.ts';
 import { warnOfNoMatch } from '../line/unknown-names.ts';
 import { printLine } from '../printers/printer.ts';
 import { runChild } from '../terminal/child-command.ts';
@@ -287,7 +287,7 @@ function withTags(found: ServiceEndpoints, tags: readonly string[] = []) {
 /** Returns true for JSON output and false for simple output. Throws for any other format. */
 function wantsJson({ format }: Invocation['settings']): boolean {
   if (format === 'simple' || format === 'json') return format === 'json';
-  throw new CommandError(ExitCode.BadFeature, `${format} not supported as output format`);
+  throw unsupportedFormat(format);
 }
 
 export const command: Command = defineCommand({

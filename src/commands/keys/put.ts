@@ -1,5 +1,6 @@
 /** `kvorum put <key> [value]`: writes a pair. Reads the value from stdin if it is omitted. */
 
+import { buffer } from 'node:stream/consumers';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
@@ -33,9 +34,7 @@ async function readInput(context: CommandContext): Promise<Buffer> {
   const input = context.terminal.input;
   if (input === undefined)
     return rejectArguments('put command needs 2 arguments inside kvorum shell');
-  const chunks: Buffer[] = [];
-  for await (const chunk of input) chunks.push(Buffer.from(chunk));
-  const value = Buffer.concat(chunks);
+  const value = await buffer(input);
   // A failed command earlier in a pipeline also yields empty input, which must not blank the key.
   if (value.length === 0) rejectArguments(`${VALUE_NEEDED}; ${VALUE_HINT}`);
   return value;

@@ -21,9 +21,9 @@ import {
 import { createSimplePrinter } from '../printers/simple-printer.ts';
 import { createTablePrinter } from '../printers/table-printer.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { CommandError, ExitCode } from './errors.ts';
+import type { ExitCode } from './errors.ts';
 import type { Interrupts } from './interrupts.ts';
-import { NODES_CONF_DEFAULT, readSettings, type Settings } from './settings.ts';
+import { NODES_CONF_DEFAULT, readSettings, type Settings, unsupportedFormat } from './settings.ts';
 import { TLS_FILE_FLAGS } from './tls-flags.ts';
 
 /** The terminal, clients and hooks that a command runs with. */
@@ -72,10 +72,7 @@ export async function openInvocation(
   const { isEtcdctl = false } = context;
   const own = await createPrinter(context.terminal, given);
   const printer = isEtcdctl ? await adaptToEtcdctl(own, context, given) : own;
-  if (responseKind !== undefined && !(responseKind in own)) {
-    const reason = `${given.format} not supported as output format`;
-    throw new CommandError(ExitCode.BadFeature, reason);
-  }
+  if (responseKind !== undefined && !(responseKind in own)) throw unsupportedFormat(given.format);
   const mayFallBack = target === 'cluster' && given.hasDefaultEndpoints;
   const endpoints = mayFallBack ? await chooseDefaultEndpoints(given) : given.endpoints;
   const settings = await completeLogin(context, { ...given, endpoints });

@@ -7,13 +7,11 @@ import type { Readable } from 'node:stream';
 import { decodeUserText, splitFirstLine } from '../../base/user-text.ts';
 import { isTtyStream, type Terminal } from '../terminal/terminal.ts';
 import { CommandError, rejectArguments } from './errors.ts';
+import { EXIT_INTERRUPTED } from './interrupts.ts';
 import { checkLine } from './process-input.ts';
 
 /** Maximum length of a line read from a pipe. A password has at most 72 bytes. */
 const LINE_BYTES_MAX = 4_096;
-
-/** Exit code of a process that Ctrl-C ended (128 + SIGINT). */
-const EXIT_INTERRUPTED = 130;
 
 /** Prompts for the login password. */
 export async function promptPassword(terminal: Terminal): Promise<string> {

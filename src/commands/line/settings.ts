@@ -30,10 +30,15 @@ export const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as cons
 /** One of FORMATS. */
 export type Format = (typeof FORMATS)[number];
 
+/** Returns the error for a format that a command's output does not have. */
+export function unsupportedFormat(format: Format): CommandError {
+  return new CommandError(ExitCode.BadFeature, `${format} not supported as output format`);
+}
+
 /** Validates the format for output that has no etcd message. @throws CommandError for protobuf */
 export function textFormat(format: Format): Exclude<Format, 'protobuf'> {
-  if (format !== 'protobuf') return format;
-  throw new CommandError(ExitCode.BadFeature, 'protobuf not supported as output format');
+  if (format === 'protobuf') throw unsupportedFormat(format);
+  return format;
 }
 
 const MAX_REQUEST_BYTES_FLAG = 'max-request-bytes';

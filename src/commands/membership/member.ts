@@ -1,6 +1,6 @@
 /** `kvorum member list|add|promote|remove|update|change|scale`: manages cluster membership. */
 
-import type { MemberChange, MembersReply, NewMember } from '../../../include/client.ts';
+import type { ChangedMembersReply, MemberChange, NewMember } from '../../../include/client.ts';
 import { MemberGoal } from '../../../include/node.ts';
 import {
   LEADER_PRIORITY_DEFAULT,
@@ -27,7 +27,7 @@ import {
   rejectPositionals,
 } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
-import { openInvocation } from '../line/context.ts';
+import { type CommandContext, openInvocation } from '../line/context.ts';
 import { rejectArguments } from '../line/errors.ts';
 import { readPort, TAKES } from '../line/flag-values.ts';
 import { findNodeId, parseAnyMemberId, parseMemberId } from '../line/member-ids.ts';
@@ -36,7 +36,6 @@ import { surveyMembers } from '../line/survey.ts';
 import { drawRoundTrips, formatWarnings } from '../printers/placement-lines.ts';
 import type { MemberChanged } from '../printers/printer.ts';
 import { awaitVoters } from '../terminal/member-progress.ts';
-import type { Terminal } from '../terminal/terminal.ts';
 import { DRAIN_MS, explainAbsentCluster, type Scale, scaleMembers } from './scale.ts';
 
 const FORCE_FLAGS = {
@@ -140,15 +139,13 @@ const addCommand = defineCommand({
       ...portGiven(clientPort),
       ...readPlacementFlags(argv),
     };
-    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const { client, print } = await openChange(context, argv);
     const reply = await client.addMember(member, { force });
     const [name = ''] = args;
-    printer.memberChange(
+    print(
       reply,
       reply.added.map((id) => ({ id, became: 'added to', name })),
-      scheme,
     );
-    warnOfZones(context.terminal, reply);
     if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
   },
 });
@@ -160,11 +157,10 @@ const promoteCommand = defineCommand({
   examples: ['kvorum member promote 3'],
   run: async (argv, context) => {
     const given = onlyId(argv);
-    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const { client, print } = await openChange(context, argv);
     const id = await findNodeId(client, given);
     const reply = await client.promoteMember(id, { force: argv.force ?? false });
-    printer.memberChange(reply, [{ id, became: 'promoted in' }], scheme);
-    warnOfZones(context.terminal, reply);
+    print(reply, [{ id, became: 'promoted in' }]);
   },
 });
 
@@ -175,11 +171,10 @@ const removeCommand = defineCommand({
   examples: ['kvorum member remove 2'],
   run: async (argv, context) => {
     const given = onlyId(argv);
-    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const { client, print } = await openChange(context, argv);
     const id = await findNodeId(client, given);
     const reply = await client.removeMember(id, { force: argv.force ?? false });
-    printer.memberChange(reply, [{ id, became: 'removed from' }], scheme);
-    warnOfZones(context.terminal, reply);
+    print(reply, [{ id, became: 'removed from' }]);
   },
 });
 
@@ -204,7 +199,7 @@ const updateCommand = defineCommand({
     if ((urls ?? name ?? clientPort) === undefined && !hasPlacement(placement)) {
       rejectArguments('member peer urls not provided');
     }
-    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const { client, print } = await openChange(context, argv);
     const id = await findNodeId(client, given);
     const reply = await client.updateMember(id, {
       ...(urls === undefined ? {} : parsePeerUrl(urls)),
@@ -212,8 +207,7 @@ const updateCommand = defineCommand({
       ...portGiven(clientPort),
       ...placement,
     });
-    printer.memberChange(reply, [{ id, became: 'updated in' }], scheme);
-    warnOfZones(context.terminal, reply);
+    print(reply, [{ id, became: 'updated in' }]);
   },
 });
 
@@ -234,7 +228,7 @@ const changeCommand = defineCommand({
     const removeIds = (argv.remove ?? []).map(parseAnyMemberId);
     if (additions.length + promoteIds.length + removeIds.length === 0)
       rejectArguments('member change needs --add, --add-learner, --promote or --remove');
-    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const { client, print } = await openChange(context, argv);
     const promote = await Promise.all(promoteIds.map((id) => findNodeId(client, id)));
     const remove = await Promise.all(removeIds.map((id) => findNodeId(client, id)));
     const changes = [
@@ -251,8 +245,7 @@ const changeCommand = defineCommand({
         return isGone ? [{ id, became: 'removed from' as const }] : [];
       }),
     ];
-    printer.memberChange(reply, done, scheme);
-    warnOfZones(context.terminal, reply);
+    print(reply, done);
     if (argv.wait === true) await awaitVoters(client, context.terminal, reply.added);
   },
 });
@@ -282,15 +275,14 @@ const scaleCommand = defineCommand({
     const path = argv['pods-file'];
     const reason = path === undefined ? path : await explainAbsentCluster(scale, path);
     if (reason !== undefined) return context.terminal.writeError(`No change: ${reason}\n`);
-    const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+    const { client, print } = await openChange(context, argv);
     const drainMs = argv.drain === true ? DRAIN_MS : 0;
     await scaleMembers(client, { ...scale, drainMs }, (reply, removed) => {
       const done: MemberChanged[] = [
         ...reply.added.map((id) => ({ id, became: 'added to' as const })),
         ...removed.map((id) => ({ id, became: 'removed from' as const })),
       ];
-      printer.memberChange(reply, done, scheme);
-      warnOfZones(context.terminal, reply);
+      print(reply, done);
     });
   },
 });
@@ -307,10 +299,16 @@ function readPlacementFlags(
   return placementOf({ zone, leaderPriority });
 }
 
-/** Warns about the voters that the cluster will have once all added members have caught up. */
-function warnOfZones(terminal: Terminal, { members }: MembersReply): void {
-  const warnings = zoneWarnings(members.filter(({ goal }) => goal === MemberGoal.Voter));
-  if (warnings.length > 0) terminal.writeError(formatWarnings(warnings));
+/** Returns the client for a change, and the function that prints the change's result. */
+async function openChange(context: CommandContext, argv: Readonly<Record<string, unknown>>) {
+  const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
+  const print = (reply: ChangedMembersReply, changes: readonly MemberChanged[]): void => {
+    printer.memberChange(reply, changes, scheme);
+    // These are the voters that the cluster will have once all added members have caught up.
+    const warnings = zoneWarnings(reply.members.filter(({ goal }) => goal === MemberGoal.Voter));
+    if (warnings.length > 0) context.terminal.writeError(formatWarnings(warnings));
+  };
+  return { client, print };
 }
 
 function readScale(args: readonly string[], url: string | undefined): Scale {

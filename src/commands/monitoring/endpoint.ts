@@ -35,17 +35,12 @@ const endpointStatusCommand = defineCommand({
     rejectPositionals(argv, 2);
     const invocation = await openInvocation(context, argv, 'endpointStatus', targetOf(argv));
     const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
-    const { responses, failures } = await queryEach(
-      context,
-      endpoints,
-      'get the status of endpoint',
-      (endpoint) => readStatus(invocation, endpoint),
-    );
-    const statuses: EndpointStatus[] = responses.map(([endpoint, status]) => ({
+    const query = async (endpoint: string) => ({
       endpoint,
-      status,
-    }));
-    invocation.printer.endpointStatus(statuses);
+      status: await readStatus(invocation, endpoint),
+    });
+    const { responses, failures } = await queryEach(context, endpoints, 'status', query);
+    invocation.printer.endpointStatus(responses);
     if (failures.length > 0) throw new ReportedFailure(ExitCode.Error);
   },
 });
@@ -87,14 +82,12 @@ const endpointHashkvCommand = defineCommand({
     const invocation = await openInvocation(context, argv, 'endpointHash', targetOf(argv));
     const endpoints = await chooseEndpoints(invocation, argv.cluster ?? false);
     const revision = argv.rev ?? 0;
-    const { responses, failures } = await queryEach(
-      context,
-      endpoints,
-      'get the hash of endpoint',
-      (endpoint) => invocation.client.hashKv({ endpoint, revision }),
-    );
-    const hashes = responses.map(([endpoint, reply]) => ({ endpoint, reply }));
-    invocation.printer.endpointHash(hashes);
+    const query = async (endpoint: string) => ({
+      endpoint,
+      reply: await invocation.client.hashKv({ endpoint, revision }),
+    });
+    const { responses, failures } = await queryEach(context, endpoints, 'hash', query);
+    invocation.printer.endpointHash(responses);
     const last = failures.at(-1);
     if (last !== undefined) throw new CommandError(ExitCode.Error, last);
   },
@@ -113,25 +106,21 @@ async function readStatus(
 }
 
 /** Calls `query` for each endpoint and logs failures to stderr. Returns responses and failures. */
-export async function queryEach<T>(
+async function queryEach<T>(
   { terminal }: CommandContext,
   endpoints: readonly string[],
-  what: string,
+  what: 'status' | 'hash',
   query: (endpoint: string) => Promise<T>,
-): Promise<{
-  readonly responses: readonly (readonly [endpoint: string, answer: T])[];
-  readonly failures: readonly string[];
-}> {
+): Promise<{ readonly responses: readonly T[]; readonly failures: readonly string[] }> {
   const settled = await Promise.allSettled(endpoints.map(query));
-  const responses: [string, T][] = [];
+  const responses: T[] = [];
   const failures: string[] = [];
   for (const [slot, result] of settled.entries()) {
-    const endpoint = endpoints[slot] ?? '';
     if (result.status === 'fulfilled') {
-      responses.push([endpoint, result.value]);
+      responses.push(result.value);
     } else {
       const reason = describeFailure(result.reason);
-      terminal.writeError(`Failed to ${what} ${endpoint} (${reason})\n`);
+      terminal.writeError(`Failed to get the ${what} of endpoint ${endpoints[slot]} (${reason})\n`);
       failures.push(reason);
     }
   }

@@ -1,7 +1,7 @@
 /** `kvorum status`: prints the status of all nodes in one table. */
 
-import type { Client, OperatorClient } from '../../../include/client.ts';
-import { KvorumError } from '../../../include/rpc.ts';
+import type { Client } from '../../../include/client.ts';
+import { ignoreRequestError } from '../../base/errors.ts';
 import { backupViewOf } from '../../client/operations/backup-view.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
 import { rejectPositionals } from '../line/arguments.ts';
@@ -25,7 +25,11 @@ export const command: Command = defineCommand({
     const format = textFormat(settings.format);
     const nodes = await surveyNodes(client);
     const sampled = await Promise.all(nodes.map((node) => withSample(client, node)));
-    const standings = await Promise.all(nodes.map((node) => standingOf(client, node)));
+    const standings = await Promise.all(
+      nodes.map(
+        ({ endpoint, status }) => status && client.standing({ endpoint }).catch(ignoreRequestError),
+      ),
+    );
     const { write } = context.terminal;
     const next = printClusterStatus(write, format, sampled, backupViewOf(sampled), standings);
     for (const { error } of nodes) if (error !== '') context.terminal.writeError(`${error}\n`);
@@ -34,25 +38,9 @@ export const command: Command = defineCommand({
   },
 });
 
-/** Returns a node's standing, if the node provides it. */
-async function standingOf(client: OperatorClient, { endpoint, status }: DiscoveredNode) {
-  if (status === undefined) return undefined;
-  try {
-    return await client.standing({ endpoint });
-  } catch (failure) {
-    if (failure instanceof KvorumError) return undefined;
-    throw failure;
-  }
-}
-
 /** Adds a node's metrics, which show backups and foreign nodes, if the node provides them. */
 async function withSample(client: Client, node: DiscoveredNode) {
-  if (node.status === undefined) return node;
-  try {
-    const { families } = await client.metrics({ endpoint: node.endpoint });
-    return { ...node, sample: { families, atMs: performance.now() } };
-  } catch (failure) {
-    if (failure instanceof KvorumError) return node;
-    throw failure;
-  }
+  const { endpoint, status } = node;
+  const reply = status && (await client.metrics({ endpoint }).catch(ignoreRequestError));
+  return reply ? { ...node, sample: { families: reply.families, atMs: performance.now() } } : node;
 }

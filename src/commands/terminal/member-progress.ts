@@ -3,7 +3,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Client, Member } from '../../../include/client.ts';
 import { MemberGoal } from '../../../include/node.ts';
-import { KvorumError, type StatusReply } from '../../../include/rpc.ts';
+import type { StatusReply } from '../../../include/rpc.ts';
+import { ignoreRequestError } from '../../base/errors.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import { hexId } from '../printers/printer.ts';
 import { ProgressLine, progressBar } from './progress-line.ts';
@@ -32,11 +33,7 @@ export async function showOwnJoining(
 ): Promise<void> {
   const line = new ProgressLine(terminal);
   if (!line.isTty) return;
-  try {
-    await showJoining(client, line, [id], stopped);
-  } catch (failure) {
-    if (!(failure instanceof KvorumError)) throw failure;
-  }
+  await showJoining(client, line, [id], stopped).catch(ignoreRequestError);
   line.end();
 }
 
@@ -52,7 +49,7 @@ async function showJoining(
       return ids.includes(member.id) && member.isLearner && member.goal === MemberGoal.Voter;
     });
     if (joining.length === 0) return;
-    const leader = await leaderStatus(client, members);
+    const leader = await leaderStatus(client, members).catch(ignoreRequestError);
     line.show(joining.map((member) => describe(member, leader)).join('; '));
     await pause(POLL_MS);
   }
@@ -70,18 +67,12 @@ export function describe({ id }: Member, leader: StatusReply | undefined): strin
   return `${label}: ${Math.max(0, leader.lastIndex - peer.matchIndex)} entries behind`;
 }
 
-/** Returns the leader's status, or undefined if there is no reachable leader. */
+/** Returns the leader's status, or undefined if there is no leader. */
 async function leaderStatus(
   client: Client,
   members: readonly Member[],
 ): Promise<StatusReply | undefined> {
-  try {
-    const status = await client.status();
-    const leader = members.find(({ id }) => id === status.leader);
-    if (leader === undefined) return undefined;
-    return await client.status({ endpoint: formatEndpoint(leader.address, leader.port) });
-  } catch (failure) {
-    if (failure instanceof KvorumError) return undefined;
-    throw failure;
-  }
+  const status = await client.status();
+  const leader = members.find(({ id }) => id === status.leader);
+  return leader && client.status({ endpoint: formatEndpoint(leader.address, leader.port) });
 }

@@ -98,7 +98,6 @@ function wait(
     request: { ...target, eventsMax: isStream ? V2_WAIT_EVENTS_MAX : 1 },
     principal,
     connectionId: exchange.outbox.connectionId,
-    nextWatchId: node.nextWatchId,
     sink: {
       onWaiting,
       onResponse: (reply) => {

@@ -14,6 +14,7 @@ import {
   type RangeReply,
   type TxnReply,
 } from '../../../include/rpc.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import {
   KVService,
   type RangeRequest,
@@ -154,7 +155,7 @@ async function streamRange(
     call.send({ range_response: { header: undefined, kvs, more: false, count: 0 } });
     await drained(call);
     if (revision <= 0) revision = first.revision;
-    key = Buffer.concat([last.key, Buffer.from([0])]);
+    key = keyAfter(last.key);
   }
 }
 

@@ -107,7 +107,6 @@ export class ServedWatch implements WatchSink {
       principal,
       connectionId,
       only: node.endpoint,
-      nextWatchId: node.nextWatchId,
       sink: this,
       request: {
         key: this.key,

@@ -231,7 +231,6 @@ export function watchFrom(
     connectionId: contender.outbox?.connectionId,
     isResumed,
     only: node.endpoint,
-    nextWatchId: node.nextWatchId,
     request: { key, rangeEnd, startRevision, ...kinds },
   });
 }

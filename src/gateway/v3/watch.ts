@@ -8,6 +8,7 @@ import {
 } from '../../../include/gateway.ts';
 import { CLUSTER, EventKind, type Identity, type WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, KvorumError, LoginMethod } from '../../../include/rpc.ts';
+import { FIRST_KEY } from '../../base/key-prefix.ts';
 import { Ring } from '../../base/ring.ts';
 import { encodeField } from '../../etcd/protobuf/encode.ts';
 import type { Event } from '../../etcd/schema/mvccpb.ts';
@@ -33,9 +34,6 @@ const GO_CODES: ReadonlyMap<ErrorCode, string> = new Map([
   [ErrorCode.PermissionDenied, 'PermissionDenied'],
   [ErrorCode.InvalidAuthToken, 'Unauthenticated'],
 ]);
-
-/** The smallest key, which an empty key stands for. */
-const FIRST_KEY: Buffer = Buffer.from([0]);
 
 /** The open Watch streams. */
 export type WatchStreams = Set<{

@@ -32,11 +32,11 @@ export async function resolveSrvMembers(
   const resolver = new Resolver({ timeout: 3_000, tries: 3 });
   if (server !== undefined) resolver.setServers([server]);
   const records = await resolver.resolveSrv(name).catch((cause: Error) => {
-    throw discoveryError(`error querying DNS SRV records for ${name}: ${cause.message}`);
+    throw new ServerError(`error querying DNS SRV records for ${name}: ${cause.message}`);
   });
   const endpoints = records.map((record) => formatEndpoint(record.name, record.port)).sort();
   if (new Set(endpoints).size < endpoints.length)
-    throw discoveryError(`${name} lists a member twice: ${endpoints}`);
+    throw new ServerError(`${name} lists a member twice: ${endpoints}`);
   const members = endpoints.map((place) => {
     const { host: address, port } = parseEndpoint(place);
     return { name: place, address, port };
@@ -44,7 +44,7 @@ export async function resolveSrvMembers(
   const self = await findSelf(members, own);
   if (self !== undefined) return { members, self };
   const what = `${name} does not list ${formatEndpoint(own.address, own.port)}`;
-  throw discoveryError(`${what}: this node must be reachable at one of ${endpoints.join(', ')}`);
+  throw new ServerError(`${what}: this node must be reachable at one of ${endpoints.join(', ')}`);
 }
 
 async function findSelf(
@@ -62,14 +62,10 @@ async function findSelf(
   }
   if (matches.length <= 1) return matches[0];
   const what = `${matches.map(({ name }) => name).join(' and ')} lead to this node`;
-  throw discoveryError(`${what}: correct the DNS records, or advertise one of these names`);
+  throw new ServerError(`${what}: correct the DNS records, or advertise one of these names`);
 }
 
 async function addressesOf(host: string): Promise<string[]> {
   const found = await lookup(host, { all: true }).catch(() => []);
   return found.map(({ address }) => address);
-}
-
-function discoveryError(text: string): ServerError {
-  return new ServerError(text);
 }

@@ -1,8 +1,7 @@
 /** A discovery registry in a v2 directory, as named by etcd's `--discovery URL`. */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import type { TlsFiles } from '../../../include/server.ts';
-import { ServerError } from '../../../include/server.ts';
+import { ServerError, type TlsFiles } from '../../../include/server.ts';
 import { type HttpResponse, sendHttpRequest } from './http-client.ts';
 import { POLL_MS, type Registry } from './registry.ts';
 
@@ -74,18 +73,12 @@ function parseResponse({ status, text }: HttpResponse, url: string): V2Response 
     return JSON.parse(text) as V2Response;
   } catch {
     const what = `discovery: bad discovery endpoint: it returned status ${status}`;
-    throw discoveryError(url, `${what} without a v2 response (etcd needs --enable-v2)`);
+    throw new ServerError(`${url}: ${what} without a v2 response (etcd needs --enable-v2)`);
   }
 }
 
 function nodeOrThrow({ node, errorCode, message }: V2Response, url: string): Node {
   if (node !== undefined) return node;
-  throw discoveryError(
-    url,
-    `discovery: ${errorCode ?? 'invalid response'}: ${message ?? 'the response contains no key'}`,
-  );
-}
-
-function discoveryError(url: string, reason: string): ServerError {
-  return new ServerError(`${url}: ${reason}`);
+  const what = `${errorCode ?? 'invalid response'}: ${message ?? 'the response contains no key'}`;
+  throw new ServerError(`${url}: discovery: ${what}`);
 }

@@ -113,41 +113,42 @@ const AUDIT_FILE_BYTES_MIN = 10_000;
 /** The upper bound is Linux's default ceiling on open files per process. */
 const CONNECTION_COUNT = integer(1, 1_048_576, 'a number of connections,');
 
-/** All settings by name, in the order of the help text. */
-export const SETTINGS = {
+function inGroup<const T extends Readonly<Record<string, Omit<Setting, 'group'>>>>(
+  group: SettingGroup,
+  settings: T,
+): { readonly [Name in keyof T]: T[Name] & Pick<Setting, 'group'> } {
+  const entries = Object.entries(settings).map(([name, setting]) => [name, { ...setting, group }]);
+  return Object.fromEntries(entries);
+}
+
+const MEMBER_SETTINGS = inGroup(SettingGroup.Member, {
   id: {
-    group: SettingGroup.Member,
     type: integer(0, NODE_ID_MAX, 'a node id, a number'),
     isServeOnly: true,
     description: 'ID of this node in nodes.conf',
   },
   conf: {
-    group: SettingGroup.Member,
     type: FILE,
     whenUnset: 'nodes.conf',
     description: 'File that lists the initial members, one "id address port" per line',
   },
   'data-dir': {
-    group: SettingGroup.Member,
     type: text('a directory path'),
     default: 'data',
     description: 'Directory that holds the write-ahead log and the store',
   },
   name: {
-    group: SettingGroup.Member,
     type: text('a name'),
     isServeOnly: true,
     description: 'Name of a member that joins or discovers its cluster',
   },
   zone: {
-    group: SettingGroup.Member,
     type: ZONE,
     whenUnset: 'unchanged, at first none',
     isServeOnly: true,
     description: 'Zone or site of this member, written to the member list at each start',
   },
   'leader-priority': {
-    group: SettingGroup.Member,
     type: integer(0, LEADER_PRIORITY_MAX),
     whenUnset: `unchanged, at first ${LEADER_PRIORITY_DEFAULT}`,
     isServeOnly: true,
@@ -155,7 +156,6 @@ export const SETTINGS = {
       'Priority of this member, set at each start; the healthy voter with the highest one leads',
   },
   listen: {
-    group: SettingGroup.Member,
     type: ADDRESS,
     whenUnset: '127.0.0.1:7001 for a single node',
     isServeOnly: true,
@@ -163,63 +163,58 @@ export const SETTINGS = {
       'Address (host:port) for peers and native clients of a node that has no nodes.conf',
   },
   'client-port': {
-    group: SettingGroup.Member,
     type: integer(1, 65_535, 'a port, a number'),
     whenUnset: '2379 for a single node',
     isServeOnly: true,
     description: 'Port for etcd clients and the web UI of a node that has no nodes.conf',
   },
+});
 
+const BOOTSTRAP_SETTINGS = inGroup(SettingGroup.Bootstrap, {
   join: {
-    group: SettingGroup.Bootstrap,
     type: listOf(text('host:port'), 'a list of host:port'),
     isServeOnly: true,
     description: 'Addresses of members of a running cluster to join, instead of using a nodes.conf',
   },
   learner: {
-    group: SettingGroup.Bootstrap,
     type: BOOLEAN,
     default: false,
     isServeOnly: true,
     description: 'Join the cluster as a learner, which replicates the log but does not vote',
   },
   discovery: {
-    group: SettingGroup.Bootstrap,
     type: REGISTRY_URL,
     isServeOnly: true,
     description:
       'URL of a discovery registry in which the members of a new cluster find each other',
   },
   'discovery-srv': {
-    group: SettingGroup.Bootstrap,
     type: text('a domain name'),
     isServeOnly: true,
     description: 'Domain whose _kvorum._tcp SRV records list the members of a new cluster',
   },
   'discovery-dns': {
-    group: SettingGroup.Bootstrap,
     type: text('address:port'),
     whenUnset: "the system's servers",
     isServeOnly: true,
     description: 'DNS server (address:port) to query for SRV discovery',
   },
   replicas: {
-    group: SettingGroup.Bootstrap,
     type: integer(1, REPLICAS_MAX),
     isServeOnly: true,
     description:
       'Number of pods in the StatefulSet of this node, whose listen host is NAME-ORDINAL.DOMAIN',
   },
+});
 
+const RECOVERY_SETTINGS = inGroup(SettingGroup.Recovery, {
   'force-new-cluster': {
-    group: SettingGroup.Recovery,
     type: BOOLEAN,
     default: false,
     isServeOnly: true,
     description: 'Continue as a single-member cluster after the other members are permanently lost',
   },
   'accept-data-loss': {
-    group: SettingGroup.Recovery,
     type: BOOLEAN,
     default: false,
     isServeOnly: true,
@@ -227,13 +222,11 @@ export const SETTINGS = {
       'Force a new cluster from a directory that lost its WAL or is known to lack other writes',
   },
   'force-token': {
-    group: SettingGroup.Recovery,
     type: text('a token'),
     isServeOnly: true,
     description: 'Token with which a replica forces a new cluster only once, even if it restarts',
   },
   'bump-revision': {
-    group: SettingGroup.Recovery,
     type: integer(0, BUMP_MAX),
     default: 0,
     isServeOnly: true,
@@ -241,474 +234,433 @@ export const SETTINGS = {
       'Amount to add to the revision when forcing a new cluster, so that no revision is reused',
   },
   'mark-compacted': {
-    group: SettingGroup.Recovery,
     type: BOOLEAN,
     default: false,
     isServeOnly: true,
     description:
       'Compact the history, which ends older watches; required when bumping the revision',
   },
+});
 
+const RAFT_SETTINGS = inGroup(SettingGroup.Raft, {
   'heartbeat-interval': {
-    group: SettingGroup.Raft,
     type: timeIn('milliseconds', TICK_MS),
     default: HEARTBEAT_MS,
     description: "Milliseconds between a leader's heartbeats",
   },
   'election-timeout': {
-    group: SettingGroup.Raft,
     type: timeIn('milliseconds', TICK_MS),
     default: ELECTION_MS,
     description:
       'Milliseconds without a leader before a follower starts an election; at least 5 heartbeats',
   },
   reads: {
-    group: SettingGroup.Raft,
     type: choice(READ_MODES),
     default: 'quorum',
     description:
       'How linearizable reads are confirmed: quorum (a round trip) or lease (relies on clocks)',
   },
   'log-entries-kept': {
-    group: SettingGroup.Raft,
     type: integer(0),
     default: LOG_KEPT_ENTRIES_MAX,
     description:
       'Log entries kept for lagging followers; a follower that lags further gets a snapshot',
   },
   'raft-read-timeout': {
-    group: SettingGroup.Raft,
     type: duration(PEER_TIMEOUT_MS_MIN),
     default: LIMITS.peerReadMs,
     description: 'Close a peer connection on which nothing is received for this long',
   },
   'raft-write-timeout': {
-    group: SettingGroup.Raft,
     type: duration(PEER_TIMEOUT_MS_MIN),
     whenUnset: 'no limit',
     description: 'Close a peer connection whose peer reads nothing that it is sent for this long',
   },
   'max-learners': {
-    group: SettingGroup.Raft,
     type: integer(1),
     default: LIMITS.learnersMax,
     description: 'Maximum number of permanent learners in the cluster',
   },
+});
 
+const STORAGE_SETTINGS = inGroup(SettingGroup.Storage, {
   'quota-bytes': {
-    group: SettingGroup.Storage,
     type: QUOTA,
     default: QUOTA_BYTES,
     description:
       'Store size in use that raises the NOSPACE alarm (0 is the default, negative is the maximum)',
   },
   'auto-compaction-mode': {
-    group: SettingGroup.Storage,
     type: choice(['periodic', 'revision']),
     default: 'periodic',
     description:
       'Whether automatic compaction retains history by age (periodic) or by count (revision)',
   },
   'auto-compaction-retention': {
-    group: SettingGroup.Storage,
     type: text('a time, or a number of hours or revisions'),
     default: '0',
     description:
       'History that automatic compaction retains: a time (5m), hours, or revisions (0 disables)',
   },
   'corrupt-check-time': {
-    group: SettingGroup.Storage,
     type: duration(),
     default: CORRUPT_CHECK_MS,
     description:
       'Interval at which the members compare their stores to detect corruption (0 disables)',
   },
   'scrub-time': {
-    group: SettingGroup.Storage,
     type: duration(),
     default: SCRUB_MS,
     description: 'Interval at which a node verifies its whole store file (0 disables)',
   },
   'auto-defrag-time': {
-    group: SettingGroup.Storage,
     type: duration(),
     default: AUTO_DEFRAG_MS,
     description: 'Defragment the store once most of its file has been free this long (0 disables)',
   },
+});
 
+const LIMITS_SETTINGS = inGroup(SettingGroup.Limits, {
   'max-request-bytes': {
-    group: SettingGroup.Limits,
     type: size(1, REQUEST_BYTES_CEILING),
     default: LIMITS.requestBytesMax,
     description: 'Maximum size of a write request, up to 10MiB; use the same value on all members',
   },
   'max-txn-ops': {
-    group: SettingGroup.Limits,
     type: integer(1, TXN_OPS_CEILING),
     default: LIMITS.txnOpsMax,
     description: 'Maximum number of operations in a transaction; use the same value on all members',
   },
   'memory-limit-bytes': {
-    group: SettingGroup.Limits,
     type: size(MEMORY_LIMIT_BYTES_MIN),
     whenUnset: 'the cgroup limit, or the RAM',
     description: 'Amount of memory from which response and buffer limits are derived',
   },
   'protected-prefixes': {
-    group: SettingGroup.Limits,
     type: listOf(text('a key prefix'), 'a list of key prefixes'),
     default: LIMITS.protectedPrefixes,
     description: 'Key prefixes whose requests do not wait behind a flood on the same connection',
   },
   'connections-max': {
-    group: SettingGroup.Limits,
     type: CONNECTION_COUNT,
     default: CONNECTIONS_MAX,
     description: 'Maximum number of open connections from native clients',
   },
   'connections-per-address-max': {
-    group: SettingGroup.Limits,
     type: CONNECTION_COUNT,
     default: CONNECTIONS_PER_ADDRESS_MAX,
     description: 'Maximum number of open connections from native clients at one IP address',
   },
   'client-port-connections-max': {
-    group: SettingGroup.Limits,
     type: CONNECTION_COUNT,
     default: GATEWAY_CONNECTIONS_MAX,
     description: 'Maximum number of open connections to the client port',
   },
   'client-port-connections-per-address-max': {
-    group: SettingGroup.Limits,
     type: CONNECTION_COUNT,
     default: GATEWAY_CONNECTIONS_PER_ADDRESS_MAX,
     description: 'Maximum number of open connections to the client port from one IP address',
   },
+});
 
+const CLIENT_PORT_SETTINGS = inGroup(SettingGroup.ClientPort, {
   'listen-ui': {
-    group: SettingGroup.ClientPort,
     type: ADDRESS,
     description: 'Additional address (host:port) that serves the web UI and the API that it calls',
   },
   'no-ui': {
-    group: SettingGroup.ClientPort,
     type: BOOLEAN,
     default: false,
     description: 'Do not serve the web UI at /ui/ on the client port',
   },
   'no-v2': {
-    group: SettingGroup.ClientPort,
     type: BOOLEAN,
     default: false,
     description: "Do not serve etcd's v2 API on the client port",
   },
   'report-version': {
-    group: SettingGroup.ClientPort,
     type: ETCD_RELEASE,
     default: etcdRelease(ETCD_VERSION)!,
     description: 'Version of etcd that the client port reports to clients',
   },
   'gateway-threads': {
-    group: SettingGroup.ClientPort,
     type: integer(1, GATEWAY_THREADS_MAX),
     whenUnset: '1 to 3, by core count',
     description: 'Number of threads that serve the client port',
   },
   cors: {
-    group: SettingGroup.ClientPort,
     type: listOf(text('an origin'), 'a list of origins'),
     default: ['*'],
     description:
       'Origins allowed to make cross-origin (CORS) requests, such as https://example.com',
   },
   'host-whitelist': {
-    group: SettingGroup.ClientPort,
     type: listOf(text('a host name'), 'a list of host names'),
     default: ['*'],
     description: 'Host names accepted in the Host header of plaintext HTTP requests',
   },
   'max-concurrent-streams': {
-    group: SettingGroup.ClientPort,
     type: integer(1, 2 ** 32 - 1),
     default: LIMITS.streamsMax,
     description: 'Maximum number of concurrent requests per gRPC connection',
   },
   'grpc-keepalive-min-time': {
-    group: SettingGroup.ClientPort,
     type: duration(),
     default: LIMITS.pingMinMs,
     description:
       "Minimum interval between a gRPC client's pings; a client that pings faster is disconnected",
   },
   'grpc-keepalive-interval': {
-    group: SettingGroup.ClientPort,
     type: duration(),
     default: LIMITS.pingAfterMs,
     description:
       'Send a keepalive ping on a gRPC connection that has been idle for this long (0 disables)',
   },
   'grpc-keepalive-timeout': {
-    group: SettingGroup.ClientPort,
     type: duration(),
     default: LIMITS.pingTimeoutMs,
     description:
       'Close a gRPC connection if a keepalive ping is not acknowledged in this time (0 disables)',
   },
+});
 
+const TLS_SETTINGS = inGroup(SettingGroup.Tls, {
   'cert-file': {
-    group: SettingGroup.Tls,
     type: FILE,
     description: 'Server certificate (PEM); enables TLS for clients and peers',
   },
   'key-file': {
-    group: SettingGroup.Tls,
     type: FILE,
     description: 'Private key (PEM) of the server certificate',
   },
   'trusted-ca-file': {
-    group: SettingGroup.Tls,
     type: FILE,
     description: 'CA bundle used to verify client and peer certificates',
   },
   'crl-file': {
-    group: SettingGroup.Tls,
     type: FILE,
     description: 'Certificate revocation list (CRL); the certificates in it are rejected',
   },
   'client-cert-auth': {
-    group: SettingGroup.Tls,
     type: BOOLEAN,
     default: false,
     description: 'Require clients to present a certificate signed by a trusted CA (mTLS)',
   },
   'peer-cert-file': {
-    group: SettingGroup.Tls,
     type: FILE,
     whenUnset: 'the server certificate',
     description: 'Certificate (PEM) presented to peers',
   },
   'peer-key-file': {
-    group: SettingGroup.Tls,
     type: FILE,
     description: 'Private key (PEM) of the peer certificate',
   },
   'peer-trusted-ca-file': {
-    group: SettingGroup.Tls,
     type: FILE,
     whenUnset: 'the CA bundle for clients',
     description: 'CA bundle used to verify peer certificates',
   },
   'tls-min-version': {
-    group: SettingGroup.Tls,
     type: choice(TLS_VERSIONS),
     whenUnset: 'TLS1.2',
     description: 'Oldest TLS version to accept: TLS1.2 or TLS1.3',
   },
   'tls-allow-plain': {
-    group: SettingGroup.Tls,
     type: BOOLEAN,
     default: false,
     description: 'Also accept plaintext connections, while a running cluster migrates to TLS',
   },
+});
 
+const AUTH_SETTINGS = inGroup(SettingGroup.Auth, {
   'root-password-file': {
-    group: SettingGroup.Auth,
     type: FILE,
     isServeOnly: true,
     description: "Enable authentication if it is disabled, with root's password from this file",
   },
   'auth-token': {
-    group: SettingGroup.Auth,
     type: text('simple, or jwt with its options'),
     default: 'simple',
     description:
       'Type of auth tokens: simple, or jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=10m',
   },
   'auth-token-ttl': {
-    group: SettingGroup.Auth,
     type: timeIn('seconds', 1),
     default: TOKEN_TTL_MS / 1_000,
     description: 'Seconds for which a simple auth token stays valid after its last use',
   },
   'bcrypt-cost': {
-    group: SettingGroup.Auth,
     type: integer(BCRYPT_COST_MIN, BCRYPT_COST_MAX),
     default: BCRYPT_COST,
     description: 'bcrypt cost of new password hashes; each step doubles the CPU time',
   },
   'audit-log': {
-    group: SettingGroup.Auth,
     type: FILE,
     description: 'File to which the audit log is written, one JSON line per request',
   },
   'audit-log-level': {
-    group: SettingGroup.Auth,
     type: choice(AUDIT_LEVELS),
     default: 'writes',
     description:
       'Requests to audit: refusals (rejected ones), writes (also changes) or reads (all)',
   },
   'audit-log-size': {
-    group: SettingGroup.Auth,
     type: size(AUDIT_FILE_BYTES_MIN),
     default: AUDIT_FILE_BYTES,
     description: 'Size at which the audit log file is rotated',
   },
   'audit-log-files': {
-    group: SettingGroup.Auth,
     type: integer(1),
     default: AUDIT_FILES,
     description: 'Number of rotated audit log files to keep',
   },
+});
 
+const BACKUP_SETTINGS = inGroup(SettingGroup.Backup, {
   'backup-target': {
-    group: SettingGroup.Backup,
     type: text('a directory or an s3:// URL'),
     description: 'Directory or s3://BUCKET/PREFIX to which the leader backs up continuously',
   },
   'backup-interval': {
-    group: SettingGroup.Backup,
     type: duration(100),
     default: BACKUP_INTERVAL_MS,
     description: 'Longest time for which changes are collected before they are backed up',
   },
   'backup-snapshot-interval': {
-    group: SettingGroup.Backup,
     type: duration(1_000),
     default: BACKUP_SNAPSHOT_INTERVAL_MS,
     description: 'Time between full snapshots in the backup target',
   },
   'backup-keep-age': {
-    group: SettingGroup.Backup,
     type: duration(0, Number.MAX_SAFE_INTEGER),
     default: BACKUP_KEEP_MS,
     description: 'How far back restore points are kept in the backup target',
   },
   'backup-keep-count': {
-    group: SettingGroup.Backup,
     type: integer(1),
     default: BACKUP_KEEP_COUNT,
     description: 'Maximum number of snapshots in the backup target, whatever their age',
   },
   'backup-credentials-file': {
-    group: SettingGroup.Backup,
     type: FILE,
     whenUnset: 'the AWS_* variables',
     description: 'S3 credentials for the backup target, in the format of ~/.aws/credentials',
   },
   'backup-recipients': {
-    group: SettingGroup.Backup,
     type: listOf(text('an age public key'), 'a list of age public keys'),
     whenUnset: 'no encryption',
     description: 'Public keys (age1...) to which backups are encrypted',
   },
   'backup-identity-file': {
-    group: SettingGroup.Backup,
     type: FILE,
     description: 'File with the age private key that decrypts backups for a restore',
   },
   'backup-auto-restore': {
-    group: SettingGroup.Backup,
     type: BOOLEAN,
     default: false,
     isServeOnly: true,
     description: 'Restore the latest backup when a new cluster starts for the first time',
   },
   'backup-allow-new-cluster': {
-    group: SettingGroup.Backup,
     type: BOOLEAN,
     default: false,
     description: "Found an empty cluster although the backup target holds this cluster's data",
   },
+});
 
+const DNS_SETTINGS = inGroup(SettingGroup.Dns, {
   'listen-dns': {
-    group: SettingGroup.Dns,
     type: ADDRESS_OR_NONE,
     default: 'none',
     description:
       'Address (host:port, or none) of a DNS server for services, members and /skydns/ keys',
   },
   'dns-zones': {
-    group: SettingGroup.Dns,
     type: listOf(text('a domain name'), 'a list of domain names'),
     whenUnset: 'all',
     description: 'Domains whose /skydns/ keys the DNS server serves',
   },
   'dns-stale': {
-    group: SettingGroup.Dns,
     type: duration(),
     default: DNS_STALE_MS,
     description: 'How long the DNS server keeps serving its last records while there is no quorum',
   },
+});
 
+const MONITORING_SETTINGS = inGroup(SettingGroup.Monitoring, {
   'log-level': {
-    group: SettingGroup.Monitoring,
     type: choice(LOG_LEVELS),
     default: 'info',
     description: 'Lowest level of events to log: debug, info, warn or error',
   },
   'log-file': {
-    group: SettingGroup.Monitoring,
     type: FILE,
     whenUnset: 'stdout',
     isServeOnly: true,
     description: 'File to which the server log is written; SIGHUP reopens it',
   },
   'warning-unary-request-duration': {
-    group: SettingGroup.Monitoring,
     type: duration(),
     default: SLOW_REQUEST_MS,
     description: 'Log a request that takes at least this long, with a breakdown of its latency',
   },
   'warning-apply-duration': {
-    group: SettingGroup.Monitoring,
     type: duration(),
     default: LIMITS.slowApplyMs,
     description: 'Count a log entry as slow if applying it takes at least this long',
   },
   'listen-metrics-urls': {
-    group: SettingGroup.Monitoring,
     type: listOf(LISTEN_URL, 'a list of http://host:port or https://host:port'),
     description: 'Additional URLs (http://host:port) that serve only metrics and health checks',
   },
   'metrics-limit-labels': {
-    group: SettingGroup.Monitoring,
     type: choice(['name', 'position']),
     default: LIMITS.limitLabels,
     description:
       'Label quotas and rate limits in metrics by name, or by position to hide the names',
   },
   'enable-distributed-tracing': {
-    group: SettingGroup.Monitoring,
     type: BOOLEAN,
     default: false,
     description: 'Export OpenTelemetry traces of requests to a collector',
   },
   'distributed-tracing-address': {
-    group: SettingGroup.Monitoring,
     type: ADDRESS,
     default: ADDRESS.parse(COLLECTOR_ADDRESS)!,
     description:
       'Address (host:port) of the OpenTelemetry collector, which must accept OTLP over gRPC',
   },
   'distributed-tracing-service-name': {
-    group: SettingGroup.Monitoring,
     type: text('a name'),
     default: 'etcd',
     description: 'Service name in exported traces; use the same name on all members',
   },
   'distributed-tracing-instance-id': {
-    group: SettingGroup.Monitoring,
     type: text('a name'),
     description: 'Service instance ID that identifies this member in exported traces',
   },
   'distributed-tracing-sampling-rate': {
-    group: SettingGroup.Monitoring,
     type: integer(0, SAMPLES_MAX, 'a number'),
     default: 0,
     description: 'Spans sampled per million requests that have no parent trace',
   },
-} as const satisfies Readonly<Record<string, Setting>>;
+});
+
+/** All settings by name, in the order of the help text. */
+export const SETTINGS = {
+  ...MEMBER_SETTINGS,
+  ...BOOTSTRAP_SETTINGS,
+  ...RECOVERY_SETTINGS,
+  ...RAFT_SETTINGS,
+  ...STORAGE_SETTINGS,
+  ...LIMITS_SETTINGS,
+  ...CLIENT_PORT_SETTINGS,
+  ...TLS_SETTINGS,
+  ...AUTH_SETTINGS,
+  ...BACKUP_SETTINGS,
+  ...DNS_SETTINGS,
+  ...MONITORING_SETTINGS,
+};
 
 /** The name of a setting. */
 export type SettingName = keyof typeof SETTINGS;

@@ -50,16 +50,6 @@ export type FrontendThread = {
 /** Hands an in-process connection to the node. The client holds its first end. */
 export type ConnectToNode = (message: ConnectMessage) => void;
 
-/** Starts a front-end thread, which loads its modules while the node starts. */
-export function startFrontendThread(
-  startWorker: StartWorker,
-  data: FrontendWorkerData,
-  log: Log,
-  connect: ConnectToNode,
-): FrontendThread {
-  return new ThreadSupervisor(startWorker, data, log, connect);
-}
-
 /** One run of a worker thread. */
 type Thread = {
   readonly worker: Worker;
@@ -68,8 +58,8 @@ type Thread = {
   readonly ended: Promise<string>;
 };
 
-/** Runs a front-end thread and restarts it after a crash. */
-class ThreadSupervisor implements FrontendThread {
+/** Starts a front-end thread, which loads its modules while the node starts, and supervises it. */
+export class ThreadSupervisor implements FrontendThread {
   readonly #startWorker: StartWorker;
   readonly #data: FrontendWorkerData;
   readonly #log: Log;

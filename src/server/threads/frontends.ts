@@ -109,10 +109,10 @@ async function createDns(
   node: FrontendNode,
 ): Promise<FrontendThread | undefined> {
   if (config.dns === undefined) return undefined;
-  const { startFrontendThread } = await import('./frontend-supervisor.ts');
+  const { ThreadSupervisor } = await import('./frontend-supervisor.ts');
   const { listen: place, zones, staleMs, isOptional } = config.dns;
   const data = { ...frontendData(config, node), kind: 'dns', place, zones, staleMs } as const;
-  const thread = startFrontendThread(startWorker, data, node.log, node.connect);
+  const thread = new ThreadSupervisor(startWorker, data, node.log, node.connect);
   return isOptional
     ? tolerateOpenFailure(thread, (reason) => node.log.info('no DNS', { reason }))
     : thread;

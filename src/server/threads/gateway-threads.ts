@@ -19,7 +19,7 @@ import { checkPortsFree } from './busy-ports.ts';
 import {
   type ConnectToNode,
   type FrontendThread,
-  startFrontendThread,
+  ThreadSupervisor,
 } from './frontend-supervisor.ts';
 import type { GatewayWorkerData, StartWorker } from './messages.ts';
 
@@ -32,12 +32,12 @@ export async function startGatewayThreads(
 ): Promise<FrontendThread> {
   const sharable = data.listens.filter(isSharable);
   const count = await countThreads(data.threadCount, sharable, log);
-  if (count === 1) return startFrontendThread(startWorker, data, log, connect);
+  if (count === 1) return new ThreadSupervisor(startWorker, data, log, connect);
   const shared = sharable.map((place) => ({ ...place, isShared: true }));
   const listens = [...shared, ...data.listens.filter((place) => !isSharable(place))];
   const threads = createThreadSlots(count, randomBytes(16).toString('hex')).map((place) => {
     const own = { ...data, place, listens: place.number === 0 ? listens : shared };
-    return startFrontendThread(startWorker, own, log, connect);
+    return new ThreadSupervisor(startWorker, own, log, connect);
   });
   return {
     open: async () => {

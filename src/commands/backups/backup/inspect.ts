@@ -16,8 +16,7 @@ import { verifyTimeline } from '../../../backup/restore/verify.ts';
 import type { Target } from '../../../backup/target/target.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
 import type { CommandContext } from '../../line/context.ts';
-import { CommandError, ExitCode } from '../../line/errors.ts';
-import { readSettings } from '../../line/settings.ts';
+import { readSettings, unsupportedFormat } from '../../line/settings.ts';
 import { drawTable } from '../../printers/table.ts';
 import { noBackups, withBackup } from './open-backup.ts';
 
@@ -25,9 +24,7 @@ import { noBackups, withBackup } from './open-backup.ts';
 export function listBackups(context: CommandContext, argv: ArgumentsCamelCase): Promise<void> {
   const { terminal } = context;
   const { format } = readSettings(argv, terminal.environment);
-  if (format === 'fields' || format === 'protobuf') {
-    throw new CommandError(ExitCode.BadFeature, `${format} not supported as output format`);
-  }
+  if (format === 'fields' || format === 'protobuf') throw unsupportedFormat(format);
   return withBackup(context, argv, async ({ reader: { target } }) => {
     const timelines = await readTimelines(target, undefined);
     const records = timelines.map(recordOf);

@@ -3,6 +3,7 @@
 import { type Client, PAGE_BYTES, type Page } from '../../../../include/client.ts';
 import type { KeyValue, Store } from '../../../../include/kvstore.ts';
 import { KvorumError } from '../../../../include/rpc.ts';
+import { keyAfter } from '../../../base/key-prefix.ts';
 import { outwaitRateLimit } from '../../../client/operations/retry.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
 
@@ -100,6 +101,6 @@ function* savedPairs(store: Store, prefix: Buffer): Generator<KeyValue, undefine
     if (typeof page === 'number') throw new KvorumError(page);
     yield* page.kvs;
     if (!page.more) return;
-    request = { ...request, key: Buffer.concat([page.kvs.at(-1)!.key, Buffer.alloc(1)]) };
+    request = { ...request, key: keyAfter(page.kvs.at(-1)!.key) };
   }
 }

@@ -4,8 +4,9 @@
  */
 
 import type { KeyValue } from '../../../../include/kvstore.ts';
+import { FIRST_KEY, keyAfter } from '../../../base/key-prefix.ts';
 import { goQuote } from '../../printers/go-quote.ts';
-import { FIRST_KEY, keyAfter, type Side } from './side.ts';
+import type { Side } from './side.ts';
 
 /** The comparison stops after this many differences. */
 export const DIFFERENCES_MAX = 10;

@@ -3,10 +3,11 @@
 import type { Readable } from 'node:stream';
 import { WatchError } from '../../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
+import { FIRST_KEY, keyAfter } from '../../../base/key-prefix.ts';
 import { ResponseTooLongError, unavailableError } from '../../../server/discovery/http-client.ts';
 import { JsonGateway, type JsonGatewayOptions } from '../../../server/discovery/json-gateway.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { FIRST_KEY, type Guard, keyAfter, type Side, type SidePage, type Write } from './side.ts';
+import type { Guard, Side, SidePage, Write } from './side.ts';
 
 const LINE_FEED = 0x0a;
 
@@ -95,18 +96,15 @@ function leasesOf(gateway: JsonGateway) {
       if (Number(lease.TTL ?? 0) < 0) return undefined;
       return { ttlSeconds: Number(lease.grantedTTL), hasKeys: (lease.keys ?? []).length > 0 };
     },
-    grantLease: async (id: bigint, ttlSeconds: number) => {
-      await request('grant', { ID: String(id), TTL: String(ttlSeconds) });
-    },
+    grantLease: (id: bigint, ttlSeconds: number) =>
+      request('grant', { ID: String(id), TTL: String(ttlSeconds) }),
     renewLease: async (id: bigint) => {
       const response = (await request('keepalive', { ID: String(id) })) as {
         result?: { TTL?: string };
       };
       return Number(response.result?.TTL ?? 0);
     },
-    revokeLease: async (id: bigint) => {
-      await request('revoke', { ID: String(id) });
-    },
+    revokeLease: (id: bigint) => request('revoke', { ID: String(id) }),
   };
 }
 

@@ -2,8 +2,9 @@
 
 import { type Client, type Operation, PAGE_BYTES } from '../../../../include/client.ts';
 import type { WatchEvent } from '../../../../include/kvstore.ts';
+import { FIRST_KEY, keyAfter } from '../../../base/key-prefix.ts';
 import { whenAborted } from '../../line/interrupts.ts';
-import { FIRST_KEY, keyAfter, type Side, type Write } from './side.ts';
+import type { Side, Write } from './side.ts';
 
 /** Concurrent writes share one WAL fsync. Going beyond this many gains little. */
 const WRITES_IN_FLIGHT_MAX = 64;
@@ -28,13 +29,9 @@ export function createKvorumSide(client: Client): Side {
       if (lease.ttlSeconds < 0) return undefined;
       return { ttlSeconds: lease.grantedTtlSeconds, hasKeys: lease.keys.length > 0 };
     },
-    grantLease: async (id, ttlSeconds) => {
-      await client.grantLease(ttlSeconds, { id });
-    },
+    grantLease: (id, ttlSeconds) => client.grantLease(ttlSeconds, { id }),
     renewLease: async (id) => (await client.keepAliveLease(id)).ttlSeconds,
-    revokeLease: async (id) => {
-      await client.revokeLease(id);
-    },
+    revokeLease: (id) => client.revokeLease(id),
   };
 }
 

@@ -36,7 +36,7 @@ export class LeaseMirror {
   readonly #destination: Side;
   readonly #held: Map<bigint, HeldLease> = new Map();
   readonly #adopting: Map<bigint, Promise<void>> = new Map();
-  #revoking: Promise<void> = Promise.resolve();
+  #revoking: Promise<unknown> = Promise.resolve();
 
   constructor(source: Side, destination: Side) {
     this.#source = source;

@@ -12,7 +12,8 @@ import {
   TXN_OPS_MAX,
   type WatchEvent,
 } from '../../../../include/kvstore.ts';
-import { keyAfter, type Side, type Write } from './side.ts';
+import { keyAfter } from '../../../base/key-prefix.ts';
+import type { Side, Write } from './side.ts';
 
 /** Operations per nested transaction. Half of TXN_OPS_MAX is left for the enclosing one. */
 const GROUP_WRITES_MAX = TXN_OPS_MAX / 2;

@@ -5,7 +5,7 @@ import type { Terminal } from '../../terminal/terminal.ts';
 import { retryTransient } from '../transfer/retry.ts';
 import { withBackgroundTask } from './background-task.ts';
 import { type Comparison, compareSides, type ReadPage } from './compare.ts';
-import { type Lag, lagText } from './lag.ts';
+import { lagText } from './lag.ts';
 import { LeaseMirror } from './leases.ts';
 import { checkOrder, Migration } from './migration.ts';
 import type { Side } from './side.ts';
@@ -47,7 +47,7 @@ export class MigrationRunner {
       destination: this.#destination,
       leases,
       onWarning: this.#warn,
-      onLag: (lag) => this.#reportLag(lag, migration.revision),
+      onLag: (lag) => this.#report(lagText(lag, migration.revision)),
     });
     await migration.begin(signal);
     return withBackgroundTask(
@@ -92,10 +92,6 @@ export class MigrationRunner {
     this.#line.clear();
     this.#terminal.writeError(`${text}\n`);
   };
-
-  #reportLag(lag: Lag, revision: number): void {
-    this.#report(lagText(lag, revision));
-  }
 
   /** Redraws the progress line on a TTY, and otherwise prints it every REPORT_MS. */
   #report(text: string): void {

@@ -59,16 +59,8 @@ export type Side = {
   readonly leases: () => Promise<readonly bigint[]>;
   /** Returns a lease's state, or undefined if it does not exist. */
   readonly findLease: (id: bigint) => Promise<SideLease | undefined>;
-  readonly grantLease: (id: bigint, ttlSeconds: number) => Promise<void>;
+  readonly grantLease: (id: bigint, ttlSeconds: number) => Promise<unknown>;
   /** Renews a lease. Returns its TTL in seconds, or 0 if it does not exist. */
   readonly renewLease: (id: bigint) => Promise<number>;
-  readonly revokeLease: (id: bigint) => Promise<void>;
+  readonly revokeLease: (id: bigint) => Promise<unknown>;
 };
-
-/** The smallest possible key. As a range end, it means all keys from the start on. */
-export const FIRST_KEY: Buffer = Buffer.from([0]);
-
-/** Returns the key that immediately follows `key` in sort order. */
-export function keyAfter(key: Buffer): Buffer {
-  return Buffer.concat([key, FIRST_KEY]);
-}

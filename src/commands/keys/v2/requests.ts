@@ -1,5 +1,6 @@
 /** Sends the request for each one-shot v2 command and prints the response. */
 
+import { buffer } from 'node:stream/consumers';
 import type { Client } from '../../../../include/client.ts';
 import type { V2Reply } from '../../../../include/rpc.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
@@ -84,10 +85,8 @@ export function readKey({ args }: Pick<V2Invocation, 'args'>): string {
 async function readValue({ args, terminal }: V2Invocation): Promise<Buffer> {
   const [, value] = args;
   if (value !== undefined) return textToBytes(value);
-  const chunks: Buffer[] = [];
-  for await (const chunk of terminal.input ?? []) chunks.push(Buffer.from(chunk));
-  const read = Buffer.concat(chunks);
-  if (read.length === 0) throw v2Error('value required');
+  const read = terminal.input && (await buffer(terminal.input));
+  if (!read?.length) throw v2Error('value required');
   return read;
 }
 
