@@ -4,6 +4,7 @@ import { fromHttp } from '@aws-sdk/credential-provider-http';
 import { fromWebToken } from '@aws-sdk/credential-provider-web-identity';
 import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds';
 import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
 import { retry } from '../../base/retry.ts';
 import { readUserFile } from '../../base/user-file.ts';
 import { type S3Credentials, S3CredentialsError } from './s3-credentials.ts';
@@ -41,20 +42,22 @@ type Issued = S3Credentials & { readonly expiration?: Date };
 export class RoleCredentials {
   /** Why the last renewal failed; undefined if it did not. */
   renewalFailure: string | undefined = undefined;
+  readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #fetch: () => Promise<Issued>;
   #current: Issued | undefined = undefined;
   #expiresMs = 0;
   #pausedUntilMs = 0;
   #renewal: Promise<void> | undefined = undefined;
 
-  constructor(role: S3Role, sts: StsConfig, patience: Patience) {
+  constructor(role: S3Role, sts: StsConfig, patience: Patience, clock: Pick<Clock, 'wallMs'>) {
+    this.#clock = clock;
     this.#fetch = () => fetchCredentials(role, sts, patience);
   }
 
   /** @throws S3CredentialsError if the role has never had credentials */
   async read(): Promise<S3Credentials> {
-    const leftMs = this.#expiresMs - Date.now();
-    if (leftMs < RENEW_BEFORE_MS && Date.now() >= this.#pausedUntilMs) {
+    const leftMs = this.#expiresMs - this.#clock.wallMs();
+    if (leftMs < RENEW_BEFORE_MS && this.#clock.wallMs() >= this.#pausedUntilMs) {
       this.#renewal ??= this.#renew().finally(() => {
         this.#renewal = undefined;
       });
@@ -76,7 +79,7 @@ export class RoleCredentials {
     } catch (cause) {
       if (this.#current === undefined) throw cause;
       this.renewalFailure = reasonOf(cause);
-      this.#pausedUntilMs = Date.now() + FAILURE_PAUSE_MS;
+      this.#pausedUntilMs = this.#clock.wallMs() + FAILURE_PAUSE_MS;
     }
   }
 }

@@ -9,6 +9,7 @@ import { Readable } from 'node:stream';
 import { S3Client, type S3ServiceException } from '@aws-sdk/client-s3';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
 import { BackupError } from '../../../include/backup.ts';
+import { createSystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import { S3CredentialsError } from './s3-credentials.ts';
 import { RoleCredentials } from './s3-role-credentials.ts';
@@ -114,7 +115,7 @@ export class S3Session {
     const source =
       credentials.kind === 'keys'
         ? credentials
-        : new RoleCredentials(credentials, shared, patience);
+        : new RoleCredentials(credentials, shared, patience, createSystemClock());
     if (source instanceof RoleCredentials) this.#role = source;
     this.#client = new S3Client({
       ...shared,
