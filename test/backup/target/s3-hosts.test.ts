@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { NodeHttpHandler } from '@smithy/node-http-handler';
 import t from 'tap';
-import { parseLocation } from '../../src/backup/target/location.ts';
-import { openTarget } from '../../src/backup/target/open-target.ts';
+import { parseLocation } from '../../../src/backup/target/location.ts';
+import { openTarget } from '../../../src/backup/target/open-target.ts';
 
 const home = t.testdir({ token: 'token' });
 const keys = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 's' };
