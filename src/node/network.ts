@@ -219,6 +219,7 @@ export class Network {
     this.#dialer = new PeerDialer(tls, this.#options.openStream, { clock, log });
     const forwarder = new Forwarder(member, (id, callbacks) => this.#dialLeader(id, callbacks));
     this.#forwarder = forwarder;
+    member.onApplied = () => forwarder.release();
     const gatewaySecret = secret === undefined ? undefined : Buffer.from(secret);
     const gate = new Authenticator(member, {
       gatewaySecret,
@@ -240,7 +241,7 @@ export class Network {
       log,
       protocolVersion,
       introducer: this.#introducer(),
-      lineage: () => lineageOf(member),
+      lineage: () => lineageOf(member.raft, member.cluster.standing),
       hostsOf: (id) => this.#peers.get(id)?.route.hosts,
       clusterVersion: () => member.background.logTrim.versionMin,
       isMember: (id) => member.raft.progress.has(id),

@@ -6,9 +6,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FOUNDING_WAIT_MS, NO_NODE, TICK_MS } from '../../include/node.ts';
 import { isAlone } from '../base/configuration.ts';
-import type { Member } from './member/member.ts';
+import type { MemberLoop } from './member/options.ts';
 import { isSoleVoter } from './raft/incarnations.ts';
 import { lastIndex } from './raft/raft.ts';
+import type { Standing } from './standing/standing.ts';
 
 /** Polls after which the ports open anyway, so that health checks can report a stalled disk. */
 const POLLS_MAX = (2 * FOUNDING_WAIT_MS) / TICK_MS;
@@ -18,9 +19,8 @@ const POLLS_MAX = (2 * FOUNDING_WAIT_MS) / TICK_MS;
  * has contradicted it. The commit index is not synced, so after a crash the last acknowledged
  * entries are applied only after the next election.
  */
-export async function awaitSoleVoter(member: Member): Promise<void> {
+export async function awaitSoleVoter(member: MemberLoop, standing: Standing): Promise<void> {
   const { raft } = member;
-  const { standing } = member.cluster;
   if (!isSoleVoter(raft.configuration, raft.id)) return;
   const isFounding = raft.isAwaitingPeers && isAlone(raft.configuration, raft.id);
   const index = lastIndex(raft);

@@ -192,7 +192,7 @@ async function startRun(start: NodeStart, host: ServerHost): Promise<Run> {
         ? { stateVersion: stateVersionMemory, onRestored }
         : { stateVersion: stateVersionMemory },
     );
-    await awaitSoleVoter(node.member);
+    await awaitSoleVoter(node.member, node.member.cluster.standing);
     await frontends.open();
   } catch (cause) {
     await frontends.stop();

@@ -157,7 +157,7 @@ export class LoneWatcher {
       progress: (watchId, revision) => this.#tell(`${watchId} progress @${revision}`),
       cancelled: (watchId, code, revision) => this.#tell(`${watchId} ended ${code} @${revision}`),
     };
-    this.watches = new ClientWatches(member, sink);
+    this.watches = new ClientWatches(member, member.applying.watchNotifier, sink);
   }
 
   request(id: number, operation: WatchOperation): void {

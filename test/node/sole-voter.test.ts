@@ -9,7 +9,7 @@ import { GrowingCluster } from './growing-cluster.ts';
 /** Returns whether the ports would stay closed while the store lacks the log's last entries. */
 async function waitsWith({ raft, cluster }, missingCount) {
   let index = lastIndex(raft) - missingCount;
-  const waiting = awaitSoleVoter({ raft, cluster, store: { applied: () => ({ index }) } });
+  const waiting = awaitSoleVoter({ raft, store: { applied: () => ({ index }) } }, cluster.standing);
   const waits = await Promise.race([waiting.then(() => false), setImmediate(true)]);
   index += missingCount;
   await waiting;

@@ -16,7 +16,7 @@ import {
   type RequestType,
   sinceVersion,
 } from '../../../include/rpc.ts';
-import type { Member } from '../member/member.ts';
+import type { MemberLoop } from '../member/options.ts';
 import { LeaderConnection, type LeaderConnectionOwner } from './leader-connection.ts';
 
 /** Milliseconds to wait for a member. It is well below a client's default timeout. */
@@ -27,7 +27,7 @@ export type DialPeer = LeaderConnectionOwner['dial'];
 
 /** Returns the other members' replies, and why the rest gave none. It never rejects. */
 export async function askPeers<Type extends RequestType>(
-  member: Member,
+  member: MemberLoop,
   dial: DialPeer | undefined,
   request: { readonly type: Type } & Requests[Type] & AsRequest['request'],
 ): Promise<{ readonly replies: Replies[Type][]; readonly missing: MissingMember[] }> {
@@ -44,7 +44,7 @@ export async function askPeers<Type extends RequestType>(
 }
 
 function askPeer(
-  { options: { clock, transport }, store }: Member,
+  { options: { clock, transport }, store }: MemberLoop,
   dial: DialPeer,
   { id, isOnline }: PeerStatus,
   request: AsRequest['request'],

@@ -151,7 +151,7 @@ export class Authenticator {
     const configuration = configurationFor(joiner, store.applied().configuration);
     if (configuration === undefined)
       return responder.reject(id, ErrorCode.MemberNotFound, undefined);
-    const body = { ...this.#member.header(store.revision()), configuration };
+    const body = { ...this.#member.header(), configuration };
     responder.respond(id, { type: FrameType.MemberList, body });
   }
 
@@ -331,8 +331,7 @@ export class Authenticator {
   }
 
   #respond(responder: Responder, id: number, result: LoginResult): void {
-    const header = this.#member.header(this.#member.store.revision());
-    responder.respond(id, { type: FrameType.Login, body: { ...header, ...result } });
+    responder.respond(id, { type: FrameType.Login, body: { ...this.#member.header(), ...result } });
     this.#member.schedulePump();
   }
 

@@ -8,9 +8,11 @@ import {
 import { type ClientsRequest, ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { problemOfControl, problemOfQuery } from '../../base/client-checks.ts';
 import { connectionName, type TrackedConnection } from '../clients/caller.ts';
+import type { Clients } from '../clients/clients.ts';
 import { mergeReports } from '../clients/merge-reports.ts';
 import { buildReport } from '../clients/report.ts';
-import type { Member } from '../member/member.ts';
+import type { MemberLoop } from '../member/options.ts';
+import type { RequestLatency } from '../member/request-latency.ts';
 import type { Responder } from '../respond/responder.ts';
 import { askPeers, type DialPeer } from './ask-peers.ts';
 import { hasRootRole } from './client-gate.ts';
@@ -18,17 +20,24 @@ import { hasRootRole } from './client-gate.ts';
 /** Rows per list that each member contributes at least, since a sum may outrank its parts. */
 const MEMBER_ROWS_MIN = 100;
 
+/** What these requests need of a member. */
+type Host = {
+  readonly member: MemberLoop;
+  readonly clients: Clients;
+  readonly dial: DialPeer | undefined;
+};
+
 /** Responds with a report on clients. */
 export async function handleClients(
-  member: Member,
-  dial: DialPeer | undefined,
+  { member, clients, dial }: Host,
+  latency: RequestLatency,
   responder: Responder,
   id: number,
   request: ClientsRequest,
 ): Promise<void> {
   const problem = problemOfQuery(request);
   if (problem !== undefined) return responder.reject(id, ErrorCode.FrameMalformed, problem);
-  const { clients, latency, raft, store, options } = member;
+  const { raft, store, options } = member;
   const type = FrameType.Clients;
   const [nowMs, revision] = [options.clock.nowMs(), store.revision()];
   const slowRequests = latency.slowRequests(raft.id, nowMs);
@@ -46,15 +55,14 @@ export async function handleClients(
 
 /** Disconnects, blocks or unblocks clients. */
 export async function handleClientControl(
-  member: Member,
-  dial: DialPeer | undefined,
+  { member, clients, dial }: Host,
   responder: Responder,
   id: number,
   request: ClientControlRequest,
 ): Promise<void> {
   const problem = problemOfControl(request);
   if (problem !== undefined) return responder.reject(id, ErrorCode.FrameMalformed, problem);
-  const { clients, options, store } = member;
+  const { options } = member;
   const { action, by, name, seconds } = request;
   if (action === 'block' && by === 'user' && hasRootRole(member, name)) {
     const reason = `kvorum: user "${name}" has the root role and cannot be blocked`;
@@ -71,12 +79,12 @@ export async function handleClientControl(
     options.stateVersion.increment();
   }
   const type = FrameType.ClientControl;
-  const header = member.header(store.revision());
+  const header = member.header();
   const spared = responder.account?.callerOf(id)?.connection;
   const body = { ...request, isLocal: true };
   const [count, { replies, missing }] = await Promise.all([
     new Promise<number>((resolve) =>
-      clients.runInSteps(disconnect(member, request, spared), resolve),
+      clients.runInSteps(disconnect(member, clients, request, spared), resolve),
     ),
     askPeers(member, request.isLocal ? undefined : dial, { type, body }),
   ]);
@@ -93,12 +101,12 @@ export async function handleClientControl(
 
 /** Closes the selected connections, and returns their number. */
 function* disconnect(
-  member: Member,
+  member: MemberLoop,
+  { connections, watches }: Clients,
   { action, by, name }: ClientControlRequest,
   spared: TrackedConnection | undefined,
 ): Generator<void, number> {
   if (action === 'unblock') return 0;
-  const { connections, watches } = member.clients;
   const selected = new Set<TrackedConnection>();
   for (const each of connections) {
     const own = by === 'connection' ? connectionName(member.raft.id, each) : each[by];

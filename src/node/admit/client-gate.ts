@@ -13,9 +13,10 @@ import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import { firstRange } from '../../rpc/codecs/request-keys.ts';
 import { rowOf } from '../../rpc/codecs/request-table.ts';
 import type { Caller } from '../clients/caller.ts';
+import type { Clients } from '../clients/clients.ts';
 import type { Limiter } from '../clients/limiter.ts';
 import { NO_LIMITERS } from '../clients/rate-limits.ts';
-import type { Member } from '../member/member.ts';
+import type { MemberLoop } from '../member/options.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 import type { ClientResponder } from './client-responder.ts';
@@ -31,7 +32,7 @@ export type Arrival = {
 };
 
 /** Returns whether authentication is enabled and a user has the root role. */
-export function hasRootRole({ store: { auth } }: Member, user: string): boolean {
+export function hasRootRole({ store: { auth } }: MemberLoop, user: string): boolean {
   return auth.status().isEnabled && auth.user(user)?.roles.includes(ROOT) === true;
 }
 
@@ -47,20 +48,22 @@ function continuesStream(request: OwnRequest): boolean {
 
 /** The gate of one connection. */
 export class ClientGate {
-  readonly #member: Member;
+  readonly #member: MemberLoop;
+  readonly #clients: Clients;
   readonly #client: ClientResponder;
   /** The message of the limit that last held this connection back. */
   #reason: string | undefined;
 
-  constructor(member: Member, client: ClientResponder) {
+  constructor(member: MemberLoop, clients: Clients, client: ClientResponder) {
     this.#member = member;
+    this.#clients = clients;
     this.#client = client;
   }
 
   /** Admits a request if nothing is restricted. Otherwise it must go through `restrict`. */
   admitFreely(arrival: Arrival): boolean {
     const { request } = arrival;
-    const { blocks, limits, delayed } = this.#member.clients;
+    const { blocks, limits, delayed } = this.#clients;
     const isRestricted = blocks.count > 0 || limits.all.length > 0 || delayed.has(this);
     if (isRestricted && !(request.type === FrameType.Range && isHealthCheck(request.body))) {
       return false;
@@ -71,7 +74,8 @@ export class ClientGate {
 
   /** Serves a request now or later, or rejects it. */
   restrict(responder: Responder, arrival: Arrival, serve: (responder: Responder) => void): void {
-    const { clients, options } = this.#member;
+    const { options } = this.#member;
+    const clients = this.#clients;
     const { id, caller, request, kind, sizeBytes } = arrival;
     // This keeps the response out of the gateways' caches, whose hits would bypass the gate.
     if (request.type === FrameType.V2Read) options.stateVersion.increment();
@@ -109,7 +113,7 @@ export class ClientGate {
   /** Rejects a new watch or v2 wait beyond a limit on open watches. Returns whether it did. */
   rejectIfTooManyWatches(id: number, caller: Caller, request: OwnRequest): boolean {
     if (request.type === FrameType.WatchCreate && request.body.isResumed === true) return false;
-    const { limits } = this.#member.clients;
+    const { limits } = this.#clients;
     const reason = limits.limitsWatches
       ? limits.checkWatch(caller, firstRange(request))
       : undefined;
@@ -143,8 +147,8 @@ export class ClientGate {
 
   /** A client without permission for a prefix must not use up the rate of those who have it. */
   #limitersOf({ principal }: Responder, { caller, request }: Arrival): readonly Limiter[] {
-    const { clients, store, isStoreOpen } = this.#member;
-    const limiters = clients.limits.forRequest(caller, request);
+    const { store, isStoreOpen } = this.#member;
+    const limiters = this.#clients.limits.forRequest(caller, request);
     if (limiters.every(({ user }) => user !== undefined)) return limiters;
     if (!isStoreOpen() || authorize(store.auth, principal, request) === 0) return limiters;
     return limiters.filter(({ user }) => user !== undefined);
@@ -159,7 +163,7 @@ export class ClientGate {
     const { caller, request, sizeBytes } = arrival;
     const charged =
       limiters.length > 0 && this.#freesSpace(responder, request) ? NO_LIMITERS : limiters;
-    const reason = this.#member.clients.limits.take(charged, caller, sizeBytes, isFirstAttempt);
+    const reason = this.#clients.limits.take(charged, caller, sizeBytes, isFirstAttempt);
     if (reason === undefined) this.#account(arrival, charged);
     else this.#reason = reason;
     return reason === undefined;
@@ -168,7 +172,7 @@ export class ClientGate {
   #account({ id, caller, request, kind, sizeBytes }: Arrival, limiters: readonly Limiter[]): void {
     if (rowOf(request.type)?.load === 'free') return;
     caller.connection.requestCount += 1;
-    this.#member.clients.load.record(caller, kind, request, sizeBytes);
+    this.#clients.load.record(caller, kind, request, sizeBytes);
     this.#client.account.expectResponse(id, request, limiters);
   }
 
@@ -177,7 +181,7 @@ export class ClientGate {
     code: ErrorCode,
     reason: string | undefined,
   ): void {
-    this.#member.clients.load.record(caller, 'rejected', request, 0);
+    this.#clients.load.record(caller, 'rejected', request, 0);
     this.#client.reject(id, code, reason);
   }
 }

@@ -39,11 +39,14 @@ import { writeReply } from '../../rpc/codecs/reply.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import { isLargeReply, LargeReply, rangeBytes } from '../../rpc/connections/large-reply.ts';
 import { type AuditTrail, ConnectionAudit } from '../audit/connection-audit.ts';
-import type { Member } from '../member/member.ts';
+import type { Clients } from '../clients/clients.ts';
+import type { MemberLoop } from '../member/options.ts';
 import { commitIndex } from '../raft/raft.ts';
 import { announceCommit } from '../raft/replicate.ts';
+import type { ReadServer } from '../read/read-server.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import { describeRejection } from '../standing/conflicts.ts';
+import type { Standing } from '../standing/standing.ts';
 import { ClientAccount } from './client-account.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
@@ -57,9 +60,17 @@ const OLDER_CODES: ReadonlyMap<ErrorCode, ErrorCode> = new Map<ErrorCode, ErrorC
   [ErrorCode.DowngradeHasQuotas, ErrorCode.DowngradeTargetInvalid],
 ]);
 
+/** The parts of a member that a response may involve. */
+type Parts = {
+  readonly clients: Clients;
+  readonly readServer: ReadServer;
+  readonly standing: Standing;
+};
+
 /** The responder and login state of one client connection. */
 export class ClientResponder implements Responder {
-  readonly #member: Member;
+  readonly #member: MemberLoop;
+  readonly #parts: Parts;
   readonly connection: Connection;
   readonly account: ClientAccount;
   readonly #cancelled: Set<number> = new Set();
@@ -92,17 +103,19 @@ export class ClientResponder implements Responder {
   #commitSent: LogIndex = 0;
 
   constructor(
-    member: Member,
+    member: MemberLoop,
+    parts: Parts,
     connection: Connection,
     trail: AuditTrail | undefined,
     forwarder?: Forwarder,
   ) {
     const { hello } = connection;
     this.#member = member;
+    this.#parts = parts;
     this.#forwarder = forwarder;
     this.#peerId = hello?.role === ConnectionRole.Member ? hello.nodeId : NO_NODE;
     this.connection = connection;
-    this.account = new ClientAccount(member.clients, connection);
+    this.account = new ClientAccount(parts.clients, connection);
     this.audit = trail && new ConnectionAudit(trail, connection.remote);
   }
 
@@ -210,7 +223,7 @@ export class ClientResponder implements Responder {
       this.account.responded(id, rangeBytes(reply.body));
       const isGone = (): boolean => this.isGone(id);
       const large = new LargeReply(this.connection, id, reply.body, isGone);
-      return this.#member.readServer.addSteps(this, id, () => large.step());
+      return this.#parts.readServer.addSteps(this, id, () => large.step());
     }
     this.begin(id);
     const { writer } = this.connection;
@@ -234,7 +247,7 @@ export class ClientResponder implements Responder {
     this.begin(id);
     this.account.responded(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
-    const text = detail ?? describeRejection(code, this.#member.cluster.standing.conflict);
+    const text = detail ?? describeRejection(code, this.#parts.standing.conflict);
     const isOlder = (this.connection.hello?.version ?? 0) < QUOTAS_VERSION;
     writeError(this.connection.writer, id, isOlder ? (OLDER_CODES.get(code) ?? code) : code, text);
   }

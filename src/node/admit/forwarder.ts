@@ -29,7 +29,7 @@ import type { Timer } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
-import type { Member } from '../member/member.ts';
+import type { MemberLoop } from '../member/options.ts';
 import {
   type Forwarded,
   LeaderConnection,
@@ -52,7 +52,7 @@ type Held = {
 export class Forwarder {
   /** Dials any member in the Member role. */
   readonly dial: LeaderConnectionOwner['dial'];
-  readonly #member: Member;
+  readonly #member: MemberLoop;
   readonly #owner: LeaderConnectionOwner;
   /** A former leader's connection stays open until it has answered its requests. */
   readonly #connections = new Map<NodeId, LeaderConnection>();
@@ -63,7 +63,7 @@ export class Forwarder {
   #ticker: Timer | undefined;
   #onIdle: (() => void) | undefined;
 
-  constructor(member: Member, dial: LeaderConnectionOwner['dial']) {
+  constructor(member: MemberLoop, dial: LeaderConnectionOwner['dial']) {
     this.#member = member;
     this.dial = dial;
     this.#owner = {
@@ -72,7 +72,6 @@ export class Forwarder {
       onOutcome: (forwarded, outcome, index) => this.#receive(forwarded, outcome, index),
       onEnded: (leader) => void this.#connections.delete(leader),
     };
-    member.onApplied = () => this.#release();
   }
 
   /** Returns false if this member or the leader runs a release that cannot forward. */
@@ -106,7 +105,7 @@ export class Forwarder {
    * one of which may confirm this member's own removal.
    */
   async close(): Promise<void> {
-    this.#release();
+    this.release();
     if (this.#count > 0) {
       let timer: Timer | undefined;
       await new Promise<void>((resolve) => {
@@ -133,7 +132,8 @@ export class Forwarder {
     return isStopped || isCorrupt || (!isInstalling && store.applied().index >= index);
   }
 
-  #release(): void {
+  /** Passes on the held responses that this member has caught up with. Call it after apply. */
+  release(): void {
     for (let next = this.#held.peek(); next !== undefined; next = this.#held.peek()) {
       if (!this.#hasReached(next.index)) return;
       this.#held.shift();

@@ -1,20 +1,14 @@
 /** Reports a member's live Raft state to observers. The report is built only on request. */
 
 import { TICK_MS } from '../../../include/node.ts';
-import { FrameType, OBSERVED_ENTRIES_MAX, type Observation } from '../../../include/rpc.ts';
-import type { Member } from '../member/member.ts';
+import { OBSERVED_ENTRIES_MAX, type Observation } from '../../../include/rpc.ts';
+import type { MemberLoop } from '../member/options.ts';
+import type { Ticker } from '../member/ticker.ts';
 import * as core from '../raft/raft.ts';
-import type { Responder } from '../respond/responder.ts';
 import { summarizeEntry } from '../state-machine/entry-summary.ts';
 
-/** Serves an Observe request. */
-export function handleObserve(member: Member, responder: Responder, id: number): void {
-  const body = { ...member.header(member.store.revision()), ...observe(member) };
-  responder.respond(id, { type: FrameType.Observe, body });
-}
-
 /** Returns the member's current Raft state and peer traffic. */
-export function observe({ raft, store, ticker, options }: Member): Observation {
+export function observe({ raft, store, options }: MemberLoop, ticker: Ticker): Observation {
   const { transport, clock } = options;
   const { role, leader, vote, commitIndex, configuration } = core.raftStatus(raft);
   const { voters, outgoing, learners } = configuration;

@@ -1,23 +1,25 @@
 /** Reports a member's standing from its local state, so that it needs no quorum. */
 
+import type { Principal } from '../../../include/kvstore.ts';
 import { NO_INCARNATION } from '../../../include/node.ts';
-import { FrameType, type Lineage } from '../../../include/rpc.ts';
-import type { Member } from '../member/member.ts';
+import type { FrameType, Lineage, Replies, ReplyHeader } from '../../../include/rpc.ts';
+import type { MemberLoop } from '../member/options.ts';
 import * as core from '../raft/raft.ts';
-import type { Responder } from '../respond/responder.ts';
 import { isBlank } from '../standing/evidence.ts';
+import type { Standing } from '../standing/standing.ts';
 
-/** Serves a Standing request. Only root learns the path of the data directory. */
-export function handleStanding(member: Member, responder: Responder, id: number): void {
-  const { raft, store, options } = member;
-  const { standing } = member.cluster;
+/** Answers a Standing request. Only root learns the path of the data directory. */
+export function standingOf(
+  { raft, store, options }: MemberLoop,
+  standing: Standing,
+  principal: Principal,
+): Omit<Replies[typeof FrameType.Standing], keyof ReplyHeader> {
   const { path } = options.directory;
   const { configuration } = raft;
   const { incarnation, isRejoining } = standing.own;
   const lastIndex = core.lastIndex(raft);
-  const isRoot = !store.auth.status().isEnabled || store.auth.checkRoot(responder.principal) === 0;
-  const body = {
-    ...member.header(store.revision()),
+  const isRoot = !store.auth.status().isEnabled || store.auth.checkRoot(principal) === 0;
+  return {
     bornId: standing.bornId,
     history: configuration.incarnations?.cluster ?? NO_INCARNATION,
     incarnation,
@@ -32,12 +34,10 @@ export function handleStanding(member: Member, responder: Responder, id: number)
     dataDir: isRoot ? path : '',
     configuration: { ...configuration, roster: configuration.roster ?? options.roster },
   };
-  responder.respond(id, { type: FrameType.Standing, body });
 }
 
 /** Returns the lineage that the handshake reports to a client. */
-export function lineageOf({ raft, cluster }: Member): Lineage {
-  const { standing } = cluster;
+export function lineageOf(raft: core.Raft, standing: Standing): Lineage {
   const { incarnations } = raft.configuration;
   // A forced number counts before it is committed. The next leader may replace a first number.
   const latest = standing.history === NO_INCARNATION ? undefined : incarnations?.cluster;

@@ -13,7 +13,7 @@ import {
   type V2Waiter,
 } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type V2WatchRequest } from '../../../include/rpc.ts';
-import type { Member } from '../member/member.ts';
+import type { MemberLoop } from '../member/options.ts';
 import type { Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 
@@ -32,13 +32,13 @@ type Waiting = V2Waiter & { readonly responder: Responder; request: V2WatchReque
 
 /** The waits of one client. */
 export class ClientV2Waits {
-  readonly #member: Member;
+  readonly #member: MemberLoop;
   readonly #sink: V2WaitSink;
   readonly #waiting: Map<number, Waiting> = new Map();
   /** Waits whose delivery was postponed by backpressure. */
   readonly #postponed: Set<Waiting> = new Set();
 
-  constructor(member: Member, sink: V2WaitSink) {
+  constructor(member: MemberLoop, sink: V2WaitSink) {
     this.#member = member;
     this.#sink = sink;
   }
@@ -58,13 +58,8 @@ export class ClientV2Waits {
     if (typeof result === 'number') return responder.reject(id, result, undefined);
     const isWaiting = watchId !== 0 && !hasResult(result);
     if (isWaiting) this.#register(waiting, result.index);
-    const body = { ...this.#member.header(store.revision()), ...result };
+    const body = { ...this.#member.header(), ...result };
     responder.respond(id, { type: FrameType.V2Wait, body });
-  }
-
-  /** Returns whether the client has a wait with this id. */
-  has(watchId: number): boolean {
-    return this.#waiting.has(watchId);
   }
 
   /** Returns a wait's path as a key, or undefined if there is no such wait. */

@@ -18,10 +18,11 @@ import type {
   WatchSink,
   WatchStream,
 } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, type ReplyHeader, type Request } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, type Request } from '../../../include/rpc.ts';
 import { checkWatch } from '../../kvstore/auth/check-access.ts';
-import type { Member } from '../member/member.ts';
+import type { MemberLoop } from '../member/options.ts';
 import type { Responder } from '../respond/responder.ts';
+import type { WatchNotifier } from '../respond/watch-notifier.ts';
 
 /** A request about watches. */
 export type WatchOperation = Extract<
@@ -36,7 +37,8 @@ export type WatchOperation = Extract<
 
 /** The watches of one client. */
 export class ClientWatches {
-  readonly #member: Member;
+  readonly #member: MemberLoop;
+  readonly #notifier: WatchNotifier;
   readonly #sink: WatchSink;
   #stream: WatchStream | undefined;
   readonly #isGateway: () => boolean;
@@ -51,9 +53,15 @@ export class ClientWatches {
   readonly #reauthorize = (): Iterator<void> => this.#reauthorizeAll();
 
   /** @param sink receives the watch events; not used before the first request */
-  constructor(member: Member, sink: WatchSink, isGateway: () => boolean = () => false) {
+  constructor(
+    member: MemberLoop,
+    notifier: WatchNotifier,
+    sink: WatchSink,
+    isGateway: () => boolean = () => false,
+  ) {
     this.#isGateway = isGateway;
     this.#member = member;
+    this.#notifier = notifier;
     this.#sink = sink;
   }
 
@@ -71,23 +79,18 @@ export class ClientWatches {
         if (rejection !== 0) return responder.reject(id, rejection, undefined);
         if (responder.principal !== undefined)
           this.#principals.set(operation.body.watchId, responder.principal);
-        responder.respond(id, { type, body: this.#header() });
+        responder.respond(id, { type, body: member.header() });
         return member.schedulePump();
       }
       case FrameType.WatchCancel:
         this.#end(this.#stream, operation.body.watchId);
-        return responder.respond(id, { type, body: this.#header() });
+        return responder.respond(id, { type, body: member.header() });
       case FrameType.WatchProgress:
         this.#stream.whenInSync((revision) =>
           responder.respond(id, { type, body: member.header(revision) }),
         );
         return member.schedulePump();
     }
-  }
-
-  /** Returns whether the client has a watch with this id. */
-  has(watchId: number): boolean {
-    return this.keysOf(watchId) !== undefined;
   }
 
   /** Returns a watch's range, or undefined if there is no such watch. */
@@ -118,16 +121,15 @@ export class ClientWatches {
     this.#stream.close();
     this.#stream = undefined;
     if (this.#isCounted) this.#member.metrics.watchStreams -= 1;
-    this.#member.applying.watchNotifier.removeClient(this.#reauthorize);
+    this.#notifier.removeClient(this.#reauthorize);
     this.#member.schedulePump();
   }
 
   #open(): WatchStream {
-    const { watchNotifier } = this.#member.applying;
     const { store, metrics } = this.#member;
     this.#isCounted = !this.#isGateway();
     if (this.#isCounted) metrics.watchStreams += 1;
-    watchNotifier.addClient(this.#reauthorize);
+    this.#notifier.addClient(this.#reauthorize);
     this.#authStatus = store.auth.status();
     const sink = this.#sink;
     return store.watches.open({
@@ -183,9 +185,5 @@ export class ClientWatches {
     if (rejection !== undefined) return rejection;
     const keys = auth.status().isEnabled ? this.#stream?.keysOf(watchId) : undefined;
     return keys === undefined ? 0 : checkWatch(auth, this.#principals.get(watchId), keys);
-  }
-
-  #header(): ReplyHeader {
-    return this.#member.header(this.#member.store.revision());
   }
 }

@@ -1,6 +1,5 @@
 /** The part of a member that knows the other members, and its own standing among them. */
 
-import type { ReplyHeader } from '../../../include/rpc.ts';
 import type { MemberMaintenance } from '../maintenance/maintenance.ts';
 import { LeaderPriority } from '../membership/leader-priority.ts';
 import { LeaderTransfers } from '../membership/leader-transfers.ts';
@@ -33,10 +32,9 @@ export function createCluster(
   versions: Versions,
   health: MemberMaintenance,
 ): Cluster {
-  const { options, schedulePump, redirect } = loop;
+  const { options, schedulePump, redirect, header } = loop;
   const { raft, store, clock, log, metrics, transport, directory, random, roster } = options;
   const { peerWaitMs, isStandalone, onRemoved, onDiscard, onFatal } = options;
-  const header = (): ReplyHeader => loop.header(store.revision());
   const transfers = new LeaderTransfers({ raft, clock, redirect, header });
   const { successors } = health.fitness;
   const priority = new LeaderPriority({ raft, clock, log, metrics, transport, successors });

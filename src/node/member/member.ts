@@ -57,7 +57,7 @@ import { RequestLatency } from './request-latency.ts';
 import { Ticker } from './ticker.ts';
 import { createWritePath, type WritePath } from './write-path.ts';
 
-/** A running member. Client requests reach its components through admit/handlers.ts. */
+/** A running member. Only the code that connects its parts takes all of it; see MemberLoop. */
 export class Member implements MemberLoop {
   readonly options: MemberOptions;
   readonly raft: core.Raft;
@@ -225,8 +225,8 @@ export class Member implements MemberLoop {
   /** Returns whether the store may be used now. */
   readonly isStoreOpen = (): boolean => !this.#isStopped && !this.isInstalling;
 
-  /** Returns a reply header for a revision. */
-  readonly header = (revision: number): ReplyHeader => {
+  /** Returns a reply header, by default for the current revision. */
+  readonly header = (revision: number = this.store.revision()): ReplyHeader => {
     return {
       clusterId: this.options.clusterId,
       nodeId: this.raft.id,
@@ -346,28 +346,50 @@ export class Member implements MemberLoop {
     }
   };
 
-  /** Does one slice of the store's work, and schedules another pump if more remains. */
+  /**
+   * Does one slice of the store's work, and schedules another pump if more remains. Each step
+   * relies on those before it.
+   */
   #applyAndRespond(): void {
-    const { writes, background, cluster, applying } = this;
+    this.#apply();
+    const hasMore = this.#respond();
+    // The flush comes after the responses, which need only the WAL and must not wait for it.
+    unlessCorrupt(() => this.writes.flushPacer.run(), undefined);
+    // Any step above may have found the store corrupt.
+    this.background.fitness.checkCorruption();
+    if (hasMore || this.applying.applier.canRun) this.schedulePump();
+    // Deletions and compaction come last, so that the watches get their events first.
+    this.applying.removal.run();
+  }
+
+  /** Applies committed entries, and updates what reads and watches are about to consult. */
+  #apply(): void {
+    const { writes, background, applying } = this;
+    // The entries grant and revoke leases, whose deadlines are kept only while leading.
     background.expiry.followTerm();
     const proposalCount = writes.proposals.count;
     unlessCorrupt(() => applying.applier.run(), undefined);
+    // Finished writes leave room in the pipeline for those that wait.
     if (writes.queue.count > 0 && writes.proposals.count < proposalCount) this.schedulePump();
     const { index } = this.store.applied();
     assert(index <= core.commitIndex(this.raft), 'only committed entries are applied', index);
     background.expiry.observeStalls();
     applying.invalidateCaches();
     writes.v2Clock.follow();
-    cluster.standing.update(this.#hasCaughtUp);
-    const isReauthorizing = applying.watchNotifier.reauthorize();
+  }
+
+  /** Serves all that waits for the applied entries. Returns whether work remains. */
+  #respond(): boolean {
+    const { watchNotifier } = this.applying;
+    // The requests that this releases may be reads or new watches.
+    this.cluster.standing.update(this.#hasCaughtUp);
+    // A watch whose permission was just revoked ends before events are delivered.
+    const isReauthorizing = watchNotifier.reauthorize();
     const hasReads = this.readServer.run();
-    const hasUndelivered = applying.watchNotifier.notify();
+    const hasUndelivered = watchNotifier.notify();
+    // A forwarded write is acknowledged only once this member's reads and watches show it.
     this.onApplied();
-    unlessCorrupt(() => writes.flushPacer.run(), undefined);
-    background.fitness.checkCorruption();
-    if (hasUndelivered || applying.applier.canRun || hasReads || isReauthorizing)
-      this.schedulePump();
-    applying.removal.run();
+    return isReauthorizing || hasReads || hasUndelivered;
   }
 
   #processAllReady(): void {

@@ -68,12 +68,17 @@ export type MemberOptions = {
   readonly onFatal: (cause: unknown) => void;
 };
 
-/** The member as its parts see it. Its functions are bound, so they can be passed on. */
+/** The member as its parts and handlers see it. Its functions are bound, to be passed on. */
 export type MemberLoop = {
   readonly options: MemberOptions;
+  readonly raft: core.Raft;
+  readonly store: Store;
+  readonly metrics: NodeMetrics;
   readonly isStopped: boolean;
+  readonly isInstalling: boolean;
+  readonly isCorrupt: boolean;
   readonly isStoreOpen: () => boolean;
   readonly schedulePump: () => void;
-  readonly header: (revision: number) => ReplyHeader;
+  readonly header: (revision?: number) => ReplyHeader;
   readonly redirect: (responder: Responder, id: number) => void;
 };

@@ -12,7 +12,7 @@ import { FrameType, type Reply } from '../../../include/rpc.ts';
 import { fullPlacement, placementOf } from '../../../src/base/placement.ts';
 import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
 import { rejectIfUnavailable } from '../../../src/node/admit/checks.ts';
-import { handleMemberChange, handleRead, handleWrite } from '../../../src/node/admit/handlers.ts';
+import { handleRead, handleWrite } from '../../../src/node/admit/handlers.ts';
 import type { Member } from '../../../src/node/member/member.ts';
 import { nodeOf } from '../../../src/node/peers/nodes-conf.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
@@ -75,7 +75,8 @@ export function changeMembers(
     const { member } = run;
     const responder = responderOf(run, () => {});
     if (!member || rejectIfUnavailable(member, responder, 3, FrameType.MemberChange)) return;
-    handleMemberChange(member, responder, 3, request);
+    member.cluster.membership.change(responder, 3, request);
+    member.schedulePump();
   });
 }
 

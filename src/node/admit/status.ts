@@ -1,0 +1,45 @@
+/** Reports a member's status and metrics, which draw on all of its parts. */
+
+import type { MetricFamily } from '../../../include/metrics.ts';
+import type { NodeStatus } from '../../../include/node.ts';
+import { reportAlarms } from '../../base/alarms.ts';
+import { clientFamilies } from '../clients/client-families.ts';
+import type { Member } from '../member/member.ts';
+import { memberFamilies } from '../metrics/member-families.ts';
+import * as core from '../raft/raft.ts';
+
+/** Returns this member's metrics. */
+export function metricsOf(member: Member): MetricFamily[] {
+  const { clients, options } = member;
+  return [
+    ...memberFamilies(member, statusOf(member)),
+    ...clientFamilies(clients, options.limits.limitLabels),
+    ...options.collectExternalMetrics(),
+  ];
+}
+
+/** Returns this member's status. */
+export function statusOf(member: Member): NodeStatus {
+  const { options, raft, store, background } = member;
+  const status = core.raftStatus(raft);
+  return {
+    clusterId: options.clusterId,
+    nodeId: raft.id,
+    version: options.version,
+    protocolVersion: options.protocolVersion,
+    clusterVersion: store.clusterVersion(),
+    role: status.role,
+    isLearner: status.isLearner,
+    leader: status.leader,
+    term: status.term,
+    lastIndex: status.lastIndex,
+    commitIndex: status.commitIndex,
+    appliedIndex: store.applied().index,
+    revision: store.revision(),
+    compactRevision: Math.max(0, store.compactRevision()),
+    ...store.size(),
+    quotaBytes: options.maintenance.quotaBytes,
+    ...reportAlarms(background.maintenance.alarms),
+    peers: options.transport.peers(),
+  };
+}
