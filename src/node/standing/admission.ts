@@ -31,6 +31,7 @@ import { hasCaughtUp } from '../peers/catch-up.ts';
 import { withInitialUrls } from '../peers/roster.ts';
 import type { Transport } from '../peers/transport.ts';
 import type { Versions } from '../peers/versions.ts';
+import { isSoleVoter } from '../raft/incarnations.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import type { IncarnationGuard } from './incarnation-guard.ts';
@@ -86,6 +87,7 @@ export class Admission {
     if (changed.length === 0 || !versions.admitsVersion(INCARNATIONS_VERSION)) {
       return core.lastIndex(raft) > lastIndex;
     }
+    assert(core.isSelfAdmitted(raft), 'only an admitted directory admits others');
     const kept = current?.members.filter(({ id }) => !changed.some((each) => each.id === id));
     const members = [...(kept ?? []), ...changed].sort((a, b) => a.id - b.id);
     const { configuration: before } = raft;
@@ -132,6 +134,7 @@ export class Admission {
     assert(raft.progress.get(id)?.isLearner === true, 'a new directory commits no probe', id);
     const probe = this.#probes.get(id);
     if (probe?.incarnation === incarnation && probe.term === raft.term) {
+      assert(probe.index <= core.lastIndex(raft), 'a leader keeps the probes of its term', id);
       return probe.index <= core.commitIndex(raft);
     }
     if (core.propose(raft, EntryType.Empty, Buffer.alloc(0)) === ProposeResult.Accepted) {
@@ -142,9 +145,16 @@ export class Admission {
 
   /** Logs a member's new record, and ends or checks what the cluster knew of its old store. */
   #follow(record: IncarnationRecord, before: IncarnationRecord | undefined): void {
-    const { log, incarnationGuard, health } = this.#options;
+    const { raft, log, incarnationGuard, health } = this.#options;
     const { id: peer, incarnation, isAdmitted } = record;
     if (before === undefined) return;
+    const isOneStep = isAdmitted && incarnation !== before.incarnation;
+    assert(
+      !isOneStep || isSoleVoter(raft.configuration, peer),
+      'exclusion precedes admission',
+      peer,
+    );
+    assert(isAdmitted || peer !== raft.id, 'a leader never excludes itself');
     const hasNewStore = incarnationGuard.hasStartedEmpty(peer);
     if (incarnation !== before.incarnation && hasNewStore) health.disarmAlarmsOf(peer);
     if (!isAdmitted) return log.warn('member has a new data directory, catching it up', { peer });

@@ -166,6 +166,9 @@ export class IncarnationGuard {
     this.#checkPosition(peer, own, theirs);
     if (standing.conflict !== undefined) throw stoppedError(raft.id);
     if (theirs.evidence.isStopped) throw stoppedError(peer);
+    assert(!areForeign(own, theirs), 'Raft hears only from its own history', peer);
+    const known = this.#peers.get(peer)?.incarnation;
+    assert(known === theirs.incarnation, 'a connection leads to the known directory', peer);
     core.setDirectoryClaim(raft, peer, theirs);
     onChanged();
   }
@@ -214,6 +217,8 @@ export class IncarnationGuard {
   tick(): void {
     const { raft, standing } = this.#options;
     if (raft.claim === undefined || standing.conflict !== undefined) return;
+    const isRecorded = raft.claim.incarnation === this.#own.incarnation || raft.isDiverged;
+    assert(isRecorded, 'a member runs under the incarnation that its directory records');
     if (this.#own.isRejoining && this.#hasRejoined()) this.#finishRejoining();
     this.#logAdmission();
     if (this.#history !== standing.history) this.#announceHistory();
@@ -298,6 +303,7 @@ export class IncarnationGuard {
       const { progress } = this.#options.raft;
       for (const id of this.#peers.keys()) if (!progress.has(id)) this.#peers.delete(id);
     }
+    assert(this.#peers.size < INTRODUCTIONS_MAX, 'the introductions are bounded', this.#peers.size);
     const known = this.#peers.get(peer);
     const isFirst = known?.incarnation !== theirs.incarnation;
     const hasStartedEmpty = isFirst ? !showsData(theirs) : known.hasStartedEmpty;
@@ -361,6 +367,7 @@ export class IncarnationGuard {
     });
     this.#isLate = false;
     this.#rejoinAs(generateReplacement(random));
+    assert(raft.isDiverged || !core.isSelfAdmitted(raft), 'a rolled-back directory has no vote');
   }
 
   #hasRejoined(): boolean {

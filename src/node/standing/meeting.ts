@@ -9,7 +9,7 @@ import { isUnusedAfter } from './evidence.ts';
 import type { ForeignNodes } from './foreign-nodes.ts';
 import { areOfDifferentClusters, type FullIntroduction } from './introductions.ts';
 import type { Standing } from './standing.ts';
-import { judgeRival, Verdict } from './verdict.ts';
+import { descendsFrom, judgeRival, Verdict } from './verdict.ts';
 
 /** What a meeting needs from its member. */
 export type MeetingHost = {
@@ -47,13 +47,14 @@ export function meetForeignNode(
   foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember });
   const isAcrossRestore = areOfDifferentClusters(own, theirs);
   const isProvisional = isRestoreUnused(host);
-  const verdict = judgeRival(own, theirs, {
+  const meeting = {
     isAcrossRestore,
     isProvisional,
     isInMembersPlace: isDialled && isIdConfirmed && own.recorded !== NO_INCARNATION,
     hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,
     isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.occupy(id)),
-  });
+  };
+  const verdict = judgeRival(own, theirs, meeting);
   if (verdict === Verdict.Rejoin) {
     assert(own.evidence.isBlank || isProvisional, 'no write is given up', peer);
     // Nothing may be acknowledged between now and the restart.
@@ -61,6 +62,10 @@ export function meetForeignNode(
     const reason = `node ${peer} belongs to an older cluster of which this node is a member`;
     host.onDiscard(reason, isAcrossRestore ? theirs.ids?.clusterId : undefined);
   } else if (verdict !== Verdict.Continue) {
+    const isReplaced = meeting.isInMembersPlace && descendsFrom(theirs, own);
+    assert(verdict !== Verdict.Superseded || isReplaced, 'only a successor supersedes', peer);
+    const isMajority = meeting.hasSeveralVoters && !meeting.isOutnumbered;
+    assert(isReplaced || !isMajority, 'a stranger never stops a majority of several voters', peer);
     const conflict = { kind: verdict, peer, history: theirs.cluster };
     host.stop(conflict);
     if (verdict === Verdict.Superseded) {

@@ -17,6 +17,7 @@ import {
   type LogIndex,
   MEMBER_TIMEOUT_MS,
   NO_INCARNATION,
+  NO_NODE,
   type NodeId,
   READS_WAITING_MAX,
 } from '../../../include/node.ts';
@@ -133,9 +134,11 @@ export class Standing {
     const { raft, store, transport } = this.#options;
     const isStopped = this.#conflict !== undefined;
     const commitIndex = core.commitIndex(raft);
+    const commitTerm = core.entryTerm(raft, commitIndex);
+    assert(commitTerm !== undefined, 'the log holds the term of its commit index', commitIndex);
     return {
       commitIndex,
-      commitTerm: core.entryTerm(raft, commitIndex) ?? 0,
+      commitTerm,
       generation: generationOf(committedConfiguration(raft)),
       relation: relationTo(raft, peer),
       hasMajority: !isStopped && hasMajority(raft, transport.peers()),
@@ -172,6 +175,7 @@ export class Standing {
 
   /** Marks the member as behind until the store holds the entry that admits its directory. */
   awaitAdmission(): void {
+    assert(this.#options.raft.claim !== undefined, 'only a directory with a claim is admitted');
     this.#awaitsAdmission = true;
   }
 
@@ -240,8 +244,10 @@ export class Standing {
 
   #enter(conflict: Conflict): void {
     const { raft, log } = this.#options;
+    assert(this.#conflict === undefined, 'the first conflict is the one that is kept');
     this.#conflict = conflict;
     core.withdraw(raft);
+    assert(raft.isDiverged && raft.leader === NO_NODE, 'a member with a conflict is out of Raft');
     log.error('member stopped serving', {
       conflict: conflict.kind,
       reason: describeConflict(conflict),

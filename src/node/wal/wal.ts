@@ -111,6 +111,7 @@ export class Wal {
   readonly #spare: Group[] = [];
   #inFlight: Group | undefined;
   #ticket = 0;
+  #syncedTicket = 0;
   #pendingBytes = 0;
   /** The segment whose deletion is in flight. */
   #removing: Segment | undefined;
@@ -121,6 +122,15 @@ export class Wal {
   constructor(options: WalOptions, recovered: Recovered, end: LogEnd) {
     const { hardState, snapshot, entries } = recovered;
     const contents = { hardState, base: end.marker, lastIndex: snapshot.index + entries.length };
+    const { lastIndex } = contents;
+    assert(
+      end.marker.index <= snapshot.index,
+      'the log starts at or after its marker',
+      snapshot.index,
+    );
+    assert((entries.at(-1)?.index ?? lastIndex) === lastIndex, 'recovery leaves no gap', lastIndex);
+    assert(hardState.commit >= snapshot.index, 'a marker is committed', hardState.commit);
+    assert(hardState.commit <= lastIndex, 'the log holds its committed entries', hardState.commit);
     this.#options = options;
     this.#disk = options.disk;
     this.#segmentBytes = options.segmentBytes ?? WAL_SEGMENT_BYTES;
@@ -308,11 +318,14 @@ export class Wal {
       this.#rotateGroup();
       this.#start(this.#full.pop()!, GroupFlag.CleanShutdown);
     } else if (this.#state === WalState.Finishing && this.#removing === undefined) {
+      assert(this.#syncedTicket === this.#ticket, 'a clean shutdown syncs every append');
       this.#finishClosing();
     }
   }
 
   #start(group: Group, flags: number): void {
+    assert(this.#inFlight === undefined, 'one group is written at a time');
+    assert(group !== this.#openGroup, 'nothing is appended to a group in flight');
     this.#inFlight = group;
     const endRecordBytes = WAL_BLOCK_BYTES;
     const fits =
@@ -322,6 +335,8 @@ export class Wal {
   }
 
   #write(group: Group, flags: number): void {
+    assert(this.#offset % WAL_BLOCK_BYTES === 0, 'a write touches no synced block', this.#offset);
+    assert(this.#offset <= this.#allocatedBytes, 'a segment has no hole', this.#offset);
     const { hardState } = this.#appended;
     const pieces = finalizeGroup(group, {
       group: this.#nextGroup,
@@ -346,15 +361,11 @@ export class Wal {
     this.#allocatedBytes = allocatedAfter(this.#offset, this.#allocatedBytes);
     this.#nextGroup += 1;
     this.#pendingBytes -= group.payloadBytes;
-    assert(
-      this.#pendingBytes >= 0,
-      'the count of pending WAL bytes is not negative',
-      this.#pendingBytes,
-    );
     if (group.lastIndex >= 0) this.#written.lastIndex = group.lastIndex;
     updateLastIndexes(this.#segments, group.supersedesFrom, group.lastIndex);
     if (group.base !== undefined) this.#written.base = group.base;
     const { ticket } = group;
+    this.#checkWritten(ticket);
     resetGroup(group);
     if (this.#spare.length < SPARE_GROUPS_MAX) this.#spare.push(group);
     this.#inFlight = undefined;
@@ -363,6 +374,17 @@ export class Wal {
     // Start the next write first, so that it runs while the owner handles this completion.
     this.#pump();
     if (ticket > 0) this.#options.onSynced(ticket);
+  }
+
+  /** Checks what a completed write has made durable, before the owner relies on it. */
+  #checkWritten(ticket: number): void {
+    const { base, lastIndex } = this.#written;
+    assert(ticket === 0 || ticket > this.#syncedTicket, 'tickets are synced in order', ticket);
+    this.#syncedTicket = Math.max(this.#syncedTicket, ticket);
+    assert(base.index <= lastIndex, 'a marker is written after its entries', base.index, lastIndex);
+    const hasMore = this.#full.length > 0 || this.#openGroup.payloadBytes > 0;
+    assert(hasMore ? this.#pendingBytes >= 0 : this.#pendingBytes === 0, 'pending bytes add up');
+    assert(hasMore || lastIndex === this.#appended.lastIndex, 'no entry is left out', lastIndex);
   }
 
   /**
@@ -409,6 +431,8 @@ export class Wal {
   }
 
   #switchSegment({ head, path, file, initialContent }: CreatedSegment): void {
+    assert(head.sequence === this.#segments.at(-1)!.sequence + 1, 'segments are consecutive', path);
+    assert(head.firstGroup === this.#nextGroup, 'groups are consecutive across segments', path);
     this.#disk.closeNow(this.#file);
     this.#segments.push({ sequence: head.sequence, path, lastIndex: 0 });
     this.#file = file;
@@ -425,6 +449,7 @@ export class Wal {
     if (segment === undefined) return;
     this.#removing = segment;
     this.#segments.shift();
+    assert(this.#segments.length > 0, 'the open segment is never removed', segment.path);
     this.#disk.remove(segment.path, (error) => {
       this.#removing = undefined;
       if (error !== null) return this.#fail(error, 'a WAL segment could not be removed');
