@@ -49,9 +49,6 @@ export const ALARM_KIND_NAMES: Readonly<Record<ReportedAlarm['kind'], string>> =
   [STALLED]: 'STALLED',
 };
 
-/** The first protocol version whose clients can decode STALLED. */
-export const STALLED_ALARM_VERSION = 6;
-
 /** An alarm. A member has at most one of each kind. */
 export type Alarm = { readonly nodeId: NodeId; readonly kind: AlarmKind };
 

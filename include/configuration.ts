@@ -35,7 +35,7 @@ export type Configuration = {
   readonly learners: readonly NodeId[];
   /** Member metadata; undefined where only the ids matter. */
   readonly roster?: Roster;
-  /** The data directories that may vote. Requires a roster and INCARNATIONS_VERSION or later. */
+  /** The data directories that may vote. Requires a roster and protocol version 6 or later. */
   readonly incarnations?: Incarnations;
 };
 
@@ -94,9 +94,6 @@ export const MEMBER_URLS_MAX = 16;
 
 /** Maximum bytes of a member's URL in UTF-8: a scheme, the longest host name and a port. */
 export const MEMBER_URL_BYTES_MAX = 300;
-
-/** The protocol version from which member records and membership changes may carry URLs. */
-export const MEMBER_URLS_VERSION = 6;
 
 /** Maximum bytes of a member's name in UTF-8. */
 export const MEMBER_NAME_BYTES_MAX = 255;

@@ -49,9 +49,6 @@ export type FinishedDeletion = {
   readonly answer: DeleteRangeResult | ErrorCode;
 };
 
-/** The first protocol version whose watches handle a revision that deletions share. */
-export const SHARED_DELETIONS_VERSION = 6;
-
 /** A store's incremental deletions in progress. */
 export type Deletions = {
   readonly count: () => number;

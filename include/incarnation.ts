@@ -29,9 +29,6 @@ export const NO_INCARNATION = 0;
 /** The largest incarnation. */
 export const INCARNATION_MAX: number = 2 ** 48 - 1;
 
-/** The protocol version that introduced incarnations. */
-export const INCARNATIONS_VERSION = 6;
-
 /** The data directory that a member runs on. */
 export type DirectoryClaim = {
   readonly incarnation: Incarnation;
@@ -66,8 +63,8 @@ export type Introduction = DirectoryClaim & {
   readonly isUpgraded: boolean;
   /** The incarnation that the sender has recorded for the receiver, or NO_INCARNATION. */
   readonly recorded: Incarnation;
-  /** Only between members of STANDING_VERSION or later. */
+  /** Only between members that support the feature 'standing'. */
   readonly evidence?: Evidence;
-  /** Only between members of CLUSTER_IDS_VERSION or later. */
+  /** Only between members that support the feature 'cluster-ids'. */
   readonly ids?: ClusterIds;
 };

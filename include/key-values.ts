@@ -12,10 +12,7 @@ export const REQUEST_BYTES_MAX = 1_572_864;
 /** Maximum bytes of a key: the request limit. The revision record format allows up to 2^23 - 1. */
 export const KEY_BYTES_MAX: number = REQUEST_BYTES_MAX;
 
-/** The first protocol version that allows keys longer than OLD_KEY_BYTES_MAX. */
-export const LONG_KEYS_VERSION = 5;
-
-/** Maximum bytes of a key while any member is older than LONG_KEYS_VERSION. */
+/** Maximum bytes of a key while any member runs a protocol version below 5. */
 export const OLD_KEY_BYTES_MAX = 1_900;
 
 /** A key and its value as of some revision (etcd mvccpb.KeyValue). */
@@ -240,9 +237,6 @@ export const TXN_RESULT_BYTES_MAX = 64 * 1024 * 1024;
  * transaction with more is rejected with RequestTooLarge, since the copies are written in one step.
  */
 export const TXN_COPIED_BYTES_MAX = 32 * 1024 * 1024;
-
-/** The cluster version from which TXN_COPIED_BYTES_MAX applies. */
-export const COPIED_BYTES_VERSION = 6;
 
 /**
  * Maximum nesting depth of transactions, counting the outermost. TXN_OPS_MAX also bounds it. A

@@ -359,7 +359,7 @@ export type Store = {
   readonly listSessions: (from: number) => SessionListResult;
   /** The incremental deletions in progress. */
   readonly deletions: Deletions;
-  /** Applies a stamp, in Unix milliseconds. Does nothing below STAMPS_VERSION. */
+  /** Applies a stamp, in Unix milliseconds. Does nothing unless the cluster supports stamps. */
   readonly stamp: (timeMs: number) => void;
   /** Returns the times of revisions, and the revision at a time. */
   readonly times: (request: TimesRequest) => TimesResult | ErrorCode;

@@ -63,8 +63,5 @@ export const REQUEST_BYTES_CEILING: number = 10 * 1024 * 1024;
 /** The maximum for `txnOpsMax`. Decoders reject larger counts. */
 export const TXN_OPS_CEILING: number = TXN_PARTS_MAX;
 
-/** The first protocol version that accepts more than REQUEST_BYTES_MAX and TXN_OPS_MAX. */
-export const LARGER_REQUESTS_VERSION = 5;
-
 /** Bytes allowed for a request's envelope, in a native frame and in a gRPC message (as in etcd). */
 export const ENVELOPE_BYTES: number = 512 * 1024;

@@ -76,8 +76,5 @@ export type TokenBearer = { readonly token: string };
  */
 export type ForwardedPrincipal = Identity | TokenBearer | typeof CLUSTER;
 
-/** Since this version, a joining server that knows the cluster id finds a started member. */
-export const JOINER_LOOKUP_VERSION = 7;
-
 /** The principal that stands for an anonymous client in an envelope. */
 export const ANONYMOUS: Identity = { user: '', authRevision: 0, isVouchedFor: true };

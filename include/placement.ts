@@ -11,9 +11,6 @@ export type Placement = {
   readonly leaderPriority?: number;
 };
 
-/** The cluster version from which members may have a zone or a leader priority. */
-export const PLACEMENT_VERSION = 7;
-
 /** Maximum length of a zone's name, as for the value of a Kubernetes label. */
 export const ZONE_BYTES_MAX = 63;
 

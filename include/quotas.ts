@@ -12,15 +12,6 @@
 import type { ErrorCode } from './error-codes.ts';
 import type { PutRequest } from './key-values.ts';
 
-/** The first cluster version with quotas and rate limits. */
-export const QUOTAS_VERSION = 7;
-
-/** The first cluster version in which a full quota admits the claims of a work queue's jobs. */
-export const JOB_MARKERS_VERSION = 8;
-
-/** The first protocol version in which a watch can be marked as resumed. */
-export const RESUMED_WATCH_VERSION = 8;
-
 /** Maximum prefix quotas in a cluster. */
 export const PREFIX_QUOTAS_MAX = 1_000;
 

@@ -5,9 +5,6 @@
  * has done so within STAMP_INTERVAL_MS. Every member applies the stamps to an index in its store.
  */
 
-/** The protocol version from which leaders write stamps, and stores index them. */
-export const STAMPS_VERSION = 7;
-
 /** Milliseconds for which a stamp dates the writes that follow it in its term. */
 export const STAMP_INTERVAL_MS = 100;
 

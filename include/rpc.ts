@@ -12,7 +12,7 @@ import type { Introduction } from './incarnation.ts';
 import type { NodeId } from './node.ts';
 
 export * from './errors.ts';
-export * from './frame-types.ts';
+export * from './features.ts';
 export * from './login.ts';
 export * from './members.ts';
 export * from './messages.ts';
@@ -23,8 +23,7 @@ export const HELLO_MAGIC = 0x4b56_524d;
 
 /**
  * The current protocol version. A connection uses the lower of its two sides' versions, which
- * allows rolling upgrades between adjacent releases. frame-types.ts lists the version that
- * introduced each frame.
+ * allows rolling upgrades between adjacent releases. features.ts tells what each version adds.
  */
 export const PROTOCOL_VERSION = 8;
 
@@ -206,9 +205,9 @@ export type Hello = {
   readonly nodeId: NodeId;
   /** The intended receiver; NO_NODE for any node. */
   readonly targetId: NodeId;
-  /** Only in the response to a peer that speaks INCARNATIONS_VERSION. */
+  /** Only in the response to a peer that supports 'incarnations'. */
   readonly introduction?: Introduction;
-  /** Only in the response to a client that speaks STANDING_VERSION. */
+  /** Only in the response to a client that supports 'standing'. */
   readonly lineage?: Lineage;
 };
 

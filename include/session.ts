@@ -54,12 +54,6 @@ export const ALL_RESPONSES_BYTES_MAX = 64 * 1024 * 1024;
  */
 export const ALL_RESPONSES_MAX = 524_288;
 
-/**
- * The first protocol version that enforces the limits across all sessions. Eviction follows log
- * order, so all members must start at the same entry.
- */
-export const RESPONSE_LIMITS_VERSION = 3;
-
 /** Maximum sessions returned per SessionListRequest, which takes about 1 ms. */
 export const SESSION_LIST_MAX = 1_000;
 

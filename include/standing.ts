@@ -5,12 +5,6 @@
  * A history is identified by Incarnations.cluster, together with the cluster id.
  */
 
-/** The protocol version from which an introduction carries Evidence. */
-export const STANDING_VERSION = 7;
-
-/** The protocol version from which an introduction carries ClusterIds. */
-export const CLUSTER_IDS_VERSION = 8;
-
 /**
  * Milliseconds for which an empty or forced member waits for peers to dial it before it takes part
  * in an election. It exceeds RECONNECT_MAX_MS by the time for a handshake.

@@ -60,9 +60,6 @@ export const V2_WAIT_EVENTS_MAX = 100;
 /** Maximum files and directories expired per log entry. If more are due, another entry follows. */
 export const V2_EXPIRE_NODES_MAX = 1_000;
 
-/** From this cluster version on, large directories are removed in steps, with stored progress. */
-export const V2_STEPPED_REMOVAL_VERSION = 6;
-
 /** The HTTP method of a v2 write. */
 export const V2Method = { Put: 1, Post: 2, Delete: 3 } as const;
 /** One of the values of V2Method. */

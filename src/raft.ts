@@ -6,6 +6,7 @@
  * serialize field by field. `step` and `ready` below shadow the core's functions to convert them.
  */
 
+import { sinceVersion } from '../include/features.ts';
 import type { CoreReady } from '../include/node.ts';
 import type { Message, Ready } from '../include/raft.ts';
 import { packMessage, unpackMessage } from './base/raft-message.ts';
@@ -37,6 +38,12 @@ export function ready(raft: core.Raft): Ready {
 function hasNoMessages(output: CoreReady): output is Ready<never> {
   return output.messages.length === 0 && output.messagesAfterSync.length === 0;
 }
+
+/** The protocol version that introduced incarnations. */
+export const INCARNATIONS_VERSION: number = sinceVersion('incarnations');
+
+/** The protocol version from which member records and membership changes may carry URLs. */
+export const MEMBER_URLS_VERSION: number = sinceVersion('member-urls');
 
 /** @deprecated Use reportMessagesDropped. For a peer that is unreachable, call peerLost. */
 export const peerUnreachable: typeof core.reportMessagesDropped = core.reportMessagesDropped;

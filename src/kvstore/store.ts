@@ -18,16 +18,14 @@ import {
   OpKind,
   type PutRequest,
   type PutResult,
-  RESPONSE_LIMITS_VERSION,
   type SnapshotReader,
   type SnapshotWriter,
-  STAMPS_VERSION,
   type Store,
   type StoreLocation,
   Table,
 } from '../../include/kvstore.ts';
 import type { LogIndex } from '../../include/node.ts';
-import type { ErrorCode } from '../../include/rpc.ts';
+import { type ErrorCode, supports } from '../../include/rpc.ts';
 import { assert } from '../base/assert.ts';
 import { createAuth } from './auth/store-auth.ts';
 import { Halt } from './halt-on-corruption.ts';
@@ -248,7 +246,7 @@ class OpenStore {
 
   stamp(timeMs: number): void {
     const { clusterVersion, revision } = this.state;
-    if (clusterVersion < STAMPS_VERSION) return;
+    if (!supports(clusterVersion, 'stamps')) return;
     this.state.hasOpenEffects = true;
     addStamp(this.state, { revision, timeMs });
   }
@@ -261,9 +259,9 @@ class OpenStore {
     saveClusterVersion(map, version);
     markDowngrading(this.state, false);
     // An older release that replays a downgrade from a backup leaves the stamps in place.
-    if (clusterVersion < STAMPS_VERSION) dropAllStamps(this.state);
+    if (!supports(clusterVersion, 'stamps')) dropAllStamps(this.state);
     const isReached =
-      version >= RESPONSE_LIMITS_VERSION && clusterVersion < RESPONSE_LIMITS_VERSION;
+      supports(version, 'response-limits') && !supports(clusterVersion, 'response-limits');
     if (isReached) startLimitingResponses(this.state);
   }
 

@@ -16,13 +16,11 @@ import type { Log } from '../../include/log.ts';
 import type { MetricFamily } from '../../include/metrics.ts';
 import {
   type CoreMessage,
-  INCARNATIONS_VERSION,
   type Introduction,
   type MemberRecord,
   type NodeId,
   type PeerStatus,
   Role,
-  STANDING_VERSION,
 } from '../../include/node.ts';
 import {
   CloseReason,
@@ -33,6 +31,7 @@ import {
   PEER_SILENCE_MAX_MS,
   type Redirect,
   type RelayedClient,
+  supports,
 } from '../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../include/tls.ts';
 import { assert } from '../base/assert.ts';
@@ -441,7 +440,7 @@ export class Network {
   /** Links are created before the member is attached, and dial only afterwards. */
   #introducer(): Introducer | undefined {
     const { protocolVersion, clusterId } = this.#options;
-    if (protocolVersion < INCARNATIONS_VERSION) return undefined;
+    if (!supports(protocolVersion, 'incarnations')) return undefined;
     const guard = () => this.#member!.cluster.incarnationGuard;
     const checkRestored = (peer: Introduction | undefined): void => {
       if (peer?.ids?.bornId === clusterId) this.#followRestore(peer.ids.clusterId);
@@ -484,7 +483,8 @@ export class Network {
    */
   #handleRejection(error: KvorumError | undefined): void {
     if (error?.code !== ErrorCode.MemberRemoved) return;
-    if (this.#options.store.clusterVersion() < STANDING_VERSION) this.#member?.options.onRemoved();
+    if (!supports(this.#options.store.clusterVersion(), 'standing'))
+      this.#member?.options.onRemoved();
   }
 
   #statuses(): PeerStatus[] {

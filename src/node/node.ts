@@ -14,7 +14,6 @@ import {
   ELECTION_MS,
   FOUNDING_WAIT_MS,
   HEARTBEAT_MS,
-  INCARNATIONS_VERSION,
   INFLIGHT_BYTES_MAX,
   INFLIGHT_MESSAGES_MAX,
   LOST_LEADER_STAGGER_MS,
@@ -23,7 +22,7 @@ import {
   TICK_MS,
   UNCOMMITTED_BYTES_MAX,
 } from '../../include/node.ts';
-import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { ErrorCode, KvorumError, PROTOCOL_VERSION, supports } from '../../include/rpc.ts';
 import { isMember } from '../base/configuration.ts';
 import { hasCode, messageOf } from '../base/errors.ts';
 import { memoryBudget } from '../base/memory.ts';
@@ -339,7 +338,7 @@ async function stopNode(
   const { store, wal, directory } = storage;
   const truncateLog = member.isInstalling ? undefined : planRollback(member.raft, store, wal);
   const dropsIncarnations =
-    truncateLog !== undefined && store.clusterVersion() < INCARNATIONS_VERSION;
+    truncateLog !== undefined && !supports(store.clusterVersion(), 'incarnations');
   await closeStorage(storage, truncateLog, () => {
     if (dropsIncarnations && wal.pendingBytes === 0) directory.saveFormat(false);
     onClosed();

@@ -2,15 +2,14 @@
 
 import type { Log } from '../../include/log.ts';
 import type { MetricFamily } from '../../include/metrics.ts';
-import {
-  type ClusterConfig,
-  type FoundingObstacle,
-  INCARNATIONS_VERSION,
-  type MaintenanceSettings,
-  type NodeId,
-  type ReadMode,
+import type {
+  ClusterConfig,
+  FoundingObstacle,
+  MaintenanceSettings,
+  NodeId,
+  ReadMode,
 } from '../../include/node.ts';
-import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { PROTOCOL_VERSION, supports } from '../../include/rpc.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
@@ -119,5 +118,5 @@ export type NodeMachine = {
 
 /** Returns whether the node's protocol version supports incarnations. */
 export function hasIncarnations({ protocolVersion = PROTOCOL_VERSION }: NodeOptions): boolean {
-  return protocolVersion >= INCARNATIONS_VERSION;
+  return supports(protocolVersion, 'incarnations');
 }

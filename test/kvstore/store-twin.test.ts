@@ -4,14 +4,8 @@
  */
 
 import t from 'tap';
-import {
-  type LongRead,
-  type RangeRequest,
-  type RangeResult,
-  RESPONSE_LIMITS_VERSION,
-  type Store,
-} from '../../include/kvstore.ts';
-import { ErrorCode } from '../../include/rpc.ts';
+import type { LongRead, RangeRequest, RangeResult, Store } from '../../include/kvstore.ts';
+import { ErrorCode, sinceVersion } from '../../include/rpc.ts';
 import { createRandom, type Random } from '../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../src/kvstore/store.ts';
@@ -253,7 +247,7 @@ t.test(
         const command = draw(random, model);
         for (const store of [eager, lazy]) {
           command(new PatientMachine(store, () => store.deletions.step()));
-          if (step === boundAt) store.raiseClusterVersion(RESPONSE_LIMITS_VERSION);
+          if (step === boundAt) store.raiseClusterVersion(sinceVersion('response-limits'));
           store.setApplied({ index: model.index, term: 1, configuration: CONFIGURATION });
         }
         command(model);

@@ -16,7 +16,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { SnapshotFormat } from '../../../include/client.ts';
-import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { ErrorCode, KvorumError, PROTOCOL_VERSION, supports } from '../../../include/rpc.ts';
 
 /**
  * The newest format version. It covers the layout and everything that the stream may hold, so that
@@ -26,9 +26,6 @@ import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.t
  *   2  the same layout; may hold users, v2 keys and long keys, and needs protocol version 6
  */
 export const SNAPSHOT_FILE_VERSION = 2;
-
-/** The first cluster version whose backups have format 2. */
-const FORMAT_2_CLUSTER_VERSION = 6;
 
 /** Size of the file header. */
 export const SNAPSHOT_HEADER_BYTES = 24;
@@ -61,7 +58,7 @@ export class SnapshotFileWriter implements SnapshotFormat {
    *   gets the format that its older release can restore.
    */
   constructor(clusterVersion: number = PROTOCOL_VERSION) {
-    this.#version = clusterVersion < FORMAT_2_CLUSTER_VERSION ? 1 : SNAPSHOT_FILE_VERSION;
+    this.#version = supports(clusterVersion, 'snapshot-format-2') ? SNAPSHOT_FILE_VERSION : 1;
   }
 
   /** Returns the file header. */

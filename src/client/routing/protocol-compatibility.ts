@@ -1,8 +1,5 @@
 /** Adapts requests to the protocol version of the node that receives them. */
 
-import { MEMBER_URLS_VERSION } from '../../../include/node.ts';
-import { PLACEMENT_VERSION } from '../../../include/placement.ts';
-import { RESUMED_WATCH_VERSION } from '../../../include/quotas.ts';
 import {
   ErrorCode,
   FrameType,
@@ -10,7 +7,7 @@ import {
   type MemberChangeRequest,
   type OwnRequest,
   type Request,
-  sinceVersion,
+  supports,
 } from '../../../include/rpc.ts';
 import { omitUrls } from '../../base/member-urls.ts';
 import { hasPlacement } from '../../base/placement.ts';
@@ -37,17 +34,17 @@ export function adaptRequest(connection: Connection, request: Request): Request 
   if (!supportsFrame(connection, type)) throw new KvorumError(ErrorCode.ClusterTooOld);
   const version = connection.hello?.version ?? 0;
   const isPlaced = own.type === FrameType.MemberChange && own.body.steps.some(hasPlacement);
-  if (isPlaced && version < PLACEMENT_VERSION) throw new KvorumError(ErrorCode.ClusterTooOld);
+  if (isPlaced && !supports(version, 'placement')) throw new KvorumError(ErrorCode.ClusterTooOld);
   const adapted = withKnownFields(own, version);
   if (request.type !== FrameType.As || !supportsFrame(connection, FrameType.As)) return adapted;
   return adapted === own ? request : ({ ...request, request: adapted } as Request);
 }
 
 function withKnownFields(own: OwnRequest, version: number): OwnRequest {
-  if (own.type === FrameType.MemberChange && version < MEMBER_URLS_VERSION) {
+  if (own.type === FrameType.MemberChange && !supports(version, 'member-urls')) {
     return { type: own.type, body: withAddressesOnly(own.body) };
   }
-  if (own.type === FrameType.WatchCreate && version < RESUMED_WATCH_VERSION) {
+  if (own.type === FrameType.WatchCreate && !supports(version, 'resumed-watch')) {
     return { type: own.type, body: { ...own.body, isResumed: false } };
   }
   return own;
@@ -63,5 +60,5 @@ function withAddressesOnly({ steps, force }: MemberChangeRequest): MemberChangeR
 
 /** Returns true if the node at the other end supports a frame type. */
 export function supportsFrame({ hello }: Connection, type: FrameType): boolean {
-  return (hello?.version ?? 0) >= sinceVersion(type);
+  return supports(hello?.version ?? 0, type);
 }

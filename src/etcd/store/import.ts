@@ -15,7 +15,6 @@ import {
   type BulkLoad,
   type ByteMap,
   KEY_BYTES_MAX,
-  LONG_KEYS_VERSION,
   NEVER_COMPACTED,
   OLD_KEY_BYTES_MAX,
   PASSWORD_HASH_BYTES_MAX,
@@ -25,6 +24,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import { REQUEST_BYTES_CEILING } from '../../../include/limits.ts';
+import { sinceVersion } from '../../../include/rpc.ts';
 import { isRoleTooLarge } from '../../kvstore/auth/change-auth.ts';
 import { Arena } from '../../kvstore/map/arena.ts';
 import { saveClusterVersion } from '../../kvstore/records/cluster-version.ts';
@@ -152,7 +152,7 @@ export async function importEtcdDatabase(
   state.oversized = counts.oversized.count(map, state.revision);
   state.applied = { ...state.applied, index: indexOf(meta), term: Math.max(1, meta.term) };
   // etcd's keys may have any length.
-  saveClusterVersion(map, LONG_KEYS_VERSION);
+  saveClusterVersion(map, sinceVersion('long-keys'));
   saveStatus(map, auth);
   for (const name of auth.roles.keys()) saveRole(map, auth, name);
   for (const name of auth.users.keys()) saveUser(map, auth, name);

@@ -17,7 +17,7 @@
 import { LIVE_TIMEOUT_MS, READY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { ALARM_KIND_NAMES, AlarmKind } from '../../../include/kvstore.ts';
 import { NO_NODE } from '../../../include/node.ts';
-import { FrameType, sinceVersion } from '../../../include/rpc.ts';
+import { FrameType, supports } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -60,7 +60,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   peers_reached: async (node, uptimeMs) => {
     if (uptimeMs >= STALE_DNS_MS) return;
     const status = await node.requestLocal({ type: FrameType.Status }, LIVE_TIMEOUT_MS);
-    if (status.clusterVersion >= sinceVersion(FrameType.Locations)) return;
+    if (supports(status.clusterVersion, FrameType.Locations)) return;
     const missing = status.peers.find(
       ({ isOnline, isLearner, address }) => !isOnline && !isLearner && isHostName(address),
     );

@@ -12,8 +12,7 @@
  */
 
 import { type ByteMap, Table } from '../../../include/kvstore.ts';
-import { INCARNATIONS_VERSION } from '../../../include/node.ts';
-import { PROTOCOL_VERSION_MIN } from '../../../include/rpc.ts';
+import { PROTOCOL_VERSION_MIN, supports } from '../../../include/rpc.ts';
 
 const VERSION_KEY = Buffer.from('version');
 const DOWNGRADE_KEY = Buffer.from('downgrade');
@@ -45,7 +44,7 @@ export function loadDowngrade(map: ByteMap): boolean {
 
 /** Sets or clears the downgrade marker, for the cluster version that the map holds. */
 export function saveDowngrade(map: ByteMap, isDowngrading: boolean): void {
-  const used = loadClusterVersion(map) < INCARNATIONS_VERSION ? DOWNGRADE_KEY : VERSION_HELD_KEY;
+  const used = supports(loadClusterVersion(map), 'incarnations') ? VERSION_HELD_KEY : DOWNGRADE_KEY;
   for (const key of MARKER_KEYS) {
     if (isDowngrading && key === used) map.put(Table.Meta, Buffer.from(key), Buffer.of(1));
     else map.delete(Table.Meta, Buffer.from(key));

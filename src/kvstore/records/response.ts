@@ -65,7 +65,7 @@ export function isFirstReleaseResponse(bytes: Buffer): boolean {
   return kind !== ResponseKind.V2;
 }
 
-/** Returns whether a response is an error that releases before QUOTAS_VERSION cannot decode. */
+/** Returns whether a response is an error that releases without quotas cannot decode. */
 export function isQuotaRejection(bytes: Buffer): boolean {
   return bytes[0] === ResponseKind.Rejection && bytes.readUInt32BE(1) >= ErrorCode.QuotaExceeded;
 }

@@ -5,7 +5,7 @@
  *   oldest ...    | first ... newest
  *   placeholders    larger responses, and placeholders
  *
- * A response cached while the cluster version was below RESPONSE_LIMITS_VERSION has no log index
+ * A response cached while the cluster did not support 'response-limits' has no log index
  * (index 0). Such responses come first, ordered by session and sequence number.
  *
  * Invariant: after sortResponses, no response before `first` is larger than the placeholder.
@@ -24,7 +24,7 @@ export type CachedResponse = {
   readonly session: number;
   readonly sequence: number;
   /**
-   * The log index of the write; 0 if it predates RESPONSE_LIMITS_VERSION or a downgrade below it.
+   * The log index of the write; 0 if it predates 'response-limits' or a downgrade that ended them.
    */
   index: LogIndex;
   /** The encoded response (records/response.ts). */

@@ -1,6 +1,5 @@
 /** The store's in-memory state, and the state record that persists it. */
 
-import { INCARNATIONS_VERSION } from '../../../include/incarnation.ts';
 import {
   ALL_RESPONSES_BYTES_MAX,
   ALL_RESPONSES_MAX,
@@ -22,6 +21,7 @@ import {
   WATCHES_BYTES_MAX,
 } from '../../../include/kvstore.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
+import { supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import {
   decodeConfiguration,
@@ -256,7 +256,7 @@ function encodeState(state: StoreState): Buffer {
   const deletions = encodeDeletions(state.deletions);
   view.setUint32(64, deletions.length);
   // After a downgrade, the older release must be able to read the record.
-  const isOlder = state.clusterVersion < INCARNATIONS_VERSION;
+  const isOlder = !supports(state.clusterVersion, 'incarnations');
   const stored = isOlder ? forOlderRelease(configuration) : configuration;
   return Buffer.concat([bytes, deletions, encodeConfiguration(stored)]);
 }

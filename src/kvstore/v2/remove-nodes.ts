@@ -11,11 +11,8 @@
  * downgrades and snapshots must wait.
  */
 
-import {
-  V2_EXPIRE_NODES_MAX,
-  V2_STEPPED_REMOVAL_VERSION,
-  type V2Event,
-} from '../../../include/kvstore.ts';
+import { V2_EXPIRE_NODES_MAX, type V2Event } from '../../../include/kvstore.ts';
+import { supports } from '../../../include/rpc.ts';
 import { NO_VALUE } from '../records/revision.ts';
 import { saveV2Removal, type V2Removal } from '../records/v2-removal.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -76,7 +73,7 @@ function begin(context: TreeContext, directory: string, expiriesLeft: number): v
   const { map, v2, limits, applied, clusterVersion } = context.state;
   const removal = { logIndex: applied.index + 1, expiriesLeft, directory, level: 1, lastPath: '' };
   // An older release may still open this store, and would not finish the removal.
-  const isStepped = clusterVersion >= V2_STEPPED_REMOVAL_VERSION;
+  const isStepped = supports(clusterVersion, 'v2-stepped-removal');
   const budget = isStepped ? limits.deleteAtOnceKeysMax : Number.POSITIVE_INFINITY;
   if (advance(context, removal, budget)) return;
   v2.removal = removal;

@@ -8,14 +8,9 @@ import {
   DowngradeAction,
   type DowngradeRequest,
   type DowngradeResult,
-  LONG_KEYS_VERSION,
-  QUOTAS_VERSION,
-  RESPONSE_LIMITS_VERSION,
-  STAMPS_VERSION,
 } from '../../../include/kvstore.ts';
-import { PLACEMENT_VERSION } from '../../../include/placement.ts';
 import { isDowngradeTarget } from '../../../include/release.ts';
-import { ErrorCode, FrameType, sinceVersion } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, supports } from '../../../include/rpc.ts';
 import { usesPlacement } from '../../base/placement.ts';
 import { saveClusterVersion, saveDowngrade } from '../records/cluster-version.ts';
 import { dropOversized, noOversized } from '../records/oversized.ts';
@@ -49,15 +44,15 @@ export function downgrade(
     state.clusterVersion = version;
     saveClusterVersion(state.map, version);
     markDowngrading(state, true);
-    if (version < STAMPS_VERSION) dropAllStamps(state);
-    if (version < sinceVersion(FrameType.Auth)) dropAuth(state);
-    if (version < sinceVersion(FrameType.V2Write)) dropV2(state);
-    if (version < LONG_KEYS_VERSION) {
+    if (!supports(version, 'stamps')) dropAllStamps(state);
+    if (!supports(version, FrameType.Auth)) dropAuth(state);
+    if (!supports(version, FrameType.V2Write)) dropV2(state);
+    if (!supports(version, 'long-keys')) {
       state.oversized = noOversized();
       dropOversized(state.map);
     }
-    if (version < QUOTAS_VERSION) replaceQuotaRejections(state);
-    if (version < RESPONSE_LIMITS_VERSION) downgradeSessions(state);
+    if (!supports(version, 'quotas')) replaceQuotaRejections(state);
+    if (!supports(version, 'response-limits')) downgradeSessions(state);
   }
   return { revision, clusterVersion };
 }
@@ -86,14 +81,15 @@ export function inferDowngrade(state: StoreState, replaced: StoreState): void {
 /** Returns the error for user data that `version` does not support, or 0 if there is none. */
 function checkUnsupportedData(state: StoreState, version: number): ErrorCode | 0 {
   const { auth, map } = state;
-  if (version < PLACEMENT_VERSION && usesPlacement(state.applied.configuration)) {
+  if (!supports(version, 'placement') && usesPlacement(state.applied.configuration)) {
     return ErrorCode.DowngradeHasPlacement;
   }
   const hasUsers = auth.status.isEnabled || auth.users.size > 0 || auth.roles.size > 0;
-  if (hasUsers && version < sinceVersion(FrameType.Auth)) return ErrorCode.DowngradeHasUsers;
-  if (version < sinceVersion(FrameType.V2Write) && hasNodes(map)) return ErrorCode.DowngradeHasV2;
-  if (version < LONG_KEYS_VERSION && hasOversized(state)) return ErrorCode.DowngradeHasOutsized;
-  if (version < QUOTAS_VERSION && hasLimits(state.quotaTable)) return ErrorCode.DowngradeHasQuotas;
+  if (hasUsers && !supports(version, FrameType.Auth)) return ErrorCode.DowngradeHasUsers;
+  if (!supports(version, FrameType.V2Write) && hasNodes(map)) return ErrorCode.DowngradeHasV2;
+  if (!supports(version, 'long-keys') && hasOversized(state)) return ErrorCode.DowngradeHasOutsized;
+  if (!supports(version, 'quotas') && hasLimits(state.quotaTable))
+    return ErrorCode.DowngradeHasQuotas;
   return 0;
 }
 

@@ -6,7 +6,8 @@
  * A job has at most three markers, and no marker can be a job, because an ID is hexadecimal.
  */
 
-import { JOB_MARKERS_VERSION, type PutRequest, Table } from '../../../include/kvstore.ts';
+import { type PutRequest, Table } from '../../../include/kvstore.ts';
+import { supports } from '../../../include/rpc.ts';
 import { hasPrefix } from '../../base/key-prefix.ts';
 import type { StoreState } from '../state/store-state.ts';
 
@@ -17,7 +18,8 @@ const MARKER_VALUE_BYTES_MAX = 17;
 
 /** Returns the key of the job that a key would mark, or undefined if it is no marker. */
 export function jobOfMarker({ clusterVersion }: StoreState, key: Buffer): Buffer | undefined {
-  const match = clusterVersion < JOB_MARKERS_VERSION ? null : MARKER.exec(key.toString('latin1'));
+  if (!supports(clusterVersion, 'job-markers')) return undefined;
+  const match = MARKER.exec(key.toString('latin1'));
   if (match === null) return undefined;
   return Buffer.concat([key.subarray(0, match.index), Buffer.from(`/jobs${match[1]}`)]);
 }

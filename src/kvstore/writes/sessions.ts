@@ -4,12 +4,11 @@
  * Invariant: for each applied write above `acknowledged`, a session caches the response or a
  * placeholder, so no write of an open session is applied twice.
  *
- * From RESPONSE_LIMITS_VERSION on, the total size of all caches is limited. Eviction depends only
+ * With 'response-limits', the total size of all caches is limited. Eviction depends only
  * on log order.
  */
 
 import {
-  RESPONSE_LIMITS_VERSION,
   SESSION_CACHE_BYTES_MAX,
   SESSION_LIST_MAX,
   SESSION_RESPONSES_MAX,
@@ -24,7 +23,7 @@ import {
   type SessionOpenRequest,
   type SessionOpenResult,
 } from '../../../include/kvstore.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
+import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Deletion } from '../records/deletion.ts';
 import { decodeResponse, encodeResponse, type WriteResponse } from '../records/response.ts';
@@ -118,7 +117,7 @@ function describe({ session, ttlSeconds, lastIndex }: OpenSession): Session {
   return { session, ttlSeconds: Math.min(ttlSeconds, SESSION_TTL_SECONDS_MAX), lastIndex };
 }
 
-/** Starts limiting cached responses. Call it when the cluster reaches RESPONSE_LIMITS_VERSION. */
+/** Starts limiting cached responses. Call it when the cluster gains 'response-limits'. */
 export function startLimitingResponses(state: StoreState): void {
   sortResponses(state.sessions.order);
   enforceResponseLimits(state);
@@ -157,7 +156,7 @@ export function once(
 }
 
 function limitsResponses({ clusterVersion }: StoreState): boolean {
-  return clusterVersion >= RESPONSE_LIMITS_VERSION;
+  return supports(clusterVersion, 'response-limits');
 }
 
 /**

@@ -9,7 +9,6 @@
  */
 
 import {
-  COPIED_BYTES_VERSION,
   type DeleteRangeRequest,
   type DeleteRangeResult,
   FROM_KEY,
@@ -27,7 +26,7 @@ import {
   type TxnRequest,
   type TxnResult,
 } from '../../../include/kvstore.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
+import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { holds, holdsInSteps } from '../reads/compare.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
@@ -100,7 +99,7 @@ export function checkPath(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
 
 /** Rejects a course whose puts would copy too many bytes of stored values. Their keys exist. */
 function checkCopies(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
-  if (state.clusterVersion < COPIED_BYTES_VERSION) return 0;
+  if (!supports(state.clusterVersion, 'copied-bytes-limit')) return 0;
   let bytesLeft = state.limits.txnCopiedBytesMax;
   return checkOps(txnPath, (op) => {
     if (op.kind !== OpKind.Put || !op.request.ignoreValue) return 0;

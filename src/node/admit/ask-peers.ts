@@ -14,7 +14,7 @@ import {
   type Reply,
   type Requests,
   type RequestType,
-  sinceVersion,
+  supports,
 } from '../../../include/rpc.ts';
 import type { MemberLoop } from '../member/options.ts';
 import { LeaderConnection, type LeaderConnectionOwner } from './leader-connection.ts';
@@ -50,7 +50,7 @@ function askPeer(
   request: AsRequest['request'],
 ): Promise<Reply | string> | string {
   if (!isOnline) return 'it is unreachable';
-  if (transport.versionOf(id) < sinceVersion(request.type)) return 'it runs an older release';
+  if (!supports(transport.versionOf(id), request.type)) return 'it runs an older release';
   return new Promise((resolve) => {
     const settle = (result: Reply | string): void => {
       resolve(result);

@@ -5,7 +5,7 @@
  */
 
 import { CLUSTER } from '../../../include/kvstore.ts';
-import { LARGER_REQUESTS_VERSION, LIMITS } from '../../../include/limits.ts';
+import { LIMITS } from '../../../include/limits.ts';
 import { APPLY_BACKLOG_MAX, READS_WAITING_MAX, Role } from '../../../include/node.ts';
 import {
   type Command,
@@ -86,7 +86,7 @@ function checkVersion(
   { options, writes: { versions } }: Member,
   command: Command | OnceCommand,
 ): ErrorCode | 0 {
-  if (options.limits !== LIMITS && !versions.admitsVersion(LARGER_REQUESTS_VERSION)) {
+  if (options.limits !== LIMITS && !versions.admitsFeature('larger-requests')) {
     const rejection = checkRequest(command);
     if (rejection !== 0) return rejection;
   }

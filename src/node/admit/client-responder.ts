@@ -5,20 +5,8 @@
  * the id is reused. A CANCEL that crosses the response therefore has no effect.
  */
 
-import {
-  type Identity,
-  type Principal,
-  QUOTAS_VERSION,
-  STALLED_ALARM_VERSION,
-} from '../../../include/kvstore.ts';
-import {
-  type LogIndex,
-  MEMBER_URLS_VERSION,
-  NO_NODE,
-  type NodeId,
-  Role,
-} from '../../../include/node.ts';
-import { PLACEMENT_VERSION } from '../../../include/placement.ts';
+import type { Identity, Principal } from '../../../include/kvstore.ts';
+import { type LogIndex, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import {
   ANONYMOUS,
   type AsRequest,
@@ -31,6 +19,7 @@ import {
   KvorumError,
   type Redirect,
   type Reply,
+  supports,
 } from '../../../include/rpc.ts';
 import { withoutUrls } from '../../base/member-urls.ts';
 import { withoutPlacement } from '../../base/placement.ts';
@@ -248,7 +237,7 @@ export class ClientResponder implements Responder {
     this.account.responded(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
     const text = detail ?? describeRejection(code, this.#parts.standing.conflict);
-    const isOlder = (this.connection.hello?.version ?? 0) < QUOTAS_VERSION;
+    const isOlder = !supports(this.connection.hello?.version ?? 0, 'quotas');
     writeError(this.connection.writer, id, isOlder ? (OLDER_CODES.get(code) ?? code) : code, text);
   }
 
@@ -277,12 +266,12 @@ export class ClientResponder implements Responder {
 function decodableBy({ hello }: Connection, reply: Reply): Reply {
   if (reply.type === FrameType.MemberList || reply.type === FrameType.MemberChange) {
     const version = hello?.version ?? 0;
-    if (version >= PLACEMENT_VERSION) return reply;
+    if (supports(version, 'placement')) return reply;
     const unplaced = withoutPlacement(reply.body.configuration);
-    const configuration = version >= MEMBER_URLS_VERSION ? unplaced : withoutUrls(unplaced);
+    const configuration = supports(version, 'member-urls') ? unplaced : withoutUrls(unplaced);
     return { ...reply, body: { ...reply.body, configuration } } as Reply;
   }
   if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;
-  if ((hello?.version ?? 0) >= STALLED_ALARM_VERSION) return reply;
+  if (supports(hello?.version ?? 0, 'stalled-alarm')) return reply;
   return { ...reply, body: { ...reply.body, stalled: [] } } as Reply;
 }

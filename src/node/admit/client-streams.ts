@@ -1,7 +1,7 @@
 /** Writes the watches and v2 waits of one connection to it, and accounts for them. */
 
 import { type KeySpan, WATCH_QUEUED_BYTES_MAX, type WatchSink } from '../../../include/kvstore.ts';
-import { type ErrorCode, FrameType, type Requests, sinceVersion } from '../../../include/rpc.ts';
+import { type ErrorCode, FrameType, type Requests, supports } from '../../../include/rpc.ts';
 import { writeV2WaitResult } from '../../rpc/codecs/v2.ts';
 import {
   sendWatchBatch,
@@ -105,7 +105,7 @@ export class ClientStreams {
         const callers = account.watches?.callers;
         if (callers) this.#load.recordEvents(callers, watchId, batch.events);
         const version = connection.hello?.version ?? 0;
-        if (version < sinceVersion(FrameType.WatchRepeat)) writeWatchEvents(writer, watchId, batch);
+        if (!supports(version, FrameType.WatchRepeat)) writeWatchEvents(writer, watchId, batch);
         else sentBatchNumber = sendWatchBatch(writer, watchId, batch, sentBatchNumber);
       },
     };

@@ -23,7 +23,7 @@ import {
   FrameType,
   PEER_QUEUED_BYTES_MAX,
   Retry,
-  sinceVersion,
+  supports,
 } from '../../../include/rpc.ts';
 import type { Timer } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
@@ -78,7 +78,7 @@ export class Forwarder {
   canForwardTo(leader: NodeId): boolean {
     const { transport, protocolVersion } = this.#member.options;
     const version = Math.min(protocolVersion, transport.versionOf(leader) || protocolVersion);
-    return version >= sinceVersion(FrameType.Committed);
+    return supports(version, FrameType.Committed);
   }
 
   /** Sends a request to the leader, and passes its response on. */

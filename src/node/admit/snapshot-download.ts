@@ -1,6 +1,6 @@
 /** Sends a snapshot to a client that has asked for a backup. */
 
-import { ErrorCode, FrameType, KvorumError, sinceVersion } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, KvorumError, supports } from '../../../include/rpc.ts';
 import { writeSnapshotChunk, writeSnapshotSizes } from '../../rpc/codecs/snapshot.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
 import type { MemberLoop } from '../member/options.ts';
@@ -20,7 +20,7 @@ export function serveSnapshot(
     queuedBytes: () => connection.queuedBytes,
     sizes: (sizes) => {
       const version = connection.hello?.version ?? 0;
-      if (version < sinceVersion(FrameType.SnapshotSizes)) return;
+      if (!supports(version, FrameType.SnapshotSizes)) return;
       writeSnapshotSizes(connection.writer, id, sizes);
     },
     chunk: (chunk) => writeSnapshotChunk(connection.writer, id, chunk),

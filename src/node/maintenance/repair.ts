@@ -31,7 +31,7 @@ import {
   REPAIR_RETRY_MS,
   Role,
 } from '../../../include/node.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { FrameType, supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -42,9 +42,6 @@ import { isMajorityIn } from '../raft/quorum.ts';
 import type * as core from '../raft/raft.ts';
 import { hasMajorityHash } from './diverged-members.ts';
 import type { HashCheck } from './hash-check.ts';
-
-/** The first protocol version in which a member accepts a snapshot that its log already covers. */
-const REPAIR_SINCE_VERSION = 3;
 
 /** What Healing needs from its member. */
 export type RepairOptions = {
@@ -200,7 +197,7 @@ export class Repair {
     const progress = raft.progress.get(id);
     if (id === raft.id || progress === undefined || !this.#isOnline(id)) return false;
     if (progress.state === ProgressState.Snapshot) return false;
-    return transport.versionOf(id) >= REPAIR_SINCE_VERSION;
+    return supports(transport.versionOf(id), 'repair');
   }
 
   #isOnline(id: NodeId): boolean {

@@ -9,12 +9,12 @@
 
 import type { Limits } from '../../../include/limits.ts';
 import {
-  INCARNATIONS_VERSION,
   LOG_KEPT_BYTES_MAX,
   LOG_KEPT_ENTRIES_MAX,
   type LogIndex,
   TRIM_INTERVAL_MS,
 } from '../../../include/node.ts';
+import { supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
@@ -123,6 +123,6 @@ export class LogTrim {
 function isReadableLater(raft: core.Raft, store: Store): boolean {
   const { configuration } = store.applied();
   const incarnations = configuration.incarnations ?? raft.configuration.incarnations;
-  if (incarnations !== undefined && store.clusterVersion() < INCARNATIONS_VERSION) return false;
+  if (incarnations !== undefined && !supports(store.clusterVersion(), 'incarnations')) return false;
   return store.compactedPhysically() === store.compactRevision();
 }

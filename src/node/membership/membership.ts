@@ -24,7 +24,6 @@ import {
   type Roster,
   type Term,
 } from '../../../include/node.ts';
-import { PLACEMENT_VERSION } from '../../../include/placement.ts';
 import {
   ErrorCode,
   FrameType,
@@ -68,7 +67,7 @@ export type MembershipOptions = {
   readonly transport: Transport;
   readonly transfers: LeaderTransfers;
   readonly successors: Successors;
-  readonly versions: Pick<Versions, 'admitsVersion'>;
+  readonly versions: Pick<Versions, 'admitsFeature'>;
   readonly metrics: NodeMetrics;
   /** Maximum number of permanent learners. */
   readonly learnersMax: number;
@@ -146,7 +145,7 @@ export class Membership {
       return responder.reject(id, plan.code, plan.detail);
     }
     const isPlacing = request.steps.some(hasPlacement) && usesPlacement(plan.target);
-    if (isPlacing && !versions.admitsVersion(PLACEMENT_VERSION)) {
+    if (isPlacing && !versions.admitsFeature('placement')) {
       return responder.reject(id, ErrorCode.ClusterTooOld, undefined);
     }
     const successor = this.#successorIn(plan.target);

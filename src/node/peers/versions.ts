@@ -13,7 +13,6 @@ import {
   DowngradeAction,
   type DowngradeRequest,
   type KeySpan,
-  LONG_KEYS_VERSION,
   OLD_KEY_BYTES_MAX,
   OpKind,
   type TxnRequest,
@@ -29,6 +28,7 @@ import { MINOR_RELEASES } from '../../../include/release.ts';
 import {
   type Command,
   ErrorCode,
+  type Feature,
   FrameType,
   type InternalCommand,
   type LoggedCommand,
@@ -91,11 +91,15 @@ export class Versions {
     const isCancel =
       write.type === FrameType.Downgrade && write.body.action === DowngradeAction.Cancel;
     const next = Math.max(wanted, this.#options.store.clusterVersion() + 1);
-    return (isCancel && this.#tryRaise(next)) || this.admitsVersion(wanted);
+    return (isCancel && this.#tryRaise(next)) || this.#admitsVersion(wanted);
   }
 
-  /** Like `admits`, for any feature that needs protocol version `wanted`. */
-  admitsVersion(wanted: number): boolean {
+  /** Like `admits`, for a feature that is not a command. */
+  admitsFeature(feature: Feature): boolean {
+    return this.#admitsVersion(sinceVersion(feature));
+  }
+
+  #admitsVersion(wanted: number): boolean {
     const { store } = this.#options;
     if (wanted <= store.clusterVersion()) return !this.#hasPendingDowngrade();
     return !store.isDowngrading() && this.#tryRaise(wanted);
@@ -165,7 +169,7 @@ export function versionOfCommand(command: LoggedCommand): number {
   return Math.max(
     envelopeVersion,
     sinceVersion(write.type),
-    hasLongKey(write) ? LONG_KEYS_VERSION : 1,
+    hasLongKey(write) ? sinceVersion('long-keys') : 1,
   );
 }
 

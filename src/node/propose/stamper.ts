@@ -4,9 +4,9 @@
  * Invariant: every write follows a stamp of its own term by less than STAMP_INTERVAL_MS.
  */
 
-import { STAMP_INTERVAL_MS, STAMP_SKEW_MS, STAMPS_VERSION } from '../../../include/kvstore.ts';
+import { STAMP_INTERVAL_MS, STAMP_SKEW_MS } from '../../../include/kvstore.ts';
 import { EntryType, ProposeResult, Role } from '../../../include/node.ts';
-import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
+import { FrameType, type LoggedCommand, supports } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import * as core from '../raft/raft.ts';
 import { encodeStamp, isDated } from '../state-machine/stamp.ts';
@@ -38,7 +38,7 @@ export class Stamper {
     // A store ignores the stamps before the entry that raises its version.
     if (command.type === FrameType.ClusterVersion) this.#dueMs = 0;
     const isDue = raft.term !== this.#term || clock.nowMs() >= this.#dueMs;
-    if (!isDue || protocolVersion < STAMPS_VERSION || !isDated(command))
+    if (!isDue || !supports(protocolVersion, 'stamps') || !isDated(command))
       return ProposeResult.Accepted;
     this.checkClock();
     return this.#stamp(clock.wallMs());

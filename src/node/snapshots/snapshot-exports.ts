@@ -10,17 +10,14 @@
  */
 
 import { crc32 } from 'node:zlib';
-import {
-  SHARED_DELETIONS_VERSION,
-  StoreCorruption,
-  type TableSize,
-} from '../../../include/kvstore.ts';
+import { StoreCorruption, type TableSize } from '../../../include/kvstore.ts';
 import {
   ErrorCode,
   KvorumError,
   SNAPSHOT_QUEUED_BYTES,
   SNAPSHOT_STREAMS_MAX,
   type SnapshotTotals,
+  supports,
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -133,7 +130,7 @@ export class SnapshotExports {
    */
   #awaitDeletions(): Promise<void> | undefined {
     const { store, clock, isOpen } = this.#options;
-    const hasOlderMembers = store.clusterVersion() < SHARED_DELETIONS_VERSION;
+    const hasOlderMembers = !supports(store.clusterVersion(), 'shared-deletions');
     const isTxnHalfDone = hasOlderMembers && store.deletions.sharesRevision();
     if (store.isHalted() || !(isTxnHalfDone || store.v2.isRemoving())) return undefined;
     return new Promise<void>((resolve, reject) => {

@@ -11,7 +11,6 @@ import type { Log } from '../../../include/log.ts';
 import {
   ChangeResult,
   EntryType,
-  INCARNATIONS_VERSION,
   type Incarnation,
   type IncarnationRecord,
   type Incarnations,
@@ -23,6 +22,7 @@ import {
   type Roster,
   type Term,
 } from '../../../include/node.ts';
+import { supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -42,7 +42,7 @@ export type AdmissionOptions = {
   readonly raft: core.Raft;
   readonly store: Pick<Store, 'clusterVersion' | 'isDowngrading'>;
   readonly transport: Pick<Transport, 'peers'>;
-  readonly versions: Pick<Versions, 'admitsVersion'>;
+  readonly versions: Pick<Versions, 'admitsFeature'>;
   readonly incarnationGuard: Pick<IncarnationGuard, 'hasUpgradedDirectory' | 'hasStartedEmpty'>;
   readonly health: Pick<MemberMaintenance, 'disarmAlarmsOf' | 'requestCheck'>;
   /** The members, if the configuration has no roster. */
@@ -79,12 +79,12 @@ export class Admission {
     if (raft.role !== Role.Leader) return false;
 
     const current = raft.configuration.incarnations;
-    if (store.isDowngrading() && store.clusterVersion() < INCARNATIONS_VERSION) {
+    if (store.isDowngrading() && !supports(store.clusterVersion(), 'incarnations')) {
       return current !== undefined && this.#change(undefined);
     }
     const lastIndex = core.lastIndex(raft);
     const changed = this.#changedRecords();
-    if (changed.length === 0 || !versions.admitsVersion(INCARNATIONS_VERSION)) {
+    if (changed.length === 0 || !versions.admitsFeature('incarnations')) {
       return core.lastIndex(raft) > lastIndex;
     }
     assert(core.isSelfAdmitted(raft), 'only an admitted directory admits others');

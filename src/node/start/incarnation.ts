@@ -1,13 +1,7 @@
 /** The steps of a node's start and stop that concern its incarnation. */
 
-import {
-  type ClusterConfig,
-  FaultKind,
-  INCARNATIONS_VERSION,
-  NodeFault,
-  type NodeId,
-} from '../../../include/node.ts';
-import { PLACEMENT_VERSION } from '../../../include/placement.ts';
+import { type ClusterConfig, FaultKind, NodeFault, type NodeId } from '../../../include/node.ts';
+import { supports } from '../../../include/rpc.ts';
 import { usesPlacement } from '../../base/placement.ts';
 import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
@@ -80,12 +74,12 @@ export function isReplaceable(
  */
 export function planRollback(raft: Raft, store: Store, wal: Wal): (() => void) | undefined {
   const version = store.clusterVersion();
-  if (version >= PLACEMENT_VERSION) return undefined;
+  if (supports(version, 'placement')) return undefined;
   const applied = store.applied();
   const found = raft.configurations.filter(
     ({ configuration }) =>
       usesPlacement(configuration) ||
-      (version < INCARNATIONS_VERSION && configuration.incarnations),
+      (!supports(version, 'incarnations') && configuration.incarnations),
   );
   if (found.length === 0) return () => {};
   const areAllApplied = found.every(({ index }) => index <= applied.index);

@@ -4,12 +4,7 @@
  * Byte tables: docs/internals/protocol.md#handshake, #control-frames.
  */
 
-import {
-  ANCESTORS_MAX,
-  INCARNATIONS_VERSION,
-  NO_NODE,
-  STANDING_VERSION,
-} from '../../../include/node.ts';
+import { ANCESTORS_MAX, NO_NODE } from '../../../include/node.ts';
 import {
   ConnectionRole,
   ERROR_TEXT_BYTES_MAX,
@@ -22,6 +17,7 @@ import {
   type Lineage,
   PROTOCOL_VERSION_MIN,
   type Redirect,
+  supports,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
@@ -87,10 +83,10 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
   const nodeId = body.nodeOrNone('node id');
   const targetId = body.nodeOrNone('target id');
   const hello = { version, role, clusterId, nodeId, targetId };
-  const mayIntroduce = role === ConnectionRole.Peer && version >= INCARNATIONS_VERSION;
+  const mayIntroduce = role === ConnectionRole.Peer && supports(version, 'incarnations');
   const introduction = mayIntroduce && body.leftBytes > 0 ? readIntroduction(body) : undefined;
   const isToClient = role === ConnectionRole.Client && nodeId !== NO_NODE;
-  const hasLineage = isToClient && version >= STANDING_VERSION && body.leftBytes > 0;
+  const hasLineage = isToClient && supports(version, 'standing') && body.leftBytes > 0;
   const lineage = hasLineage ? LINEAGE.read(body) : undefined;
   body.close();
   return { ...hello, ...(introduction && { introduction }), ...(lineage && { lineage }) };

@@ -5,16 +5,14 @@
 
 import {
   ANCESTORS_MAX,
-  CLUSTER_IDS_VERSION,
   type ClusterIds,
   type Evidence,
   INCARNATION_MAX,
   type Incarnation,
   type Introduction,
   Relation,
-  STANDING_VERSION,
 } from '../../../include/node.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { FrameType, supports } from '../../../include/rpc.ts';
 import { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import * as f from './fields.ts';
@@ -75,10 +73,10 @@ export const CLUSTER_IDS = f.record<ClusterIds>({
 
 /** Returns an introduction in the form that a peer of this protocol version can decode. */
 export function introductionFor(version: number, introduction: Introduction): Introduction {
-  if (version >= CLUSTER_IDS_VERSION) return introduction;
+  if (supports(version, 'cluster-ids')) return introduction;
   const { ids: _ids, ...withoutIds } = introduction;
   const { evidence: _evidence, ...withoutEvidence } = withoutIds;
-  return version >= STANDING_VERSION ? withoutIds : withoutEvidence;
+  return supports(version, 'standing') ? withoutIds : withoutEvidence;
 }
 
 /** Writes an INTRODUCE frame. */

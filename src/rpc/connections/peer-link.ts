@@ -16,12 +16,10 @@ import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import { ROUND_TRIP_SECONDS_BOUNDS } from '../../../include/metrics.ts';
 import {
-  CLUSTER_IDS_VERSION,
   type CoreMessage,
   type Introduction,
   NO_INCARNATION,
   type NodeId,
-  STANDING_VERSION,
 } from '../../../include/node.ts';
 import {
   CloseReason,
@@ -38,6 +36,7 @@ import {
   RECONNECT_MAX_MS,
   RECONNECT_MIN_MS,
   sinceVersion,
+  supports,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { backoffMs, RECONNECT } from '../../base/backoff.ts';
@@ -218,7 +217,7 @@ export class PeerLink {
 
   /** Sends a report about this member, unless the peer is offline or does not know the frame. */
   report(report: MemberReport): void {
-    if (sinceVersion(report.type) > this.#peerVersion) return;
+    if (!supports(this.#peerVersion, report.type)) return;
     if (this.#isOnline) writeReport(this.#connection!.writer, report);
   }
 
@@ -226,7 +225,7 @@ export class PeerLink {
   introduce(): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined || !this.#isOnline) return;
-    if (this.#peerVersion < sinceVersion(FrameType.Introduce)) return;
+    if (!supports(this.#peerVersion, FrameType.Introduce)) return;
     const own = introductionFor(this.#peerVersion, introducer.introduce(peerId));
     writeIntroduction(this.#connection!.writer, own);
   }
@@ -355,7 +354,7 @@ export class PeerLink {
   #compareHistories(connection: Connection, received: Introduction): void {
     const { introducer, peerId } = this.#options;
     if (introducer === undefined) return;
-    const version = received.ids === undefined ? STANDING_VERSION : CLUSTER_IDS_VERSION;
+    const version = sinceVersion(received.ids === undefined ? 'standing' : 'cluster-ids');
     writeIntroduction(connection.writer, introductionFor(version, introducer.introduce(peerId)));
     introducer.compareHistories(peerId, received, true, this.#remote);
   }

@@ -16,13 +16,10 @@ import type { Duplex } from 'node:stream';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import type { Log } from '../../../include/log.ts';
 import {
-  CLUSTER_IDS_VERSION,
   type CoreMessage,
-  INCARNATIONS_VERSION,
   type Introduction,
   NO_NODE,
   type NodeId,
-  STANDING_VERSION,
 } from '../../../include/node.ts';
 import {
   CLIENTS_QUEUED_BYTES_MAX,
@@ -42,6 +39,7 @@ import {
   PROTOCOL_VERSION,
   type Redirect,
   type RelayedClient,
+  supports,
 } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
@@ -368,7 +366,7 @@ export class Server {
   #comparesHistories({ role, version }: Hello): boolean {
     const { introducer, protocolVersion = PROTOCOL_VERSION } = this.#options;
     if (role !== ConnectionRole.Peer || introducer === undefined) return false;
-    return Math.min(version, protocolVersion) >= STANDING_VERSION;
+    return supports(Math.min(version, protocolVersion), 'standing');
   }
 
   /** @throws KvorumError TlsExpected, CertificateRefused, RoleRefused */
@@ -391,7 +389,7 @@ export class Server {
    */
   #isLostMember({ role, version, clusterId, targetId }: Hello): boolean {
     const { bornId, nodeId } = this.#options;
-    const mayRejoin = role === ConnectionRole.Peer && version >= INCARNATIONS_VERSION;
+    const mayRejoin = role === ConnectionRole.Peer && supports(version, 'incarnations');
     return mayRejoin && clusterId === bornId && targetId === nodeId;
   }
 
@@ -403,7 +401,7 @@ export class Server {
       `node ${hello.nodeId} has a data directory that ` +
       'does not belong to this restored cluster';
     const error = new KvorumError(ErrorCode.ClusterMismatch, detail);
-    if (introducer !== undefined && Math.min(hello.version, version) >= CLUSTER_IDS_VERSION) {
+    if (introducer !== undefined && supports(Math.min(hello.version, version), 'cluster-ids')) {
       return compareAndRefuse(connection, hello, error, { introducer, clock });
     }
     this.#checkRole(connection, hello);
@@ -421,11 +419,12 @@ export class Server {
     const { clusterId, nodeId, limits = LIMITS, introducer } = this.#options;
     connection.hello = hello;
     const isIntroduced =
-      hello.role === ConnectionRole.Peer && hello.version >= INCARNATIONS_VERSION;
+      hello.role === ConnectionRole.Peer && supports(hello.version, 'incarnations');
     const introduction = isIntroduced ? introducer?.introduce(hello.nodeId) : undefined;
     const { protocolVersion: version = PROTOCOL_VERSION, lineage } = this.#options;
     const sendsLineage =
-      hello.role === ConnectionRole.Client && Math.min(hello.version, version) >= STANDING_VERSION;
+      hello.role === ConnectionRole.Client &&
+      supports(Math.min(hello.version, version), 'standing');
     writeHello(connection.writer, {
       version,
       role: hello.role,
@@ -475,7 +474,7 @@ export class Server {
       if (isAccepted) onPeerLost(peerId, reason, error);
     };
     this.#unintroduced.add(connection);
-    if (introducer === undefined || connection.hello!.version < INCARNATIONS_VERSION) {
+    if (introducer === undefined || !supports(connection.hello!.version, 'incarnations')) {
       accept(undefined);
     }
   }

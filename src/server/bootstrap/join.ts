@@ -10,9 +10,8 @@
  */
 
 import type { MembersReply } from '../../../include/client.ts';
-import { JOINER_LOOKUP_VERSION } from '../../../include/login.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
+import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { ServerError } from '../../../include/server.ts';
 import { hasCode } from '../../base/errors.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
@@ -136,7 +135,7 @@ async function identifyByDials(
       const listed = await listAsJoiner(settings, hello.clusterId);
       if (listed !== undefined) return findListed(listed, settings);
       // Older releases cannot confirm the member, so only the cluster has been checked.
-      if (hello.version >= JOINER_LOOKUP_VERSION) return undefined;
+      if (supports(hello.version, 'joiner-lookup')) return undefined;
       return { ...joinedAs(hello.targetId, hello.clusterId, settings), hasRunBefore: true };
     } catch (cause) {
       if (!hasCode(cause, ErrorCode.Unreachable)) throw cause;

@@ -5,8 +5,9 @@
  */
 
 import type { Member, MemberUpdate } from '../../../include/client.ts';
-import { MEMBER_URLS_VERSION, type NodeId } from '../../../include/node.ts';
-import { PLACEMENT_VERSION, type Placement } from '../../../include/placement.ts';
+import type { NodeId } from '../../../include/node.ts';
+import type { Placement } from '../../../include/placement.ts';
+import { supports } from '../../../include/rpc.ts';
 import type { ServerConfig } from '../../../include/server.ts';
 import { urlsOf } from '../../base/member-urls.ts';
 import { fullPlacement } from '../../base/placement.ts';
@@ -41,7 +42,7 @@ export function publishPlacement(placement: Placement, member: RunningMember): P
     if (own === undefined) return false;
     const [listed, wanted] = [fullPlacement(own), fullPlacement({ ...own, ...placement })];
     if (listed.zone === wanted.zone && listed.leaderPriority === wanted.leaderPriority) return true;
-    if ((await client.clusterVersion()) < PLACEMENT_VERSION) {
+    if (!supports(await client.clusterVersion(), 'placement')) {
       if (!isLogged) member.log.info('zone and priority wait until the cluster version is 0.4');
       isLogged = true;
       return false;
@@ -66,7 +67,7 @@ async function tryPublish(
   const isNamed = own.name === name && (clientPort === undefined || own.clientPort === clientPort);
   const urls = changedUrls(attributes, own);
   if (isNamed && urls === undefined) return true;
-  const holdsUrls = (await client.clusterVersion()) >= MEMBER_URLS_VERSION;
+  const holdsUrls = supports(await client.clusterVersion(), 'member-urls');
   if (isNamed && !holdsUrls) return false;
   const update = { name, ...(clientPort && { clientPort }), ...(holdsUrls && urls) };
   const updated = (await client.updateMember(id, update)).members.find(isOwn);

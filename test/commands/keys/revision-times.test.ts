@@ -1,7 +1,8 @@
 /** `kvorum history` and `get --time` on real members whose wall clock the test sets. */
 
 import t from 'tap';
-import { STAMP_INTERVAL_MS, STAMPS_VERSION } from '../../../include/kvstore.ts';
+import { STAMP_INTERVAL_MS } from '../../../include/kvstore.ts';
+import { sinceVersion } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { nextTick } from '../../cluster/processes.ts';
 import { addUser, enableAuth, PASSWORD } from '../../node/admit/auth-fixture.ts';
@@ -83,7 +84,7 @@ t.test('get rejects a time that is uncertain, compacted or malformed', async (t)
 });
 
 t.test('history works without times on an older release', async (t) => {
-  const { putOn, run } = await start(t, { protocolVersion: STAMPS_VERSION - 1 });
+  const { putOn, run } = await start(t, { protocolVersion: sinceVersion('stamps') - 1 });
   await putOn('10');
   t.equal((await run('history k --times')).out, '- 2 PUT 1 "10"\n');
   t.equal((await run('get k --time 1s')).exitCode, 1);

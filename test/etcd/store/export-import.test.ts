@@ -7,12 +7,11 @@ import {
   FROM_KEY,
   KEY_BYTES_MAX,
   type Lease,
-  LONG_KEYS_VERSION,
   PermissionType,
   type PutResult,
   type Store,
 } from '../../../include/kvstore.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
+import { ErrorCode, sinceVersion } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { BoltReader } from '../../../src/etcd/bbolt/reader.ts';
 import { crc32c } from '../../../src/etcd/crc32c.ts';
@@ -85,7 +84,7 @@ t.test('long keys survive export and import, even if leased or deleted', async (
     t.equal(showRange(store.range(request)), showRange(source.range(request)));
   }
   t.strictSame(store.leaseKeys(5n), source.leaseKeys(5n));
-  t.equal(store.clusterVersion(), LONG_KEYS_VERSION, 'no older member joins');
+  t.equal(store.clusterVersion(), sinceVersion('long-keys'), 'no older member joins');
 
   // The import counted the long keys, so a downgrade is possible only once they are gone.
   const isInTheWay = (): boolean => {

@@ -3,9 +3,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import t, { type Test } from 'tap';
-import { STALLED_ALARM_VERSION } from '../../../include/kvstore.ts';
 import { NO_LOG } from '../../../include/log.ts';
-import { FrameType } from '../../../include/rpc.ts';
+import { FrameType, sinceVersion } from '../../../include/rpc.ts';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import { HealthService } from '../../../src/etcd/schema/health.ts';
 import { MaintenanceService } from '../../../src/etcd/schema/maintenance.ts';
@@ -70,7 +69,7 @@ t.test('a stalled disk fails the health checks until it recovers', async (t) => 
   t.strictSame((await grpc.call(MaintenanceService.Alarm, {})).alarms, [], 'etcd lacks the type');
   t.strictSame((await client.alarms()).stalled, [0]);
 
-  const hello = { ...CLIENT_HELLO, version: STALLED_ALARM_VERSION - 1 };
+  const hello = { ...CLIENT_HELLO, version: sinceVersion('stalled-alarm') - 1 };
   const older = await RawClient.greet(Number(endpoint.split(':')[1]), hello);
   older.write((writer) => writeStatus(writer, 1));
   await older.heard(2);

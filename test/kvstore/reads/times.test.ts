@@ -1,7 +1,8 @@
 /** The index of stamps: lookups in both directions, wrong clocks, and its bounds. */
 
 import t from 'tap';
-import { DowngradeAction, NO_TIME, STAMPS_VERSION, Table } from '../../../include/kvstore.ts';
+import { DowngradeAction, NO_TIME, Table } from '../../../include/kvstore.ts';
+import { sinceVersion } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { putRequest } from '../../../src/client/requests/key-requests.ts';
 import { addStamp, loadTimeBlocks, TIME_BLOCKS } from '../../../src/kvstore/state/time-index.ts';
@@ -18,7 +19,7 @@ function write(store, timeMs) {
 /** Returns a store in which revision 2 was written at the first time, and so on. */
 async function storeWith(minutes, location = createMemoryLocation()) {
   const store = await openStore(location);
-  store.raiseClusterVersion(STAMPS_VERSION);
+  store.raiseClusterVersion(sinceVersion('stamps'));
   for (const minute of minutes) write(store, minute * MINUTE);
   return store;
 }
@@ -83,10 +84,10 @@ t.test('lookups match a model across blocks, compactions and restarts', async (t
 
 t.test('writes under an older cluster version have no time', async (t) => {
   const store = await storeWith([10]);
-  store.downgrade({ action: DowngradeAction.Enable, version: STAMPS_VERSION - 1 });
+  store.downgrade({ action: DowngradeAction.Enable, version: sinceVersion('stamps') - 1 });
   write(store, 20 * MINUTE);
   t.strictSame(timesOf(store, [2, 3]), [NO_TIME, NO_TIME]);
-  store.raiseClusterVersion(STAMPS_VERSION);
+  store.raiseClusterVersion(sinceVersion('stamps'));
   write(store, 30 * MINUTE);
   t.strictSame(timesOf(store, [2, 3, 4]), [NO_TIME, NO_TIME, 30 * MINUTE]);
   t.strictSame(boundsAt(store, 15 * MINUTE), [1, 3]);

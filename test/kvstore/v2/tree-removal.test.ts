@@ -1,7 +1,8 @@
 /** Large v2 directories are removed in steps, with the same result as in one. */
 
 import t from 'tap';
-import { type Store, V2_STEPPED_REMOVAL_VERSION } from '../../../include/kvstore.ts';
+import type { Store } from '../../../include/kvstore.ts';
+import { sinceVersion } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { eventText } from '../../../src/sim/checks/tree-model.ts';
@@ -21,7 +22,7 @@ const REMOVALS: Record<string, (store: Store) => unknown> = {
 async function openFilled(
   home: MemoryLocation,
   limits = STEPPED,
-  version = V2_STEPPED_REMOVAL_VERSION,
+  version = sinceVersion('v2-stepped-removal'),
 ): Promise<Store> {
   const store = await openStore(home, limits);
   store.raiseClusterVersion(version);
@@ -103,7 +104,11 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
   });
 
   t.test(`with members of 0.2, the ${name} stores no progress`, async (t) => {
-    const store = await openFilled(createMemoryLocation(), STEPPED, V2_STEPPED_REMOVAL_VERSION - 1);
+    const store = await openFilled(
+      createMemoryLocation(),
+      STEPPED,
+      sinceVersion('v2-stepped-removal') - 1,
+    );
     remove(store);
     t.notOk(store.v2.isRemoving());
   });
@@ -112,7 +117,7 @@ for (const [name, remove] of Object.entries(REMOVALS)) {
 t.test('an expiry of large values takes more steps than one of small values', async (t) => {
   for (const valueBytes of [1, 20_000]) {
     const store = await openStore(createMemoryLocation(), STEPPED);
-    store.raiseClusterVersion(V2_STEPPED_REMOVAL_VERSION);
+    store.raiseClusterVersion(sinceVersion('v2-stepped-removal'));
     const value = 'v'.repeat(valueBytes);
     for (const path of ['/a', '/b']) store.v2.write(treePut(path, value, { ttlSeconds: 1 }));
     store.v2.expire({ time: timeAt(60_000) });

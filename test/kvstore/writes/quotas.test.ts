@@ -3,14 +3,12 @@
 import t from 'tap';
 import {
   DowngradeAction,
-  JOB_MARKERS_VERSION,
   PREFIX_QUOTAS_MAX,
-  QUOTAS_VERSION,
   type Store,
   Table,
   type TxnOp,
 } from '../../../include/kvstore.ts';
-import { ErrorCode } from '../../../include/rpc.ts';
+import { ErrorCode, sinceVersion } from '../../../include/rpc.ts';
 import {
   deleteQuotaRequest,
   setLimitRequest,
@@ -34,7 +32,7 @@ function applied<T>(store: Store, result: T): T {
 async function openFull(location = createMemoryLocation()): Promise<Store> {
   const store = await openStore(location, LIMITS);
   applied(store, store.leaseGrant({ id: 1n, ttlSeconds: 60 }));
-  applied(store, store.raiseClusterVersion(QUOTAS_VERSION));
+  applied(store, store.raiseClusterVersion(sinceVersion('quotas')));
   for (const name of '12345678')
     applied(store, store.put(putOf(`a/${name}`, '1234567', { lease: 1n })));
   applied(store, store.quotas.change(setQuotaRequest('a/', { hardKeys: 8 })));
@@ -74,7 +72,7 @@ t.test('a full quota admits the markers of a job, and nothing in their place', a
   const claim = putOp('a/claims/0/f-1', '');
   t.equal(write(delOp('a/1'), putOp('a/jobs/0/f-1', '')), 0);
   t.equal(write(claim), full, 'members of release 0.4 decide alike');
-  applied(store, store.raiseClusterVersion(JOB_MARKERS_VERSION));
+  applied(store, store.raiseClusterVersion(sinceVersion('job-markers')));
   t.equal(write(claim, putOp('a/attempts/0/f-1', 'f'.repeat(16)), putOp('a/delays/0/f-1', '')), 0);
   t.match(store.quotas.list(), [{ usedKeys: 11 }]);
   t.equal(write(putOp('a/claims/0/f-2', '')), full, 'there is no such job');
@@ -137,7 +135,7 @@ t.test('a downgrade leaves neither a quota nor one of its errors in the store', 
   const downgrade = () =>
     applied(
       store,
-      store.downgrade({ action: DowngradeAction.Enable, version: QUOTAS_VERSION - 1 }),
+      store.downgrade({ action: DowngradeAction.Enable, version: sinceVersion('quotas') - 1 }),
     );
   t.equal(put(), ErrorCode.QuotaExceeded);
   t.equal(downgrade(), ErrorCode.DowngradeHasQuotas);

@@ -1,12 +1,8 @@
 /** The cached responses of all sessions have a shared limit, and are evicted in log order. */
 
 import t from 'tap';
-import {
-  RESPONSE_LIMITS_VERSION,
-  type Store,
-  type StoreLocation,
-  Table,
-} from '../../../include/kvstore.ts';
+import { type Store, type StoreLocation, Table } from '../../../include/kvstore.ts';
+import { sinceVersion } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
@@ -50,7 +46,7 @@ function write(store: Store, session: number, sequence: number, acknowledged = 0
 }
 
 function raise(store: Store): void {
-  apply(store, () => store.raiseClusterVersion(RESPONSE_LIMITS_VERSION));
+  apply(store, () => store.raiseClusterVersion(sinceVersion('response-limits')));
 }
 
 /** Creates a store with sessions, and a previous value for puts to return. */

@@ -39,19 +39,19 @@ function startWithDowngrade(isWrapped = false) {
 
 t.test('a downgrade that a later leader overwrites no longer holds back features', async (t) => {
   const { raft, versions } = startWithDowngrade();
-  t.equal(versions.admitsVersion(PROTOCOL_VERSION), false);
+  t.equal(versions.admitsFeature('job-markers'), false);
   const entries = [{ index: 1, term: 2, type: EntryType.Empty, data: Buffer.alloc(0) }];
   step(raft, { ...emptyMessage(MessageType.Append, 3, 1, 2), entries });
-  t.equal(versions.admitsVersion(PROTOCOL_VERSION), true);
+  t.equal(versions.admitsFeature('job-markers'), true);
 });
 
 t.test('a downgrade that survives a change of term still holds back features', async (t) => {
   const { raft, versions } = startWithDowngrade();
-  t.equal(versions.admitsVersion(PROTOCOL_VERSION), false);
+  t.equal(versions.admitsFeature('job-markers'), false);
   step(raft, emptyMessage(MessageType.Heartbeat, 3, 1, 2));
-  t.equal(versions.admitsVersion(PROTOCOL_VERSION), false);
+  t.equal(versions.admitsFeature('job-markers'), false);
 });
 
 t.test('a downgrade holds back features while authentication is enabled', async (t) => {
-  t.equal(startWithDowngrade(true).versions.admitsVersion(PROTOCOL_VERSION), false);
+  t.equal(startWithDowngrade(true).versions.admitsFeature('job-markers'), false);
 });

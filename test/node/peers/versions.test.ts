@@ -7,7 +7,6 @@ import {
   AuthAction,
   CLUSTER,
   DowngradeAction,
-  LONG_KEYS_VERSION,
   OLD_KEY_BYTES_MAX,
   PermissionType,
   type TxnOp,
@@ -194,7 +193,7 @@ t.test('a command needs the version of its type, also within a session', async (
   }
 });
 
-t.test('a write with keys too long for older members needs LONG_KEYS_VERSION', (t) => {
+t.test('a write with keys too long for older members needs the version of long keys', (t) => {
   const longest = 'k'.repeat(OLD_KEY_BYTES_MAX);
   const versions = (...commands: Command[]): number[] => commands.map(versionOfCommand);
   const inTxn = (...ops: TxnOp[]): Command => ({
@@ -218,6 +217,6 @@ t.test('a write with keys too long for older members needs LONG_KEYS_VERSION', (
     inTxn(rangeOp('a', `${longest}kk`)),
     { type: FrameType.Auth, body },
   );
-  t.ok(newer.every((version) => version === LONG_KEYS_VERSION));
+  t.ok(newer.every((version) => version === sinceVersion('long-keys')));
   t.end();
 });

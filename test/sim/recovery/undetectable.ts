@@ -4,8 +4,8 @@
  * else excuses a violation.
  */
 
-import { INCARNATIONS_VERSION, NO_NODE, type Term } from '../../../include/node.ts';
-import { RECONNECT_MAX_MS } from '../../../include/rpc.ts';
+import { NO_NODE, type Term } from '../../../include/node.ts';
+import { RECONNECT_MAX_MS, supports } from '../../../include/rpc.ts';
 import type { Source } from '../../../src/commands/maintenance/diagnose/facts.ts';
 import type { Period } from './backups.ts';
 import { type History, hasData, leadsTo, type State } from './histories.ts';
@@ -20,9 +20,9 @@ const REACH_MS = RECONNECT_MAX_MS + 500;
  * Returns whether a member runs 0.2, which has no incarnations, or a downgrade to it is enabled.
  */
 export function isOldRelease({ protocolVersion, member }: Run): boolean {
-  if (protocolVersion < INCARNATIONS_VERSION) return true;
+  if (!supports(protocolVersion, 'incarnations')) return true;
   if (member === undefined || member.isStopped || member.isInstalling) return false;
-  return member.store.isDowngrading() && member.store.clusterVersion() < INCARNATIONS_VERSION;
+  return member.store.isDowngrading() && !supports(member.store.clusterVersion(), 'incarnations');
 }
 
 /** Returns whether a directory comes from 0.2, and its cluster has not recorded it since. */

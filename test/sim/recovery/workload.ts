@@ -7,8 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { DowngradeRequest } from '../../../include/kvstore.ts';
 import { type MemberStep, MemberStepKind } from '../../../include/members.ts';
 import { NO_NODE, Role } from '../../../include/node.ts';
-import { PLACEMENT_VERSION } from '../../../include/placement.ts';
-import { FrameType, type Reply } from '../../../include/rpc.ts';
+import { FrameType, type Reply, supports } from '../../../include/rpc.ts';
 import { fullPlacement, placementOf } from '../../../src/base/placement.ts';
 import { putRequest, rangeRequest } from '../../../src/client/requests/key-requests.ts';
 import { rejectIfUnavailable } from '../../../src/node/admit/checks.ts';
@@ -94,7 +93,7 @@ export function requestDowngrade(run: Run, body: DowngradeRequest): void {
  * run.
  */
 function publishMembers(site: Site, leader: Run, { raft, store }: Member): void {
-  const holdsPlacement = store.clusterVersion() >= PLACEMENT_VERSION;
+  const holdsPlacement = supports(store.clusterVersion(), 'placement');
   for (const record of raft.configuration.roster?.members ?? []) {
     const { id, name, port } = record;
     const run = site.runs.find(({ machine }) => machine.port === port);

@@ -1,8 +1,8 @@
 /** Queries running members, and every member that they list. No request needs a quorum. */
 
 import type { OperatorClient } from '../../../../include/client.ts';
-import { type Configuration, NO_NODE, STANDING_VERSION } from '../../../../include/node.ts';
-import { ErrorCode, KvorumError, type StatusReply } from '../../../../include/rpc.ts';
+import { type Configuration, NO_NODE } from '../../../../include/node.ts';
+import { ErrorCode, KvorumError, type StatusReply, supports } from '../../../../include/rpc.ts';
 import { hasCode } from '../../../base/errors.ts';
 import { DISCOVERED_MAX } from '../../../client/operations/discovery.ts';
 import { roleName } from '../../../client/operations/status-rows.ts';
@@ -72,7 +72,7 @@ async function readMember(open: OpenMember, endpoint: string): Promise<Findings>
   const client = open(endpoint, false);
   try {
     const status = await client.status({ endpoint });
-    const hasStanding = status.protocolVersion >= STANDING_VERSION;
+    const hasStanding = supports(status.protocolVersion, 'standing');
     const details = await (hasStanding ? readStanding(client, endpoint) : readMembership(client));
     return { sources: [{ ...fromStatus(endpoint, status), ...details }], unreadable: [] };
   } catch (cause) {
