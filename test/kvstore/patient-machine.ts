@@ -15,7 +15,7 @@ import type {
   WriteResult,
 } from '../../include/kvstore.ts';
 import { type Command, type ErrorCode, FrameType, type LoggedCommand } from '../../include/rpc.ts';
-import { isBlockedByDeletion } from '../../src/node/state-machine/blocked-by-deletion.ts';
+import { isBlockedByDeletion } from '../../src/node/state-machine/apply-command.ts';
 import type { Machine } from './store-model.ts';
 
 /** Thrown instead of applying a write, to capture its command. */

@@ -28,8 +28,11 @@ import { decodeCommand } from '../../rpc/codecs/command.ts';
 import type { Expiry } from '../leases/expiry.ts';
 import type { MemberMaintenance } from '../maintenance/maintenance.ts';
 import type { Proposal } from '../propose/proposals.ts';
-import { applyCommand, prepareCommand } from '../state-machine/apply-command.ts';
-import { isBlockedByDeletion } from '../state-machine/blocked-by-deletion.ts';
+import {
+  applyCommand,
+  isBlockedByDeletion,
+  prepareCommand,
+} from '../state-machine/apply-command.ts';
 import { applyStamp } from '../state-machine/stamp.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 import type { FlushPacer } from './flush-pacer.ts';

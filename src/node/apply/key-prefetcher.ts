@@ -8,11 +8,12 @@
  * Prefetching changes no result, only when an entry is applied.
  */
 
-import { OpKind, type Store, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
+import type { Store } from '../../../include/kvstore.ts';
 import { type Entry, EntryType, type LogIndex } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
+import { someRange } from '../../rpc/codecs/request-keys.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 
 /** Entries per read. Smaller batches let applying begin sooner, and cost more thread hops. */
@@ -115,18 +116,10 @@ function collectKeys({ type, data }: Entry, keys: Buffer[], leases: bigint[]): v
   const command = unwrapCommand(decodeCommand(data));
   if (command.type === FrameType.LeaseRevoke) leases.push(command.body.id);
   if (command.type === FrameType.Expire) leases.push(...command.body.leases.map(({ id }) => id));
-  if (command.type === FrameType.Txn) collectTxnKeys(command.body, keys);
-  if (command.type === FrameType.Put || command.type === FrameType.DeleteRange) {
-    keys.push(command.body.key);
-  }
-}
-
-function collectTxnKeys({ compares, success, failure }: TxnRequest, keys: Buffer[]): void {
-  const collect = (op: TxnOp): void => {
-    if (op.kind === OpKind.Txn) collectTxnKeys(op.request, keys);
-    else keys.push(op.request.key);
-  };
-  for (const { key } of compares) keys.push(key);
-  success.forEach(collect);
-  failure.forEach(collect);
+  // The keys of a v2 write are paths in another table.
+  if (command.type === FrameType.V2Write) return;
+  someRange(command, (key) => {
+    keys.push(key);
+    return false;
+  });
 }

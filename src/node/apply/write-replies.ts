@@ -10,7 +10,7 @@ import {
   type WriteResult,
 } from '../../../include/kvstore.ts';
 import type { Entry } from '../../../include/node.ts';
-import { ErrorCode, FrameType, type ReplyHeader } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, type Reply, type ReplyHeader } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { checkV2Path } from '../../kvstore/auth/check-access.ts';
@@ -19,8 +19,8 @@ import type { Lessor } from '../leases/lessor.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Proposal, Proposals } from '../propose/proposals.ts';
 import type { Responder } from '../respond/responder.ts';
-import { writeReply } from '../respond/write-reply.ts';
 import type { ApplyResult } from '../state-machine/apply-command.ts';
+import { handlerOf, isInternal } from '../state-machine/command-handlers.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
 
 /** The result of an applied command. */
@@ -206,18 +206,11 @@ export class WriteReplies {
       this.#respondToKeepAlive(proposal, command.body.checkpoints[0]!.id, head);
       return;
     }
-    assert(
-      command.type !== FrameType.ClusterVersion,
-      'a cluster version entry has no waiting client',
-    );
-    const isExpiry = command.type === FrameType.Expire || command.type === FrameType.V2Expire;
-    assert(!isExpiry, 'an expiry entry has no waiting client');
-    assert(command.type !== FrameType.HashCheck, 'a hash check entry has no waiting client');
-    assert(command.type !== FrameType.QuotaActivate, 'a quota activation has no waiting client');
+    assert(!isInternal(command), 'no other internal command has a waiting client', command.type);
     const visible = 'v2' in result ? this.#redactV2(responder, result) : result;
-    const reply = writeReply(head, command, visible);
-    if (reply === undefined) responder.reject(id, ErrorCode.AnswerGiven, undefined);
-    else responder.respond(id, reply);
+    const body = handlerOf(command).reply(head, visible);
+    if (body === false) responder.reject(id, ErrorCode.AnswerGiven, undefined);
+    else responder.respond(id, { type: command.type, body } as Reply);
   }
 
   /** Removes the previous value from a v2 result if the user may not read the key. */

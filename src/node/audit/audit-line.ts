@@ -15,6 +15,7 @@ import {
   V2Method,
 } from '../../../include/kvstore.ts';
 import { FrameType, type OwnRequest, type Reply } from '../../../include/rpc.ts';
+import { firstRange } from '../../rpc/codecs/request-keys.ts';
 import { REQUEST_TYPES, REQUESTS } from '../../rpc/codecs/request-table.ts';
 import type { AuditBuffer } from './audit-buffer.ts';
 
@@ -43,10 +44,6 @@ export function describeRequest(
     }
     case FrameType.Txn:
       return addBranches(out, request.body, reply);
-    case FrameType.Range:
-    case FrameType.DeleteRange:
-    case FrameType.WatchCreate:
-      return addKeys(out, request.body);
     case FrameType.Compact:
       return out.ascii(`,"compacted":${request.body.revision}`);
     case FrameType.LeaseGrant:
@@ -70,6 +67,8 @@ export function describeRequest(
     }
     case FrameType.LogLevel:
       return out.member('level', request.body.level);
+    default:
+      if (REQUESTS[request.type].keys !== undefined) addKeys(out, firstRange(request));
   }
 }
 

@@ -48,7 +48,7 @@ import { Successors } from '../peers/successors.ts';
 import type { Transport } from '../peers/transport.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
-import { growsStore } from '../state-machine/no-space.ts';
+import { handlerOf } from '../state-machine/command-handlers.ts';
 import { StallMeter } from './stall-meter.ts';
 
 /** Election timeouts without a leader after which an unfit member campaigns. */
@@ -168,10 +168,8 @@ export class Fitness {
     const { space, isDiskFull } = this.#options;
     if (isDiskFull()) return this.#expectsSuccessor() ? ErrorCode.NoLeader : ErrorCode.NoSpace;
     const isShort = this.#isShortOfSpace();
-    if (
-      (isShort || space.isLow) &&
-      growsStore(command.type === FrameType.Once ? command.command : command)
-    ) {
+    const write = command.type === FrameType.Once ? command.command : command;
+    if ((isShort || space.isLow) && handlerOf(write).growsStore(write)) {
       if (isShort) return ErrorCode.NoSpace;
       // Protect the reserve until a flush or a successor ends the shortage. Clients retry.
       if (this.#expectsSuccessor()) return ErrorCode.TooManyRequests;

@@ -11,7 +11,6 @@ import {
   type RangeResult,
   type ReportedAlarm,
   StoreCorruption,
-  type TimesRequest,
   type TxnRequest,
   type TxnResult,
   type UsageRequest,
@@ -23,7 +22,12 @@ import {
   ErrorCode,
   FrameType,
   type InternalCommand,
+  type LeaseKeepAliveRequest,
+  type LeaseTimeToLiveRequest,
+  type Replies,
+  type Reply,
   type ReplyHeader,
+  type RequestType,
 } from '../../../include/rpc.ts';
 import { reportAlarms } from '../../base/alarms.ts';
 import { checkV2Path, filteredParts } from '../../kvstore/auth/check-access.ts';
@@ -36,7 +40,7 @@ import type { V2Clock } from '../leases/v2-clock.ts';
 import type { FlowControl, Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 import type { LongReads } from './long-reads.ts';
-import type { Read, ReadRequest, Round } from './read-index-queue.ts';
+import type { Read, Round } from './read-index-queue.ts';
 
 /** What serving reads needs from the member. */
 export type ReadContext = {
@@ -69,13 +73,14 @@ export type ReadContext = {
 
 /** Serves a read. @param round the ReadIndex round that it waited for, if any */
 export function serveRead(member: ReadContext, read: Read, round: Round | undefined): void {
+  const { store } = member;
   const { responder, id, request } = read;
   const readsKeys = request.type !== FrameType.MemberList && request.type !== FrameType.AlarmList;
   // A halted store applies nothing, so only this member's alarms are still up to date.
-  const isStale = member.store.isHalted() && request.type !== FrameType.AlarmList;
+  const isStale = store.isHalted() && request.type !== FrameType.AlarmList;
   if ((readsKeys || isStale) && member.isCorrupt())
     return responder.reject(id, ErrorCode.CorruptCluster, undefined);
-  const denial = checkRead(member.store, read);
+  const denial = checkRead(store, read);
   if (denial !== 0) return responder.reject(id, denial, undefined);
   switch (request.type) {
     case FrameType.Range:
@@ -84,30 +89,48 @@ export function serveRead(member: ReadContext, read: Read, round: Round | undefi
       return readTxn(member, read, request.body, round);
     case FrameType.MemberList:
       member.listMembers(responder, id);
-      return member.onResponded(read, round, false);
-    case FrameType.AlarmList:
-      serveAlarms(member, responder, id);
-      return member.onResponded(read, round, false);
-    case FrameType.QuotaList:
-      serveQuotas(member, responder, id);
-      return member.onResponded(read, round, false);
+      break;
     case FrameType.Usage:
       return serveUsage(member, responder, id, request.body);
-    case FrameType.Times:
-      serveTimes(member, responder, id, request.body);
-      return member.onResponded(read, round, false);
     case FrameType.V2Read:
-      if (member.store.v2.isRemoving()) return serveAfterRemoval(member, read, round);
+      if (store.v2.isRemoving()) return serveAfterRemoval(member, read, round);
       rejectOnCorruption(responder, id, () => serveV2(member, responder, id, request.body));
-      return member.onResponded(read, round, false);
+      break;
     case FrameType.LeaseKeepAlive:
+      if (member.lessor.term !== read.term) return member.redirect(responder, id);
+      rejectOnCorruption(responder, id, () => serveKeepAlive(member, responder, id, request.body));
+      break;
     case FrameType.LeaseTimeToLive:
       if (member.lessor.term !== read.term) return member.redirect(responder, id);
-      rejectOnCorruption(responder, id, () => serveLease(member, responder, id, request));
-      return member.onResponded(read, round, false);
+      rejectOnCorruption(responder, id, () => serveTimeToLive(member, responder, id, request.body));
+      break;
+    case FrameType.AlarmList:
+      respond(member, responder, id, request.type, reportAlarms(member.alarms()));
+      break;
+    case FrameType.QuotaList: {
+      const { list, rateLimits } = store.quotas;
+      respond(member, responder, id, request.type, { quotas: list(), rateLimits: rateLimits() });
+      break;
+    }
+    case FrameType.Times:
+      respond(member, responder, id, request.type, store.times(request.body));
+      break;
     default:
       request satisfies never;
   }
+  member.onResponded(read, round, false);
+}
+
+/** Responds with the reply header at the store's revision and these fields, or with an error. */
+function respond<Type extends RequestType>(
+  { store, header }: ReadContext,
+  responder: Responder,
+  id: number,
+  type: Type,
+  fields: Omit<Replies[Type], keyof ReplyHeader> | ErrorCode,
+): void {
+  if (typeof fields === 'number') responder.reject(id, fields, undefined);
+  else responder.respond(id, { type, body: { ...header(store.revision()), ...fields } } as Reply);
 }
 
 /**
@@ -195,8 +218,13 @@ function readRange(
     return store.beginRange(body, member.memory.responseBytesMax, parts);
   });
   const onEnd = (result: RangeResult | ErrorCode): void => {
-    respondToRange(member, responder, id, result, body.asMessages === true);
-    if (result !== ErrorCode.Cancelled) member.onResponded(read, round, typeof result === 'number');
+    if (typeof result === 'number') return rejectRead(member, read, round, result);
+    const { clusterId, nodeId, revision, term } = member.header(result.revision);
+    const { kvs, more, count } = result;
+    const asMessages = body.asMessages === true;
+    const reply = { clusterId, nodeId, revision, term, kvs, more, count, asMessages };
+    responder.respond(id, { type: FrameType.Range, body: reply });
+    member.onResponded(read, round, false);
   };
   if (isSingleKey(body)) longReads.add(responder, id, begin, onEnd);
   else longReads.addLong(responder, id, begin, onEnd);
@@ -217,45 +245,35 @@ function readTxn(
     () => store.beginReadTxn(body, memory.responseBytesMax),
   );
   const onEnd = (result: TxnResult | ErrorCode): void => {
-    respondToTxn(member, responder, id, result);
-    if (typeof result !== 'number') member.onTxn(body, result);
-    if (result !== ErrorCode.Cancelled) member.onResponded(read, round, typeof result === 'number');
+    if (typeof result === 'number') return rejectRead(member, read, round, result);
+    const reply = { ...member.header(result.revision), ...result };
+    responder.respond(id, { type: FrameType.Txn, body: reply });
+    member.onTxn(body, result);
+    member.onResponded(read, round, false);
   };
   if (hasKeyRange(body)) longReads.addLong(responder, id, begin, onEnd);
   else longReads.add(responder, id, begin, onEnd);
 }
 
-/** Rejects a read. If its response is too large, the message gives the limit and the remedy. */
+/** Rejects a range or a transaction. */
 function rejectRead(
-  { memory }: ReadContext,
-  responder: Responder,
-  id: number,
+  member: ReadContext,
+  read: Read,
+  round: Round | undefined,
   code: ErrorCode,
 ): void {
-  if (code !== ErrorCode.ReplyTooLarge) return responder.reject(id, code, undefined);
-  const { memoryBytes, responseBytesMax, responsePairsMax } = memory;
+  const detail = code === ErrorCode.ReplyTooLarge ? describeLimit(member.memory) : undefined;
+  read.responder.reject(read.id, code, detail);
+  if (code !== ErrorCode.Cancelled) member.onResponded(read, round, true);
+}
+
+/** Returns the message for a response that is too large, with the limit and the remedy. */
+function describeLimit({ memoryBytes, responseBytesMax, responsePairsMax }: MemoryBudget): string {
   const size = `more than ${responseBytesMax} bytes or ${responsePairsMax} keys`;
   const what = `kvorum: the response is too large: ${size}`;
   const reason = `which is the limit with ${memoryBytes} bytes of memory`;
   const orMore = responseBytesMax < RANGE_BYTES_MAX ? ', or add memory (--memory-limit-bytes)' : '';
-  responder.reject(id, code, `${what}, ${reason}; set a limit to read in pages${orMore}`);
-}
-
-/** Serves a lease keep-alive or time-to-live request. */
-function serveLease(
-  member: ReadContext,
-  responder: Responder,
-  id: number,
-  request: Extract<
-    ReadRequest,
-    { readonly type: typeof FrameType.LeaseKeepAlive | typeof FrameType.LeaseTimeToLive }
-  >,
-): void {
-  if (request.type === FrameType.LeaseKeepAlive) {
-    serveKeepAlive(member, responder, id, request.body.id);
-  } else {
-    serveTimeToLive(member, responder, id, request.body.id, request.body.keys);
-  }
+  return `${what}, ${reason}; set a limit to read in pages${orMore}`;
 }
 
 /**
@@ -272,70 +290,37 @@ export function serveLeaseList(member: ReadContext, responder: Responder, id: nu
       if (denial !== 0) return responder.reject(id, denial, undefined);
     }
     ids.sort((a, b) => (a < b ? -1 : 1));
-    const head = member.header(member.store.revision());
-    responder.respond(id, { type: FrameType.LeaseList, body: { ...head, ids } });
+    respond(member, responder, id, FrameType.LeaseList, { ids });
   });
 }
 
 /** Hashes the key-value history, then responds. @param onHashed called before the response */
 export function serveHash(
-  { store, longReads, header }: ReadContext,
+  member: ReadContext,
   responder: Responder,
   id: number,
   revision: number,
   onHashed: () => void,
 ): void {
-  const begin = () => store.beginHash(revision);
-  longReads.add(responder, id, begin, (result) => {
+  const begin = () => member.store.beginHash(revision);
+  member.longReads.add(responder, id, begin, (result) => {
     if (typeof result === 'number') return responder.reject(id, result, undefined);
     onHashed();
     const { revision: hashRevision, compactRevision, hash } = result;
-    const body = { ...header(store.revision()), hashRevision, compactRevision, hash };
-    responder.respond(id, { type: FrameType.HashKv, body });
+    respond(member, responder, id, FrameType.HashKv, { hashRevision, compactRevision, hash });
   });
 }
 
-function serveAlarms(
-  { store, header, alarms }: ReadContext,
-  responder: Responder,
-  id: number,
-): void {
-  const body = { ...header(store.revision()), ...reportAlarms(alarms()) };
-  responder.respond(id, { type: FrameType.AlarmList, body });
-}
-
-function serveQuotas({ store, header }: ReadContext, responder: Responder, id: number): void {
-  const { list, rateLimits } = store.quotas;
-  const body = { ...header(store.revision()), quotas: list(), rateLimits: rateLimits() };
-  responder.respond(id, { type: FrameType.QuotaList, body });
-}
-
 function serveUsage(
-  { store, header, longReads }: ReadContext,
+  member: ReadContext,
   responder: Responder,
   id: number,
   request: UsageRequest,
 ): void {
-  const begin = () => store.beginUsage(request);
-  longReads.add(responder, id, begin, (page) => {
-    if (typeof page === 'number') return responder.reject(id, page, undefined);
-    responder.respond(id, {
-      type: FrameType.Usage,
-      body: { ...header(store.revision()), ...page },
-    });
-  });
-}
-
-function serveTimes(
-  { store, header }: ReadContext,
-  responder: Responder,
-  id: number,
-  request: TimesRequest,
-): void {
-  const result = store.times(request);
-  if (typeof result === 'number') return responder.reject(id, result, undefined);
-  const body = { ...header(store.revision()), ...result };
-  responder.respond(id, { type: FrameType.Times, body });
+  const begin = () => member.store.beginUsage(request);
+  member.longReads.add(responder, id, begin, (page) =>
+    respond(member, responder, id, FrameType.Usage, page),
+  );
 }
 
 /** Queues a v2 read until the directory that is being removed is gone. */
@@ -374,32 +359,6 @@ function serveV2(
   responder.respond(id, { type: FrameType.V2Read, body });
 }
 
-function respondToRange(
-  member: ReadContext,
-  responder: Responder,
-  id: number,
-  result: RangeResult | ErrorCode,
-  asMessages: boolean,
-): void {
-  if (typeof result === 'number') return rejectRead(member, responder, id, result);
-  const { clusterId, nodeId, revision, term } = member.header(result.revision);
-  const { kvs, more, count } = result;
-  const body = { clusterId, nodeId, revision, term, kvs, more, count, asMessages };
-  responder.respond(id, { type: FrameType.Range, body });
-}
-
-function respondToTxn(
-  member: ReadContext,
-  responder: Responder,
-  id: number,
-  result: TxnResult | ErrorCode,
-): void {
-  if (typeof result === 'number') return rejectRead(member, responder, id, result);
-  const { succeeded, results } = result;
-  const body = { ...member.header(result.revision), succeeded, results };
-  responder.respond(id, { type: FrameType.Txn, body });
-}
-
 /**
  * Renews a lease. If the log has a checkpoint with less time than the client will be promised,
  * proposes clearing it first. The response is then sent when that entry is applied.
@@ -408,7 +367,7 @@ function serveKeepAlive(
   member: ReadContext,
   responder: Responder,
   id: number,
-  lease: bigint,
+  { id: lease }: LeaseKeepAliveRequest,
 ): void {
   const { lessor, store } = member;
   if (lessor.isCheckpointed(lease)) {
@@ -426,8 +385,7 @@ function serveTimeToLive(
   member: ReadContext,
   responder: Responder,
   id: number,
-  lease: bigint,
-  hasKeys: boolean,
+  { id: lease, keys: hasKeys }: LeaseTimeToLiveRequest,
 ): void {
   const { lessor, store } = member;
   const { responseBytesMax } = member.memory;
@@ -436,12 +394,10 @@ function serveTimeToLive(
     const what = `kvorum: the lease's keys exceed the response limit of ${responseBytesMax} bytes`;
     return responder.reject(id, ErrorCode.ReplyTooLarge, `${what}; request its TTL without keys`);
   }
-  const body = {
-    ...member.header(store.revision()),
+  respond(member, responder, id, FrameType.LeaseTimeToLive, {
     id: lease,
     ttlSeconds: lessor.secondsLeft(lease),
     grantedTtlSeconds: store.lease(lease)?.ttlSeconds ?? 0,
     keys,
-  };
-  responder.respond(id, { type: FrameType.LeaseTimeToLive, body });
+  });
 }

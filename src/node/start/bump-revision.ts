@@ -17,8 +17,7 @@ import { isAlone } from '../../base/configuration.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { configurationAsOf, createConfigurations } from '../raft/configurations.ts';
-import { applyCommand } from '../state-machine/apply-command.ts';
-import { isBlockedByDeletion } from '../state-machine/blocked-by-deletion.ts';
+import { applyCommand, isBlockedByDeletion } from '../state-machine/apply-command.ts';
 import { applyStamp } from '../state-machine/stamp.ts';
 import type { Recovered } from '../wal/recover.ts';
 

@@ -1,18 +1,17 @@
-/** Applies log entries to the store. Deterministic: every member gets the same result. */
+/**
+ * Applies log entries to the store. Deterministic: every member gets the same result.
+ *
+ * A write passes through these wrappers, outermost first: its session, which applies it at most
+ * once; its permissions; the NOSPACE alarm of any member. Then its handler runs.
+ */
 
-import type { Principal, SessionOpenRequest, WriteResult } from '../../../include/kvstore.ts';
-import {
-  type Command,
-  ErrorCode,
-  FrameType,
-  type InternalCommand,
-  type LoggedCommand,
-} from '../../../include/rpc.ts';
+import { AlarmKind, type Principal, type WriteResult } from '../../../include/kvstore.ts';
+import { type Command, ErrorCode, FrameType, type LoggedCommand } from '../../../include/rpc.ts';
 import { checkV2Write } from '../../kvstore/auth/check-access.ts';
 import { hasKeyRange } from '../../kvstore/reads/key-range.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { authorize } from './authorize.ts';
-import { growsStore, hasNoSpaceAlarm } from './no-space.ts';
+import { handlerOf, isInternal } from './command-handlers.ts';
 import { unwrapCommand } from './unwrap-command.ts';
 
 /** The result of applying a command. For a leader's internal command it is only the revision. */
@@ -25,27 +24,22 @@ export type ApplyResult = WriteResult | ErrorCode;
 export function applyCommand(store: Store, logged: LoggedCommand): ApplyResult {
   const principal = logged.type === FrameType.As ? logged.principal : undefined;
   const command = logged.type === FrameType.As ? logged.command : logged;
-  switch (command.type) {
-    case FrameType.Once: {
-      const { sessionHeader, command: inner } = command;
-      const { auth } = store;
-      const rejection = auth.status().isEnabled
-        ? auth.claimSession(principal, sessionHeader.session)
-        : 0;
-      return rejection !== 0
-        ? rejection
-        : store.once(sessionHeader, () => applyWrite(store, inner, principal));
-    }
-    case FrameType.Expire:
-    case FrameType.LeaseCheckpoint:
-    case FrameType.ClusterVersion:
-    case FrameType.HashCheck:
-    case FrameType.QuotaActivate:
-    case FrameType.V2Expire:
-      return applyInternal(store, command);
-    default:
-      return applyWrite(store, command, principal);
+  if (isInternal(command)) {
+    handlerOf(command).apply(store, command);
+    return { revision: store.revision() };
   }
+  if (command.type !== FrameType.Once) return applyWrite(store, command, principal);
+  const { sessionHeader, command: write } = command;
+  const { auth } = store;
+  const denial = auth.status().isEnabled ? auth.claimSession(principal, sessionHeader.session) : 0;
+  return denial || store.once(sessionHeader, () => applyWrite(store, write, principal));
+}
+
+/** Returns whether a command must wait for a deletion in progress, with all later entries. */
+export function isBlockedByDeletion(store: Store, logged: LoggedCommand): boolean {
+  if (store.deletions.count() === 0 || isRetry(store, logged)) return false;
+  const command = unwrapCommand(logged);
+  return handlerOf(command).awaitsDeletion(store, command);
 }
 
 /**
@@ -57,50 +51,28 @@ export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
   if (write.type === FrameType.QuotaActivate) return store.quotas.countStep(write.body.id);
   if (write.type !== FrameType.Txn || !hasKeyRange(write.body)) return true;
   const principal = logged.type === FrameType.As ? logged.principal : undefined;
-  const command = logged.type === FrameType.As ? logged.command : logged;
-  if (command.type === FrameType.Once && store.deletions.hasCachedResponse(command.sessionHeader))
-    return true;
+  if (isRetry(store, logged)) return true;
   return rejectionOf(store, write, principal) !== 0 || store.prepareTxn(write.body);
+}
+
+/** Returns whether a command repeats a session write, and so will only get its cached result. */
+function isRetry({ deletions }: Store, logged: LoggedCommand): boolean {
+  const command = logged.type === FrameType.As ? logged.command : logged;
+  return command.type === FrameType.Once && deletions.hasCachedResponse(command.sessionHeader);
 }
 
 /** Returns the error that permissions or a full store reject a write with, or 0. */
 function rejectionOf(store: Store, command: Command, principal: Principal): ErrorCode | 0 {
   const rejection = store.auth.status().isEnabled ? checkPermission(store, command, principal) : 0;
   if (rejection !== 0) return rejection;
-  return hasNoSpaceAlarm(store) && growsStore(command) ? ErrorCode.NoSpace : 0;
+  const isFull = store.alarms().some(({ kind }) => kind === AlarmKind.NoSpace);
+  return isFull && handlerOf(command).growsStore(command) ? ErrorCode.NoSpace : 0;
 }
 
 function applyWrite(store: Store, command: Command, principal: Principal): ApplyResult {
-  const rejection = rejectionOf(store, command, principal);
-  if (rejection !== 0) return rejection;
-  switch (command.type) {
-    case FrameType.Put:
-      return store.put(command.body);
-    case FrameType.DeleteRange:
-      return store.deleteRange(command.body);
-    case FrameType.Txn:
-      return store.txn(command.body);
-    case FrameType.Compact:
-      return store.compact(command.body);
-    case FrameType.LeaseGrant:
-      return store.leaseGrant(command.body);
-    case FrameType.LeaseRevoke:
-      return store.leaseRevoke(command.body);
-    case FrameType.SessionOpen:
-      return openSession(store, command.body, principal);
-    case FrameType.SessionEnd:
-      return store.sessionEnd(command.body);
-    case FrameType.AlarmSet:
-      return store.setAlarm(command.body);
-    case FrameType.Downgrade:
-      return store.downgrade(command.body);
-    case FrameType.QuotaChange:
-      return store.quotas.change(command.body);
-    case FrameType.Auth:
-      return store.auth.apply(command.body);
-    case FrameType.V2Write:
-      return store.v2.write(command.body);
-  }
+  return (
+    rejectionOf(store, command, principal) || handlerOf(command).apply(store, command, principal)
+  );
 }
 
 /**
@@ -119,22 +91,4 @@ function checkPermission(
   const rejection = auth.runCheck(() => authorize(auth, principal, command));
   if (rejection !== 0 || command.type !== FrameType.SessionEnd) return rejection;
   return auth.claimSession(principal, command.body.session) && auth.checkRoot(principal);
-}
-
-/** Opens a session and records the principal as its owner. */
-function openSession(store: Store, request: SessionOpenRequest, principal: Principal): ApplyResult {
-  const result = store.sessionOpen(request);
-  if (typeof result === 'object') store.auth.claimSession(principal, result.session);
-  return result;
-}
-
-function applyInternal(store: Store, command: InternalCommand): WriteResult {
-  if (command.type === FrameType.Expire) store.expire(command.body);
-  else if (command.type === FrameType.LeaseCheckpoint) store.leaseCheckpoint(command.body);
-  else if (command.type === FrameType.V2Expire) store.v2.expire(command.body);
-  else if (command.type === FrameType.QuotaActivate) store.quotas.activate(command.body);
-  else if (command.type === FrameType.ClusterVersion) {
-    store.raiseClusterVersion(command.body.version);
-  }
-  return { revision: store.revision() };
 }

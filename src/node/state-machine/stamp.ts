@@ -4,26 +4,16 @@
  */
 
 import { type Entry, EntryType } from '../../../include/node.ts';
-import { FrameType, type LoggedCommand } from '../../../include/rpc.ts';
+import type { LoggedCommand } from '../../../include/rpc.ts';
 import type { Store } from '../../kvstore/store.ts';
+import { handlerOf } from './command-handlers.ts';
 import { unwrapCommand } from './unwrap-command.ts';
 
 const STAMP_BYTES = 6;
 
-/** Commands that change no key, lease or user, and so need no time. */
-const UNDATED_TYPES: ReadonlySet<number> = new Set([
-  FrameType.ClusterVersion,
-  FrameType.HashCheck,
-  FrameType.LeaseCheckpoint,
-  FrameType.SessionOpen,
-  FrameType.SessionEnd,
-  FrameType.AlarmSet,
-  FrameType.Downgrade,
-]);
-
 /** Returns whether a command is within STAMP_INTERVAL_MS of the stamp before it. */
 export function isDated(command: LoggedCommand): boolean {
-  return !UNDATED_TYPES.has(unwrapCommand(command).type);
+  return handlerOf(unwrapCommand(command)).isDated;
 }
 
 /** Encodes Unix milliseconds as the data of a stamp. */

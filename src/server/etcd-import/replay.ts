@@ -17,7 +17,7 @@ import { openStore, type Store } from '../../kvstore/store.ts';
 import { checkRequest } from '../../kvstore/writes/check-request.ts';
 import { applyCommand } from '../../node/state-machine/apply-command.ts';
 import { authorize } from '../../node/state-machine/authorize.ts';
-import { growsStore } from '../../node/state-machine/no-space.ts';
+import { handlerOf } from '../../node/state-machine/command-handlers.ts';
 import {
   alarmChangeOf,
   type Change,
@@ -148,7 +148,7 @@ function unusable(index: number, code: ErrorCode): Error {
 function isBlockedByAlarm(alarms: readonly EtcdAlarm[], command: Command): boolean {
   return alarms.some(({ kind }) => {
     if (kind === AlarmKind.Corrupt) return command.type !== FrameType.Auth;
-    return kind === AlarmKind.NoSpace && growsStore(command);
+    return kind === AlarmKind.NoSpace && handlerOf(command).growsStore(command);
   });
 }
 

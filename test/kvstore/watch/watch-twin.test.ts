@@ -15,7 +15,7 @@ import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { isBlockedByDeletion } from '../../../src/node/state-machine/blocked-by-deletion.ts';
+import { isBlockedByDeletion } from '../../../src/node/state-machine/apply-command.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf } from '../store-requests.ts';

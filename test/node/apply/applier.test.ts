@@ -27,7 +27,7 @@ import { Lessor, NO_TERM } from '../../../src/node/leases/lessor.ts';
 import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
 import { Proposals } from '../../../src/node/propose/proposals.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
-import { isBlockedByDeletion } from '../../../src/node/state-machine/blocked-by-deletion.ts';
+import { isBlockedByDeletion } from '../../../src/node/state-machine/apply-command.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { delOp, putOf, putOp, rangeOp, txnOf, txnOp } from '../../kvstore/store-requests.ts';
