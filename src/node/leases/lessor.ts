@@ -89,13 +89,6 @@ type Unloaded = {
   readonly sessions: number[];
 };
 
-/** The expiries and checkpoints that one tick must propose. */
-type Due = {
-  readonly leases: LeaseTimer[];
-  readonly sessions: SessionTimer[];
-  readonly checkpointed: LeaseTimer[];
-};
-
 /** The leases and sessions of a member, with their deadlines. */
 export class Lessor {
   readonly #options: LessorOptions;
@@ -154,13 +147,6 @@ export class Lessor {
     const earliest = this.#timers.peek();
     if (earliest !== undefined && earliest.firesAt <= nowMs)
       pacer.run((countMax) => this.#proposeDue(countMax, nowMs));
-  }
-
-  #proposeDue(countMax: number, nowMs: number): void {
-    const due = this.#takeDue(countMax, nowMs);
-    this.#limitKeys(due.leases);
-    if (due.leases.length + due.sessions.length > 0) this.#proposeExpiry(due, nowMs);
-    if (due.checkpointed.length > 0) this.#proposeCheckpoint(due.checkpointed, nowMs);
   }
 
   /** Handles an applied grant or revocation of a lease. Idempotent. */
@@ -320,37 +306,56 @@ export class Lessor {
     this.#timers.add(timer);
   }
 
-  /** Removes the due timers from the heap, and resets those that fired early. */
-  #takeDue(countMax: number, nowMs: number): Due {
-    const due: Due = { leases: [], sessions: [], checkpointed: [] };
-    let capacity = Math.min(countMax, EXPIRING_BATCHES_MAX * countMax - this.#expiringCount);
-    let hasSwept = false;
-    for (let visited = 0; visited < CHECKPOINT_BATCH_MAX; visited += 1) {
-      const timer = this.#timers.peek();
-      if (timer === undefined || timer.firesAt > nowMs) break;
-      if (timer.kind === 'session' && this.#isSettled(timer, nowMs)) continue;
+  /** Proposes one batch of expiries and one of checkpoints. */
+  #proposeDue(countMax: number, nowMs: number): void {
+    const expiriesMax = Math.min(countMax, EXPIRING_BATCHES_MAX * countMax - this.#expiringCount);
+    const due = this.#takeDue(expiriesMax, nowMs);
+    const leases = due.filter((timer) => timer.kind === 'lease');
+    const sessions = due.filter((timer) => timer.kind === 'session');
+    const expired = leases.filter(({ deadlineMs }) => deadlineMs <= nowMs);
+    const living = leases.filter(({ deadlineMs }) => deadlineMs > nowMs);
+    this.#limitKeys(expired);
+    if (expired.length + sessions.length > 0) this.#proposeExpiry(expired, sessions, nowMs);
+    if (living.length > 0) this.#proposeCheckpoint(living, nowMs);
+  }
+
+  /** Removes the due timers from the heap, until `expiriesMax` of them have expired. */
+  #takeDue(expiriesMax: number, nowMs: number): ExpiryTimer[] {
+    const dueTimers = this.#dueTimers(nowMs);
+    const earliest = dueTimers.next().value;
+    const isBehind = earliest?.kind === 'lease' && nowMs - earliest.deadlineMs >= BEHIND_MS;
+    const taken = isBehind ? this.#takeInIdOrder(expiriesMax, nowMs) : [];
+    let expiriesLeft = expiriesMax - taken.length;
+    for (const timer of dueTimers) {
       if (timer.deadlineMs <= nowMs) {
-        if (capacity <= 0) break;
-        if (timer.kind === 'lease' && !hasSwept && nowMs - timer.deadlineMs >= BEHIND_MS) {
-          hasSwept = true;
-          const swept = this.#sweep.step(capacity, nowMs);
-          for (const lease of swept) this.#timers.remove(lease);
-          due.leases.push(...swept);
-          capacity -= swept.length;
-          continue;
-        }
-        capacity -= 1;
-        this.#timers.remove(timer);
-        if (timer.kind === 'session') due.sessions.push(timer);
-        else due.leases.push(timer);
-      } else if (timer.kind === 'lease' && timer.checkpointMs <= nowMs) {
-        due.checkpointed.push(timer);
-        this.#timers.remove(timer);
-      } else {
-        this.#setTimer(timer, nextFireMs(timer));
+        if (expiriesLeft <= 0) break;
+        expiriesLeft -= 1;
       }
+      this.#timers.remove(timer);
+      taken.push(timer);
     }
-    return due;
+    return taken;
+  }
+
+  /** Removes the next overdue leases in ID order from the heap. */
+  #takeInIdOrder(countMax: number, nowMs: number): ExpiryTimer[] {
+    const leases = countMax > 0 ? [...this.#sweep.step(countMax, nowMs)] : [];
+    for (const lease of leases) this.#timers.remove(lease);
+    return leases;
+  }
+
+  /**
+   * Yields the earliest timer that needs an expiry or a checkpoint, again until the caller removes
+   * it from the heap. Timers that fired early, after a renewal or a use, are reset on the way.
+   */
+  *#dueTimers(nowMs: number): Generator<ExpiryTimer, undefined> {
+    for (let visited = 0; visited <= CHECKPOINT_BATCH_MAX; visited += 1) {
+      const timer = this.#timers.peek();
+      if (timer === undefined || timer.firesAt > nowMs) return;
+      if (timer.kind === 'session' && this.#isSettled(timer, nowMs)) continue;
+      if (nextFireMs(timer) > nowMs) this.#setTimer(timer, nextFireMs(timer));
+      else yield timer;
+    }
   }
 
   /**
@@ -376,11 +381,13 @@ export class Lessor {
     return true;
   }
 
-  #proposeExpiry(due: Due, nowMs: number): void {
-    const leases = due.leases.map(({ id, grantIndex }) => ({ id, grantIndex }));
-    const sessions = due.sessions.map(({ id, lastIndex }) => ({ session: id, lastIndex }));
-    const expired = [...due.leases, ...due.sessions];
-    if (this.#options.propose({ type: FrameType.Expire, body: { leases, sessions } })) {
+  #proposeExpiry(leases: LeaseTimer[], sessions: SessionTimer[], nowMs: number): void {
+    const body = {
+      leases: leases.map(({ id, grantIndex }) => ({ id, grantIndex })),
+      sessions: sessions.map(({ id, lastIndex }) => ({ session: id, lastIndex })),
+    };
+    const expired = [...leases, ...sessions];
+    if (this.#options.propose({ type: FrameType.Expire, body })) {
       for (const timer of expired) timer.isExpiring = true;
       this.#expiringCount += expired.length;
     } else {
