@@ -294,7 +294,7 @@ type WriteBodies = {
   [FrameType.Txn]: [TxnRequest, TxnReply];
   [FrameType.LeaseGrant]: [LeaseGrantRequest, LeaseGrantReply];
   [FrameType.LeaseRevoke]: [LeaseRevokeRequest, LeaseRevokeReply];
-  [FrameType.SessionOpen]: [SessionOpenRequest, SessionOpenReply];
+  [FrameType.SessionOpen]: [SessionOpenRequest, ReplyHeader & Omit<SessionOpenResult, 'revision'>];
   [FrameType.SessionEnd]: [SessionEndRequest, SessionEndReply];
   [FrameType.AlarmSet]: [AlarmRequest, AlarmsReply];
   [FrameType.Downgrade]: [DowngradeRequest, DowngradeReply];
@@ -319,7 +319,7 @@ type Bodies = WriteBodies & {
   [FrameType.HashKv]: [HashKvRequest, HashKvReply];
   [FrameType.QuotaList]: [undefined, QuotaListReply];
   [FrameType.Usage]: [UsageRequest, ReplyHeader & UsagePage];
-  [FrameType.MemberList]: [MemberListRequest, MemberListReply];
+  [FrameType.MemberList]: [MemberListRequest, ReplyHeader & MembersReport];
   [FrameType.MemberChange]: [MemberChangeRequest, MemberChangeReply];
   [FrameType.Metrics]: [undefined, MetricsReply];
   [FrameType.Observe]: [undefined, ObserveReply];
@@ -469,8 +469,6 @@ export type TxnReply = ReplyHeader & Omit<TxnResult, 'revision'>;
 export type LeaseGrantReply = ReplyHeader & Omit<LeaseGrantResult, 'revision'>;
 /** The reply to a lease revocation. */
 export type LeaseRevokeReply = ReplyHeader & Omit<LeaseRevokeResult, 'revision'>;
-/** The reply to opening a session. */
-export type SessionOpenReply = ReplyHeader & Omit<SessionOpenResult, 'revision'>;
 /** The reply to ending a session. */
 export type SessionEndReply = ReplyHeader & Omit<SessionEndResult, 'revision'>;
 /** The sessions in the responding node's local state. */
@@ -532,9 +530,6 @@ export type HashKvReply = ReplyHeader &
     /** The last revision included in the hash. */
     readonly hashRevision: number;
   };
-
-/** The cluster's members. */
-export type MemberListReply = ReplyHeader & MembersReport;
 
 /** Confirms a membership change. Steps that wait for learners to catch up may still be pending. */
 export type MemberChangeReply = ReplyHeader & MemberChangeReport;

@@ -8,9 +8,8 @@ import {
   NoticeKind,
 } from '../../../include/clients.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { BodyReader } from '../frames/body-reader.ts';
-import type { FrameWriter } from '../frames/writer.ts';
 import * as f from './fields.ts';
+import { decoderOf, writerOf } from './frame-codec.ts';
 
 const NAME = { user: f.longText('user'), address: f.longText('address') };
 const RANGE = {
@@ -136,23 +135,8 @@ const NOTICE = f.variant<ClientNotice, 'kind'>('kind', {
   ],
 });
 
-const body = new BodyReader();
-
-/** Writes a CLIENT_NOTICE frame. */
-export function writeClientNotice(
-  writer: FrameWriter,
-  connectionId: number,
-  notice: ClientNotice,
-): void {
-  writer.begin(FrameType.ClientNotice, connectionId);
-  NOTICE.put(writer, notice);
-  writer.end();
-}
+/** Writes a CLIENT_NOTICE frame, whose id is the gateway's connection id. */
+export const writeClientNotice = writerOf(FrameType.ClientNotice, NOTICE);
 
 /** Decodes a CLIENT_NOTICE frame. @throws KvorumError FrameMalformed */
-export function decodeClientNotice(buffer: Buffer, start: number, end: number): ClientNotice {
-  body.open(buffer, start, end);
-  const notice = NOTICE.read(body);
-  body.close();
-  return notice;
-}
+export const decodeClientNotice = decoderOf(NOTICE);

@@ -20,12 +20,11 @@ import {
   supports,
 } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
-import { BodyReader, malformed } from '../frames/body-reader.ts';
+import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import * as f from './fields.ts';
+import { decoderOf, NO_BODY, writerOf } from './frame-codec.ts';
 import { putIntroduction, readIntroduction } from './introduction.ts';
-
-const body = new BodyReader();
 
 const ROLE_MAX: number = ConnectionRole.Member;
 
@@ -43,6 +42,13 @@ export const REDIRECT = f.record<Redirect>({
     (address) => address === '' && 'empty',
   ),
 });
+
+/** Reads the code in an ERROR or WATCH_CANCELLED frame. */
+export function readErrorCode(body: BodyReader): ErrorCode {
+  const code = body.u16('error code') as ErrorCode;
+  if (!ERRORS.has(code)) throw malformed('error code', `${code} is unknown`);
+  return code;
+}
 
 /** Writes a HELLO frame. */
 export function writeHello(writer: FrameWriter, hello: Hello): void {
@@ -64,8 +70,9 @@ export function writeHello(writer: FrameWriter, hello: Hello): void {
  *
  * @throws KvorumError HelloExpected, VersionMismatch, FrameMalformed
  */
-export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
-  body.open(buffer, start, end);
+export const decodeHello = decoderOf({ read: readHello });
+
+function readHello(body: BodyReader): Hello {
   if (body.u32('magic') !== HELLO_MAGIC) {
     throw new KvorumError(
       ErrorCode.HelloExpected,
@@ -88,7 +95,6 @@ export function decodeHello(buffer: Buffer, start: number, end: number): Hello {
   const isToClient = role === ConnectionRole.Client && nodeId !== NO_NODE;
   const hasLineage = isToClient && supports(version, 'standing') && body.leftBytes > 0;
   const lineage = hasLineage ? LINEAGE.read(body) : undefined;
-  body.close();
   return { ...hello, ...(introduction && { introduction }), ...(lineage && { lineage }) };
 }
 
@@ -106,26 +112,16 @@ export function writeError(writer: FrameWriter, id: number, code: ErrorCode, tex
 }
 
 /** Reads the body of an ERROR frame. @throws KvorumError FrameMalformed */
-export function decodeError(buffer: Buffer, start: number, end: number): KvorumError {
-  body.open(buffer, start, end);
-  const code = body.u16('error code') as ErrorCode;
-  if (!ERRORS.has(code)) throw malformed('error code', `${code} is unknown`);
-  const text = body.textOf('error text', body.leftBytes);
-  body.close();
-  return new KvorumError(code, text.length === 0 ? undefined : text);
-}
+export const decodeError = decoderOf({
+  read: (body) =>
+    new KvorumError(readErrorCode(body), body.textOf('error text', body.leftBytes) || undefined),
+});
 
 /** Writes a CANCEL frame, which cancels request `id`. */
-export function writeCancel(writer: FrameWriter, id: number): void {
-  writer.begin(FrameType.Cancel, id);
-  writer.end();
-}
+export const writeCancel = writerOf(FrameType.Cancel, NO_BODY);
 
 /** Checks that the body of a CANCEL frame is empty. @throws KvorumError FrameMalformed */
-export function decodeCancel(buffer: Buffer, start: number, end: number): void {
-  body.open(buffer, start, end);
-  body.close();
-}
+export const decodeCancel = decoderOf(NO_BODY);
 
 /** Writes a REDIRECT frame as the response to request `id`. */
 export function writeRedirect(writer: FrameWriter, id: number, redirect: Redirect): void {
@@ -136,12 +132,7 @@ export function writeRedirect(writer: FrameWriter, id: number, redirect: Redirec
 }
 
 /** Reads the body of a REDIRECT frame. @throws KvorumError FrameMalformed */
-export function decodeRedirect(buffer: Buffer, start: number, end: number): Redirect {
-  body.open(buffer, start, end);
-  const { leaderId, address, port } = REDIRECT.read(body);
-  body.close();
-  return { leaderId, address, port };
-}
+export const decodeRedirect = decoderOf(REDIRECT);
 
 /** Writes a FORWARD frame, which turns forwarding on or off for the connection's later requests. */
 export function writeForward(writer: FrameWriter, isOn: boolean): void {
@@ -151,12 +142,7 @@ export function writeForward(writer: FrameWriter, isOn: boolean): void {
 }
 
 /** Reads the body of a FORWARD frame. @throws KvorumError FrameMalformed */
-export function decodeForward(buffer: Buffer, start: number, end: number): boolean {
-  body.open(buffer, start, end);
-  const isOn = body.flag('is on');
-  body.close();
-  return isOn;
-}
+export const decodeForward = decoderOf(f.flag('is on'));
 
 /** Writes a COMMITTED frame. The responses that follow it concern no entry after `index`. */
 export function writeCommitted(writer: FrameWriter, index: number): void {
@@ -166,12 +152,7 @@ export function writeCommitted(writer: FrameWriter, index: number): void {
 }
 
 /** Reads the index in a COMMITTED frame. @throws KvorumError FrameMalformed */
-export function decodeCommitted(buffer: Buffer, start: number, end: number): number {
-  body.open(buffer, start, end);
-  const index = body.u64('commit index');
-  body.close();
-  return index;
-}
+export const decodeCommitted = decoderOf(f.u64('commit index'));
 
 /**
  * Writes a PING frame.
@@ -185,19 +166,10 @@ export function writePing(writer: FrameWriter, stamp: number): void {
 }
 
 /** Writes a PONG frame, the response to a PING. */
-export function writePong(writer: FrameWriter, id: number, stamp: number): void {
-  writer.begin(FrameType.Pong, id);
-  writer.u64(stamp);
-  writer.end();
-}
+export const writePong = writerOf(FrameType.Pong, f.u64('stamp'));
 
 /** Reads the stamp of a PING or PONG. @throws KvorumError FrameMalformed */
-export function decodeStamp(buffer: Buffer, start: number, end: number): number {
-  body.open(buffer, start, end);
-  const stamp = body.u64('stamp');
-  body.close();
-  return stamp;
-}
+export const decodeStamp = decoderOf(f.u64('stamp'));
 
 /** Encodes an error text as UTF-8, truncated to the limit at a character boundary. */
 function truncateText(text: string): Buffer {

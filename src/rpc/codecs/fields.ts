@@ -6,8 +6,8 @@
  * field costs an indirect call, so the most frequent messages have hand-written codecs.
  */
 
-import { type BodyReader, malformed } from '../frames/body-reader.ts';
-import type { FrameWriter } from '../frames/writer.ts';
+import { BodyReader, malformed } from '../frames/body-reader.ts';
+import { FrameWriter } from '../frames/writer.ts';
 
 /** Both directions of an encoding. `read` throws KvorumError, and returns views of the body. */
 export type Codec<Value> = {
@@ -43,78 +43,39 @@ function scalar<Value>(
   });
 }
 
-// Each of these has the range and the checks of the BodyReader method of the same name.
-export const u8 = scalar<number>(
-  'u8',
-  1,
-  (writer, value) => writer.u8(value),
-  (body, name) => body.u8(name),
-);
-export const u16 = scalar<number>(
-  'u16',
-  2,
-  (writer, value) => writer.u16(value),
-  (body, name) => body.u16(name),
-);
-export const u32 = scalar<number>(
-  'u32',
-  4,
-  (writer, value) => writer.u32(value),
-  (body, name) => body.u32(name),
-);
-export const u64 = scalar<number>(
-  'u64',
-  8,
-  (writer, value) => writer.u64(value),
-  (body, name) => body.u64(name),
-);
-export const i64 = scalar<number>(
-  'i64',
-  8,
-  (writer, value) => writer.i64(value),
-  (body, name) => body.i64(name),
-);
-export const id64 = scalar<bigint>(
-  'id64',
-  8,
-  (writer, value) => writer.id64(value),
-  (body, name) => body.id64(name),
-);
-export const lease = scalar<bigint>(
-  'i64',
-  8,
-  (writer, value) => writer.lease(value),
-  (body, name) => body.lease(name),
-);
-export const flag = scalar<boolean>(
-  'flag',
-  1,
-  (writer, value) => writer.flag(value),
-  (body, name) => body.flag(name),
-);
-export const node = scalar<number>(
-  'node',
-  4,
-  (writer, value) => writer.node(value),
-  (body, name) => body.node(name),
-);
+/** The encodings for which FrameWriter and BodyReader have a method of the same name. */
+type Method = keyof FrameWriter & keyof BodyReader;
+
+/** A field with the range and the checks of such a method. */
+function builtIn<Name extends Method>(method: Name, bytesMin: number, type: string = method) {
+  type Value = ReturnType<BodyReader[Name]>;
+  const put = FrameWriter.prototype[method] as (value: Value) => void;
+  const read = BodyReader.prototype[method] as (name: string) => Value;
+  return scalar<Value>(
+    type,
+    bytesMin,
+    (writer, value) => put.call(writer, value),
+    (body, name) => read.call(body, name),
+  );
+}
+
+export const u8 = builtIn('u8', 1);
+export const u16 = builtIn('u16', 2);
+export const u32 = builtIn('u32', 4);
+export const u64 = builtIn('u64', 8);
+export const i64 = builtIn('i64', 8);
+export const f64 = builtIn('f64', 8);
+export const id64 = builtIn('id64', 8);
+export const lease = builtIn('lease', 8, 'i64');
+export const flag = builtIn('flag', 1);
+export const node = builtIn('node', 4);
+export const sized = builtIn('sized', 4);
+export const text = builtIn('text', 2);
 export const nodeOrNone = scalar<number>(
   'node',
   4,
   (writer, value) => writer.node(value),
   (body, name) => body.nodeOrNone(name),
-);
-export const sized = scalar<Buffer>(
-  'sized',
-  4,
-  (writer, value) => writer.sized(value),
-  (body, name) => body.sized(name),
-);
-export const text = scalar<string>(
-  'text',
-  2,
-  (writer, value) => writer.text(value),
-  (body, name) => body.text(name),
 );
 export const rest = scalar<Buffer>(
   'rest',

@@ -13,11 +13,10 @@ import {
   Relation,
 } from '../../../include/node.ts';
 import { FrameType, supports } from '../../../include/rpc.ts';
-import { BodyReader } from '../frames/body-reader.ts';
+import type { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import * as f from './fields.ts';
-
-const frameBody = new BodyReader();
+import { decoderOf } from './frame-codec.ts';
 
 function incarnation(name: string, note: string): f.Field<Incarnation> {
   return f.checked(f.u64(name, `${note}. Below 2^48.`), f.atMost(INCARNATION_MAX));
@@ -87,12 +86,7 @@ export function writeIntroduction(writer: FrameWriter, introduction: Introductio
 }
 
 /** Reads the body of an INTRODUCE frame. @throws KvorumError FrameMalformed */
-export function decodeIntroduction(buffer: Buffer, start: number, end: number): Introduction {
-  frameBody.open(buffer, start, end);
-  const introduction = readIntroduction(frameBody);
-  frameBody.close();
-  return introduction;
-}
+export const decodeIntroduction = decoderOf({ read: readIntroduction });
 
 /** Encodes an introduction into the open frame. */
 export function putIntroduction(writer: FrameWriter, introduction: Introduction): void {

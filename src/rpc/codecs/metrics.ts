@@ -1,6 +1,6 @@
 /**
- * Codec for the reply to METRICS. It is hand-written because a sample's layout depends on its
- * family's bounds. Byte table: docs/internals/protocol.md#reply-to-metrics.
+ * Codec for the reply to METRICS. A sample's layout depends on its family's bounds, so the byte
+ * table is not generated: docs/internals/protocol.md#reply-to-metrics.
  */
 
 import {
@@ -11,100 +11,59 @@ import {
   type MetricFamily,
   MetricKind,
   type MetricLabel,
-  type MetricSample,
 } from '../../../include/metrics.ts';
-import type { MetricsReply, ReplyHeader } from '../../../include/rpc.ts';
-import { type BodyReader, malformed } from '../frames/body-reader.ts';
-import type { FrameWriter } from '../frames/writer.ts';
+import * as f from './fields.ts';
 
-const KIND_MAX = 2;
-
-/** Bytes of an empty metric family: kind, two string lengths, sample count. */
-const FAMILY_BYTES_MIN = 9;
-
-/** Bytes of a sample without labels: label count, value. */
-const SAMPLE_BYTES_MIN = 9;
-
-/** Encodes the reply to METRICS after its header. */
-export function putMetricsReply(writer: FrameWriter, { families }: MetricsReply): void {
-  writer.u32(families.length);
-  for (const family of families) putFamily(writer, family);
+/** A list with a one-byte count. */
+function few<Value>(name: string, countMax: number, element: f.Field<Value>) {
+  return f.repeat(f.choice<number>(name, countMax), element);
 }
 
-/** Reads the reply to METRICS after its header. @throws KvorumError FrameMalformed */
-export function readMetricsReply(body: BodyReader, header: ReplyHeader): MetricsReply {
-  const count = body.count('families', FAMILY_BYTES_MIN);
-  atMost('families', count, METRIC_FAMILIES_MAX);
-  return { ...header, families: readMany(count, () => readFamily(body)) };
+const LABEL = f.convert(
+  f.record({ name: f.text('label'), value: f.text('label value') }),
+  ({ name, value }): MetricLabel => [name, value],
+  ([name, value]) => ({ name, value }),
+);
+const LABELS = few('labels', METRIC_LABELS_MAX, LABEL);
+const BOUNDS = few('bounds', METRIC_BOUNDS_MAX, f.f64('bound'));
+const SAMPLES = f.list('samples', f.record({ labels: LABELS, value: f.f64('value') }));
+
+const HEAD = f.record({
+  kind: f.choice<MetricKind>('kind', MetricKind.Histogram),
+  name: f.text('name'),
+  help: f.text('help'),
+});
+
+/** A histogram has a bucket for each bound, and one for larger values. */
+function histogramSamples(bounds: readonly number[]): f.Field<readonly HistogramSample[]> {
+  const counts: f.Field<readonly number[]> = {
+    put: (writer, values) => {
+      for (const value of values) writer.u64(value);
+    },
+    read: (body) => Array.from({ length: bounds.length + 1 }, () => body.u64('bucket')),
+    bytesMin: 0,
+    rows: [],
+  };
+  return f.list('samples', f.record({ labels: LABELS, sum: f.f64('sum'), counts }));
 }
 
-function putFamily(writer: FrameWriter, family: MetricFamily): void {
-  writer.u8(family.kind);
-  writer.text(family.name);
-  writer.text(family.help);
-  if (family.kind === MetricKind.Histogram) {
-    writer.u8(family.bounds.length);
-    for (const bound of family.bounds) writer.f64(bound);
-  }
-  writer.u32(family.samples.length);
-  for (const sample of family.samples) {
-    writer.u8(sample.labels.length);
-    for (const [name, value] of sample.labels) {
-      writer.text(name);
-      writer.text(value);
-    }
-    if ('value' in sample) {
-      writer.f64(sample.value);
-    } else {
-      writer.f64(sample.sum);
-      for (const count of sample.counts) writer.u64(count);
-    }
-  }
-}
+const FAMILY: f.Field<MetricFamily> = {
+  put: (writer, family) => {
+    HEAD.put(writer, family);
+    if (family.kind !== MetricKind.Histogram) return SAMPLES.put(writer, family.samples);
+    BOUNDS.put(writer, family.bounds);
+    histogramSamples(family.bounds).put(writer, family.samples);
+  },
+  read: (body) => {
+    const { kind, name, help } = HEAD.read(body);
+    if (kind !== MetricKind.Histogram) return { kind, name, help, samples: SAMPLES.read(body) };
+    const bounds = BOUNDS.read(body);
+    return { kind, name, help, bounds, samples: histogramSamples(bounds).read(body) };
+  },
+  bytesMin: HEAD.bytesMin + SAMPLES.bytesMin,
+  rows: [],
+};
 
-function readFamily(body: BodyReader): MetricFamily {
-  const kind = body.choice('kind', KIND_MAX) as MetricKind;
-  const name = body.text('name');
-  const help = body.text('help');
-  if (kind === MetricKind.Histogram) {
-    const bounds = readBounds(body);
-    const count = body.count('samples', SAMPLE_BYTES_MIN);
-    const samples = readMany(count, () => readHistogram(body, bounds.length + 1));
-    return { kind, name, help, bounds, samples };
-  }
-  const count = body.count('samples', SAMPLE_BYTES_MIN);
-  return { kind, name, help, samples: readMany(count, () => readSample(body)) };
-}
+const FAMILIES = f.list('families', FAMILY, '', f.atMost(METRIC_FAMILIES_MAX));
 
-function readBounds(body: BodyReader): readonly number[] {
-  const count = body.u8('bounds');
-  atMost('bounds', count, METRIC_BOUNDS_MAX);
-  return readMany(count, () => body.f64('bound'));
-}
-
-function readSample(body: BodyReader): MetricSample {
-  const labels = readLabels(body);
-  return { labels, value: body.f64('value') };
-}
-
-function readHistogram(body: BodyReader, bucketCount: number): HistogramSample {
-  const labels = readLabels(body);
-  const sum = body.f64('sum');
-  return { labels, counts: readMany(bucketCount, () => body.u64('bucket')), sum };
-}
-
-function readLabels(body: BodyReader): readonly MetricLabel[] {
-  const count = body.u8('labels');
-  atMost('labels', count, METRIC_LABELS_MAX);
-  return readMany(count, () => [body.text('label'), body.text('label value')] as const);
-}
-
-function readMany<T>(count: number, read: () => T): T[] {
-  const values: T[] = [];
-  for (let slot = 0; slot < count; slot += 1) values.push(read());
-  return values;
-}
-
-function atMost(field: string, count: number, countMax: number): void {
-  if (count > countMax) throw malformed(field, `${count} exceeds ${countMax}`);
-}
+export const METRICS_REPLY = f.record({ families: { ...FAMILIES, rows: [] } });

@@ -2,7 +2,6 @@
 
 import type {
   DeleteRangeReply,
-  MetricsReply,
   PutReply,
   RangeReply,
   ReplyHeader,
@@ -20,9 +19,8 @@ import {
   readPutResult,
   readRangeResult,
 } from './key-value.ts';
-import { putMetricsReply, readMetricsReply } from './metrics.ts';
 import { putTxnResult, readTxnResult } from './txn.ts';
-import { putV2Response, readV2Reply } from './v2.ts';
+import { putV2Response, readV2Response } from './v2.ts';
 
 /** Encodes the header of a reply. */
 export function putHeader(writer: FrameWriter, header: ReplyHeader): void {
@@ -109,13 +107,9 @@ export const V2_REPLY: Codec<V2Reply> = {
     putHeader(writer, reply);
     putV2Response(writer, reply);
   },
-  read: (body) => readV2Reply(body, readHeader(body)),
-};
-
-export const METRICS_REPLY: Codec<MetricsReply> = {
-  put: (writer, reply) => {
-    putHeader(writer, reply);
-    putMetricsReply(writer, reply);
+  read: (body) => {
+    const { clusterId, nodeId, revision, term } = readHeader(body);
+    const { index, logIndex, refusal, events } = readV2Response(body);
+    return { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
   },
-  read: (body) => readMetricsReply(body, readHeader(body)),
 };

@@ -29,11 +29,11 @@ import * as lease from './lease.ts';
 import { LOGIN, LOGIN_REPLY } from './login.ts';
 import * as maintenance from './maintenance.ts';
 import * as member from './member.ts';
+import { METRICS_REPLY } from './metrics.ts';
 import * as quotas from './quotas.ts';
 import {
   DELETE_RANGE_REPLY,
   HEADER,
-  METRICS_REPLY,
   PUT_REPLY,
   RANGE_REPLY,
   TXN_REPLY,
@@ -486,7 +486,7 @@ export const REQUESTS = {
   },
   [FrameType.Metrics]: {
     request: undefined,
-    reply: METRICS_REPLY,
+    reply: withHeader(METRICS_REPLY),
     ...NODE_REQUEST,
     admission: 'store',
     permission: 'root',

@@ -5,13 +5,10 @@
 
 import type { TableSize } from '../../../include/kvstore.ts';
 import type { SnapshotMeta } from '../../../include/node.ts';
-import { FrameType, type SnapshotTotals } from '../../../include/rpc.ts';
-import { BodyReader } from '../frames/body-reader.ts';
-import type { FrameWriter } from '../frames/writer.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import * as f from './fields.ts';
+import { decoderOf, NO_BODY, writerOf } from './frame-codec.ts';
 import { configuration } from './member.ts';
-
-const body = new BodyReader();
 
 export const SNAPSHOT_BEGIN = f.record({
   index: f.u64('index', "Of the snapshot's last entry"),
@@ -26,65 +23,37 @@ export const SNAPSHOT_TOTALS = f.record({
 
 const TABLE_SIZE = f.record({ pairCount: f.u64('pairs'), sizeBytes: f.u64('size') });
 
+const TABLE_SIZES: f.Codec<readonly TableSize[]> = {
+  put: (writer, sizes) => {
+    for (const size of sizes) TABLE_SIZE.put(writer, size);
+  },
+  read: (body) => {
+    const sizes: TableSize[] = [];
+    while (body.leftBytes > 0) sizes.push(TABLE_SIZE.read(body));
+    return sizes;
+  },
+};
+
 /** Writes the first frame of a snapshot stream. */
-export function writeSnapshotBegin(writer: FrameWriter, id: number, meta: SnapshotMeta): void {
-  writer.begin(FrameType.SnapshotBegin, id);
-  SNAPSHOT_BEGIN.put(writer, meta);
-  writer.end();
-}
+export const writeSnapshotBegin = writerOf<SnapshotMeta>(FrameType.SnapshotBegin, SNAPSHOT_BEGIN);
 
 /** Reads the first frame of a snapshot stream. @throws KvorumError FrameMalformed */
-export function decodeSnapshotBegin(buffer: Buffer, start: number, end: number): SnapshotMeta {
-  body.open(buffer, start, end);
-  const meta = SNAPSHOT_BEGIN.read(body);
-  body.close();
-  return meta;
-}
+export const decodeSnapshotBegin = decoderOf<SnapshotMeta>(SNAPSHOT_BEGIN);
 
 /** Writes a frame with the pair count and size of each table in a snapshot. */
-export function writeSnapshotSizes(
-  writer: FrameWriter,
-  id: number,
-  sizes: readonly TableSize[],
-): void {
-  writer.begin(FrameType.SnapshotSizes, id);
-  for (const size of sizes) TABLE_SIZE.put(writer, size);
-  writer.end();
-}
+export const writeSnapshotSizes = writerOf(FrameType.SnapshotSizes, TABLE_SIZES);
 
 /** Reads the pair count and size of each snapshot table. @throws KvorumError FrameMalformed */
-export function decodeSnapshotSizes(buffer: Buffer, start: number, end: number): TableSize[] {
-  body.open(buffer, start, end);
-  const sizes: TableSize[] = [];
-  while (body.leftBytes > 0) sizes.push(TABLE_SIZE.read(body));
-  body.close();
-  return sizes;
-}
+export const decodeSnapshotSizes = decoderOf(TABLE_SIZES);
 
 /** Writes a chunk; its bytes are copied. */
-export function writeSnapshotChunk(writer: FrameWriter, id: number, chunk: Buffer): void {
-  writer.begin(FrameType.SnapshotChunk, id);
-  writer.bytes(chunk);
-  writer.end();
-}
+export const writeSnapshotChunk = writerOf(FrameType.SnapshotChunk, f.rest('chunk'));
 
 /** Writes the last frame of a snapshot stream. */
-export function writeSnapshotEnd(writer: FrameWriter, id: number, totals: SnapshotTotals): void {
-  writer.begin(FrameType.SnapshotEnd, id);
-  SNAPSHOT_TOTALS.put(writer, totals);
-  writer.end();
-}
+export const writeSnapshotEnd = writerOf(FrameType.SnapshotEnd, SNAPSHOT_TOTALS);
 
 /** Reads the last frame of a snapshot stream. @throws KvorumError FrameMalformed */
-export function decodeSnapshotEnd(buffer: Buffer, start: number, end: number): SnapshotTotals {
-  body.open(buffer, start, end);
-  const totals = SNAPSHOT_TOTALS.read(body);
-  body.close();
-  return totals;
-}
+export const decodeSnapshotEnd = decoderOf(SNAPSHOT_TOTALS);
 
 /** Writes the receiver's reply, which confirms that the snapshot is in place. */
-export function writeSnapshotReply(writer: FrameWriter, id: number): void {
-  writer.begin(FrameType.Reply, id);
-  writer.end();
-}
+export const writeSnapshotReply = writerOf(FrameType.Reply, NO_BODY);

@@ -19,19 +19,12 @@ import {
   type V2Time,
   type V2WriteRequest,
 } from '../../../include/kvstore.ts';
-import {
-  ErrorCode,
-  FrameType,
-  KvorumError,
-  type ReplyHeader,
-  type V2Reply,
-} from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import { decodeV2Event, encodeV2Event } from '../../base/v2-events.ts';
-import { BodyReader, malformed } from '../frames/body-reader.ts';
+import { type BodyReader, malformed } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import * as f from './fields.ts';
-
-const frameBody = new BodyReader();
+import { decoderOf, writerOf } from './frame-codec.ts';
 
 const WriteFlag = {
   isDirectory: 1,
@@ -179,33 +172,14 @@ export function putV2Response(writer: FrameWriter, response: V2Response): void {
   for (const event of events) writer.sized(encodeV2Event(event));
 }
 
-/** Reads the reply to V2_WRITE, V2_READ and V2_WAIT. @throws KvorumError FrameMalformed */
-export function readV2Reply(body: BodyReader, header: ReplyHeader): V2Reply {
-  const { clusterId, nodeId, revision, term } = header;
-  const { index, logIndex, refusal, events } = readV2Response(body);
-  return { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
-}
-
 /** Writes a V2_WAIT_RESULT frame. @throws KvorumError ReplyTooLarge: nothing was written */
-export function writeV2WaitResult(
-  writer: FrameWriter,
-  watchId: number,
-  response: V2Response,
-): void {
-  writer.begin(FrameType.V2WaitResult, watchId);
-  putV2Response(writer, response);
-  writer.end();
-}
+export const writeV2WaitResult = writerOf(FrameType.V2WaitResult, { put: putV2Response });
 
 /** Reads the body of a V2_WAIT_RESULT frame. @throws KvorumError FrameMalformed */
-export function decodeV2WaitResult(buffer: Buffer, start: number, end: number): V2Response {
-  frameBody.open(buffer, start, end);
-  const response = readV2Response(frameBody);
-  frameBody.close();
-  return response;
-}
+export const decodeV2WaitResult = decoderOf({ read: readV2Response });
 
-function readV2Response(body: BodyReader): V2Response {
+/** Reads a v2 reply after its header. @throws KvorumError FrameMalformed */
+export function readV2Response(body: BodyReader): V2Response {
   const index = body.u64('index');
   const logIndex = body.u64('log index');
   const refusal = body.flag('refusal') ? readRejection(body) : undefined;

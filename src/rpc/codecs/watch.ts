@@ -7,8 +7,6 @@
 
 import { EventKind, type WatchBatch, type WatchEvent } from '../../../include/kvstore.ts';
 import {
-  ERRORS,
-  type ErrorCode,
   FrameType,
   type WatchCancellation,
   type WatchCreateRequest,
@@ -17,7 +15,9 @@ import { assert } from '../../base/assert.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
 import { encodeBody } from '../frames/encode-body.ts';
 import type { FrameWriter } from '../frames/writer.ts';
+import { readErrorCode } from './connection.ts';
 import * as f from './fields.ts';
+import { decoderOf, NO_BODY, writerOf } from './frame-codec.ts';
 import { putPair, readPair } from './pair.ts';
 
 const body = new BodyReader();
@@ -135,10 +135,7 @@ export function sendWatchBatch(
 }
 
 /** Writes a WATCH_REPEAT frame, which repeats the last WATCH_EVENTS batch for another watch. */
-export function writeWatchAgain(writer: FrameWriter, watchId: number): void {
-  writer.begin(FrameType.WatchRepeat, watchId);
-  writer.end();
-}
+export const writeWatchAgain = writerOf(FrameType.WatchRepeat, NO_BODY);
 
 /** Reads the body of a WATCH_EVENTS frame. @throws KvorumError FrameMalformed */
 export function decodeWatchEvents(buffer: Buffer, start: number, end: number): WatchBatch {
@@ -172,45 +169,21 @@ export function decodeWatchAgain(
 }
 
 /** Writes a WATCH_NOTE, a progress notification: all events up to `revision` have been sent. */
-export function writeWatchNote(writer: FrameWriter, watchId: number, revision: number): void {
-  writer.begin(FrameType.WatchNote, watchId);
-  writer.u64(revision);
-  writer.end();
-}
+export const writeWatchNote = writerOf(FrameType.WatchNote, f.u64('revision'));
 
 /** Reads the revision of a WATCH_NOTE frame. @throws KvorumError FrameMalformed */
-export function decodeWatchNote(buffer: Buffer, start: number, end: number): number {
-  body.open(buffer, start, end);
-  const revision = body.u64('revision');
-  body.close();
-  return revision;
-}
+export const decodeWatchNote = decoderOf(f.u64('revision'));
+
+const CANCELLATION = f.record<WatchCancellation>({
+  code: { ...f.u16('error code'), read: readErrorCode },
+  compactRevision: f.u64('compact revision'),
+});
 
 /** Writes a WATCH_CANCELLED frame, which reports that the node has cancelled the watch. */
-export function writeWatchCancelled(
-  writer: FrameWriter,
-  watchId: number,
-  cancellation: WatchCancellation,
-): void {
-  writer.begin(FrameType.WatchCancelled, watchId);
-  writer.u16(cancellation.code);
-  writer.u64(cancellation.compactRevision);
-  writer.end();
-}
+export const writeWatchCancelled = writerOf(FrameType.WatchCancelled, CANCELLATION);
 
 /** Reads the body of a WATCH_CANCELLED frame. @throws KvorumError FrameMalformed */
-export function decodeWatchCancelled(
-  buffer: Buffer,
-  start: number,
-  end: number,
-): WatchCancellation {
-  body.open(buffer, start, end);
-  const code = body.u16('error code') as ErrorCode;
-  if (!ERRORS.has(code)) throw malformed('error code', `${code} is unknown`);
-  const compactRevision = body.u64('compact revision');
-  body.close();
-  return { code, compactRevision };
-}
+export const decodeWatchCancelled = decoderOf(CANCELLATION);
 
 function putBatch(writer: FrameWriter, batch: WatchBatch): void {
   const { revision, events, isFragment } = batch;
