@@ -125,6 +125,13 @@ export class BoltReader {
     yield* this.#leavesOf(root, name, false);
   }
 
+  /** Like `leaves`, but yields each pair, as views. */
+  *pairs(name: string): Generator<[key: Buffer, value: Buffer], void> {
+    for (const leaf of this.leaves(name)) {
+      for (let slot = 0; slot < leaf.count; slot += 1) yield [leaf.key(slot), leaf.value(slot)];
+    }
+  }
+
   *#leavesOf(root: Page, name: string, hasBuckets: boolean): Generator<Leaf, void> {
     let last: Buffer | undefined;
     for (const page of this.#leafPages(root, 1)) {

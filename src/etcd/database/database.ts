@@ -113,11 +113,7 @@ export function readMemberIds(database: BoltReader): bigint[] {
 export function hashContent(database: BoltReader): Buffer {
   const hash = createHash('sha256');
   for (const name of [Bucket.Key, Bucket.Lease, Bucket.AuthUsers, Bucket.AuthRoles]) {
-    for (const leaf of database.leaves(name)) {
-      for (let slot = 0; slot < leaf.count; slot += 1) {
-        hash.update(leaf.bytes.subarray(leaf.keyStart(slot), leaf.valueEnd(slot)));
-      }
-    }
+    for (const [key, value] of database.pairs(name)) hash.update(key).update(value);
   }
   return hash.digest();
 }
@@ -132,31 +128,25 @@ export function readAlarms(database: BoltReader): EtcdAlarm[] {
 
 /** Reads the leases. */
 export function* readLeases(database: BoltReader): Generator<EtcdLease, void> {
-  for (const leaf of database.leaves(Bucket.Lease)) {
-    for (let slot = 0; slot < leaf.count; slot += 1) {
-      const { ID, TTL, RemainingTTL } = decodeRecord(StoredLease, leaf.value(slot));
-      yield { id: ID, ttlSeconds: TTL, remainingSeconds: RemainingTTL };
-    }
+  for (const [, value] of database.pairs(Bucket.Lease)) {
+    const { ID, TTL, RemainingTTL } = decodeRecord(StoredLease, value);
+    yield { id: ID, ttlSeconds: TTL, remainingSeconds: RemainingTTL };
   }
 }
 
 /** Reads the users. */
 export function* readUsers(database: BoltReader) {
-  for (const leaf of database.leaves(Bucket.AuthUsers)) {
-    for (let slot = 0; slot < leaf.count; slot += 1) {
-      const { password, roles } = decodeRecord(StoredUser, leaf.value(slot));
-      yield { name: leaf.key(slot).toString(), passwordHash: password, roles };
-    }
+  for (const [key, value] of database.pairs(Bucket.AuthUsers)) {
+    const { password, roles } = decodeRecord(StoredUser, value);
+    yield { name: key.toString(), passwordHash: password, roles };
   }
 }
 
 /** Reads the roles. */
 export function* readRoles(database: BoltReader) {
-  for (const leaf of database.leaves(Bucket.AuthRoles)) {
-    for (let slot = 0; slot < leaf.count; slot += 1) {
-      const { keyPermission } = decodeRecord(StoredRole, leaf.value(slot));
-      yield { name: leaf.key(slot).toString(), permissions: keyPermission.map(toPermission) };
-    }
+  for (const [key, value] of database.pairs(Bucket.AuthRoles)) {
+    const { keyPermission } = decodeRecord(StoredRole, value);
+    yield { name: key.toString(), permissions: keyPermission.map(toPermission) };
   }
 }
 
@@ -173,11 +163,7 @@ function toPermission({ permType, key, range_end }: StoredPermission): Permissio
 /** Reads all pairs of a small bucket. */
 function readPairs(database: BoltReader, name: string): ReadonlyMap<string, Buffer> {
   const pairs = new Map<string, Buffer>();
-  for (const leaf of database.leaves(name)) {
-    for (let slot = 0; slot < leaf.count; slot += 1) {
-      pairs.set(leaf.key(slot).toString('latin1'), leaf.value(slot));
-    }
-  }
+  for (const [key, value] of database.pairs(name)) pairs.set(key.toString('latin1'), value);
   return pairs;
 }
 

@@ -34,7 +34,7 @@ export function hashKv(open: () => BoltReader, requestedRevision: number): EtcdH
 
   const kept = compacted > 0 ? keptRevisions(open(), revision) : undefined;
   let hash = crc32c(Buffer.from(Bucket.Key));
-  for (const [key, value] of revisions(open())) {
+  for (const [key, value] of open().pairs(Bucket.Key)) {
     const main = mainOf(key);
     if (main > revision) break;
     const isOld = kept !== undefined && kept.size > 0 && main <= compacted;
@@ -62,11 +62,4 @@ function newestRevision(database: BoltReader): number {
     if (leaf.count > 0) last = mainOf(leaf.key(leaf.count - 1));
   }
   return last;
-}
-
-/** Yields all revisions in ascending order, as views. */
-function* revisions(database: BoltReader): Generator<readonly [Buffer, Buffer], void> {
-  for (const leaf of database.leaves(Bucket.Key)) {
-    for (let slot = 0; slot < leaf.count; slot += 1) yield [leaf.key(slot), leaf.value(slot)];
-  }
 }

@@ -9,12 +9,12 @@ import { messageOf } from '../../base/errors.ts';
 import { type EnumType, type Field, Kind, type Message, type MessageType } from './schema.ts';
 import { MESSAGE_DEPTH_MAX } from './wire.ts';
 
-const INT64_MAX = 2n ** 63n - 1n;
-const INT64_MIN = -(2n ** 63n);
-const UINT64_MAX = 2n ** 64n - 1n;
-const INT32_MAX = 2 ** 31 - 1;
-const INT32_MIN = -(2 ** 31);
-const UINT32_MAX = 2 ** 32 - 1;
+/** The least and the greatest value of each integer type. */
+type Bounds = readonly [min: bigint, max: bigint];
+const INT32: Bounds = [-(2n ** 31n), 2n ** 31n - 1n];
+const UINT32: Bounds = [0n, 2n ** 32n - 1n];
+const INT64: Bounds = [-(2n ** 63n), 2n ** 63n - 1n];
+const UINT64: Bounds = [0n, 2n ** 64n - 1n];
 
 /** Matches an integer long enough to lose precision as a JavaScript number. */
 const LONG_NUMBER = /\d{16}/;
@@ -170,17 +170,17 @@ function readValue(type: MessageType, field: Field, value: unknown, depth: numbe
       throw wrongType(type, field, value);
     case Kind.Int32:
       if (field.values !== undefined) return readEnum(field, field.values, value);
-      return Number(readInteger(type, field, value, BigInt(INT32_MIN), BigInt(INT32_MAX)));
+      return Number(readInteger(type, field, value, INT32));
     case Kind.Uint32:
-      return Number(readInteger(type, field, value, 0n, BigInt(UINT32_MAX)));
+      return Number(readInteger(type, field, value, UINT32));
     case Kind.Int64:
-      return readInteger(type, field, value, INT64_MIN, INT64_MAX);
+      return readInteger(type, field, value, INT64);
     case Kind.Uint64:
-      return readInteger(type, field, value, 0n, UINT64_MAX);
+      return readInteger(type, field, value, UINT64);
     case Kind.Int64Number:
-      return clampToSafe(readInteger(type, field, value, INT64_MIN, INT64_MAX));
+      return clampToSafe(readInteger(type, field, value, INT64));
     case Kind.Uint64Number:
-      return clampToSafe(readInteger(type, field, value, 0n, UINT64_MAX));
+      return clampToSafe(readInteger(type, field, value, UINT64));
   }
 }
 
@@ -205,13 +205,7 @@ function readEnum(field: Field, { name, values }: EnumType, value: unknown): num
   throw new JsonError(`unknown value ${JSON.stringify(value)} for enum ${name} in ${field.name}`);
 }
 
-function readInteger(
-  type: MessageType,
-  field: Field,
-  value: unknown,
-  min: bigint,
-  max: bigint,
-): bigint {
+function readInteger(type: MessageType, field: Field, value: unknown, [min, max]: Bounds): bigint {
   const isInteger =
     typeof value === 'bigint' ||
     (typeof value === 'number' && Number.isSafeInteger(value)) ||

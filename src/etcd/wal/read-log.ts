@@ -17,9 +17,6 @@ import { HardState, RaftEntry, WalRecord } from '../schema/storage.ts';
 /** The WAL record types. */
 const Kind = { Metadata: 1, Entry: 2, State: 3, Checksum: 4, Snapshot: 5 } as const;
 
-/** Bytes read at once. */
-const READ_BYTES = 1024 * 1024;
-
 const FRAME_BYTES = 8;
 
 const NO_DATA = Buffer.alloc(0);
@@ -119,8 +116,6 @@ class Records {
   offset = 0;
   readonly #source: ByteSource;
   readonly #name: string;
-  #bytes: Buffer = Buffer.alloc(0);
-  #start = 0;
 
   constructor(source: ByteSource, name: string) {
     this.#source = source;
@@ -130,7 +125,7 @@ class Records {
   /** Returns the next record, or undefined at the end of the file or of its written part. */
   next(): WalRecord | undefined {
     if (this.offset + FRAME_BYTES > this.#source.sizeBytes) return undefined;
-    const head = this.#at(this.offset, FRAME_BYTES);
+    const head = this.#source.read(this.offset, FRAME_BYTES);
     const recordBytes = head.readUInt32LE(0) + (head.readUInt32LE(4) & 0xff_ffff) * 0x1_0000_0000;
     const paddingBytes = (head[7]! & 0x80) === 0 ? 0 : head[7]! & 7;
     if (recordBytes === 0) return undefined;
@@ -138,20 +133,8 @@ class Records {
     if (recordBytes > WAL_RECORD_BYTES_MAX || end > this.#source.sizeBytes) {
       throw corruptFileError(`${this.#name} has a torn record at offset ${this.offset}`);
     }
-    const record = this.#at(this.offset + FRAME_BYTES, recordBytes);
+    const record = this.#source.read(this.offset + FRAME_BYTES, recordBytes);
     this.offset = end;
     return decodeRecord(WalRecord, record);
-  }
-
-  /** Returns a view of a byte range, which must be within the file. */
-  #at(offset: number, sizeBytes: number): Buffer {
-    const start = offset - this.#start;
-    if (start < 0 || start + sizeBytes > this.#bytes.length) {
-      const wanted = Math.max(sizeBytes, READ_BYTES);
-      this.#bytes = this.#source.read(offset, Math.min(wanted, this.#source.sizeBytes - offset));
-      this.#start = offset;
-      return this.#bytes.subarray(0, sizeBytes);
-    }
-    return this.#bytes.subarray(start, start + sizeBytes);
   }
 }

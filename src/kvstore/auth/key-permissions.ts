@@ -15,6 +15,7 @@ import {
   PermissionType,
   type Role,
 } from '../../../include/kvstore.ts';
+import { countBefore } from '../../base/bisect.ts';
 
 /** Sorts after every key, because no latin-1 string has this character. */
 const END = '\u0100';
@@ -149,15 +150,10 @@ function subtract(intervals: Intervals, others: Intervals): Intervals {
 
 /** Returns the first slot whose interval starts after `key`. */
 function upperBound(intervals: Intervals, key: string): number {
-  let low = 0;
-  let high = intervals.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (intervals[middle]!.from <= key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countBefore(intervals, key, startsBy);
 }
+
+const startsBy = ({ from }: Interval, key: string): boolean => from <= key;
 
 function intervalOf({ key, rangeEnd }: KeySpan): Interval {
   const from = key.toString('latin1');

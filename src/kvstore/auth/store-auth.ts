@@ -20,7 +20,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { boundsOf } from '../reads/key-range.ts';
 import { visibleParts } from '../reads/live-keys.ts';
 import type { UserRecord } from '../state/auth-table.ts';
-import { hasLease, scanLeaseKeys } from '../state/lease-table.ts';
+import { firstLeaseKey, hasLease } from '../state/lease-table.ts';
 import { markChanged } from '../state/session-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { endSession } from '../writes/sessions.ts';
@@ -182,25 +182,21 @@ function checkLease(
   if (typeof permissions === 'number') return permissions;
   if (permissions === ALL || !hasLease(state, lease)) return 0;
   for (const intervals of intervalsOf(permissions, type)) {
-    let key = firstLeaseKey(state, lease, Buffer.of(0));
+    let key = firstVisibleKey(state, lease, Buffer.of(0));
     while (key !== undefined) {
       const end = endOfContainingInterval(intervals, key);
       if (end === undefined) return ErrorCode.PermissionDenied;
       const isLast = boundsOf({ key, rangeEnd: end }).to === undefined;
-      key = isLast ? undefined : firstLeaseKey(state, lease, end);
+      key = isLast ? undefined : firstVisibleKey(state, lease, end);
     }
   }
   return 0;
 }
 
 /** Returns a lease's first key at or after `from`, skipping ranges that are being deleted. */
-function firstLeaseKey(state: StoreState, lease: bigint, from: Buffer): Buffer | undefined {
-  let first: Buffer | undefined;
+function firstVisibleKey(state: StoreState, lease: bigint, from: Buffer): Buffer | undefined {
   for (const part of visibleParts(state, { from, to: undefined, reverse: false }, state.revision)) {
-    scanLeaseKeys(state, lease, part, (key) => {
-      first = key;
-      return false;
-    });
+    const first = firstLeaseKey(state, lease, part);
     if (first !== undefined) return first;
   }
   return undefined;

@@ -37,6 +37,7 @@ import { checkMapGrowth } from './address-space.ts';
 import { CHECKSUM_BYTES, CorruptionTracker } from './checksum.ts';
 import { checkSameFile, identifyFile } from './file-identity.ts';
 import { PageFaults } from './page-faults.ts';
+import { META_PAGES } from './pages.ts';
 import { type FullDiskRetry, reserve, transactionBytesMax } from './preallocate.ts';
 import { scrubLeaf } from './scrub.ts';
 import { type LmdbTrees, storedChecksum, type Tree } from './trees.ts';
@@ -53,9 +54,6 @@ const COUNT_PROBE_KEYS_MIN = 64;
 const CORRUPT_PAGE_CODES: ReadonlySet<number> = new Set([
   -30_797, -30_796, -30_793, -30_782, -30_779,
 ]);
-
-/** Pages at the file's start that hold LMDB's roots. */
-const META_PAGES = 2;
 
 /** A base on one file. replaceable-base.ts adds defragmentation. */
 export type LmdbFileBase = Omit<MapBase, 'defragment' | 'close'> & {

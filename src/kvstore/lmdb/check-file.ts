@@ -19,7 +19,15 @@ import * as fs from 'node:fs';
 import { StoreError } from '../../../include/kvstore.ts';
 import { codeOf, messageOf } from '../../base/errors.ts';
 import { MAP_BYTES_MAX } from './address-space.ts';
-import { FLAGS_OFFSET, isPageSize, META_LAST_PAGE_OFFSET } from './pages.ts';
+import {
+  FLAGS_OFFSET,
+  isPageSize,
+  META_BYTES,
+  META_LAST_PAGE_OFFSET,
+  META_PAGE_BYTES_OFFSET,
+  META_TRANSACTION_OFFSET,
+  NO_PAGE,
+} from './pages.ts';
 
 const MAGIC = 0xbeef_c0de;
 const FORMAT_VERSION = 2;
@@ -28,15 +36,9 @@ const ENCRYPTED_FILE = 0x2000;
 
 const MAGIC_OFFSET = 24;
 const VERSION_OFFSET = 28;
-const PAGE_BYTES_OFFSET = 48;
 const FILE_FLAGS_OFFSET = 52;
 const FREE_ROOT_OFFSET = 88;
 const MAIN_ROOT_OFFSET = 136;
-const TRANSACTION_OFFSET = 152;
-const META_BYTES = 160;
-
-/** The root page number of an empty tree. */
-const NO_PAGE = 0xffff_ffff_ffff_ffffn;
 
 /**
  * Validates a store file, which may be missing.
@@ -48,7 +50,7 @@ export function checkLmdbFile(path: string): number {
   try {
     file = fs.openSync(path, fs.constants.O_RDWR);
   } catch (cause) {
-    if (isMissing(cause)) return 0;
+    if (codeOf(cause) === 'ENOENT') return 0;
     const text = messageOf(cause);
     const remedy = "make the file readable and writable by this process's user";
     const message = `cannot open the store ${path}: ${text}; ${remedy}`;
@@ -72,10 +74,6 @@ export function findMetaFault(file: number): string | undefined {
   return inspect(file, fs.fstatSync(file).size).fault;
 }
 
-function isMissing(error: unknown): boolean {
-  return codeOf(error) === 'ENOENT';
-}
-
 /** What is wrong with a file, or else its size up to its last page in use. */
 type Inspection =
   | { readonly fault: string; readonly usedBytes?: undefined }
@@ -93,16 +91,17 @@ function inspect(file: number, sizeBytes: number): Inspection {
     (first.readUInt16LE(FLAGS_OFFSET) & META_PAGE) !== 0 &&
     (first.readUInt16LE(FILE_FLAGS_OFFSET) & ENCRYPTED_FILE) === 0;
   if (!isPlainMeta) return { fault: 'its first meta page is corrupt' };
-  const pageBytes = first.readUInt32LE(PAGE_BYTES_OFFSET);
+  const pageBytes = first.readUInt32LE(META_PAGE_BYTES_OFFSET);
   if (!isPageSize(pageBytes)) return { fault: `its page size, ${pageBytes}, is invalid` };
   const second = readMeta(file, pageBytes);
   if (second === undefined) return { fault: `the file is truncated at ${sizeBytes} bytes` };
   const isSecondValid =
     second.readUInt32LE(MAGIC_OFFSET) === MAGIC &&
-    second.readUInt32LE(PAGE_BYTES_OFFSET) === pageBytes;
+    second.readUInt32LE(META_PAGE_BYTES_OFFSET) === pageBytes;
   if (!isSecondValid) return { fault: 'its second meta page is corrupt' };
   const isFirstNewer =
-    first.readBigUInt64LE(TRANSACTION_OFFSET) >= second.readBigUInt64LE(TRANSACTION_OFFSET);
+    first.readBigUInt64LE(META_TRANSACTION_OFFSET) >=
+    second.readBigUInt64LE(META_TRANSACTION_OFFSET);
   const meta = isFirstNewer ? first : second;
   for (const offset of [FREE_ROOT_OFFSET, MAIN_ROOT_OFFSET]) {
     const root = meta.readBigUInt64LE(offset);

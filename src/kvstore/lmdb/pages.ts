@@ -43,21 +43,22 @@ export const OVERFLOW = 0x04;
 export const OVERFLOW_NODE = 0x01;
 export const TREE_NODE = 0x02;
 
-const META_PAGES = 2;
-const META_BYTES = 160;
+/** Pages at the file's start that hold LMDB's roots. */
+export const META_PAGES = 2;
+export const META_BYTES = 160;
 /** The page size is stored in the padding of the free list's tree. */
-const META_PAGE_BYTES_OFFSET = 48;
+export const META_PAGE_BYTES_OFFSET = 48;
 const META_FREE_OFFSET = 48;
 const META_MAIN_OFFSET = 96;
 /** Offset of the last page number within a meta page. */
 export const META_LAST_PAGE_OFFSET = 144;
-const META_TRANSACTION_OFFSET = 152;
+export const META_TRANSACTION_OFFSET = 152;
 
 /** The greatest tree depth that LMDB's cursors support. */
 const DEPTH_MAX = 32;
 
 /** The root page number of an empty tree. */
-const NO_PAGE = 0xffff_ffff_ffff_ffffn;
+export const NO_PAGE = 0xffff_ffff_ffff_ffffn;
 
 /** Thrown when a page fails validation. */
 export class CorruptPageError extends Error {}

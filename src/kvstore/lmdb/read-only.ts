@@ -13,6 +13,7 @@ import {
   type StoreLocation,
   type Table,
 } from '../../../include/kvstore.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import type { MapBase } from '../map/base.ts';
 import { createLayeredMap } from '../map/layered-map.ts';
 import { WHOLE_KEY_BYTES_MAX } from '../map/long-keys.ts';
@@ -116,7 +117,7 @@ function verified(table: Table, { key, value: stored }: LeafRecord): Pair {
 
 function baseOf(pairs: ReadPairs, refuse: () => never): MapBase {
   const get: MapBase['get'] = (table, key) => {
-    const to = Buffer.concat([key, Buffer.of(0)]);
+    const to = keyAfter(key);
     return pairs(table, { from: key, to, reverse: false }).next().value?.value;
   };
   return {

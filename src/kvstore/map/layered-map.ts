@@ -19,7 +19,6 @@ import {
   type ScanBounds,
   type ScrubPosition,
   type ScrubStep,
-  type StoreSize,
   Table,
   type VisitPair,
 } from '../../../include/kvstore.ts';
@@ -63,7 +62,7 @@ export function createLayeredMap(base: MapBase): ByteMap {
     unflushedBytes: () => map.unflushedBytes,
     flush: () => map.flush(),
     snapshot: () => map.snapshot(),
-    size: () => map.size(),
+    size: () => base.size(),
     lastCommitMs: () => base.lastCommitMs(),
     defragment: (control) => base.defragment(control),
     corruption: () => base.corruption(),
@@ -208,10 +207,6 @@ class LayeredMap {
   /** Scrubs one step of the base. Makes no progress while a flush is in flight. */
   scrub(place: ScrubPosition): ScrubStep {
     return this.#flushing === undefined ? this.#base.scrub(place) : { next: place, readBytes: 0 };
-  }
-
-  size(): StoreSize {
-    return this.#base.size();
   }
 
   async close(): Promise<void> {

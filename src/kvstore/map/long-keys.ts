@@ -18,6 +18,7 @@
  */
 
 import { type ScanBounds, Table, type VisitPair } from '../../../include/kvstore.ts';
+import { keyAfterPrefix } from '../../base/key-prefix.ts';
 
 /** The longest key that is stored whole in its table: LMDB's limit with 4 KiB pages. */
 export const WHOLE_KEY_BYTES_MAX = 1_978;
@@ -62,12 +63,7 @@ export function boundsOfWhole(bounds: ScanBounds): ScanBounds | undefined {
 
 /** Returns the smallest whole key that sorts after a long key, or undefined if there is none. */
 function nextWhole(key: Buffer): Buffer | undefined {
-  let end = WHOLE_KEY_BYTES_MAX;
-  while (end > 0 && key[end - 1] === 0xff) end -= 1;
-  if (end === 0) return undefined;
-  const next = Buffer.from(key.subarray(0, end));
-  next[end - 1]! += 1;
-  return next;
+  return keyAfterPrefix(key.subarray(0, WHOLE_KEY_BYTES_MAX));
 }
 
 /** Returns whether a table has long keys. */

@@ -1,6 +1,7 @@
 /** Iterates over long keys (long-keys.ts) in order, and counts them. */
 
 import { type PartialCount, type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import {
   decodeMark,
   encodeNumbers,
@@ -19,8 +20,6 @@ const READ_PIECES_MAX = 256;
 
 /** Sorts after every piece of a group. */
 const AFTER_ALL_PIECES = Buffer.alloc(PIECE_BYTES + 1, 0xff);
-
-const ZERO_BYTE = Buffer.alloc(1);
 
 /** One pair of LongKeys: a mark, or the end of a key with its value. */
 type Piece = { readonly pieceKey: Buffer; readonly value: Buffer };
@@ -163,7 +162,7 @@ class PieceWalk {
     if (to !== undefined) {
       upper = pieceKeyOf(group, to, offset);
       // Some of the keys that begin with this piece come before the bound.
-      if (to.length > offset + PIECE_BYTES) upper = Buffer.concat([upper, ZERO_BYTE]);
+      if (to.length > offset + PIECE_BYTES) upper = keyAfter(upper);
     }
     const rest = { from: lower, to: upper, reverse: this.#isReverse };
     this.#groups.push({ from, to, pieces: [], slot: 0, rest, readMax: READ_PIECES_MIN });
@@ -182,7 +181,7 @@ class PieceWalk {
     const last = pieces.at(-1)?.pieceKey;
     if (last === undefined || pieces.length < readMax) group.rest = undefined;
     else if (rest.reverse) group.rest = { ...rest, to: last };
-    else group.rest = { ...rest, from: Buffer.concat([last, ZERO_BYTE]) };
+    else group.rest = { ...rest, from: keyAfter(last) };
     group.readMax = Math.min(4 * readMax, READ_PIECES_MAX);
   }
 }

@@ -13,6 +13,7 @@ import {
   type Table,
   type VisitPair,
 } from '../../../include/kvstore.ts';
+import { countBefore } from '../../base/bisect.ts';
 import { isEmptyRange, type VisitDeleted } from './pair-cursor.ts';
 
 /** A private write. `value` is undefined for a deletion. */
@@ -91,12 +92,5 @@ function within(writes: readonly Write[], bounds: ScanBounds): Write[] {
 
 /** Returns the slot of the first write whose key is not less than `key`. */
 function lowerBound(writes: readonly Write[], key: Buffer): number {
-  let low = 0;
-  let high = writes.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (writes[middle]!.key.compare(key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return countBefore(writes, key, (write, target) => write.key.compare(target) < 0);
 }

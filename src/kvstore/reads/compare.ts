@@ -11,6 +11,14 @@ import { liveRecord, scanLive } from './live-keys.ts';
 import { type StepBudget, type Steps, spendBytes } from './steps.ts';
 import { walkKeys } from './visit-keys.ts';
 
+/** Reads each numeric target from a key's record. */
+const READ_TARGET = {
+  [CompareTarget.Version]: versionOf,
+  [CompareTarget.Create]: createRevisionOf,
+  [CompareTarget.Mod]: headMain,
+  [CompareTarget.Lease]: leaseOf,
+};
+
 /** Returns whether a compare holds for its key, or for every key in its range. */
 export function holds(state: StoreState, compare: Compare): boolean {
   if (isSingleKey(compare)) return holdsFor(state, compare, liveRecord(state, compare.key));
@@ -47,34 +55,15 @@ export function* holdsInSteps(budget: StepBudget, compare: Compare): Steps<boole
 
 /** @param record the key's record in Keys; undefined if the key is absent */
 function holdsFor(state: StoreState, compare: Compare, record: Buffer | undefined): boolean {
-  switch (compare.target) {
-    case CompareTarget.Version:
-      return matchesOperator(
-        compare,
-        order(record === undefined ? 0 : versionOf(record), compare.counter),
-      );
-    case CompareTarget.Create:
-      return matchesOperator(
-        compare,
-        order(record === undefined ? 0 : createRevisionOf(record), compare.counter),
-      );
-    case CompareTarget.Mod:
-      return matchesOperator(
-        compare,
-        order(record === undefined ? 0 : headMain(record), compare.counter),
-      );
-    case CompareTarget.Lease:
-      return matchesOperator(
-        compare,
-        order(record === undefined ? 0n : leaseOf(record), compare.lease),
-      );
-    case CompareTarget.Value:
-      if (record === undefined) return false;
-      return matchesOperator(
-        compare,
-        storedValue(newestRevision(state, record)).compare(compare.value),
-      );
+  const { target } = compare;
+  if (target === CompareTarget.Value) {
+    if (record === undefined) return false;
+    const value = storedValue(newestRevision(state, record));
+    return matchesOperator(compare, value.compare(compare.value));
   }
+  const found = record === undefined ? 0 : READ_TARGET[target](record);
+  const operand = target === CompareTarget.Lease ? compare.lease : compare.counter;
+  return matchesOperator(compare, found < operand ? -1 : Number(found > operand));
 }
 
 /** Applies the compare's operator. `found` is the sign of the stored value minus the operand. */
@@ -89,8 +78,4 @@ function matchesOperator({ result }: Compare, found: number): boolean {
     case CompareResult.Less:
       return found < 0;
   }
-}
-
-function order<T extends number | bigint>(found: T, operand: T): number {
-  return found < operand ? -1 : found > operand ? 1 : 0;
 }

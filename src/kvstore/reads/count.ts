@@ -14,6 +14,7 @@
  */
 
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { countBefore } from '../../base/bisect.ts';
 import { isEmptyRange } from '../map/pair-cursor.ts';
 import { encodeRevisionKey } from '../records/key.ts';
 import { storedKey } from '../records/revision.ts';
@@ -212,14 +213,7 @@ function readChanges(
 
 /** Returns the part that contains a key, by binary search, or undefined. */
 function partOf(key: Buffer, parts: readonly Part[]): Part | undefined {
-  let low = 0;
-  let high = parts.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (parts[middle]!.from.compare(key) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  const part = parts[low - 1];
+  const part = parts[countBefore(parts, key, ({ from }, target) => from.compare(target) <= 0) - 1];
   return part?.to === undefined || key.compare(part.to) < 0 ? part : undefined;
 }
 

@@ -3,14 +3,17 @@
  * keys from `key` on.
  */
 
-import { OpKind, type ScanBounds, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
-import { keyAfterPrefix } from '../../base/key-prefix.ts';
-
-/** The fields of a request that select keys. */
-export type KeyRange = { readonly key: Buffer; readonly rangeEnd: Buffer };
+import {
+  type KeySpan,
+  OpKind,
+  type ScanBounds,
+  type TxnOp,
+  type TxnRequest,
+} from '../../../include/kvstore.ts';
+import { keyAfter, keyAfterPrefix } from '../../base/key-prefix.ts';
 
 /** Returns whether a range selects only the key `key`. */
-export function isSingleKey(range: KeyRange): boolean {
+export function isSingleKey(range: KeySpan): boolean {
   return range.rangeEnd.length === 0;
 }
 
@@ -25,14 +28,14 @@ function namesRange(op: TxnOp): boolean {
 }
 
 /** Returns ascending scan bounds for a range that is not a single key. */
-export function boundsOf({ key, rangeEnd }: KeyRange): ScanBounds {
+export function boundsOf({ key, rangeEnd }: KeySpan): ScanBounds {
   return { from: key, to: isZeroByte(rangeEnd) ? undefined : rangeEnd, reverse: false };
 }
 
 /** Returns ascending scan bounds for a range or a single key. */
-export function boundsOfSpan(range: KeyRange): ScanBounds {
+export function boundsOfSpan(range: KeySpan): ScanBounds {
   if (!isSingleKey(range)) return boundsOf(range);
-  return { from: range.key, to: Buffer.concat([range.key, Buffer.of(0)]), reverse: false };
+  return { from: range.key, to: keyAfter(range.key), reverse: false };
 }
 
 /** Returns ascending scan bounds for the keys with a prefix, which may be empty. */

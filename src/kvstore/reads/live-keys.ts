@@ -64,10 +64,10 @@ export function countLive(state: StoreState, bounds: ScanBounds, countMax: numbe
   const [part, next] = visibleParts(state, bounds, revision);
   if (part === undefined) return { count: 0, rest: undefined };
   const { count, rest } = map.countSome(Table.Keys, part, countMax);
-  const counted = rest === undefined ? part : { ...part, to: rest };
+  const counted = { from: part.from, to: rest ?? part.to, reverse: false };
   let goneCount = 0;
   for (const { lease } of deletions) {
-    if (lease !== 0n) goneCount += countLeaseKeys(state, lease, counted, NO_LIMIT);
+    if (lease !== 0n) goneCount += countLeaseKeys(state, lease, counted);
   }
   return { count: count - goneCount, rest: rest ?? next?.from };
 }

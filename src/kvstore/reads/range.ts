@@ -82,7 +82,8 @@ export function* readRange(
   return { revision: current, kvs: pairs.kvs, more: pairs.hasMore, count };
 }
 
-function checkRevision(state: StoreState, revision: number, current: number): ErrorCode | 0 {
+/** Returns the error for a revision that cannot be read, or 0. */
+export function checkRevision(state: StoreState, revision: number, current: number): ErrorCode | 0 {
   if (revision > current) return ErrorCode.FutureRevision;
   return revision < state.compactRevision ? ErrorCode.Compacted : 0;
 }

@@ -13,7 +13,7 @@ import {
   type UsagePage,
   type UsageRequest,
 } from '../../../include/kvstore.ts';
-import { hasPrefix } from '../../base/key-prefix.ts';
+import { hasPrefix, keyAfter } from '../../base/key-prefix.ts';
 import { addLargest, emptySum, levelLengths, type UsageSum } from '../../base/usage.ts';
 import { headKey, REVISION_KEY_BYTES, readCounter } from '../records/key.ts';
 import { isDeletion, prevKey, prevMain, storedBytes } from '../records/revision.ts';
@@ -89,10 +89,7 @@ function resume({ cursor }: UsageRequest, { from }: ScanBounds): Batch {
   if (key.compare(from) < 0) return { chains: [], rest: from };
   const revisionKey = cursor.subarray(0, REVISION_KEY_BYTES);
   if (revisionKey.equals(CHAIN_START)) return { chains: [], rest: key };
-  return {
-    chains: [{ key, revisionKey, isLive: false }],
-    rest: Buffer.concat([key, Buffer.of(0)]),
-  };
+  return { chains: [{ key, revisionKey, isLive: false }], rest: keyAfter(key) };
 }
 
 function findChains(state: StoreState, bounds: ScanBounds): Batch {

@@ -7,6 +7,7 @@
  */
 
 import { type ScanBounds, Table } from '../../../include/kvstore.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import { asOf, type Candidate } from './candidate.ts';
 import { isLogicallyDeleted, visibleParts } from './live-keys.ts';
 import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from './steps.ts';
@@ -17,8 +18,6 @@ const MERGED_VISITS_MAX = 256;
 
 /** Following a key's chain back costs as much as visiting this many keys. */
 const CHAIN_VISITS = 3;
-
-const ZERO_BYTE = Buffer.alloc(1);
 
 /** No more keys are wanted. */
 const STOPPED = 'enough';
@@ -88,9 +87,7 @@ function visitKeys(
 
 /** Returns the part of `bounds` after `key`, in scan order. */
 function boundsAfter(bounds: ScanBounds, key: Buffer): ScanBounds {
-  return bounds.reverse
-    ? { ...bounds, to: key }
-    : { ...bounds, from: Buffer.concat([key, ZERO_BYTE]) };
+  return bounds.reverse ? { ...bounds, to: key } : { ...bounds, from: keyAfter(key) };
 }
 
 /** Visits Keys. Returns the last key examined if there may be more. */
@@ -182,9 +179,7 @@ function readBatch(
 
 /** Returns the part of `bounds` up to and including `key`, in scan order. */
 function upTo(bounds: ScanBounds, key: Buffer): ScanBounds {
-  return bounds.reverse
-    ? { ...bounds, from: key }
-    : { ...bounds, to: Buffer.concat([key, ZERO_BYTE]) };
+  return bounds.reverse ? { ...bounds, from: key } : { ...bounds, to: keyAfter(key) };
 }
 
 function isAfter(key: Buffer, other: Buffer, { reverse }: ScanBounds): boolean {

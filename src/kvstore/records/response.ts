@@ -79,10 +79,6 @@ export function decodeResponse(bytes: Buffer): WriteResponse {
   switch (kind) {
     case ResponseKind.Revision:
       return { revision };
-    case ResponseKind.Put:
-      return { revision, prevKv: reader.byte() === 1 ? reader.pair() : undefined };
-    case ResponseKind.DeleteRange:
-      return { revision, deleted: reader.counter(), prevKvs: reader.pairs() };
     case ResponseKind.InProgress:
       return { revision, isInProgress: true };
     case ResponseKind.V2:
@@ -90,8 +86,7 @@ export function decodeResponse(bytes: Buffer): WriteResponse {
     case ResponseKind.LeaseGrant:
       return { revision, id: reader.lease(), ttlSeconds: reader.counter() };
     default:
-      assert(kind === ResponseKind.Txn, 'a cached response has a known kind', kind);
-      return readTxn(reader, revision);
+      return readOpResult(new ResponseReader(bytes)).result as WriteResult;
   }
 }
 
@@ -174,12 +169,7 @@ function readV2(reader: ResponseReader): V2Response {
   return { index, logIndex, refusal, events };
 }
 
-function readTxn(reader: ResponseReader, revision: number): TxnResult {
-  const succeeded = reader.byte() === 1;
-  const results = Array.from({ length: reader.word() }, () => readOpResult(reader));
-  return { revision, succeeded, results };
-}
-
+/** Reads the response of a put, deletion or transaction, or of a range in a transaction. */
 function readOpResult(reader: ResponseReader): TxnOpResult {
   const kind = reader.byte();
   const revision = reader.counter();
@@ -197,9 +187,12 @@ function readOpResult(reader: ResponseReader): TxnOpResult {
       const deleted = reader.counter();
       return { kind: OpKind.DeleteRange, result: { revision, deleted, prevKvs: reader.pairs() } };
     }
-    default:
-      assert(kind === ResponseKind.Txn, 'a cached operation result has a known kind', kind);
-      return { kind: OpKind.Txn, result: readTxn(reader, revision) };
+    default: {
+      assert(kind === ResponseKind.Txn, 'a cached response has a known kind', kind);
+      const succeeded = reader.byte() === 1;
+      const results = Array.from({ length: reader.word() }, () => readOpResult(reader));
+      return { kind: OpKind.Txn, result: { revision, succeeded, results } };
+    }
   }
 }
 

@@ -9,12 +9,11 @@
 import { crc32 } from 'node:zlib';
 import { type HashResult, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/steps.ts';
 import { encodeRevisionKey } from '../records/key.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { isSwept } from '../writes/compaction.ts';
-
-const ZERO_BYTE = Buffer.alloc(1);
 
 /**
  * Computes the CRC-32 of all revisions up to `requested`, in order.
@@ -62,7 +61,7 @@ function* hashUpTo(
       return pace.visitsLeft > 0;
     });
     if (last === undefined || pace.visitsLeft > 0) return hash;
-    from = Buffer.concat([last, ZERO_BYTE]);
+    from = keyAfter(last);
     yield* yieldIfSpent(pace);
     if (pace.state() !== state || state.compactRevision !== compactRevision) return undefined;
   }

@@ -136,21 +136,8 @@ export class SnapshotPairs {
 
 /** Returns the main revision of a revision record or of a key's newest change; otherwise 0. */
 function mainOf(table: Table, key: Buffer, value: Buffer): number {
-  switch (table) {
-    case Table.Revisions:
-      return readCounter(key, 0);
-    case Table.Keys:
-    case Table.Tombstones:
-      return headMain(value);
-    case Table.Leases:
-    case Table.LeaseKeys:
-    case Table.Meta:
-    case Table.Sessions:
-    case Table.Auth:
-    case Table.V2:
-    case Table.LongKeys:
-      return 0;
-  }
+  if (table === Table.Revisions) return readCounter(key, 0);
+  return table === Table.Keys || table === Table.Tombstones ? headMain(value) : 0;
 }
 
 /** Returns the size of the pair or trailer at `offset`, or 0 if its header is incomplete. */

@@ -10,6 +10,7 @@
 import { crc32 } from 'node:zlib';
 import { type ByteMapSnapshot, SNAPSHOT_CHUNK_BYTES, Table } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { isDowngradePair } from '../records/cluster-version.ts';
 import { writeCounter } from '../records/key.ts';
@@ -103,7 +104,7 @@ export class SnapshotStream {
       this.#writePair(pair, 0, key, value);
       this.#carry = pair;
       used += this.#takeCarry(chunk.subarray(used));
-      this.#from = Buffer.concat([key, Buffer.alloc(1)]);
+      this.#from = keyAfter(key);
       isTableEnd = false;
       return false;
     });

@@ -20,7 +20,6 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import type { Arena } from '../map/arena.ts';
-import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, readCounter, readLease, writeCounter, writeLease } from '../records/key.ts';
 import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from './store-state.ts';
@@ -107,7 +106,7 @@ export function scanAttachments(
   );
 }
 
-/** Visits a lease's keys within bounds, in key order. */
+/** Visits a lease's keys within bounds, in their direction. */
 export function scanLeaseKeys(
   state: StoreState,
   id: bigint,
@@ -119,40 +118,28 @@ export function scanLeaseKeys(
   );
 }
 
-/** Returns whether any key within bounds is attached to a lease. */
-export function hasLeaseKeys(state: StoreState, id: bigint, bounds: ScanBounds): boolean {
-  let isAny = false;
-  scanLeaseKeys(state, id, bounds, () => {
-    isAny = true;
-    return false;
-  });
-  return isAny;
-}
-
-/** Returns the greatest key attached to a lease. */
-export function lastLeaseKey(state: StoreState, id: bigint): Buffer | undefined {
-  let last: Buffer | undefined;
-  const bounds = { ...attachmentBounds(state, id, ALL_PAIRS), reverse: true };
-  state.map.scan(Table.LeaseKeys, bounds, (key) => {
-    last = attachedKey(key);
-    return false;
-  });
-  return last;
-}
-
-/** Counts a lease's keys within bounds, up to about `countMax`. */
-export function countLeaseKeys(
+/** Returns a lease's first key within bounds, in their direction. */
+export function firstLeaseKey(
   state: StoreState,
   id: bigint,
   bounds: ScanBounds,
-  countMax: number,
-): number {
-  const { count } = state.map.countSome(
-    Table.LeaseKeys,
-    attachmentBounds(state, id, bounds),
-    countMax,
-  );
-  return count;
+): Buffer | undefined {
+  let first: Buffer | undefined;
+  scanLeaseKeys(state, id, bounds, (key) => {
+    first = key;
+    return false;
+  });
+  return first;
+}
+
+/** Returns whether any key within bounds is attached to a lease. */
+export function hasLeaseKeys(state: StoreState, id: bigint, bounds: ScanBounds): boolean {
+  return firstLeaseKey(state, id, bounds) !== undefined;
+}
+
+/** Counts a lease's keys within bounds. */
+export function countLeaseKeys(state: StoreState, id: bigint, bounds: ScanBounds): number {
+  return state.map.count(Table.LeaseKeys, attachmentBounds(state, id, bounds));
 }
 
 /** Attaches a key to a lease. The key is borrowed. */
@@ -195,11 +182,12 @@ function attachment(state: Pick<StoreState, 'arena'>, id: bigint, key: Buffer): 
 }
 
 /** Converts key bounds to LeaseKeys bounds. IDs sort as bytes, so lease -1 has no successor. */
-function attachmentBounds(state: StoreState, id: bigint, { from, to }: ScanBounds): ScanBounds {
+function attachmentBounds(state: StoreState, id: bigint, bounds: ScanBounds): ScanBounds {
+  const { from, to, reverse } = bounds;
   const nextLeaseKey = id === -1n ? undefined : Buffer.from(leaseKey(state, id + 1n));
   return {
     from: Buffer.from(attachment(state, id, from)),
     to: to === undefined ? nextLeaseKey : Buffer.from(attachment(state, id, to)),
-    reverse: false,
+    reverse,
   };
 }

@@ -7,6 +7,7 @@
  */
 
 import { type ByteMap, type RateLimit, Table } from '../../../include/kvstore.ts';
+import { countBefore } from '../../base/bisect.ts';
 import { hasPrefix } from '../../base/key-prefix.ts';
 import {
   decodeQuotas,
@@ -64,14 +65,11 @@ export function replaceQuotas(table: QuotaTable, quotas: readonly StoredQuota[])
 /** Returns the quotas that cover a key, innermost first. */
 export function quotasOf({ quotas, enclosing }: QuotaTable, key: Buffer): readonly StoredQuota[] {
   // Every prefix of the key also covers the last prefix that does not sort after the key.
-  let low = 0;
-  for (let high = quotas.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    if (quotas[middle]!.levels.prefix.compare(key) > 0) high = middle;
-    else low = middle + 1;
-  }
-  return low === 0 ? NONE : covering(enclosing[low - 1]!, key);
+  const count = countBefore(quotas, key, startsBy);
+  return count === 0 ? NONE : covering(enclosing[count - 1]!, key);
 }
+
+const startsBy = ({ levels }: StoredQuota, key: Buffer): boolean => levels.prefix.compare(key) <= 0;
 
 function covering(chain: readonly StoredQuota[], key: Buffer): readonly StoredQuota[] {
   for (let slot = 0; slot < chain.length; slot += 1) {

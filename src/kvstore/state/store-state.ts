@@ -172,20 +172,10 @@ export function loadState(
   map.scan(Table.Meta, ALL_PAIRS, () => true);
   const record = map.get(Table.Meta, STATE_KEY);
   const saved = record === undefined ? undefined : decodeState(record, path);
-  const sessions = loadSessions(map);
-  if (sessions === undefined) throw malformed(path, 'session records');
-  const alarms = loadAlarms(map);
-  if (alarms === undefined) throw malformed(path, 'alarm records');
-  const auth = loadAuth(map);
-  if (auth === undefined) throw malformed(path, 'user or role records');
-  const v2 = loadV2(map, limits);
-  if (v2 === undefined) throw malformed(path, 'v2 records');
-  const timeBlocks = loadTimeBlocks(map);
-  if (timeBlocks === undefined) throw malformed(path, 'revision times');
-  const oversized = loadOversized(map);
-  if (oversized === undefined) throw malformed(path, 'counts of oversized records');
-  const quotaTable = loadQuotas(map);
-  if (quotaTable === undefined) throw malformed(path, 'quota records');
+  const valid = <T>(loaded: T | undefined, what: string): T => {
+    if (loaded === undefined) throw malformed(path, what);
+    return loaded;
+  };
   return {
     map,
     arena: new Arena({ keepsLarge: true, reusesShort: true }),
@@ -197,17 +187,17 @@ export function loadState(
     sweptSub: SUB_MAX,
     keyCount: 0,
     tombstoneCount: 0,
-    sessions,
-    auth,
-    v2,
-    quotaTable,
-    timeBlocks,
+    sessions: valid(loadSessions(map), 'session records'),
+    auth: valid(loadAuth(map), 'user or role records'),
+    v2: valid(loadV2(map, limits), 'v2 records'),
+    quotaTable: valid(loadQuotas(map), 'quota records'),
+    timeBlocks: valid(loadTimeBlocks(map), 'revision times'),
     deletions: [],
     endedDeletions: [],
-    alarms,
+    alarms: valid(loadAlarms(map), 'alarm records'),
     clusterVersion: loadClusterVersion(map),
     isDowngrading: loadDowngrade(map),
-    oversized,
+    oversized: valid(loadOversized(map), 'counts of oversized records'),
     limits,
     applied: NOTHING_APPLIED,
     hasOpenEffects: false,
@@ -266,29 +256,7 @@ function encodeState(state: StoreState): Buffer {
  * @param path the record's location, for error messages
  * @throws StoreError if the record is malformed or has another format version
  */
-export function decodeState(
-  bytes: Buffer,
-  path: string,
-): Omit<
-  StoreState,
-  | 'map'
-  | 'arena'
-  | 'valueCache'
-  | 'counts'
-  | 'sessions'
-  | 'auth'
-  | 'v2'
-  | 'quotaTable'
-  | 'timeBlocks'
-  | 'endedDeletions'
-  | 'alarms'
-  | 'clusterVersion'
-  | 'isDowngrading'
-  | 'oversized'
-  | 'limits'
-  | 'hasOpenEffects'
-  | 'awaitedCompaction'
-> {
+export function decodeState(bytes: Buffer, path: string) {
   const version = bytes.length < 4 ? 0 : bytes.readUInt32BE(0);
   if (version !== FORMAT_VERSION && version !== PLACEMENT_FORMAT_VERSION) {
     const known = `${FORMAT_VERSION} or ${PLACEMENT_FORMAT_VERSION}`;
@@ -318,9 +286,6 @@ export function decodeState(
 }
 
 function malformed(path: string, what: string): StoreError {
-  const remedy = UNUSABLE_STORE_REMEDY;
-  return new StoreError(
-    `the state of the store ${path} has ${what} that cannot be decoded; ${remedy}`,
-    path,
-  );
+  const problem = `the state of the store ${path} has ${what} that cannot be decoded`;
+  return new StoreError(`${problem}; ${UNUSABLE_STORE_REMEDY}`, path);
 }

@@ -49,14 +49,9 @@ export function createTokens(): Tokens {
     users: () => [...byUser.keys()],
     oldestBeyond: (user, userMax, allMax) => {
       const own = byUser.get(user);
-      if (own !== undefined && own.size > userMax) return firstOf(own);
-      return all.size > allMax ? firstOf(all.keys()) : undefined;
+      if (own !== undefined && own.size > userMax) return own.values().next().value;
+      return all.size > allMax ? all.keys().next().value : undefined;
     },
     entries: () => all,
   };
-}
-
-function firstOf(digests: Iterable<string>): string | undefined {
-  for (const digest of digests) return digest;
-  return undefined;
 }

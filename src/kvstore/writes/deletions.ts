@@ -16,19 +16,21 @@ import {
   DELETE_RESULT_BYTES_MAX,
   type DeleteRangeRequest,
   type DeleteRangeResult,
+  type KeySpan,
   type PendingDeletion,
   type ScanBounds,
   Table,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
-import { boundsOf, isSingleKey, type KeyRange, overlaps } from '../reads/key-range.ts';
+import { boundsOf, isSingleKey, overlaps } from '../reads/key-range.ts';
 import { isWithin, removes } from '../reads/live-keys.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
 import { visitsOf } from '../reads/steps.ts';
 import type { Deletion } from '../records/deletion.ts';
-import { hasLeaseKeys, lastLeaseKey, scanLeaseKeys } from '../state/lease-table.ts';
+import { firstLeaseKey, hasLeaseKeys, scanLeaseKeys } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { withinQuotaStep } from './quota-counters.ts';
 import { cacheDeletionResult } from './sessions.ts';
@@ -43,8 +45,6 @@ import {
   removeKey,
   type WriteTransaction,
 } from './write-transaction.ts';
-
-const ZERO_BYTE = Buffer.alloc(1);
 
 /** A step ends early after collecting this many bytes of previous pairs. Values may be large. */
 const STEP_BYTES_MAX = 1024 * 1024;
@@ -75,8 +75,8 @@ export function deleteRange(
 export function deleteLeaseKeys(state: StoreState, lease: bigint, keysMax: number): number {
   const found = findLeaseKeys(state, lease, ALL_PAIRS, keysMax + 1);
   if (isMany(state, found, keysMax)) {
-    const last = lastLeaseKey(state, lease);
-    const to = last === undefined ? undefined : Buffer.concat([last, ZERO_BYTE]);
+    const last = firstLeaseKey(state, lease, { ...ALL_PAIRS, reverse: true });
+    const to = last === undefined ? undefined : keyAfter(last);
     begin(state, { from: found[0]![0], to, lease }, false);
     return 0;
   }
@@ -157,7 +157,7 @@ function newDeletion(
  * Returns whether a write to these keys must wait for a deletion in progress. A range deletion
  * blocks its whole range, including keys that did not exist.
  */
-export function touches(state: StoreState, keys: KeyRange): boolean {
+export function touches(state: StoreState, keys: KeySpan): boolean {
   const { deletions, map } = state;
   if (isSingleKey(keys)) {
     const record = map.get(Table.Keys, keys.key);
@@ -207,7 +207,7 @@ export function deleteStep(state: StoreState): boolean {
     last = key;
   }
   deletion.sub = write.sub;
-  if (last !== undefined) deletion.next = Buffer.concat([last, ZERO_BYTE]);
+  if (last !== undefined) deletion.next = keyAfter(last);
   else end(state, deletion);
   return state.deletions.length > 0;
 }

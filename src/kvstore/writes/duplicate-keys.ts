@@ -11,7 +11,13 @@
  *   literally, as the zero byte.)
  */
 
-import { FROM_KEY, OpKind, type TxnOp, type TxnRequest } from '../../../include/kvstore.ts';
+import {
+  FROM_KEY,
+  type KeySpan,
+  OpKind,
+  type TxnOp,
+  type TxnRequest,
+} from '../../../include/kvstore.ts';
 import { KeyIntervals } from './key-intervals.ts';
 
 /** The writes of one branch. Keys are latin-1 strings, which sort like their bytes. */
@@ -52,7 +58,7 @@ function collectWrites(ops: readonly TxnOp[]): Writes | undefined {
   return { puts, deletions };
 }
 
-function addDeletion(deletions: KeyIntervals, range: { key: Buffer; rangeEnd: Buffer }): void {
+function addDeletion(deletions: KeyIntervals, range: KeySpan): void {
   const key = range.key.toString('latin1');
   if (range.rangeEnd.length === 0) deletions.add(key, `${key}\0`);
   else if (!range.rangeEnd.equals(FROM_KEY)) deletions.add(key, range.rangeEnd.toString('latin1'));

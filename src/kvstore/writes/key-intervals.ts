@@ -9,6 +9,11 @@
  * a transaction deletes.
  */
 
+import { countBefore } from '../../base/bisect.ts';
+
+const isLess = (bound: string, key: string): boolean => bound < key;
+const isAtMost = (bound: string, key: string): boolean => bound <= key;
+
 /** A set of key intervals. */
 export class KeyIntervals {
   readonly #from: string[] = [];
@@ -18,8 +23,8 @@ export class KeyIntervals {
   add(from: string, to: string): void {
     if (to <= from) return;
     // Merge the intervals that overlap or touch the new one.
-    const first = lowerBound(this.#to, from);
-    const end = upperBound(this.#from, to);
+    const first = countBefore(this.#to, from, isLess);
+    const end = countBefore(this.#from, to, isAtMost);
     const isDisjoint = first === end;
     const mergedFrom = isDisjoint || from < this.#from[first]! ? from : this.#from[first]!;
     const mergedTo = isDisjoint || to > this.#to[end - 1]! ? to : this.#to[end - 1]!;
@@ -36,31 +41,7 @@ export class KeyIntervals {
 
   /** Returns whether the set contains a key. */
   has(key: string): boolean {
-    const slot = upperBound(this.#from, key) - 1;
+    const slot = countBefore(this.#from, key, isAtMost) - 1;
     return slot >= 0 && key < this.#to[slot]!;
   }
-}
-
-/** Returns the first slot whose bound is not less than `key`. */
-function lowerBound(bounds: readonly string[], key: string): number {
-  let low = 0;
-  let high = bounds.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (bounds[middle]! < key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-/** Returns the first slot whose bound is greater than `key`. */
-function upperBound(bounds: readonly string[], key: string): number {
-  let low = 0;
-  let high = bounds.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (bounds[middle]! <= key) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

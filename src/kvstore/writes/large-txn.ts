@@ -19,6 +19,7 @@ import {
   CompareTarget,
   type DeleteRangeRequest,
   type DeleteRangeResult,
+  type KeySpan,
   type KeyValue,
   OpKind,
   type PutRequest,
@@ -35,10 +36,11 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
 import { isEmptyRange } from '../map/pair-cursor.ts';
 import { createScratchMap } from '../map/scratch-map.ts';
 import { countKeys } from '../reads/count.ts';
-import { boundsOf, isSingleKey, type KeyRange } from '../reads/key-range.ts';
+import { boundsOf, isSingleKey } from '../reads/key-range.ts';
 import { isWithin, liveRecord, visibleParts } from '../reads/live-keys.ts';
 import { readRange } from '../reads/range.ts';
 import { type StepBudget, type Steps, visitsOf, yieldIfSpent } from '../reads/steps.ts';
@@ -50,6 +52,7 @@ import { checkQuotasInSteps } from './check-quotas.ts';
 import { deferDeletion } from './deletions.ts';
 import { withinQuotaStep } from './quota-counters.ts';
 import {
+  addRange,
   beginRun,
   checkPath,
   choosePathInSteps,
@@ -58,15 +61,12 @@ import {
   responseBytesLeft,
   revisionAsOf,
   runPut,
-  spendOnPairs,
   type TxnPath,
 } from './txn.ts';
 import { beginWrite, findInBounds, finishWrite, put, removeKey } from './write-transaction.ts';
 
 /** ByteMap.countSome examines one unflushed write per this many keys that it may count. */
 const COUNTS_PER_KEY = 32;
-
-const ZERO_BYTE = Buffer.alloc(1);
 
 /** A range request for all pairs at the newest revision, without its keys. */
 const ALL_CURRENT_PAIRS: Omit<RangeRequest, 'key' | 'rangeEnd'> = {
@@ -139,15 +139,12 @@ function keysLeftAfterOp(state: StoreState, op: TxnOp, keysMax: number): number 
 function keysLeftAfterRange(
   state: StoreState,
   table: Table,
-  keys: KeyRange,
+  keys: KeySpan,
   keysMax: number,
 ): number {
   if (keysMax < 0) return keysMax;
-  const { count, rest } = state.map.countSome(
-    table,
-    boundsOf(keys),
-    COUNTS_PER_KEY * (keysMax + 1),
-  );
+  const countMax = COUNTS_PER_KEY * (keysMax + 1);
+  const { count, rest } = state.map.countSome(table, boundsOf(keys), countMax);
   const mayHaveLongKeys = count > 0 && state.oversized.longCount > 0;
   return rest !== undefined || mayHaveLongKeys ? -1 : keysMax - count;
 }
@@ -258,17 +255,7 @@ function* planRange(planning: Planning, request: RangeRequest): Steps<RangeResul
   const { budget, bytesLeft: sortBytesMax } = planning;
   const { revision } = budget.state();
   const result = yield* readRange(budget, request, bytesMax, revision, undefined, sortBytesMax);
-  if (typeof result === 'number') {
-    assert(
-      result === ErrorCode.ReplyTooLarge,
-      'a range in a transaction was validated beforehand',
-      result,
-    );
-    planning.bytesLeft = -1;
-    return undefined;
-  }
-  spendOnPairs(planning, result.kvs);
-  return { ...result, revision: revisionAsOf(planning) };
+  return addRange(planning, result);
 }
 
 function* planDeletion(planning: Planning, request: DeleteRangeRequest): Steps<DeleteRangeResult> {
@@ -287,7 +274,7 @@ function* planDeletion(planning: Planning, request: DeleteRangeRequest): Steps<D
       if (!isWithin({ from, to: bounds.to }, putKey)) continue;
       yield* planRangeDeletion(planning, { from, to: putKey, reverse: false });
       planKeyDeletion(planning, putKey);
-      from = Buffer.concat([putKey, ZERO_BYTE]);
+      from = keyAfter(putKey);
     }
     yield* planRangeDeletion(planning, { ...bounds, from });
   }

@@ -5,7 +5,6 @@
 
 import {
   OpKind,
-  type RangeResult,
   type TxnOpResult,
   type TxnRequest,
   type TxnResult,
@@ -54,12 +53,7 @@ function* readPath(run: Run, txnPath: TxnPath): Steps<TxnResult | ErrorCode> {
       continue;
     }
     assert(op.kind === OpKind.Range, 'a read-only transaction contains only ranges', op.kind);
-    const result: RangeResult | ErrorCode = yield* readRange(
-      budget,
-      op.request,
-      run.bytesLeft,
-      revision,
-    );
+    const result = yield* readRange(budget, op.request, run.bytesLeft, revision);
     if (typeof result === 'number') return result;
     for (const kv of result.kvs) run.bytesLeft -= kv.key.length + kv.value.length + PAIR_BYTES;
     results.push({ kind: op.kind, result });

@@ -30,7 +30,7 @@ import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { holds, holdsInSteps } from '../reads/compare.ts';
 import { PAIR_BYTES } from '../reads/pair-list.ts';
-import { range } from '../reads/range.ts';
+import { checkRevision, range } from '../reads/range.ts';
 import type { StepBudget, Steps } from '../reads/steps.ts';
 import { hasLease } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
@@ -88,7 +88,7 @@ export function responseBytesLeft({ write, bytesLeft }: Run): number {
 }
 
 /** Counts pairs that were added to the response. */
-export function spendOnPairs(run: Run, kvs: readonly KeyValue[]): void {
+function spendOnPairs(run: Run, kvs: readonly KeyValue[]): void {
   for (const kv of kvs) run.bytesLeft -= kv.key.length + kv.value.length + PAIR_BYTES;
 }
 
@@ -174,9 +174,7 @@ export function checkRanges(state: StoreState, txnPath: TxnPath): ErrorCode | 0 
 
 /** As in etcd, a negative revision means the newest one only outside transactions. */
 function checkRange(state: StoreState, { revision }: RangeRequest): ErrorCode | 0 {
-  if (revision === 0) return 0;
-  if (revision > state.revision) return ErrorCode.FutureRevision;
-  return revision < state.compactRevision ? ErrorCode.Compacted : 0;
+  return revision === 0 ? 0 : checkRevision(state, revision, state.revision);
 }
 
 /** Returns the operations of a course in execution order, with nested transactions expanded. */
@@ -188,10 +186,8 @@ export function opsOf({ ops, nested }: TxnPath): readonly TxnOp[] {
 
 /** Checks the operations in execution order, including nested ones. Returns the first error. */
 function checkOps(txnPath: TxnPath, check: (op: TxnOp) => ErrorCode | 0): ErrorCode | 0 {
-  let nested = 0;
-  for (const op of txnPath.ops) {
-    const errorCode =
-      op.kind === OpKind.Txn ? checkOps(txnPath.nested[nested++]!, check) : check(op);
+  for (const op of opsOf(txnPath)) {
+    const errorCode = check(op);
     if (errorCode !== 0) return errorCode;
   }
   return 0;
@@ -231,13 +227,13 @@ function runRange(run: Run, request: RangeRequest): RangeResult | undefined {
   if (responseBytesLeft(run) < 0) return undefined;
   // A sort counts keys that the response leaves out, so its limit must be the same on every member.
   const bytesMax = request.sortTarget === SortTarget.Key ? responseBytesLeft(run) : run.bytesLeft;
-  const result = range(run.write.state, request, bytesMax);
+  return addRange(run, range(run.write.state, request, bytesMax));
+}
+
+/** Counts a range's result towards the response. Returns undefined if that is too large. */
+export function addRange(run: Run, result: RangeResult | ErrorCode): RangeResult | undefined {
   if (typeof result === 'number') {
-    assert(
-      result === ErrorCode.ReplyTooLarge,
-      'a range in a transaction was validated beforehand',
-      result,
-    );
+    assert(result === ErrorCode.ReplyTooLarge, 'a range was validated beforehand', result);
     run.bytesLeft = -1;
     return undefined;
   }

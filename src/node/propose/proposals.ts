@@ -79,39 +79,30 @@ export class Proposals {
    * @returns the proposal of this entry, or undefined if none is waiting on this member
    */
   take(index: LogIndex, term: Term, onLost: SettleProposal): Proposal | undefined {
-    for (;;) {
-      const oldest = this.#waiting.peek();
-      if (oldest === undefined || oldest.index > index) return undefined;
-      this.#waiting.shift();
+    while (this.#oldestIndex <= index) {
+      const oldest = this.#waiting.shift()!;
       if (oldest.index === index && oldest.term === term) return oldest;
       onLost(oldest);
     }
+    return undefined;
   }
 
   /** Removes the proposals up to a snapshot's index, whose entries will not be applied here. */
   dropThrough(index: LogIndex, onUnknown: SettleProposal): void {
-    for (;;) {
-      const oldest = this.#waiting.peek();
-      if (oldest === undefined || oldest.index > index) return;
-      this.#waiting.shift();
-      onUnknown(oldest);
-    }
+    while (this.#oldestIndex <= index) onUnknown(this.#waiting.shift()!);
   }
 
   /** Removes the proposals that have timed out. They are ordered by time as well as by index. */
   expire(nowMs: number, onExpired: SettleProposal): void {
-    for (;;) {
-      const oldest = this.#waiting.peek();
-      if (oldest === undefined || nowMs - oldest.receivedMs < MEMBER_TIMEOUT_MS) return;
-      this.#waiting.shift();
-      onExpired(oldest);
-    }
+    while (nowMs - this.oldestMs >= MEMBER_TIMEOUT_MS) onExpired(this.#waiting.shift()!);
   }
 
   /** Removes all proposals. Called when the member stops. */
   drain(onDrained: SettleProposal): void {
-    for (let old = this.#waiting.shift(); old !== undefined; old = this.#waiting.shift()) {
-      onDrained(old);
-    }
+    while (this.count > 0) onDrained(this.#waiting.shift()!);
+  }
+
+  get #oldestIndex(): LogIndex {
+    return this.#waiting.peek()?.index ?? Number.POSITIVE_INFINITY;
   }
 }

@@ -17,7 +17,7 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
 import { unwrapCommand } from '../state-machine/unwrap-command.ts';
-import type { Proposals } from './proposals.ts';
+import type { Proposal, Proposals } from './proposals.ts';
 import { Stamper, type StamperOptions } from './stamper.ts';
 
 /** What a Proposer needs from its member. */
@@ -33,6 +33,14 @@ export type ProposerOptions = StamperOptions & {
   /** Schedules a pass of the member loop. */
   readonly schedulePump: () => void;
 };
+
+/** The error for each result of a proposal. */
+const REJECTIONS = {
+  [ProposeResult.Accepted]: 0,
+  [ProposeResult.NotLeader]: ErrorCode.NotLeader,
+  [ProposeResult.Transferring]: ErrorCode.NoLeader,
+  [ProposeResult.Full]: ErrorCode.TooManyRequests,
+} as const;
 
 /** Proposes commands for one member. Succeeds only while it is the leader. */
 export class Proposer {
@@ -52,7 +60,7 @@ export class Proposer {
   /** Proposes an internal command that no client waits for. Returns whether it was accepted. */
   propose(own: LoggedCommand): boolean {
     const command = this.#withPrincipal(own, CLUSTER) ?? own;
-    if (!this.#isSupported(command) || this.#isAlarmForNonMember(command)) return false;
+    if (this.#check(command) !== 0) return false;
     return this.#propose(encodeCommand(command), command) === ProposeResult.Accepted;
   }
 
@@ -76,55 +84,38 @@ export class Proposer {
   }
 
   #proposeFor(responder: Responder, id: number, data: Buffer, command: LoggedCommand): boolean {
-    const { raft, proposals, clock, redirect, metrics } = this.#options;
-    if (!this.#isSupported(command)) {
-      responder.reject(id, ErrorCode.ClusterTooOld, undefined);
-      return false;
-    }
-    if (this.#isAlarmForNonMember(command)) {
-      responder.reject(id, ErrorCode.MemberNotFound, undefined);
-      return false;
-    }
-    switch (this.#propose(data, command)) {
-      case ProposeResult.NotLeader:
-        redirect(responder, id);
-        return false;
-      case ProposeResult.Transferring:
-        responder.reject(id, ErrorCode.NoLeader, undefined);
-        return false;
-      case ProposeResult.Full:
-        responder.reject(id, ErrorCode.TooManyRequests, undefined);
-        return false;
-      case ProposeResult.Accepted: {
-        const receivedMs = clock.nowMs();
-        const index = core.lastIndex(raft);
-        const proposal = { index, term: raft.term, responder, id, command, receivedMs };
-        proposals.add(proposal, (old) => {
-          metrics.proposalsFailed += 1;
-          old.responder.reject(old.id, ErrorCode.LeaderChanged, undefined);
-        });
-        return true;
-      }
-    }
+    const { raft, proposals, clock, redirect } = this.#options;
+    const errorCode = this.#check(command) || REJECTIONS[this.#propose(data, command)];
+    if (errorCode === 0) {
+      const index = core.lastIndex(raft);
+      const proposal = {
+        index,
+        term: raft.term,
+        responder,
+        id,
+        command,
+        receivedMs: clock.nowMs(),
+      };
+      proposals.add(proposal, this.#failOverwritten);
+    } else if (errorCode === ErrorCode.NotLeader) redirect(responder, id);
+    else responder.reject(id, errorCode, undefined);
+    return errorCode === 0;
   }
 
-  /** Returns whether all members support a command. Only the leader checks. */
-  #isSupported(command: LoggedCommand): boolean {
+  readonly #failOverwritten = ({ responder, id }: Proposal): void => {
+    this.#options.metrics.proposalsFailed += 1;
+    responder.reject(id, ErrorCode.LeaderChanged, undefined);
+  };
+
+  /** Returns the error for a command that the leader must keep out of the log, or 0. */
+  #check(command: LoggedCommand): ErrorCode | 0 {
     const { raft, admits } = this.#options;
-    if (raft.role !== Role.Leader || command.type === FrameType.ClusterVersion) return true;
-    return admits(command);
-  }
-
-  /**
-   * Returns whether a command raises an alarm for a node that is not a member at the end of the
-   * log. Apply cannot check this: a member that joined and replays the whole log could not tell.
-   */
-  #isAlarmForNonMember(command: LoggedCommand): boolean {
-    const { raft } = this.#options;
+    if (raft.role !== Role.Leader || command.type === FrameType.ClusterVersion) return 0;
+    if (!admits(command)) return ErrorCode.ClusterTooOld;
     const write = unwrapCommand(command);
-    if (raft.role !== Role.Leader || write.type !== FrameType.AlarmSet) return false;
-    const { action, nodeId } = write.body;
-    return action === AlarmAction.Raise && !isMember(raft.configuration, nodeId);
+    if (write.type !== FrameType.AlarmSet || write.body.action !== AlarmAction.Raise) return 0;
+    // Apply cannot check this: a member that joined and replays the whole log could not tell.
+    return isMember(raft.configuration, write.body.nodeId) ? 0 : ErrorCode.MemberNotFound;
   }
 
   #propose(data: Buffer, command: LoggedCommand): ProposeResult {
