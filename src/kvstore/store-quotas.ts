@@ -2,13 +2,13 @@
 
 import type { Quotas } from '../../include/kvstore.ts';
 import { hasLimits } from './records/quotas.ts';
-import type { StoreState } from './state/store-state.ts';
+import type { StoreAccess } from './state/store-state.ts';
 import { activateQuota, changeQuotas } from './writes/change-quotas.ts';
 import { awaitsDeletion } from './writes/check-quotas.ts';
 import { countStep } from './writes/quota-counters.ts';
 
-/** Creates a store's quota methods. @param change runs a state change, and halts on corruption */
-export function createQuotas(state: () => StoreState, change: <T>(run: () => T) => T): Quotas {
+/** Creates a store's quota methods. */
+export function createQuotas({ state, change, entry }: StoreAccess): Quotas {
   return {
     rateLimits: () => state().quotaTable.rateLimits,
     list: () =>
@@ -20,13 +20,13 @@ export function createQuotas(state: () => StoreState, change: <T>(run: () => T) 
         exceededCount,
       })),
     isEmpty: () => !hasLimits(state().quotaTable),
-    change: (request) => change(() => changeQuotas(state(), request)),
+    change: entry(changeQuotas),
     inactiveIds: () => {
       const { quotas } = state().quotaTable;
       return quotas.filter(({ isActive }) => !isActive).map(({ id }) => id);
     },
     countStep: (id) => change(() => countStep(state(), id)),
-    activate: ({ id }) => change(() => activateQuota(state(), id)),
+    activate: entry(activateQuota),
     awaitsDeletion: (puts) => awaitsDeletion(state(), puts),
     rejection: () => {
       const { rejection } = state().quotaTable;

@@ -17,19 +17,7 @@ import { readTxn } from './writes/read-txn.ts';
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 
 /** Creates the read methods of a store. @param state returns the store's current state */
-export function createReads(
-  state: () => StoreState,
-): Pick<
-  Store,
-  | 'range'
-  | 'readTxn'
-  | 'beginRange'
-  | 'beginReadTxn'
-  | 'beginHash'
-  | 'beginUsage'
-  | 'times'
-  | 'alarms'
-> {
+export function createReads(state: () => StoreState) {
   return {
     range: (request, bytesMax = NO_LIMIT) => guardRead(() => range(state(), request, bytesMax)),
     readTxn: (request, bytesMax = NO_LIMIT) =>
@@ -48,7 +36,7 @@ export function createReads(
       beginLongRead(() => beginSteps(state, (pace) => readUsage(pace, request))),
     times: (request) => guardRead(() => readTimes(state(), request)),
     alarms: () => state().alarms,
-  };
+  } satisfies Partial<Store>;
 }
 
 function beginRange(

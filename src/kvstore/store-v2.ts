@@ -3,7 +3,7 @@
 import type { V2Tree } from '../../include/kvstore.ts';
 import { assert } from '../base/assert.ts';
 import { guardRead } from './halt-on-corruption.ts';
-import type { StoreState } from './state/store-state.ts';
+import type { StoreAccess } from './state/store-state.ts';
 import { findNode, nextExpiring } from './state/v2-table.ts';
 import { expireTree, writeTree } from './v2/change-tree.ts';
 import { type NotifyChange, removalStep, type TreeContext } from './v2/remove-nodes.ts';
@@ -18,13 +18,8 @@ export type StoreV2 = V2Tree & {
   readonly removalStep: () => boolean;
 };
 
-/**
- * Creates the v2 tree of a store.
- *
- * @param state returns the store's current state
- * @param change runs a state change, and halts the store on corruption
- */
-export function createV2(state: () => StoreState, change: <T>(run: () => T) => T): StoreV2 {
+/** Creates the v2 tree of a store. */
+export function createV2({ state, change, entry }: StoreAccess): StoreV2 {
   const waits = new V2Waits(state);
   const notifyChange: NotifyChange = (event, removed) => waits.notify(event, removed);
   const isAwaited = (path: string): boolean => waits.has(path);
@@ -37,8 +32,8 @@ export function createV2(state: () => StoreState, change: <T>(run: () => T) => T
   return {
     isRemoving,
     removalStep: () => change(() => removalStep(context())),
-    write: (request) => change(() => writeTree(settled(), request)),
-    expire: (request) => change(() => expireTree(settled(), request)),
+    write: entry((_state, request) => writeTree(settled(), request)),
+    expire: entry((_state, request) => expireTree(settled(), request)),
     read: (request, clockMs) => guardRead(() => readTree(settled().state, request, clockMs)),
     wait: (request, waiter) => guardRead(() => waits.add(request, waiter)),
     endWait: (waiter) => waits.remove(waiter),

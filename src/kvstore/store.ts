@@ -10,14 +10,9 @@ import {
   type AppliedPosition,
   type BulkLoad,
   type ByteMapSnapshot,
-  type CompactRequest,
-  type CompactResult,
   type FinishedDeletion,
   FLUSH_BYTES,
   FLUSH_MS,
-  OpKind,
-  type PutRequest,
-  type PutResult,
   type SnapshotReader,
   type SnapshotWriter,
   type Store,
@@ -25,14 +20,13 @@ import {
   Table,
 } from '../../include/kvstore.ts';
 import type { LogIndex } from '../../include/node.ts';
-import { type ErrorCode, supports } from '../../include/rpc.ts';
+import { supports } from '../../include/rpc.ts';
 import { assert } from '../base/assert.ts';
 import { createAuth } from './auth/store-auth.ts';
 import { Halt } from './halt-on-corruption.ts';
 import { leaseStages, readStages, runStages } from './prefetch.ts';
 import { countLeasesWithin } from './reads/lease-batch.ts';
 import { leaseKeys } from './reads/live-keys.ts';
-import { saveClusterVersion } from './records/cluster-version.ts';
 import { hashState } from './snapshots/hash.ts';
 import { SnapshotImport } from './snapshots/import.ts';
 import { SnapshotStream } from './snapshots/stream.ts';
@@ -42,18 +36,19 @@ import {
   loadState,
   positionOf,
   STORE_LIMITS,
+  type StoreAccess,
   type StoreState,
   saveState,
 } from './state/store-state.ts';
-import { addStamp, dropAllStamps } from './state/time-index.ts';
+import { addStamp } from './state/time-index.ts';
 import { createQuotas } from './store-quotas.ts';
 import { createReads } from './store-reads.ts';
 import { createV2, type StoreV2 } from './store-v2.ts';
 import { createWatchHub, type StoreWatches } from './watch/hub.ts';
 import { setAlarm } from './writes/alarms.ts';
-import { checkQuotas } from './writes/check-quotas.ts';
 import {
   awaitSweep,
+  bumpRevision,
   compact,
   compactStep,
   isSweepAwaited,
@@ -61,7 +56,7 @@ import {
   sweptRevision,
 } from './writes/compaction.ts';
 import { deleteRange, deleteStep, touches, touchesLease } from './writes/deletions.ts';
-import { downgrade, inferDowngrade, markDowngrading } from './writes/downgrade.ts';
+import { downgrade, inferDowngrade, raiseClusterVersion } from './writes/downgrade.ts';
 import { checkpointLeases, expire, grantLease, revokeLease } from './writes/leases.ts';
 import { ReadAhead } from './writes/read-ahead.ts';
 import {
@@ -71,12 +66,11 @@ import {
   listSessions,
   once,
   openSession,
-  startLimitingResponses,
   visitSessions,
 } from './writes/sessions.ts';
-import { checkPut } from './writes/txn.ts';
+import { checkPutQuotas } from './writes/txn.ts';
 import { TxnPlanner } from './writes/txn-planner.ts';
-import { beginWrite, finishWrite, put } from './writes/write-transaction.ts';
+import { putKey } from './writes/write-transaction.ts';
 
 export type { SnapshotReader, SnapshotWriter, Store } from '../../include/kvstore.ts';
 
@@ -87,28 +81,28 @@ export type { SnapshotReader, SnapshotWriter, Store } from '../../include/kvstor
  */
 export async function openStore(location: StoreLocation, limits = STORE_LIMITS): Promise<Store> {
   const store = new OpenStore(location, loadState(await location.open(), location.path, limits));
-  const change = <T>(run: () => T): T => store.halt.change(run);
+  const { change, entry } = store.access;
   return {
-    put: (request) => change(() => store.put(request)),
-    deleteRange: (request) => change(() => deleteRange(store.state, request)),
-    compact: (request) => change(() => store.compact(request)),
-    bumpRevision: (count) => change(() => store.bumpRevision(count)),
+    put: entry((state, request) => checkPutQuotas(state, request) || putKey(state, request)),
+    deleteRange: entry(deleteRange),
+    compact: entry(compact),
+    bumpRevision: entry(bumpRevision),
     prepareTxn: (request) => change(() => store.planner.prepare(store.state, request)),
-    txn: (request) => change(() => store.planner.apply(store.state, request)),
-    leaseGrant: (request) => change(() => grantLease(store.state, request)),
-    leaseRevoke: (request) => change(() => revokeLease(store.state, request)),
-    raiseClusterVersion: (version) => change(() => store.raiseClusterVersion(version)),
+    txn: entry((state, request) => store.planner.apply(state, request)),
+    leaseGrant: entry(grantLease),
+    leaseRevoke: entry(revokeLease),
+    raiseClusterVersion: entry(raiseClusterVersion),
     clusterVersion: () => store.state.clusterVersion,
-    downgrade: (request) => change(() => downgrade(store.state, request)),
+    downgrade: entry(downgrade),
     isDowngrading: () => store.state.isDowngrading,
-    leaseCheckpoint: (request) => change(() => checkpointLeases(store.state, request)),
-    expire: (request) => change(() => expire(store.state, request)),
-    setAlarm: (request) => change(() => setAlarm(store.state, request)),
-    sessionOpen: (request) => change(() => openSession(store.state, request)),
-    sessionEnd: (request) => change(() => endNamedSession(store.state, request)),
+    leaseCheckpoint: entry(checkpointLeases),
+    expire: entry(expire),
+    setAlarm: entry(setAlarm),
+    sessionOpen: entry(openSession),
+    sessionEnd: entry(endNamedSession),
     once: (sessionHeader, apply) => change(() => once(store.state, sessionHeader, apply)),
     ...createReads(() => store.state),
-    stamp: (timeMs) => change(() => store.stamp(timeMs)),
+    stamp: entry(stamp),
     lease: (id) => findLease(store.state, id),
     visitLeases: (visit, from) => visitLeases(store.state, visit, from),
     countLeasesWithin: (ids, keysMax) => countLeasesWithin(store.state, ids, keysMax),
@@ -117,8 +111,8 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     visitSessions: (visit) => visitSessions(store.state, visit),
     listSessions: (from) => listSessions(store.state, from),
     deletions: deletionOperations(store),
-    auth: createAuth(() => store.state, change),
-    quotas: createQuotas(() => store.state, change),
+    auth: createAuth(store.access),
+    quotas: createQuotas(store.access),
     v2: store.v2,
     watches: store.watches,
     setApplied: (position) => store.setApplied(position),
@@ -148,6 +142,11 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
   };
 }
 
+function stamp(state: StoreState, timeMs: number): void {
+  const { clusterVersion, revision } = state;
+  if (supports(clusterVersion, 'stamps')) addStamp(state, { revision, timeMs });
+}
+
 function deletionOperations(store: OpenStore): Store['deletions'] {
   return {
     count: () => store.state.deletions.length + Number(store.v2.isRemoving()),
@@ -162,20 +161,7 @@ function deletionOperations(store: OpenStore): Store['deletions'] {
 }
 
 /** Returns the operations that concern the store's file, and not its contents. */
-function fileOperations(
-  store: OpenStore,
-): Pick<
-  Store,
-  | 'size'
-  | 'lastCommitMs'
-  | 'defragment'
-  | 'corruption'
-  | 'scrub'
-  | 'prefetchKeys'
-  | 'prefetchRanges'
-  | 'prefetchLeases'
-  | 'isReadingFromDisk'
-> {
+function fileOperations(store: OpenStore) {
   return {
     size: () => store.state.map.size(),
     lastCommitMs: () => store.state.map.lastCommitMs(),
@@ -186,7 +172,7 @@ function fileOperations(
     prefetchRanges: (ranges) => runStages(store.state, readStages(store.state, ranges)),
     prefetchLeases: (ids) => runStages(store.state, leaseStages(store.state, ids)),
     isReadingFromDisk: () => store.state.map.isReadingFromDisk(),
-  };
+  } satisfies Partial<Store>;
 }
 
 class OpenStore {
@@ -197,6 +183,14 @@ class OpenStore {
   readonly planner = new TxnPlanner();
   compactedCount = 0;
   readonly v2: StoreV2;
+  readonly access: StoreAccess = {
+    state: () => this.state,
+    change: (run) => this.halt.change(run),
+    entry: (apply) => (request) => {
+      this.state.hasOpenEffects = true;
+      return this.halt.change(() => apply(this.state, request));
+    },
+  };
   readonly #location: StoreLocation;
   /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
@@ -218,51 +212,7 @@ class OpenStore {
     this.state = state;
     this.durableIndex = state.applied.index;
     this.watches = createWatchHub(() => this.state);
-    const change = <T>(run: () => T): T => this.halt.change(run);
-    this.v2 = createV2(() => this.state, change);
-  }
-
-  put(request: PutRequest): PutResult | ErrorCode {
-    // An invalid put gets its own error below, even if it also exceeds a quota.
-    if (this.state.quotaTable.quotas.length > 0 && checkPut(this.state, request, undefined) === 0) {
-      const rejection = checkQuotas(this.state, [{ kind: OpKind.Put, request }]);
-      if (rejection !== 0) return rejection;
-    }
-    const write = beginWrite(this.state);
-    const result = put(write, request);
-    const revision = finishWrite(write);
-    return typeof result === 'number' ? result : { revision, prevKv: result.prevKv };
-  }
-
-  compact(request: CompactRequest): CompactResult | ErrorCode {
-    this.state.hasOpenEffects = true;
-    return compact(this.state, request);
-  }
-
-  bumpRevision(count: number): void {
-    this.state.revision += count;
-    this.compact({ revision: this.state.revision, physical: false });
-  }
-
-  stamp(timeMs: number): void {
-    const { clusterVersion, revision } = this.state;
-    if (!supports(clusterVersion, 'stamps')) return;
-    this.state.hasOpenEffects = true;
-    addStamp(this.state, { revision, timeMs });
-  }
-
-  raiseClusterVersion(version: number): void {
-    const { clusterVersion, map } = this.state;
-    if (version <= clusterVersion) return;
-    this.state.hasOpenEffects = true;
-    this.state.clusterVersion = version;
-    saveClusterVersion(map, version);
-    markDowngrading(this.state, false);
-    // An older release that replays a downgrade from a backup leaves the stamps in place.
-    if (!supports(clusterVersion, 'stamps')) dropAllStamps(this.state);
-    const isReached =
-      supports(version, 'response-limits') && !supports(clusterVersion, 'response-limits');
-    if (isReached) startLimitingResponses(this.state);
+    this.v2 = createV2(this.access);
   }
 
   setApplied(position: AppliedPosition): void {

@@ -22,7 +22,7 @@ import { visibleParts } from '../reads/live-keys.ts';
 import type { UserRecord } from '../state/auth-table.ts';
 import { firstLeaseKey, hasLease } from '../state/lease-table.ts';
 import { markChanged } from '../state/session-table.ts';
-import type { StoreState } from '../state/store-state.ts';
+import type { StoreAccess, StoreState } from '../state/store-state.ts';
 import { endSession } from '../writes/sessions.ts';
 import { AUTH_LIMITS, changeAuth, compareNames } from './change-auth.ts';
 import {
@@ -50,22 +50,13 @@ type PermissionCache = {
   readonly byUser: Map<string, KeyPermissions>;
 };
 
-/**
- * Creates the Auth interface of a store.
- *
- * @param change runs a state change, and halts the store on corruption
- * @param limits overridden by tests
- */
-export function createAuth(
-  state: () => StoreState,
-  change: <T>(run: () => T) => T,
-  limits = AUTH_LIMITS,
-): Auth {
+/** Creates the Auth interface of a store. */
+export function createAuth({ state, change, entry }: StoreAccess): Auth {
   const cache: PermissionCache = { status: undefined, byUser: new Map() };
   const permissionsOf = (principal: Principal) => cachedPermissions(cache, state(), principal);
   return {
     status: () => state().auth.status,
-    apply: (request) => change(() => applyChange(state(), request, limits)),
+    apply: entry(applyChange),
     runCheck: change,
     runQuery: (principal, query) => runQuery(state(), principal, query),
     user: (name) => describe(state().auth.users.get(name)),
@@ -98,15 +89,10 @@ export function createAuth(
   };
 }
 
-function applyChange(
-  state: StoreState,
-  request: AuthRequest,
-  limits: typeof AUTH_LIMITS,
-): AuthResult | ErrorCode {
-  state.hasOpenEffects = true;
+function applyChange(state: StoreState, request: AuthRequest): AuthResult | ErrorCode {
   const { map, auth, revision, applied } = state;
   const index = applied.index + 1;
-  const errorCode = changeAuth({ map, auth, index, limits }, request);
+  const errorCode = changeAuth({ map, auth, index, limits: AUTH_LIMITS }, request);
   if (errorCode !== 0) return errorCode;
   if (request.action === AuthAction.UserDelete) endSessionsOf(state, request.user);
   return { revision };

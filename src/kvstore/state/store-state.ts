@@ -93,6 +93,18 @@ export type StoreState = {
   awaitedCompaction: number;
 };
 
+/** How the methods of a store reach its state. A change that meets corruption halts the store. */
+export type StoreAccess = {
+  /** Returns the current state. Installing a snapshot replaces it. */
+  readonly state: () => StoreState;
+  /** Runs a change that is not the effect of a log entry. */
+  readonly change: <T>(run: () => T) => T;
+  /** Turns the function that applies a log entry into a method. It sets `hasOpenEffects`. */
+  readonly entry: <Request, Result>(
+    apply: (state: StoreState, request: Request) => Result,
+  ) => (request: Request) => Result;
+};
+
 /** Limits on a store's memory and on its work per event-loop iteration. */
 export type StoreLimits = {
   /** Must be the same on all members, because the cached session responses depend on it. */

@@ -31,7 +31,6 @@ const NAME_DIGITS = 20;
 /** Applies a write. */
 export function writeTree(context: TreeContext, request: V2WriteRequest): V2Result {
   const { state } = context;
-  state.hasOpenEffects = true;
   state.v2.time = request.time;
   const outcome = execute(context, request);
   const isEvent = 'action' in outcome;
@@ -46,9 +45,7 @@ export function writeTree(context: TreeContext, request: V2WriteRequest): V2Resu
 
 /** Applies an expiry: removes the expired nodes, ordered by time and then by path. */
 export function expireTree(context: TreeContext, { time }: V2ExpireRequest): void {
-  const { state } = context;
-  state.hasOpenEffects = true;
-  state.v2.time = time;
+  context.state.v2.time = time;
   expireNodes(context);
 }
 

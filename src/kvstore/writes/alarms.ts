@@ -12,7 +12,6 @@ import type { StoreState } from '../state/store-state.ts';
  * check (Proposer).
  */
 export function setAlarm(state: StoreState, request: AlarmRequest): AlarmResult | ErrorCode {
-  state.hasOpenEffects = true;
   const { action, nodeId, kind } = request;
   const { revision, applied } = state;
   const others = state.alarms.filter((alarm) => alarm.nodeId !== nodeId || alarm.kind !== kind);

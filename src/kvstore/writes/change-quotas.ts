@@ -4,6 +4,7 @@ import {
   PREFIX_QUOTAS_MAX,
   type Quota,
   QuotaAction,
+  type QuotaActivation,
   type QuotaChange,
   RATE_LIMIT_SCOPES,
   RATE_LIMITS_MAX,
@@ -24,7 +25,6 @@ export function changeQuotas(
   request: QuotaChange,
 ): { readonly revision: number } | ErrorCode {
   const { quotaTable, map, revision, applied } = state;
-  state.hasOpenEffects = true;
   const errorCode = changeTable(quotaTable, request, applied.index + 1);
   if (errorCode !== 0) return errorCode;
   if (!hasLimits(quotaTable)) map.delete(Table.Meta, QUOTAS_KEY);
@@ -32,8 +32,7 @@ export function changeQuotas(
 }
 
 /** Applies an activation, after whatever counting is left. */
-export function activateQuota(state: StoreState, id: number): void {
-  state.hasOpenEffects = true;
+export function activateQuota(state: StoreState, { id }: QuotaActivation): void {
   while (!countStep(state, id));
   const quota = state.quotaTable.quotas.find((each) => each.id === id);
   if (quota !== undefined) quota.isActive = true;

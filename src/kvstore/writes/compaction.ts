@@ -43,6 +43,12 @@ export function compact(state: StoreState, request: CompactRequest): CompactResu
   return { revision: state.revision };
 }
 
+/** Skips revisions, and compacts everything before the new one. */
+export function bumpRevision(state: StoreState, count: number): void {
+  state.revision += count;
+  compact(state, { revision: state.revision, physical: false });
+}
+
 /** The compaction target and the sweep's position. */
 type Sweep = Pick<StoreState, 'sweptMain' | 'sweptSub' | 'compactRevision'>;
 

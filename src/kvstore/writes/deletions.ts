@@ -123,7 +123,6 @@ function begin(
   keys: Pick<Deletion, 'from' | 'to' | 'lease'>,
   hasPrevKvs: boolean,
 ): number {
-  state.hasOpenEffects = true;
   state.revision += 1;
   state.deletions.push({ ...newDeletion(state, keys), hasPrevKvs });
   return state.revision;

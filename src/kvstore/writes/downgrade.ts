@@ -23,13 +23,13 @@ import type { StoreState } from '../state/store-state.ts';
 import { dropAllStamps } from '../state/time-index.ts';
 import { dropV2, hasNodes } from '../state/v2-table.ts';
 import { hasOversized } from './oversized.ts';
+import { startLimitingResponses } from './sessions.ts';
 
 /** Applies a downgrade request. */
 export function downgrade(
   state: StoreState,
   { action, version }: DowngradeRequest,
 ): DowngradeResult | ErrorCode {
-  state.hasOpenEffects = true;
   const { revision, clusterVersion } = state;
   if (action === DowngradeAction.Cancel) {
     markDowngrading(state, false);
@@ -57,8 +57,21 @@ export function downgrade(
   return { revision, clusterVersion };
 }
 
+/** Raises the cluster version, which ends a downgrade. Never lowers it. */
+export function raiseClusterVersion(state: StoreState, version: number): void {
+  const before = state.clusterVersion;
+  if (version <= before) return;
+  state.clusterVersion = version;
+  saveClusterVersion(state.map, version);
+  markDowngrading(state, false);
+  // An older release that replays a downgrade from a backup leaves the stamps in place.
+  if (!supports(before, 'stamps')) dropAllStamps(state);
+  const isReached = supports(version, 'response-limits') && !supports(before, 'response-limits');
+  if (isReached) startLimitingResponses(state);
+}
+
 /** Sets or clears the downgrade marker, in memory and in the map. */
-export function markDowngrading(state: StoreState, isDowngrading: boolean): void {
+function markDowngrading(state: StoreState, isDowngrading: boolean): void {
   if (!state.isDowngrading && !isDowngrading) return;
   state.isDowngrading = isDowngrading;
   saveDowngrade(state.map, isDowngrading);

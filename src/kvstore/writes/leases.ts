@@ -30,7 +30,6 @@ export function grantLease(
   const { id, ttlSeconds } = request;
   assert(id !== 0n, 'a lease ID is chosen before the grant is applied');
   assert(ttlSeconds > 0, "a lease's TTL is positive when the grant is applied", ttlSeconds);
-  state.hasOpenEffects = true;
   if (hasLease(state, id)) return ErrorCode.LeaseExists;
   putLease(state, { id, ttlSeconds, remainingSeconds: 0, grantIndex: state.applied.index + 1 });
   return { revision: state.revision, id, ttlSeconds };
@@ -41,7 +40,6 @@ export function revokeLease(
   state: StoreState,
   request: LeaseRevokeRequest,
 ): LeaseRevokeResult | ErrorCode {
-  state.hasOpenEffects = true;
   if (!hasLease(state, request.id)) return ErrorCode.LeaseNotFound;
   deleteLease(state, request.id);
   deleteLeaseKeys(state, request.id, state.limits.deleteAtOnceKeysMax);
@@ -50,7 +48,6 @@ export function revokeLease(
 
 /** Applies a checkpoint. */
 export function checkpointLeases(state: StoreState, request: LeaseCheckpointRequest): void {
-  state.hasOpenEffects = true;
   for (const { id, remainingSeconds } of request.checkpoints) {
     const lease = findLease(state, id);
     if (lease !== undefined) putLease(state, { ...lease, remainingSeconds });
@@ -59,7 +56,6 @@ export function checkpointLeases(state: StoreState, request: LeaseCheckpointRequ
 
 /** Applies an expiry. */
 export function expire(state: StoreState, request: ExpireRequest): void {
-  state.hasOpenEffects = true;
   const ended: bigint[] = [];
   for (const { id, grantIndex } of request.leases) {
     if (findLease(state, id)?.grantIndex !== grantIndex) continue;

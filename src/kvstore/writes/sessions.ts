@@ -56,7 +56,6 @@ export function openSession(
   state: StoreState,
   request: SessionOpenRequest,
 ): SessionOpenResult | ErrorCode {
-  state.hasOpenEffects = true;
   const { sessions, revision } = state;
   if (sessions.open.size >= SESSIONS_MAX) return ErrorCode.TooManySessions;
   const session = state.applied.index + 1;
@@ -83,7 +82,6 @@ export function endNamedSession(
   state: StoreState,
   { session }: SessionEndRequest,
 ): SessionEndResult {
-  state.hasOpenEffects = true;
   const ended = endSession(state.sessions, session);
   return { revision: state.revision, session, ended };
 }

@@ -62,7 +62,6 @@ export type Run = {
 
 /** Applies a transaction that passed checkRequest. */
 export function txn(state: StoreState, request: TxnRequest): TxnResult | ErrorCode {
-  state.hasOpenEffects = true;
   const txnPath = choosePath(state, request);
   const hasQuotas = state.quotaTable.quotas.length > 0;
   const errorCode =
@@ -72,6 +71,12 @@ export function txn(state: StoreState, request: TxnRequest): TxnResult | ErrorCo
   const result = runPath(run, txnPath);
   finishWrite(run.write);
   return responseBytesLeft(run) < 0 ? ErrorCode.AnswerForgotten : result;
+}
+
+/** Returns QuotaExceeded or 0 for a single put. An invalid put gets its own error when applied. */
+export function checkPutQuotas(state: StoreState, request: PutRequest): ErrorCode | 0 {
+  if (state.quotaTable.quotas.length === 0 || checkPut(state, request, undefined) !== 0) return 0;
+  return checkQuotas(state, [{ kind: OpKind.Put, request }]);
 }
 
 /** Starts the writes of a transaction. */
@@ -154,7 +159,7 @@ function checkPuts(state: StoreState, txnPath: TxnPath): ErrorCode | 0 {
  * Returns the error for a put whose key or lease is missing, or 0.
  * @param deletedFrom earlier operations deleted all keys from this one on
  */
-export function checkPut(
+function checkPut(
   state: StoreState,
   request: PutRequest,
   deletedFrom: Buffer | undefined,

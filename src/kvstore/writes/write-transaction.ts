@@ -71,8 +71,15 @@ export function finishWrite(transaction: WriteTransaction): number {
   const { state, main, sub } = transaction;
   const expected = sub > 0 ? main : main - 1;
   assert(state.revision === expected, 'write transactions do not overlap', state.revision, main);
-  state.hasOpenEffects = true;
   return state.revision;
+}
+
+/** Applies a put that is not part of a larger transaction. */
+export function putKey(state: StoreState, request: PutRequest): PutResult | ErrorCode {
+  const write = beginWrite(state);
+  const result = put(write, request);
+  const revision = finishWrite(write);
+  return typeof result === 'number' ? result : { revision, prevKv: result.prevKv };
 }
 
 /** Puts a key. Any error is returned before the first write. The request is borrowed. */
