@@ -140,7 +140,7 @@ export function checkPut(
 }
 
 /** Checks that a principal may delete a range. */
-export function checkDeleteRange(
+function checkDeleteRange(
   auth: Auth,
   principal: Principal,
   request: DeleteRangeRequest,

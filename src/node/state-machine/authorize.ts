@@ -4,7 +4,6 @@ import { type Auth, CLUSTER, PermissionType, type Principal } from '../../../inc
 import { type ErrorCode, FrameType, type OwnRequest } from '../../../include/rpc.ts';
 import {
   checkAuthRequest,
-  checkDeleteRange,
   checkLeases,
   checkPut,
   checkRange,
@@ -13,8 +12,11 @@ import {
   checkV2Write,
   checkWatch,
 } from '../../kvstore/auth/check-access.ts';
+import { isWriteType } from '../../rpc/codecs/command.ts';
+import { someRange } from '../../rpc/codecs/request-keys.ts';
 import { REQUESTS, type RequestWith } from '../../rpc/codecs/request-table.ts';
 
+type CheckedByKeys = RequestWith<{ permission: 'keys' }>;
 type CheckedByBody = RequestWith<{ permission: 'body' }>;
 
 /**
@@ -35,9 +37,24 @@ export function authorize(auth: Auth, principal: Principal, request: OwnRequest)
       return auth.checkUser(principal);
     case 'root':
       return auth.checkRoot(principal);
+    case 'keys':
+      return checkKeys(auth, principal, request as CheckedByKeys);
     case 'body':
       return checkBody(auth, principal, request as CheckedByBody);
   }
+}
+
+/** Checks the ranges in the row's `keys`. A write that returns previous pairs also reads them. */
+function checkKeys(auth: Auth, principal: Principal, request: CheckedByKeys): ErrorCode | 0 {
+  const { Read, Write, ReadWrite } = PermissionType;
+  const written = 'prevKv' in request.body && request.body.prevKv ? ReadWrite : Write;
+  const type = isWriteType(request.type) ? written : Read;
+  let denial: ErrorCode | 0 = 0;
+  someRange(request, (key, rangeEnd) => {
+    denial = auth.checkKeys(principal, type, { key, rangeEnd });
+    return denial !== 0;
+  });
+  return denial;
 }
 
 function checkBody(auth: Auth, principal: Principal, request: CheckedByBody): ErrorCode | 0 {
@@ -47,8 +64,6 @@ function checkBody(auth: Auth, principal: Principal, request: CheckedByBody): Er
         checkPut(auth, principal, request.body) ||
         checkLeases(auth, principal, [request.body.lease])
       );
-    case FrameType.DeleteRange:
-      return checkDeleteRange(auth, principal, request.body);
     case FrameType.Range:
       return checkRange(auth, principal, request.body);
     case FrameType.Txn:

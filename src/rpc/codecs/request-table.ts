@@ -95,8 +95,11 @@ type Row<Type extends RequestType> = LoadColumns<Requests[Type]> & {
     'write',
     'read' | 'always' | 'running' | 'store' | 'running-store' | 'current-store'
   >;
-  /** With authentication enabled: no login, any user, the root role, or a check of its body. */
-  readonly permission: 'none' | 'user' | 'root' | 'body';
+  /**
+   * What it needs while authentication is enabled: no login, any user, the root role, permission to
+   * read or write its `keys`, or its own check of the body (node/state-machine/authorize.ts).
+   */
+  readonly permission: 'none' | 'user' | 'root' | 'keys' | 'body';
   readonly audit: {
     /** The audit log's `method`. Two requests are named after the action in their body instead. */
     readonly name: Type extends typeof FrameType.Auth | typeof FrameType.V2Write
@@ -115,8 +118,26 @@ type Row<Type extends RequestType> = LoadColumns<Requests[Type]> & {
 /** A write that a session makes safe to retry. */
 const WRITE = { retry: 'session', servedBy: 'leader', admission: 'write' } as const;
 
+/** A write of keys, which their permissions, blocks and rate limits restrict. */
+const KEY_WRITE = {
+  ...WRITE,
+  permission: 'keys',
+  isBlocked: true,
+  load: 'limited',
+  queue: () => Kind.Write,
+} as const;
+
 /** A write that is safe to repeat, and so needs no session. */
 const IDEMPOTENT_WRITE = { ...WRITE, retry: 'idempotent' } as const;
+
+/** A read of keys, restricted like KEY_WRITE. */
+const KEY_READ = {
+  ...KEY_WRITE,
+  retry: 'read',
+  servedBy: 'any',
+  admission: 'read',
+  queue: () => Kind.Get,
+} as const;
 
 /** A request that any node serves whatever its load, and that is not measured. */
 const NODE_REQUEST = {
@@ -131,51 +152,38 @@ export const REQUESTS = {
   [FrameType.Put]: {
     request: { put: putPutRequest, read: readPutRequest },
     reply: PUT_REPLY,
-    ...WRITE,
+    ...KEY_WRITE,
+    keys: oneKey,
     permission: 'body',
     audit: { name: 'put', isChange: true },
     metrics: { name: 'put', etcdName: 'Put' },
-    isBlocked: true,
-    keys: oneKey,
-    load: 'limited',
-    queue: () => Kind.Write,
   },
   [FrameType.Range]: {
     request: { put: putRangeRequest, read: readStandaloneRange },
     reply: RANGE_REPLY,
-    retry: 'read',
-    servedBy: 'any',
-    admission: 'read',
+    ...KEY_READ,
+    keys: oneRange,
     permission: 'body',
     audit: { name: 'get', isChange: false },
     metrics: { name: 'range', etcdName: 'Range' },
-    isBlocked: true,
-    keys: oneRange,
-    load: 'limited',
     queue: rangeQueue,
   },
   [FrameType.DeleteRange]: {
     request: { put: putDeleteRangeRequest, read: readDeleteRangeRequest },
     reply: DELETE_RANGE_REPLY,
-    ...WRITE,
-    permission: 'body',
+    ...KEY_WRITE,
+    keys: oneRange,
     audit: { name: 'del', isChange: true },
     metrics: { name: 'delete_range', etcdName: 'DeleteRange' },
-    isBlocked: true,
-    keys: oneRange,
-    load: 'limited',
-    queue: () => Kind.Write,
   },
   [FrameType.Txn]: {
     request: { put: putTxnRequest, read: readTxnRequest },
     reply: TXN_REPLY,
-    ...WRITE,
+    ...KEY_WRITE,
+    keys: txnKeys,
     permission: 'body',
     audit: { name: 'txn', isChange: true },
     metrics: { name: 'txn', etcdName: 'Txn' },
-    isBlocked: true,
-    keys: txnKeys,
-    load: 'limited',
     queue: ({ body }) => (isReadTxn(body) ? Kind.List : Kind.Write),
   },
   [FrameType.Compact]: {
@@ -527,27 +535,20 @@ export const REQUESTS = {
   [FrameType.V2Write]: {
     request: { put: putV2Write, read: readV2Write },
     reply: V2_REPLY,
-    ...WRITE,
+    ...KEY_WRITE,
+    keys: onePath,
     permission: 'body',
     audit: { name: undefined, isChange: true },
     metrics: { name: undefined, etcdName: 'V2Write' },
-    isBlocked: true,
-    keys: onePath,
-    load: 'limited',
-    queue: () => Kind.Write,
   },
   [FrameType.V2Read]: {
     request: V2_READ,
     reply: V2_REPLY,
-    retry: 'read',
-    servedBy: 'any',
-    admission: 'read',
+    ...KEY_READ,
+    keys: onePath,
     permission: 'body',
     audit: { name: 'v2-get', isChange: false },
     metrics: undefined,
-    isBlocked: true,
-    keys: onePath,
-    load: 'limited',
     queue: ({ body }) => (body.isRecursive ? Kind.List : Kind.Get),
   },
   [FrameType.V2Wait]: {
