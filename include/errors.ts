@@ -3,422 +3,176 @@
  * Re-exported by include/rpc.ts.
  */
 
-import { AUTH_ERRORS } from './auth-errors.ts';
-import { DOWNGRADE_ERRORS } from './downgrade-errors.ts';
 import { ErrorCode, type ErrorInfo, Retry } from './error-codes.ts';
 import { KEY_BYTES_MAX } from './key-values.ts';
-import { QUOTA_ERRORS } from './quota-errors.ts';
+import { LIMIT_TARGET_BYTES_MAX, PREFIX_QUOTAS_MAX, RATE_LIMITS_MAX } from './quotas.ts';
 
 export * from './error-codes.ts';
 
+const { Safe, Unknown, Never } = Retry;
+
+const UNSUPPORTED = 'kvorum: the previous release does not support';
+
+/** The retry rule and the message of each error. A message matches etcd's if etcd has the error. */
+const DESCRIPTIONS: Record<ErrorInfo['name'], readonly [retry: Retry, text: string]> = {
+  FrameTooShort: [Never, 'frame too short'],
+  FrameTooLong: [Never, 'frame too long'],
+  FrameUnknown: [Never, 'unknown frame type'],
+  FrameMalformed: [Never, 'malformed frame'],
+  HelloExpected: [Never, 'the first frame on a connection must be HELLO'],
+  VersionMismatch: [Never, 'protocol version mismatch'],
+  ClusterMismatch: [Never, 'cluster ID mismatch'],
+  NodeMismatch: [Never, 'node ID mismatch'],
+  RoleRefused: [Never, 'connection role rejected'],
+  TooManyConnections: [Safe, 'too many connections'],
+  SlowReader: [Unknown, 'connection closed because the receiver is not reading its responses'],
+  MemberRemoved: [Never, 'etcdserver: the member has been permanently removed from the cluster'],
+  AlreadyConnected: [Safe, 'this node is already connected'],
+  TlsExpected: [Never, 'this port requires TLS: connect with https://'],
+  CertificateRefused: [Never, 'the certificate was rejected'],
+  KeyEmpty: [Never, 'etcdserver: key is not provided'],
+  KeyTooLong: [Never, `kvorum: key exceeds the limit of ${KEY_BYTES_MAX} bytes`],
+  RequestTooLarge: [Never, 'etcdserver: request is too large'],
+  Compacted: [Never, 'etcdserver: mvcc: required revision has been compacted'],
+  FutureRevision: [Never, 'etcdserver: mvcc: required revision is a future revision'],
+  KeyNotFound: [Never, 'etcdserver: key not found'],
+  ValueProvided: [Never, 'etcdserver: value is provided'],
+  LeaseProvided: [Never, 'etcdserver: lease is provided'],
+  LeaseNotFound: [Never, 'etcdserver: requested lease not found'],
+  InvalidSort: [Never, 'etcdserver: invalid sort option'],
+  BadTransferee: [Never, 'etcdserver: bad leader transferee'],
+  NotLeader: [Safe, 'etcdserver: not leader'],
+  LearnerRefused: [Safe, 'etcdserver: rpc not supported for learner'],
+  ReplyTooLarge: [Never, 'kvorum: the response is too large: set a limit'],
+  TooManyOperations: [Never, 'etcdserver: too many operations in txn request'],
+  DuplicateKey: [Never, 'etcdserver: duplicate key given in txn request'],
+  InvalidCompare: [Never, 'kvorum: unknown compare target or result'],
+  LeaseExists: [Never, 'etcdserver: lease already exists'],
+  LeaseTtlTooLarge: [Never, 'etcdserver: too large lease TTL'],
+  NoSpace: [Never, 'etcdserver: mvcc: database space exceeded'],
+  WatchExists: [Never, 'mvcc: duplicate watch ID provided on the WatchStream'],
+  WatchRangeEmpty: [Never, 'mvcc: watcher range is empty'],
+  TooManyWatches: [Never, 'kvorum: too many watches'],
+  SessionExpired: [Never, 'kvorum: the session of this write has expired'],
+  SessionFull: [
+    Never,
+    'kvorum: the session has too many unacknowledged responses: acknowledge earlier writes',
+  ],
+  TooManySessions: [Safe, 'kvorum: too many sessions'],
+  AnswerGiven: [
+    Never,
+    'kvorum: the client already acknowledged this write, so its response is unavailable',
+  ],
+  AnswerForgotten: [Never, 'kvorum: this write took effect, but its response was not stored'],
+  Cancelled: [Never, 'kvorum: request cancelled'],
+  NoLeader: [Safe, 'etcdserver: no leader'],
+  LeaderChanged: [Unknown, 'etcdserver: leader changed'],
+  TimedOut: [Unknown, 'etcdserver: request timed out'],
+  TooManyRequests: [Safe, 'etcdserver: too many requests'],
+  Stopped: [Unknown, 'etcdserver: server stopped'],
+  TransferFailed: [Safe, 'kvorum: the leader transfer did not finish'],
+  SnapshotFailed: [Safe, 'kvorum: the snapshot transfer failed'],
+  MemberNotFound: [Never, 'etcdserver: member not found'],
+  PeerUrlExists: [Never, 'etcdserver: Peer URLs already exists'],
+  InvalidPeerUrl: [Never, 'etcdserver: given member URLs are invalid'],
+  NotEnoughStarted: [
+    Never,
+    'etcdserver: re-configuration failed due to not enough started members',
+  ],
+  UnhealthyCluster: [Never, 'etcdserver: unhealthy cluster'],
+  MemberNotLearner: [Never, 'etcdserver: can only promote a learner member'],
+  LearnerNotReady: [
+    Never,
+    'etcdserver: can only promote a learner member which is in sync with leader',
+  ],
+  TooManyLearners: [Never, 'etcdserver: too many learner members in cluster'],
+  TooManyMembers: [Never, 'kvorum: too many members'],
+  ChangeUnderWay: [Safe, 'kvorum: another membership change is in progress'],
+  ClusterTooOld: [
+    Never,
+    'kvorum: some members do not know this yet: ' + 'upgrade all of them before using this feature',
+  ],
+  CorruptCluster: [Safe, 'etcdserver: corrupt cluster'],
+  DataLoss: [Unknown, "kvorum: the member's store is corrupt"],
+  DefragmentFailed: [Never, 'kvorum: defragmentation failed'],
+  RateLimited: [Safe, 'kvorum: rate limit exceeded'],
+  ClientBlocked: [Never, 'kvorum: an operator has blocked this client'],
+  Unreachable: [Safe, 'no endpoint could be reached'],
+  ConnectionLost: [Unknown, 'connection lost'],
+  DeadlineExceeded: [Unknown, 'context deadline exceeded'],
+  BadEndpoint: [Never, 'bad endpoint'],
+  NotHeld: [Never, 'kvorum: the lock, leadership or registration is no longer held'],
+  BadCredentials: [Never, 'a certificate, key, CA or revocation list cannot be used'],
+  ClusterRestored: [
+    Never,
+    'kvorum: the cluster was restored or recovered by force, so earlier revisions, leases ' +
+      'and locks are invalid: read again',
+  ],
+  // The caller must log in or be granted permission first.
+  AuthFailed: [Never, 'etcdserver: authentication failed, invalid user ID or password'],
+  NoPasswordUser: [Never, 'auth: authentication failed, password was given for no password user'],
+  InvalidAuthToken: [Never, 'etcdserver: invalid auth token'],
+  AuthOldRevision: [Never, 'etcdserver: revision of auth store is old'],
+  UserEmpty: [Never, 'etcdserver: user name is empty'],
+  PermissionDenied: [Never, 'etcdserver: permission denied'],
+  AuthNotEnabled: [Never, 'etcdserver: authentication is not enabled'],
+  InvalidAuthManagement: [Never, 'etcdserver: invalid auth management'],
+  RootUserMissing: [Never, 'etcdserver: root user does not exist'],
+  RootRoleMissing: [Never, 'etcdserver: root user does not have root role'],
+  UserExists: [Never, 'etcdserver: user name already exists'],
+  UserNotFound: [Never, 'etcdserver: user name not found'],
+  RoleEmpty: [Never, 'etcdserver: role name is empty'],
+  RoleExists: [Never, 'etcdserver: role name already exists'],
+  RoleNotFound: [Never, 'etcdserver: role name not found'],
+  RoleNotGranted: [Never, 'etcdserver: role is not granted to the user'],
+  PermissionNotGiven: [Never, 'etcdserver: permission not given'],
+  PermissionNotGranted: [Never, 'etcdserver: permission is not granted to the role'],
+  AuthNameTooLong: [Never, 'kvorum: user or role name exceeds the limit of 256 bytes'],
+  AuthFull: [Never, 'kvorum: too many users, roles or permissions'],
+  PasswordTooLong: [Never, 'kvorum: password exceeds the limit of 72 bytes'],
+  DowngradeTargetInvalid: [Never, 'etcdserver: invalid downgrade target version'],
+  DowngradeUnderWay: [Never, 'etcdserver: cluster has a downgrade job in progress'],
+  DowngradeNone: [Never, 'etcdserver: no inflight downgrade job'],
+  DowngradeHasUsers: [Never, `${UNSUPPORTED} users and roles: disable auth and delete them first`],
+  DowngradeHasV2: [Never, `${UNSUPPORTED} v2 API keys: delete them first`],
+  DowngradeHasOutsized: [
+    Never,
+    `${UNSUPPORTED} keys over 1,900 bytes or key-value pairs over 1.5 MiB: delete them, ` +
+      'then compact to a later revision',
+  ],
+  DowngradeHasQuotas: [Never, `${UNSUPPORTED} quotas and rate limits: delete them first`],
+  DowngradeHasPlacement: [
+    Never,
+    `${UNSUPPORTED} zones and leader priorities: reset them first, with ` +
+      'member update ID --zone "" --leader-priority 1',
+  ],
+  QuotaExceeded: [
+    Never,
+    'kvorum: prefix quota exceeded: delete keys or raise the quota (kvorum quota list)',
+  ],
+  LimitNotFound: [
+    Never,
+    'kvorum: no such quota or rate limit: give its prefix or user exactly as listed',
+  ],
+  LimitInvalid: [
+    Never,
+    'kvorum: a quota or rate limit needs a level above 0, no soft level above its hard ' +
+      `level, and a prefix or non-empty user name of at most ${LIMIT_TARGET_BYTES_MAX} bytes`,
+  ],
+  TooManyLimits: [
+    Never,
+    `kvorum: a cluster can have at most ${PREFIX_QUOTAS_MAX} quotas and ` +
+      `${RATE_LIMITS_MAX} rate limits: delete one first`,
+  ],
+};
+
 /** Every error code with its retry rule and text. */
-export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map<ErrorCode, ErrorInfo>([
-  [ErrorCode.FrameTooShort, { name: 'FrameTooShort', retry: Retry.Never, text: 'frame too short' }],
-  [ErrorCode.FrameTooLong, { name: 'FrameTooLong', retry: Retry.Never, text: 'frame too long' }],
-  [
-    ErrorCode.FrameUnknown,
-    { name: 'FrameUnknown', retry: Retry.Never, text: 'unknown frame type' },
-  ],
-  [
-    ErrorCode.FrameMalformed,
-    { name: 'FrameMalformed', retry: Retry.Never, text: 'malformed frame' },
-  ],
-  [
-    ErrorCode.HelloExpected,
-    {
-      name: 'HelloExpected',
-      retry: Retry.Never,
-      text: 'the first frame on a connection must be HELLO',
-    },
-  ],
-  [
-    ErrorCode.VersionMismatch,
-    { name: 'VersionMismatch', retry: Retry.Never, text: 'protocol version mismatch' },
-  ],
-  [
-    ErrorCode.ClusterMismatch,
-    { name: 'ClusterMismatch', retry: Retry.Never, text: 'cluster ID mismatch' },
-  ],
-  [ErrorCode.NodeMismatch, { name: 'NodeMismatch', retry: Retry.Never, text: 'node ID mismatch' }],
-  [
-    ErrorCode.RoleRefused,
-    { name: 'RoleRefused', retry: Retry.Never, text: 'connection role rejected' },
-  ],
-  [
-    ErrorCode.TooManyConnections,
-    { name: 'TooManyConnections', retry: Retry.Safe, text: 'too many connections' },
-  ],
-  [
-    ErrorCode.SlowReader,
-    {
-      name: 'SlowReader',
-      retry: Retry.Unknown,
-      text: 'connection closed because the receiver is not reading its responses',
-    },
-  ],
-  [
-    ErrorCode.MemberRemoved,
-    {
-      name: 'MemberRemoved',
-      retry: Retry.Never,
-      text: 'etcdserver: the member has been permanently removed from the cluster',
-    },
-  ],
-  [
-    ErrorCode.AlreadyConnected,
-    { name: 'AlreadyConnected', retry: Retry.Safe, text: 'this node is already connected' },
-  ],
-  [
-    ErrorCode.TlsExpected,
-    {
-      name: 'TlsExpected',
-      retry: Retry.Never,
-      text: 'this port requires TLS: connect with https://',
-    },
-  ],
-  [
-    ErrorCode.CertificateRefused,
-    { name: 'CertificateRefused', retry: Retry.Never, text: 'the certificate was rejected' },
-  ],
-  [
-    ErrorCode.KeyEmpty,
-    { name: 'KeyEmpty', retry: Retry.Never, text: 'etcdserver: key is not provided' },
-  ],
-  [
-    ErrorCode.KeyTooLong,
-    {
-      name: 'KeyTooLong',
-      retry: Retry.Never,
-      text: `kvorum: key exceeds the limit of ${KEY_BYTES_MAX} bytes`,
-    },
-  ],
-  [
-    ErrorCode.RequestTooLarge,
-    { name: 'RequestTooLarge', retry: Retry.Never, text: 'etcdserver: request is too large' },
-  ],
-  [
-    ErrorCode.Compacted,
-    {
-      name: 'Compacted',
-      retry: Retry.Never,
-      text: 'etcdserver: mvcc: required revision has been compacted',
-    },
-  ],
-  [
-    ErrorCode.FutureRevision,
-    {
-      name: 'FutureRevision',
-      retry: Retry.Never,
-      text: 'etcdserver: mvcc: required revision is a future revision',
-    },
-  ],
-  [
-    ErrorCode.KeyNotFound,
-    { name: 'KeyNotFound', retry: Retry.Never, text: 'etcdserver: key not found' },
-  ],
-  [
-    ErrorCode.ValueProvided,
-    { name: 'ValueProvided', retry: Retry.Never, text: 'etcdserver: value is provided' },
-  ],
-  [
-    ErrorCode.LeaseProvided,
-    { name: 'LeaseProvided', retry: Retry.Never, text: 'etcdserver: lease is provided' },
-  ],
-  [
-    ErrorCode.LeaseNotFound,
-    { name: 'LeaseNotFound', retry: Retry.Never, text: 'etcdserver: requested lease not found' },
-  ],
-  [
-    ErrorCode.InvalidSort,
-    { name: 'InvalidSort', retry: Retry.Never, text: 'etcdserver: invalid sort option' },
-  ],
-  [
-    ErrorCode.BadTransferee,
-    { name: 'BadTransferee', retry: Retry.Never, text: 'etcdserver: bad leader transferee' },
-  ],
-  [ErrorCode.NotLeader, { name: 'NotLeader', retry: Retry.Safe, text: 'etcdserver: not leader' }],
-  [
-    ErrorCode.LearnerRefused,
-    {
-      name: 'LearnerRefused',
-      retry: Retry.Safe,
-      text: 'etcdserver: rpc not supported for learner',
-    },
-  ],
-  [
-    ErrorCode.ReplyTooLarge,
-    {
-      name: 'ReplyTooLarge',
-      retry: Retry.Never,
-      text: 'kvorum: the response is too large: set a limit',
-    },
-  ],
-  [
-    ErrorCode.TooManyOperations,
-    {
-      name: 'TooManyOperations',
-      retry: Retry.Never,
-      text: 'etcdserver: too many operations in txn request',
-    },
-  ],
-  [
-    ErrorCode.DuplicateKey,
-    {
-      name: 'DuplicateKey',
-      retry: Retry.Never,
-      text: 'etcdserver: duplicate key given in txn request',
-    },
-  ],
-  [
-    ErrorCode.InvalidCompare,
-    {
-      name: 'InvalidCompare',
-      retry: Retry.Never,
-      text: 'kvorum: unknown compare target or result',
-    },
-  ],
-  [
-    ErrorCode.LeaseExists,
-    { name: 'LeaseExists', retry: Retry.Never, text: 'etcdserver: lease already exists' },
-  ],
-  [
-    ErrorCode.LeaseTtlTooLarge,
-    { name: 'LeaseTtlTooLarge', retry: Retry.Never, text: 'etcdserver: too large lease TTL' },
-  ],
-  [
-    ErrorCode.NoSpace,
-    { name: 'NoSpace', retry: Retry.Never, text: 'etcdserver: mvcc: database space exceeded' },
-  ],
-  [
-    ErrorCode.WatchExists,
-    {
-      name: 'WatchExists',
-      retry: Retry.Never,
-      text: 'mvcc: duplicate watch ID provided on the WatchStream',
-    },
-  ],
-  [
-    ErrorCode.WatchRangeEmpty,
-    { name: 'WatchRangeEmpty', retry: Retry.Never, text: 'mvcc: watcher range is empty' },
-  ],
-  [
-    ErrorCode.TooManyWatches,
-    {
-      name: 'TooManyWatches',
-      retry: Retry.Never,
-      text: 'kvorum: too many watches',
-    },
-  ],
-  [
-    ErrorCode.SessionExpired,
-    {
-      name: 'SessionExpired',
-      retry: Retry.Never,
-      text: 'kvorum: the session of this write has expired',
-    },
-  ],
-  [
-    ErrorCode.SessionFull,
-    {
-      name: 'SessionFull',
-      retry: Retry.Never,
-      text: 'kvorum: the session has too many unacknowledged responses: acknowledge earlier writes',
-    },
-  ],
-  [
-    ErrorCode.TooManySessions,
-    { name: 'TooManySessions', retry: Retry.Safe, text: 'kvorum: too many sessions' },
-  ],
-  [
-    ErrorCode.AnswerGiven,
-    {
-      name: 'AnswerGiven',
-      retry: Retry.Never,
-      text: 'kvorum: the client already acknowledged this write, so its response is unavailable',
-    },
-  ],
-  [
-    ErrorCode.AnswerForgotten,
-    {
-      name: 'AnswerForgotten',
-      retry: Retry.Never,
-      text: 'kvorum: this write took effect, but its response was not stored',
-    },
-  ],
-  [
-    ErrorCode.Cancelled,
-    { name: 'Cancelled', retry: Retry.Never, text: 'kvorum: request cancelled' },
-  ],
-  [ErrorCode.NoLeader, { name: 'NoLeader', retry: Retry.Safe, text: 'etcdserver: no leader' }],
-  [
-    ErrorCode.LeaderChanged,
-    { name: 'LeaderChanged', retry: Retry.Unknown, text: 'etcdserver: leader changed' },
-  ],
-  [
-    ErrorCode.TimedOut,
-    { name: 'TimedOut', retry: Retry.Unknown, text: 'etcdserver: request timed out' },
-  ],
-  [
-    ErrorCode.TooManyRequests,
-    { name: 'TooManyRequests', retry: Retry.Safe, text: 'etcdserver: too many requests' },
-  ],
-  [
-    ErrorCode.Stopped,
-    { name: 'Stopped', retry: Retry.Unknown, text: 'etcdserver: server stopped' },
-  ],
-  [
-    ErrorCode.TransferFailed,
-    {
-      name: 'TransferFailed',
-      retry: Retry.Safe,
-      text: 'kvorum: the leader transfer did not finish',
-    },
-  ],
-  [
-    ErrorCode.SnapshotFailed,
-    { name: 'SnapshotFailed', retry: Retry.Safe, text: 'kvorum: the snapshot transfer failed' },
-  ],
-  [
-    ErrorCode.MemberNotFound,
-    { name: 'MemberNotFound', retry: Retry.Never, text: 'etcdserver: member not found' },
-  ],
-  [
-    ErrorCode.PeerUrlExists,
-    { name: 'PeerUrlExists', retry: Retry.Never, text: 'etcdserver: Peer URLs already exists' },
-  ],
-  [
-    ErrorCode.InvalidPeerUrl,
-    {
-      name: 'InvalidPeerUrl',
-      retry: Retry.Never,
-      text: 'etcdserver: given member URLs are invalid',
-    },
-  ],
-  [
-    ErrorCode.NotEnoughStarted,
-    {
-      name: 'NotEnoughStarted',
-      retry: Retry.Never,
-      text: 'etcdserver: re-configuration failed due to not enough started members',
-    },
-  ],
-  [
-    ErrorCode.UnhealthyCluster,
-    { name: 'UnhealthyCluster', retry: Retry.Never, text: 'etcdserver: unhealthy cluster' },
-  ],
-  [
-    ErrorCode.MemberNotLearner,
-    {
-      name: 'MemberNotLearner',
-      retry: Retry.Never,
-      text: 'etcdserver: can only promote a learner member',
-    },
-  ],
-  [
-    ErrorCode.LearnerNotReady,
-    {
-      name: 'LearnerNotReady',
-      retry: Retry.Never,
-      text: 'etcdserver: can only promote a learner member which is in sync with leader',
-    },
-  ],
-  [
-    ErrorCode.TooManyLearners,
-    {
-      name: 'TooManyLearners',
-      retry: Retry.Never,
-      text: 'etcdserver: too many learner members in cluster',
-    },
-  ],
-  [
-    ErrorCode.TooManyMembers,
-    { name: 'TooManyMembers', retry: Retry.Never, text: 'kvorum: too many members' },
-  ],
-  [
-    ErrorCode.ChangeUnderWay,
-    {
-      name: 'ChangeUnderWay',
-      retry: Retry.Safe,
-      text: 'kvorum: another membership change is in progress',
-    },
-  ],
-  [
-    ErrorCode.ClusterTooOld,
-    {
-      name: 'ClusterTooOld',
-      retry: Retry.Never,
-      text:
-        'kvorum: some members do not know this yet: ' +
-        'upgrade all of them before using this feature',
-    },
-  ],
-  [
-    ErrorCode.CorruptCluster,
-    { name: 'CorruptCluster', retry: Retry.Safe, text: 'etcdserver: corrupt cluster' },
-  ],
-  [
-    ErrorCode.DataLoss,
-    { name: 'DataLoss', retry: Retry.Unknown, text: "kvorum: the member's store is corrupt" },
-  ],
-  [
-    ErrorCode.DefragmentFailed,
-    { name: 'DefragmentFailed', retry: Retry.Never, text: 'kvorum: defragmentation failed' },
-  ],
-  [
-    ErrorCode.RateLimited,
-    { name: 'RateLimited', retry: Retry.Safe, text: 'kvorum: rate limit exceeded' },
-  ],
-  [
-    ErrorCode.ClientBlocked,
-    {
-      name: 'ClientBlocked',
-      retry: Retry.Never,
-      text: 'kvorum: an operator has blocked this client',
-    },
-  ],
-  [
-    ErrorCode.Unreachable,
-    { name: 'Unreachable', retry: Retry.Safe, text: 'no endpoint could be reached' },
-  ],
-  [
-    ErrorCode.ConnectionLost,
-    { name: 'ConnectionLost', retry: Retry.Unknown, text: 'connection lost' },
-  ],
-  [
-    ErrorCode.DeadlineExceeded,
-    { name: 'DeadlineExceeded', retry: Retry.Unknown, text: 'context deadline exceeded' },
-  ],
-  [ErrorCode.BadEndpoint, { name: 'BadEndpoint', retry: Retry.Never, text: 'bad endpoint' }],
-  [
-    ErrorCode.NotHeld,
-    {
-      name: 'NotHeld',
-      retry: Retry.Never,
-      text: 'kvorum: the lock, leadership or registration is no longer held',
-    },
-  ],
-  [
-    ErrorCode.BadCredentials,
-    {
-      name: 'BadCredentials',
-      retry: Retry.Never,
-      text: 'a certificate, key, CA or revocation list cannot be used',
-    },
-  ],
-  [
-    ErrorCode.ClusterRestored,
-    {
-      name: 'ClusterRestored',
-      retry: Retry.Never,
-      text:
-        'kvorum: the cluster was restored or recovered by force, so earlier revisions, leases ' +
-        'and locks are invalid: read again',
-    },
-  ],
-  ...AUTH_ERRORS,
-  ...DOWNGRADE_ERRORS,
-  ...QUOTA_ERRORS,
-]);
+export const ERRORS: ReadonlyMap<ErrorCode, ErrorInfo> = new Map(
+  (Object.keys(DESCRIPTIONS) as ErrorInfo['name'][]).map((name) => {
+    const [retry, text] = DESCRIPTIONS[name];
+    return [ErrorCode[name], { name, retry, text }];
+  }),
+);
 
 const BRAND = Symbol.for('kvorum.KvorumError');
 
