@@ -63,8 +63,8 @@ export type Introduction = DirectoryClaim & {
   readonly isUpgraded: boolean;
   /** The incarnation that the sender has recorded for the receiver, or NO_INCARNATION. */
   readonly recorded: Incarnation;
-  /** Only between members that support the feature 'standing'. */
+  /** Only between members of protocol version 7 or later. */
   readonly evidence?: Evidence;
-  /** Only between members that support the feature 'cluster-ids'. */
+  /** Only between members of protocol version 8 or later. */
   readonly ids?: ClusterIds;
 };
