@@ -4,8 +4,9 @@ import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createCluster, nextTick } from '../cluster/processes.ts';
+import { createCluster } from '../cluster/processes.ts';
 import { COMMAND } from '../program.ts';
+import { nextTick, until } from '../wait.ts';
 import { Operator, stateOf } from './fixture.ts';
 
 t.setTimeout(900_000);
@@ -169,7 +170,7 @@ t.test('a target that fails blocks no write, and is filled again when it is empt
   fs.writeFileSync(target, 'not a directory');
   node.kill('SIGCONT');
   await client.put('/during', 'failure');
-  await node.waitFor(({ event }) => event === 'backup target failed');
+  await node.logged('backup target failed');
   t.match(await operator.succeed('status'), /Backup error: cannot .*check the directory/);
   t.match(await operator.run('backup wait --timeout 1ms'), { exitCode: 1, err: /check the dir/ });
   fs.rmSync(target);
@@ -184,7 +185,7 @@ t.test(
     await cluster.stop(0);
     fs.cpSync(dataDir, `${dataDir}.old`, { recursive: true });
     await cluster.start(0, ['--backup-target', target, '--backup-interval=1h']);
-    await cluster.node(0).waitFor(({ event }) => event === 'backup started');
+    await cluster.node(0).logged('backup started');
     for (const value of ['1', '2', '3']) await client.put('/lost', value);
     const { revision } = await stateOf(client);
     await cluster.stop(0);
@@ -202,7 +203,8 @@ t.test('retention removes old snapshots and changes, and keeps the rest restorab
   const [, { snapshots, timeline }] = await list();
   const firstChanges = fs.readdirSync(join(target, timeline, 'changes')).sort()[0];
   for (const name of [snapshots[0].name, `${timeline}/changes/${firstChanges}`]) {
-    while (fs.existsSync(join(target, name))) await client.put('/tick', '').then(wait);
+    const pause = () => client.put('/tick', '').then(wait);
+    await until(() => !fs.existsSync(join(target, name)), { pause });
   }
   const state = await stateOf(client);
   await cluster.stop(0);
@@ -216,11 +218,13 @@ t.test('a failure of retention shows in the status until it is cured', async (t)
   const obstacle = join(target, timeline, 'changes/0000000000000000-obstacle');
   fs.mkdirSync(obstacle);
   const node = await cluster.start(0, flags);
-  await node.waitFor(({ event }) => event === 'old backups not removed');
+  await node.logged('old backups not removed');
   await wait();
   t.match(await operator.succeed('status'), /Backup retention error: cannot remove .*obstacle/);
   fs.rmdirSync(obstacle);
-  while ((await operator.succeed('status')).includes('retention error')) await wait();
+  await until(async () => !/retention error/.test(await operator.succeed('status')), {
+    pause: wait,
+  });
   await cluster.stop(0);
 });
 

@@ -3,9 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { BACKUP_QUEUED_BYTES_MAX, BACKUP_STALL_MS_MAX } from '../../include/backup.ts';
 import { NO_LOG } from '../../include/log.ts';
@@ -19,12 +17,14 @@ import { embeddedConfig, throwUncaught } from '../../src/server/embedded.ts';
 import { startServer } from '../../src/server/server.ts';
 import { readBackup } from '../../src/server/settings/backup.ts';
 import { freePorts } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { until } from '../wait.ts';
 import { Operator, stateOf } from './fixture.ts';
 import { FaultyS3, FULL, HANG } from './target/faulty-s3.ts';
 
 t.setTimeout(900_000);
 
-const home = fs.mkdtempSync(join(tmpdir(), 'kvorum-'));
+const home = temporaryDirectory(t);
 const s3 = new FaultyS3();
 const target = await s3.listen();
 const credentials = join(home, 'credentials');
@@ -59,14 +59,10 @@ t.teardown(async () => {
   await client.close();
   await server.stop();
   s3.close();
-  fs.rmSync(home, { recursive: true });
 });
 
 const wait = (): Promise<string> => operator.succeed('backup wait');
 const restored = () => operator.restored('backup restore', stateOf);
-async function until(isDone: () => unknown): Promise<void> {
-  while (!(await isDone())) await sleep(20);
-}
 await wait();
 
 t.test('a full target is reported, and the backup continues once it has space', async (t) => {

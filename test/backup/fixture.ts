@@ -38,15 +38,18 @@ export class Operator {
     writeFileSync(`${dataDir}.conf`, `0 127.0.0.1 ${port}\n`);
     const member = ['--id=0', `--conf=${dataDir}.conf`, `--data-dir=${dataDir}`];
     await this.succeed(`${line} ${member.join(' ')}`);
-    const server = new NodeProcess(0, `127.0.0.1:${port}`, ['serve', ...member], dataDir);
-    const client = connect({ endpoints: [server.endpoint], requestTimeoutMs: 60_000, ...login });
+    const server = new NodeProcess(['serve', ...member], dataDir);
+    const client = connect({
+      endpoints: [`127.0.0.1:${port}`],
+      requestTimeoutMs: 60_000,
+      ...login,
+    });
     try {
-      await server.waitFor(({ event }) => event === 'node started');
+      await server.logged('node started');
       return await read(client);
     } finally {
       await client.close();
-      server.kill('SIGKILL');
-      await server.ended;
+      await server.stop('SIGKILL');
     }
   }
 }

@@ -1,18 +1,17 @@
 /** Continuous backup and restore under `kvorum etcd` and `kvorum dev`, and after a force. */
 
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { NodeProcess } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { Operator } from './fixture.ts';
 import { TARGET_VARIABLES, targetIn } from './targets.ts';
 
 t.setTimeout(900_000);
 
-const home = fs.mkdtempSync(join(tmpdir(), 'kvorum-'));
-t.teardown(() => fs.rmSync(home, { recursive: true }));
+const home = temporaryDirectory(t);
 const [peerPort, clientPort] = await freePorts(2);
 const operator = new Operator(home, {
   ...TARGET_VARIABLES,
@@ -22,13 +21,12 @@ const operator = new Operator(home, {
 
 /** Runs a server for the duration of `use`, and then stops it in order. */
 async function serve(t: Test, line: string, use: () => Promise<unknown>): Promise<void> {
-  const server = new NodeProcess(0, '', `${line} --backup-interval=100ms`.split(' '), home);
+  const server = new NodeProcess(`${line} --backup-interval=100ms`.split(' '), home);
   try {
-    await server.waitFor(({ event }) => event === 'backup started');
+    await server.logged('backup started');
     await use();
   } finally {
-    server.kill('SIGTERM');
-    t.match(await server.ended, { code: 0 });
+    t.match(await server.stop('SIGTERM'), { code: 0 });
   }
 }
 
@@ -66,13 +64,12 @@ t.test('a forced cluster continues the timeline that it was forced from', async 
     await operator.succeed(`put ${key} x`);
     await operator.succeed('backup wait');
   };
-  const pair = [0, 1].map((id) => new NodeProcess(id, '', member(id).split(' '), home));
+  const pair = [0, 1].map((id) => new NodeProcess(member(id).split(' '), home));
   try {
-    await Promise.all(pair.map((each) => each.waitFor(({ event }) => event === 'node started')));
+    await Promise.all(pair.map((each) => each.logged('node started')));
     await write('before');
   } finally {
-    for (const each of pair) each.kill('SIGKILL');
-    await Promise.all(pair.map(({ ended }) => ended));
+    await Promise.all(pair.map((each) => each.stop('SIGKILL')));
   }
   await serve(t, `${member(0)} --force-new-cluster`, () => write('after'));
   const timelines = JSON.parse(await operator.succeed(`backup list ${target} -w json`));

@@ -1,9 +1,7 @@
 /** Random accidents against a model of backups. SEEDS is the number of runs, SEED the first. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t from 'tap';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { runModel, type Tally } from './model-run.ts';
 
 const first = Number(process.env.SEED || 1);
@@ -12,8 +10,7 @@ const count = Number(process.env.SEEDS || (process.env.SEED ? 1 : 5));
 t.setTimeout(3_600_000);
 
 t.test('every restore equals the model or is refused', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'kvorum-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const tally: Tally = { restored: 0, refused: 0 };
   for (let seed = first; seed < first + count; seed += 1) {
     await t.resolves(

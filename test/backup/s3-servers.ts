@@ -1,12 +1,11 @@
 /** Real S3 servers, on loopback and without telemetry. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { S3 } from '@aws-sdk/client-s3';
+import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
+import { nextPoll } from '../wait.ts';
 
 /** The keys of a server's only user. */
 export const KEYS = {
@@ -66,7 +65,7 @@ export async function createS3Server(program: S3Program, home: string) {
     await admin.createBucket({ Bucket: 'probe' }).catch(() => {});
     return admin.putObject({ Bucket: 'probe', Key: 'ready', Body: 'ready' }).catch(() => {});
   };
-  let child: ChildProcess | undefined;
+  let child: Child | undefined;
   let isReady = false;
   process.on('exit', () => child?.kill('SIGKILL'));
   return {
@@ -76,20 +75,14 @@ export async function createS3Server(program: S3Program, home: string) {
     isReady: (): boolean => isReady,
     /** Resolves once the server accepts writes. */
     async start(): Promise<void> {
-      child = spawn(program, ['server', ...args], {
-        cwd: home,
-        stdio: 'ignore',
-        env: { PATH: process.env.PATH, HOME: home, TMPDIR: home, ...env },
-      });
-      while (!(await probe())) {
-        if (child.exitCode !== null) throw new Error(`${program}: exit code ${child.exitCode}`);
-        await sleep(100);
-      }
+      const inherited = { PATH: process.env.PATH, HOME: home, TMPDIR: home, ...env };
+      child = new Child([program, 'server', ...args], { cwd: home, inherited });
+      await child.until(probe, { what: 'a first write', pause: nextPoll });
       isReady = true;
     },
     async kill(): Promise<void> {
       isReady = false;
-      if (child?.kill('SIGKILL')) await once(child, 'exit');
+      await child?.stop('SIGKILL');
       // SeaweedFS has no flag for the paths of these sockets.
       const sockets = fs.globSync(`/tmp/seaweedfs-*-grpc-{${ports.join()}}.sock`);
       for (const path of sockets) fs.rmSync(path, { force: true });

@@ -16,10 +16,11 @@ import type { Client } from '../../include/client.ts';
 import { parseLocation } from '../../src/backup/target/location.ts';
 import { openTarget } from '../../src/backup/target/open-target.ts';
 import { bodyOf, readAll } from '../../src/backup/target/target.ts';
-import { createCluster, nextTick } from '../cluster/processes.ts';
+import { createCluster } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { clientFlags, createSecurity, ROOT_USER } from '../lifecycle/security.ts';
 import { skipFileWithout } from '../requirements.ts';
+import { nextPoll, until } from '../wait.ts';
 import { Operator, stateOf } from './fixture.ts';
 import { createS3Server, KEYS, type S3Program } from './s3-servers.ts';
 
@@ -163,7 +164,8 @@ t.test('no revision is lost when the leader and the S3 server are killed', async
     }
   })();
   const writeMore = async (): Promise<void> => {
-    for (const until = count + 20; count < until; ) await Promise.race([writing, nextTick()]);
+    const goal = count + 20;
+    await Promise.race([writing, until(() => count >= goal)]);
   };
   const killLeader = async (): Promise<void> => {
     const { nodeId } = await cluster.leader();
@@ -230,7 +232,7 @@ t.test('a new cluster restores itself, and a late member joins it instead', asyn
   const read = () => lateClient.get('after', { serializable: true }).catch(() => undefined);
   const lateClient = cluster.client([2]);
   await cluster.leader();
-  while (!(await read())) await sleep(50);
+  await until(read, { pause: nextPoll });
   const [old, next] = JSON.parse(await operator.succeed(`backup list ${target} -w json`));
   t.equal(next.parent, old.timeline);
 });

@@ -1,12 +1,11 @@
 /** The targets of tests that work with any kind. S3=weed or S3=minio puts them on a real server. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { parseLocation } from '../../src/backup/target/location.ts';
 import { openTarget } from '../../src/backup/target/open-target.ts';
 import { bodyOf, readAll, type Target } from '../../src/backup/target/target.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import type { S3Program } from './s3-servers.ts';
 
 export const IS_S3 = Boolean(process.env.S3);
@@ -18,12 +17,11 @@ const opened: Target[] = [];
 
 if (IS_S3) {
   const { createS3Server, KEYS } = await import('./s3-servers.ts');
-  const home = mkdtempSync(join(tmpdir(), 'kvorum-s3-'));
+  const home = temporaryDirectory(t);
   const server = await createS3Server(process.env.S3 as S3Program, home);
   t.teardown(async () => {
     for (const target of opened) target.close();
     await server.kill();
-    rmSync(home, { recursive: true });
   });
   await server.start();
   await server.admin.createBucket({ Bucket: 'backups' });

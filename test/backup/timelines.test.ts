@@ -3,8 +3,9 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createCluster, nextPoll } from '../cluster/processes.ts';
+import { createCluster } from '../cluster/processes.ts';
 import { clientFlags, createSecurity, ROOT_USER } from '../lifecycle/security.ts';
+import { nextPoll, until } from '../wait.ts';
 import { Operator, stateOf } from './fixture.ts';
 import { moveTimeline, TARGET_VARIABLES, targetIn } from './targets.ts';
 
@@ -152,7 +153,7 @@ t.test('a member that was added after a force continues the old timeline', async
   const admin = forced.client([0], 60_000);
   const hasStarted = (): boolean =>
     forced.node(id).lines.some(({ event }) => event === 'backup started');
-  while (!hasStarted()) await admin.moveLeader(id).then(nextPoll, nextPoll);
+  await until(hasStarted, { pause: () => admin.moveLeader(id).then(nextPoll, nextPoll) });
   const [old, next] = await list(shared);
   t.equal(next.parent, old.timeline);
 });

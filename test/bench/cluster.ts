@@ -5,11 +5,12 @@
  * cluster's directory.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
+import { until } from '../wait.ts';
 import type { Command, Layout, System } from './system.ts';
 
 /** Time allowed for an election, or for a node to catch up or stop. */
@@ -27,8 +28,8 @@ export class Cluster {
   /** Additional variables for the nodes that start from now on. */
   environment: NodeJS.ProcessEnv = {};
   #layout: Layout;
-  readonly #children: (ChildProcess | undefined)[] = [];
-  #tool: ChildProcess | undefined;
+  readonly #children: (Child | undefined)[] = [];
+  #tool: Child | undefined;
 
   private constructor(system: System, layout: Layout) {
     this.system = system;
@@ -103,19 +104,14 @@ export class Cluster {
   startNode(slot: number): void {
     if (this.#children[slot] !== undefined) throw new Error(`node ${slot} runs already`);
     const { file, args, env } = this.system.command(this.layout, slot);
-    const log = openSync(this.#logPath(slot), 'a');
-    const child = spawn(file, args, {
-      stdio: ['ignore', log, log],
-      env: { ...process.env, ...env, ...this.environment },
-    });
-    closeSync(log);
-    child.once('error', (error) => console.error(`${file}: ${error.message}`));
-    child.once('exit', (code, signal) => {
+    const environment = { ...env, ...this.environment };
+    const child = new Child([file, ...args], { environment, logPath: this.#logPath(slot) });
+    void child.closed.then(({ code, signal }) => {
       this.#children[slot] = undefined;
       // Print the log now: the run will fail elsewhere and then delete it.
-      if (child.killed) return;
+      if (child.process.killed) return;
       const what = `${this.system.name} node ${slot} ended by itself (${signal ?? code})`;
-      console.error(`${what}${this.#lastLogLines(slot)}`);
+      console.error(`${what}${child.errorOutput}${this.#lastLogLines(slot)}`);
     });
     this.#children[slot] = child;
   }
@@ -124,10 +120,8 @@ export class Cluster {
   async endNode(slot: number, signal: NodeJS.Signals): Promise<void> {
     const child = this.#children[slot];
     if (child === undefined) return;
-    const gone = once(child, 'exit');
-    child.kill(signal);
     const hammer = setTimeout(() => child.kill('SIGKILL'), PATIENCE_MS);
-    await gone;
+    await child.stop(signal);
     clearTimeout(hammer);
   }
 
@@ -156,34 +150,25 @@ export class Cluster {
 
   /** Runs a tool to completion. */
   async #runTool({ file, args, env }: Command): Promise<void> {
-    const tool = spawn(file, args, {
-      stdio: ['ignore', 'ignore', 'pipe'],
-      env: { ...process.env, ...env },
-    });
-    this.#tool = tool;
-    let complaint = '';
-    tool.stderr.on('data', (chunk: Buffer) => {
-      complaint = (complaint + chunk).slice(-LOG_SHOWN_BYTES);
-    });
-    const [code] = await once(tool, 'close');
+    this.#tool = new Child([file, ...args], { environment: env });
+    const { code } = await this.#tool.closed;
+    const complaint = this.#tool.errorOutput.slice(-LOG_SHOWN_BYTES);
     this.#tool = undefined;
     if (code !== 0) throw new Error(`${file} ${args.join(' ')} ended with ${code}: ${complaint}`);
   }
 
-  async #until<T>(what: string, probe: () => Promise<T | undefined>): Promise<T> {
-    const deadlineMs = performance.now() + PATIENCE_MS;
-    let lastError: unknown;
-    while (performance.now() < deadlineMs) {
+  async #until<T>(goal: string, probe: () => Promise<T | undefined>): Promise<T> {
+    let lastError: unknown = '';
+    const find = async () => {
       this.#checkAlive();
       const found = await probe().catch((error: unknown) => {
         lastError = error;
         return undefined;
       });
-      if (found !== undefined) return found;
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
-    const detail = `${this.system.name} did not ${what} in ${PATIENCE_MS / 1_000} s`;
-    throw new Error(`${detail}${this.#lastLogLines(0)}`, { cause: lastError });
+      return found !== undefined && { found };
+    };
+    const what = () => `${this.system.name} to ${goal} ${lastError}${this.#lastLogLines(0)}`;
+    return (await until(find, { what, pause: () => sleep(POLL_MS), timeoutMs: PATIENCE_MS })).found;
   }
 
   #checkAlive(): void {

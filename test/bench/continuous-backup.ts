@@ -4,11 +4,9 @@
  * are not counted as memory. All keys have the same value, so the backups compress very well.
  */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
+import { Child } from '../child.ts';
 import { type Bench, median, progress, undisturbed } from './bench.ts';
 import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
@@ -100,23 +98,20 @@ async function runTool(bench: Bench, cluster: Cluster, words: string[], pid?: nu
   const endpoints = `--endpoints=127.0.0.1:${cluster.ports[0]}`;
   const { file, args, env } = command(bench.options, ['backup', ...words, endpoints], []);
   const startMs = performance.now();
-  const tool = spawn(file, args, {
-    env: { ...process.env, ...env },
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const output = text(tool.stdout);
+  const tool = new Child([file, ...args], { environment: env });
   let peakBytes = 0;
   const sampler = setInterval(() => {
     try {
-      peakBytes = Math.max(peakBytes, memoryOf(pid ?? tool.pid!).anonBytes);
+      peakBytes = Math.max(peakBytes, memoryOf(pid ?? tool.pid).anonBytes);
     } catch {
       // The process has just ended.
     }
   }, SAMPLE_MS);
-  const [code] = await once(tool, 'exit').finally(() => clearInterval(sampler));
-  if (code !== 0) throw new Error(`kvorum backup ${words[0]} exited with code ${code}`);
+  const { code } = await tool.closed.finally(() => clearInterval(sampler));
+  if (code !== 0)
+    throw new Error(`kvorum backup ${words[0]} exited with code ${code}: ${tool.errorOutput}`);
   const seconds = ((performance.now() - startMs) / 1_000).toFixed(1);
   const cost = `${seconds} s, peak memory ${Math.round(peakBytes / MIB)} MiB`;
   progress(`backup ${words[0]}: ${cost}`);
-  return { cost, output: await output };
+  return { cost, output: tool.output };
 }

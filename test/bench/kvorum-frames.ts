@@ -1,15 +1,10 @@
 /** Prebuilds frames of kvorum's native protocol with the real codec. */
 
-import { NO_NODE } from '../../include/node.ts';
-import {
-  CLIENT_FRAME_LENGTH_MAX,
-  ConnectionRole,
-  ErrorCode,
-  PROTOCOL_VERSION,
-} from '../../include/rpc.ts';
+import { CLIENT_FRAME_LENGTH_MAX, ErrorCode } from '../../include/rpc.ts';
 import { writeHello } from '../../src/rpc/codecs/connection.ts';
 import { SegmentPool } from '../../src/rpc/frames/segment-pool.ts';
 import { FrameWriter } from '../../src/rpc/frames/writer.ts';
+import { CLIENT_HELLO } from '../rpc/raw-client.ts';
 
 /** Runs `write` on a frame writer and returns the bytes written. */
 export function framesOf(write: (writer: FrameWriter) => void): Buffer {
@@ -29,13 +24,5 @@ export function framesOf(write: (writer: FrameWriter) => void): Buffer {
 
 /** Returns the HELLO frame of a client that accepts any cluster id. */
 export function helloFrame(): Buffer {
-  return framesOf((writer) =>
-    writeHello(writer, {
-      version: PROTOCOL_VERSION,
-      role: ConnectionRole.Client,
-      clusterId: 0n,
-      nodeId: NO_NODE,
-      targetId: NO_NODE,
-    }),
-  );
+  return framesOf((writer) => writeHello(writer, CLIENT_HELLO));
 }

@@ -7,27 +7,19 @@
 
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { NO_NODE } from '../../include/node.ts';
-import { ConnectionRole, FrameType, LoginMethod, PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { FrameType, LoginMethod } from '../../include/rpc.ts';
 import { createRandom, type Random } from '../../src/base/random.ts';
 import { writeHello } from '../../src/rpc/codecs/connection.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { bytesOf } from '../../src/sim/faults/frames.ts';
 import { mutate } from '../fuzz/mutate.ts';
+import { CLIENT_HELLO } from '../rpc/raw-client.ts';
 import { SAMPLES } from '../rpc/samples.ts';
 
 /** The longest time that a hostile connection stays open. */
 const HOLD_MS = 50;
 
-const GREETING = bytesOf((writer) =>
-  writeHello(writer, {
-    version: PROTOCOL_VERSION,
-    role: ConnectionRole.Client,
-    clusterId: 0n,
-    nodeId: NO_NODE,
-    targetId: NO_NODE,
-  }),
-);
+const GREETING = bytesOf((writer) => writeHello(writer, CLIENT_HELLO));
 
 /** The header of a TLS handshake record, without the 512 bytes that it announces. */
 const HANDSHAKE_BEGUN = Buffer.from('1603010200', 'hex');

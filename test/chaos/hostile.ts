@@ -10,15 +10,15 @@
  * from the node and the client, so the true fraction is higher than reported.
  */
 
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
 import type { Client, TlsClientSettings } from '../../include/client.ts';
 import { ROOT } from '../../include/kvstore.ts';
 import { assert } from '../../src/base/assert.ts';
 import { connect } from '../../src/client/connect.ts';
+import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
 import { Cleanup } from './cleanup.ts';
 import { startHandshakeFlood, startHostileStream, startLoginFlood } from './hostile-stream.ts';
@@ -141,17 +141,16 @@ async function startAttack(
   flood: Flood,
   cleanup: Cleanup,
 ): Promise<() => Promise<number>> {
-  const env = { ...process.env, ATTACK_PORT: `${port}`, ATTACK_FLOOD: flood };
-  const child = spawn(process.execPath, [import.meta.filename], {
-    env,
-    stdio: ['pipe', 'pipe', 'inherit'],
+  const environment = { ATTACK_PORT: `${port}`, ATTACK_FLOOD: flood };
+  const child = new Child([process.execPath, import.meta.filename], {
+    environment,
+    isInteractive: true,
   });
   const forget = cleanup.add(() => child.kill('SIGKILL'));
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  await lines.next();
+  await child.line(0);
   return async () => {
-    child.stdin.end();
-    const count = Number((await lines.next()).value);
+    child.process.stdin!.end();
+    const count = Number(await child.line(1));
     forget();
     return count;
   };

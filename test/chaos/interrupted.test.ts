@@ -1,13 +1,11 @@
 /** An interrupted chaos run cleans up after itself. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
 import t from 'tap';
-import { nextTick } from '../cluster/processes.ts';
+import { Child } from '../child.ts';
+import { until } from '../wait.ts';
 import { isAlive } from './system.ts';
 
 const MAIN = resolve(import.meta.dirname, 'main.ts');
@@ -32,19 +30,15 @@ t.test('SIGINT removes the processes, namespaces, mounts and files of a run', as
   const binary = join(t.testdir(), 'kvorum');
   writeFileSync(binary, `#!/bin/sh\nexec '${process.execPath}' '${SERVER}' "$@"\n`);
   chmodSync(binary, 0o755);
-  const env = { ...process.env, BINARY: binary, MINUTES: '1', KVORUM_CHAOS_TEST: `${process.pid}` };
-  const run = spawn(process.execPath, [MAIN], { env, stdio: ['ignore', 'pipe', 'inherit'] });
-  const ended = once(run, 'exit');
+  const environment = { BINARY: binary, MINUTES: '1', KVORUM_CHAOS_TEST: `${process.pid}` };
+  const run = new Child([process.execPath, MAIN], { environment });
   t.teardown(() => run.kill('SIGINT'));
-  for await (const line of createInterface({ input: run.stdout })) {
-    if (line.includes('round 1:')) break;
-  }
+  await run.printed('round 1:');
   // The run and its three nodes.
-  while (processesOf(mark).length < 4) await nextTick();
-  run.kill('SIGINT');
-  t.strictSame(await ended, [130, null]);
+  await until(() => processesOf(mark).length >= 4);
+  t.strictSame(await run.stop('SIGINT'), { code: 130, signal: null });
   const name = `kvorum-chaos-${run.pid}-`;
-  for (const pid of processesOf(mark)) while (isAlive(pid)) await nextTick();
+  for (const pid of processesOf(mark)) await until(() => !isAlive(pid));
   t.strictSame(
     readdirSync(tmpdir()).filter((one) => one.startsWith(name)),
     [],

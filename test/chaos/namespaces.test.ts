@@ -1,10 +1,9 @@
 /** The namespace network drops packets on partitioned paths only. */
 
-import { spawn } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { createInterface } from 'node:readline';
 import t from 'tap';
+import { Child } from '../child.ts';
 import { needsAll } from '../requirements.ts';
 import { Cleanup } from './cleanup.ts';
 import { probeMachine } from './machine.ts';
@@ -32,10 +31,7 @@ t.test(
     const cleanup = new Cleanup();
     t.teardown(() => cleanup.putAway());
     const network = new NamespaceNetwork(1, machine, cleanup);
-    const [file = '', ...args] = [...network.enter(0), process.execPath, '-e', ECHO];
-    const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'inherit'] });
-    t.teardown(() => child.kill('SIGKILL'));
-    const heard = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    const echo = new Child([...network.enter(0), process.execPath, '-e', ECHO]).endWith(t);
     const socket = createSocket('udp4');
     t.teardown(() => socket.close());
     const echoes: string[] = [];
@@ -47,22 +43,21 @@ t.test(
       await send(text);
       while (!echoes.includes(text)) await once(socket, 'message');
     };
-    const ready = await heard.next();
-    t.equal(ready.value, 'ready');
+    t.equal(await echo.line(0), 'ready');
 
     const there = { from: network.clients, to: 0 };
     const back = { from: 0, to: network.clients };
     await marked('first');
     network.cut([back]);
     await send('heard only');
-    t.equal((await heard.next()).value, 'first');
-    t.equal((await heard.next()).value, 'heard only');
+    t.equal(await echo.line(1), 'first');
+    t.equal(await echo.line(2), 'heard only');
     network.join([back]);
     network.cut([there]);
     await send('lost');
     network.heal();
     await marked('last');
-    t.equal((await heard.next()).value, 'last');
+    t.equal(await echo.line(3), 'last');
     t.strictSame(echoes, ['first', 'last']);
   },
 );
@@ -85,11 +80,9 @@ t.test(
     for (let round = 0; round < 3; round += 1) {
       const cleanup = new Cleanup();
       const network = new NamespaceNetwork(1, machine, cleanup);
-      const [file = '', ...args] = [...network.enter(0), 'sleep', '60'];
-      const child = spawn(file, args, { stdio: 'ignore' });
-      await once(child, 'spawn');
+      const child = new Child([...network.enter(0), 'sleep', '60']).endWith(t);
+      await once(child.process, 'spawn');
       cleanup.putAway();
-      t.teardown(() => child.kill('SIGKILL'));
       t.notMatch(run('ip', ['link']), `kv${process.pid}n0`);
     }
   },

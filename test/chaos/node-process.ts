@@ -1,7 +1,7 @@
 /** One node of a run: a process of the packaged binary that can be killed, paused and restarted. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, fstatSync, openSync, readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
+import { Child } from '../child.ts';
 import type { Cleanup } from './cleanup.ts';
 
 /** Options of a node process. */
@@ -26,7 +26,7 @@ export class NodeProcess {
   /** While it is held, `start` does nothing. */
   isHeld = false;
   readonly #options: NodeOptions;
-  #child: ChildProcess | undefined;
+  #child: Child | undefined;
   #ended: Promise<number | null> = Promise.resolve(0);
   #isAsked = false;
   #isFrozen = false;
@@ -71,25 +71,19 @@ export class NodeProcess {
       return;
     }
     const { command, directory, logPath, cleanup, onUnasked } = this.#options;
-    const [file = '', ...args] = command;
-    const log = openSync(logPath, 'a');
-    this.#logOffset = fstatSync(log).size;
+    this.#logOffset = statSync(logPath, { throwIfNoEntry: false })?.size ?? 0;
     this.#isExitExpected = false;
-    const child = spawn(file, args, { cwd: directory, stdio: ['ignore', log, log] });
-    closeSync(log);
+    const child = new Child(command, { cwd: directory, logPath });
     this.#child = child;
     this.#isAsked = false;
     this.#isFrozen = false;
     const forget = cleanup.add(() => child.kill('SIGKILL'));
-    this.#ended = new Promise((resolve) => {
-      child.once('error', (error) => onUnasked(this, error.message));
-      child.once('exit', (code, signal) => {
-        this.#child = undefined;
-        forget();
-        resolve(code);
-        const isExpected = this.#isAsked || (this.#isExitExpected && code === 1);
-        if (!isExpected) onUnasked(this, `exit code ${code ?? signal}`);
-      });
+    this.#ended = child.closed.then(({ code, signal }) => {
+      this.#child = undefined;
+      forget();
+      const isExpected = this.#isAsked || (this.#isExitExpected && code === 1);
+      if (!isExpected) onUnasked(this, child.errorOutput || `exit code ${code ?? signal}`);
+      return code;
     });
   }
 

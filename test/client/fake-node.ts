@@ -5,6 +5,7 @@
  * `onSession` opens sessions, and a test may replace it.
  */
 
+import type { Test } from 'tap';
 import type { SessionHeader, WatchBatch } from '../../include/kvstore.ts';
 import { NO_LOG } from '../../include/log.ts';
 import { type Configuration, MemberGoal, Role } from '../../include/node.ts';
@@ -20,6 +21,7 @@ import {
   type WatchCancellation,
 } from '../../include/rpc.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
+import { type ClientOptions, connect } from '../../src/client/connect.ts';
 import { writeError, writeRedirect } from '../../src/rpc/codecs/connection.ts';
 import { writeReply } from '../../src/rpc/codecs/reply.ts';
 import { decodeRequest } from '../../src/rpc/codecs/request.ts';
@@ -150,6 +152,21 @@ export async function startFakeNode(
     close: (others) => server.close(() => others ?? []),
   };
   return node;
+}
+
+/** Connects a client to fake nodes. The client and the nodes are closed when the test ends. */
+export function connectTo(
+  t: Test,
+  nodes: readonly FakeNode[],
+  options: Partial<ClientOptions> = {},
+  environment?: Parameters<typeof connect>[1],
+): ReturnType<typeof connect> {
+  const client = connect(
+    { endpoints: nodes.map(({ endpoint }) => endpoint), ...options },
+    environment,
+  );
+  t.teardown(() => Promise.all([client, ...nodes].map((each) => each.close())));
+  return client;
 }
 
 /** Names the members to a client that learns them. */

@@ -2,6 +2,7 @@
 
 import { EventKind, type KeyValue, type WatchEvent } from '../../include/kvstore.ts';
 import { FrameType, type WatchCreateRequest } from '../../include/rpc.ts';
+import { until } from '../wait.ts';
 import type { IncomingRequest, Script } from './fake-node.ts';
 import { headerOf, serve } from './fake-node.ts';
 
@@ -24,7 +25,6 @@ export class FakeWatches {
   /** How a question for progress is answered. */
   onProgress: Script = ({ reply }) =>
     reply({ type: FrameType.WatchProgress, body: headerOf(0, this.revision) });
-  #waiters: (() => void)[] = [];
 
   /** Accepts every watch. */
   readonly script: Script = (incoming) => {
@@ -50,22 +50,16 @@ export class FakeWatches {
     } else {
       serve(0)(incoming);
     }
-    for (const wake of this.#waiters.splice(0)) wake();
   };
 
   /** Waits until the node was asked for so many watches. */
-  async untilCreated(count: number): Promise<CreatedWatch> {
-    while (this.created.length < count) await this.#changed();
-    return this.created[count - 1]!;
+  untilCreated(count: number): Promise<CreatedWatch> {
+    return until(() => this.created[count - 1]);
   }
 
   /** Waits until so many watches were cancelled. */
   async untilCancelled(count: number): Promise<void> {
-    while (this.cancelled.length < count) await this.#changed();
-  }
-
-  #changed(): Promise<void> {
-    return new Promise((resolve) => this.#waiters.push(resolve));
+    await until(() => this.cancelled.length >= count);
   }
 }
 

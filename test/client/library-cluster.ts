@@ -4,14 +4,7 @@ import { type Duplex, PassThrough } from 'node:stream';
 import type { Test } from 'tap';
 import { type ConnectedClient, connect, extendClient } from '../../src/client/library.ts';
 import { type OpenStream, openTcp } from '../../src/rpc/connections/dial.ts';
-import { startCluster, type TestCluster } from '../../src/testing.ts';
-
-/** Starts a cluster that stops when the test ends. */
-export async function clusterFor(t: Test, size: number): Promise<TestCluster> {
-  const cluster = await startCluster({ size });
-  t.teardown(() => cluster.stop());
-  return cluster;
-}
+import type { TestCluster } from '../../src/testing.ts';
 
 /** Returns the messages of the warnings that `run` emits. */
 export async function warningsOf(run: () => unknown): Promise<string[]> {

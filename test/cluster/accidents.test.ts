@@ -9,7 +9,7 @@ import t from 'tap';
 import { ConflictKind } from '../../include/node.ts';
 import { DiskFault } from './faulty-disk.ts';
 import { ALL, actionsOf, Operator, startOperated } from './operator.ts';
-import { createCluster, nextPoll } from './processes.ts';
+import { createCluster } from './processes.ts';
 
 const FAULTY_DISK = join(import.meta.dirname, 'faulty-disk.ts');
 
@@ -215,7 +215,11 @@ t.test('a directory that was away briefly is not locked out while a disk is full
   t.match(report.options[0], { action: 'start', loses: /^$/ });
   await operator.follow(report.options[0]);
   // The leader rejects writes with NoSpace until it has seen member 1 online.
-  while ((await cluster.leader([0, 1])).alarms.length > 0) await nextPoll();
+  await cluster.poll(
+    0,
+    () => cluster.leader([0, 1]),
+    ({ alarms }) => alarms.length === 0,
+  );
   await operator.put('newer', [0, 1]);
   rmSync(fault);
   await operator.checkServes('newer');

@@ -26,7 +26,7 @@ t.test('gateway threads share one connection limit and stop together', async (t)
     attributes: { 0: `client=${clientPort}` },
     flags: ['--client-port-connections-per-address-max=1', '--gateway-threads=2'],
   });
-  await cluster.node(0).waitFor((line) => line.event === 'gateway started');
+  await cluster.node(0).logged('gateway started');
   const first = connect(clientPort, '127.0.0.1');
   first.write('GET /version HTTP/1.1\r\nhost: a\r\n\r\n');
   // Wait until the server accepts it. Of two simultaneous connections, either may be rejected.
@@ -37,8 +37,7 @@ t.test('gateway threads share one connection limit and stop together', async (t)
   t.equal(first.destroyed, false);
   first.destroy();
   const node = cluster.node(0);
-  node.kill('SIGTERM');
-  t.equal((await node.ended).code, 0);
+  t.equal((await node.stop('SIGTERM')).code, 0);
 });
 
 t.test('an invalid limit fails start-up and names the expected value', async (t) => {

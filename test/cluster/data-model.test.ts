@@ -1,10 +1,11 @@
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
-import { NO_RANGE_END } from '../../include/kvstore.ts';
 import { FrameType } from '../../include/rpc.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { decodeWatchEvents } from '../../src/rpc/codecs/watch.ts';
+import { watchOf } from '../kvstore/watch/watch-requests.ts';
 import { RawClient } from '../rpc/raw-client.ts';
+import { until } from '../wait.ts';
 import { startCluster } from './processes.ts';
 
 /** Adds one to a counter, by a transaction that would fail if it took effect twice. */
@@ -106,7 +107,7 @@ t.test('increments are applied and watched exactly once across kill -9', async (
   for (let round = 0; round < 2; round += 1) {
     const { nodeId: leader } = await cluster.leader();
     const before = acknowledged;
-    while (acknowledged < before + 50) await first?.get('count');
+    await until(() => acknowledged >= before + 50, { pause: async () => first?.get('count') });
     await cluster.kill(leader);
     await cluster.leader([0, 1, 2].filter((id) => id !== leader));
     await cluster.start(leader);
@@ -132,16 +133,7 @@ t.test('a watch has no gap or duplicate after its node installs a snapshot', asy
   const away = (leader + 1) % 3;
   const client = cluster.client([leader]);
   const raw = await RawClient.greet(Number(cluster.endpoints[away]?.split(':')[1]));
-  const body = {
-    watchId: 5,
-    key: Buffer.from('a'),
-    rangeEnd: NO_RANGE_END,
-    startRevision: 0,
-    prevKv: false,
-    noPut: false,
-    noDelete: false,
-    progressNotify: false,
-  };
+  const body = { watchId: 5, ...watchOf('a') };
   raw.write((writer) => writeRequest(writer, 1, { type: FrameType.WatchCreate, body }));
   await raw.heard(2);
   const told = (): string[] =>

@@ -15,7 +15,7 @@ t.setTimeout(900_000);
 const FORCE = ['--force-new-cluster', '--bump-revision', '1000000000', '--mark-compacted'];
 const BACKUPS = ['--backup-target', 'backups', '--backup-interval', '200ms'];
 
-const logged = ({ cluster }, id, name) => cluster.node(id).waitFor(({ event }) => event === name);
+const logged = ({ cluster }, id, name) => cluster.node(id).logged(name);
 const waitForBackup = (operator) =>
   operator.run('backup', 'wait', ...operator.everyEndpoint, '--command-timeout=60s');
 

@@ -1,14 +1,12 @@
 /** Cluster bootstrap through DNS SRV records and through a discovery service. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { connect } from '../../src/client/connect.ts';
 import { startOneNode } from '../commands/one-node.ts';
 import { startEtcd, startGateways } from '../conformance/servers.ts';
 import { freePorts } from '../free-ports.ts';
 import { needs } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { startDns } from './dns-server.ts';
 import { NodeProcess, runCommand } from './processes.ts';
 
@@ -18,26 +16,17 @@ const SIZE_KEY = '/_etcd/registry/abc/_config/size';
 
 /** Nodes that are given nothing but a way to find each other. */
 async function createNodes(t: Test, count: number) {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-discovery-'));
+  const directory = temporaryDirectory(t);
   const ports = await freePorts(count);
   const endpoints = ports.map((port) => `127.0.0.1:${port}`);
-  const started: NodeProcess[] = [];
-  t.teardown(async () => {
-    for (const node of started) node.kill('SIGKILL');
-    await Promise.all(started.map(({ ended }) => ended));
-    await rm(directory, { recursive: true, force: true });
-  });
   const flagsOf = (id: number, more: readonly string[]): string[] => {
     return ['serve', '--listen', endpoints[id]!, '--data-dir', `node-${id}`, ...more];
   };
   return {
     ports,
     endpoints,
-    start: (id: number, ...more: readonly string[]) => {
-      const node = new NodeProcess(id, endpoints[id]!, flagsOf(id, more), directory);
-      started.push(node);
-      return node;
-    },
+    start: (id: number, ...more: readonly string[]) =>
+      new NodeProcess(flagsOf(id, more), directory).endWith(t),
     refused: async (id: number, ...more: readonly string[]) => {
       const { code, errorOutput } = await runCommand(flagsOf(id, more), { cwd: directory });
       t.equal(code, 1, errorOutput);
@@ -60,13 +49,13 @@ t.test('SRV records bootstrap a cluster, and a restart does not need DNS', async
   const dns = await startDns(t, '_kvorum._tcp.example.test', records);
   const flags = ['--discovery-srv', 'example.test', '--discovery-dns', dns];
   const nodes = [0, 1, 2].map((id) => start(id, ...flags));
-  await Promise.all(nodes.map((node) => node.waitFor(({ event }) => event === 'node started')));
+  await Promise.all(nodes.map((node) => node.logged('node started')));
   await putAndGet(t, endpoints);
 
   nodes[0]!.kill('SIGKILL');
   await nodes[0]!.ended;
   const gone = ['--discovery-srv', 'example.test', '--discovery-dns', '127.0.0.1:1'];
-  await start(0, ...gone).waitFor(({ event }) => event === 'node started');
+  await start(0, ...gone).logged('node started');
   await putAndGet(t, endpoints);
 });
 
@@ -108,7 +97,7 @@ async function collect(t: Test, url: string, putSize: () => Promise<unknown>): P
   const second = start(1, '--discovery', url, '--name', 'm1');
   const third = start(2, '--discovery', url, '--name', 'm2');
   const nodes = [first, second, third];
-  await Promise.all(nodes.map((node) => node.waitFor(({ event }) => event === 'node started')));
+  await Promise.all(nodes.map((node) => node.logged('node started')));
   await putAndGet(t, endpoints.slice(0, 3));
 
   t.match(

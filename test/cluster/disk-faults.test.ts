@@ -6,8 +6,9 @@ import { pathToFileURL } from 'node:url';
 import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../include/rpc.ts';
+import { until } from '../wait.ts';
 import { DiskFault } from './faulty-disk.ts';
-import { createCluster, type NodeProcess, nextTick, type ProcessCluster } from './processes.ts';
+import { createCluster, type NodeProcess, type ProcessCluster } from './processes.ts';
 
 t.setTimeout(180_000);
 
@@ -142,13 +143,13 @@ t.test('on a full disk, writes fail and reads work until space is freed', async 
   await putSome(client, 'before', 5);
   await spoil(0, DiskFault.Full);
   await putUntilFailed(client, 'during');
-  await node.waitFor(({ event }) => event === 'disk full');
+  await node.logged('disk full');
   await t.rejects(client.put('refused', ''), { code: ErrorCode.NoSpace });
   t.strictSame(await valuesOf(client, 'before', 5), valuesPut(5), 'linearizable reads');
 
   await spoil(0, undefined);
-  await node.waitFor(({ event }) => event === 'disk has room again');
-  while (await isRefused(client)) await nextTick();
+  await node.logged('disk has room again');
+  await until(async () => !(await isRefused(client)));
   t.equal(await client.get('refused'), undefined);
   await cluster.kill(0);
   await start(0);
@@ -180,11 +181,11 @@ t.test('a flipped bit in the WAL fails start-up with the file name and offset', 
   const whole = await readFile(path);
   // Stay between the header and the last group, which the kill itself may have torn.
   const from = 4_096;
-  const until = whole.indexOf('value 18');
-  t.ok(until > from, 'the value is in the log file');
+  const end = whole.indexOf('value 18');
+  t.ok(end > from, 'the value is in the log file');
   for (const part of [0.1, 0.5, 0.9]) {
     const spoilt = Buffer.from(whole);
-    const offset = nextUsed(whole, Math.floor(from + part * (until - from)));
+    const offset = nextUsed(whole, Math.floor(from + part * (end - from)));
     spoilt[offset]! ^= 0x10;
     await writeFile(path, spoilt);
     const error = await start(0).then(
@@ -220,16 +221,16 @@ t.test('a flipped bit in the last acknowledged write does not lose it', async (t
 
   await start(behind);
   const node = await start(spoilt);
-  const { reason: error } = await node.waitFor(({ event }) => event === 'data moved aside');
+  const { reason: error } = await node.logged('data moved aside');
   t.match(error, `node-${spoilt}/wal/${name} at offset `);
   // A commit index or a last vote may follow the corrupt group.
   t.match(error, /was fully written, but its checksum does not match|is incomplete, but/);
-  await node.waitFor(({ event }) => event === 'waiting for readmission');
+  await node.logged('waiting for readmission');
 
   await start(leader);
   const client = cluster.client([leader, behind]);
   t.equal((await client.get('x'))?.value.toString(), 'acknowledged last');
-  await node.waitFor(({ event }) => event === 'readmitted to the cluster');
+  await node.logged('readmitted to the cluster');
   t.equal((await cluster.client([spoilt]).get('x'))?.value.toString(), 'acknowledged last');
 });
 

@@ -4,6 +4,7 @@ import { Resolver } from 'node:dns/promises';
 import t from 'tap';
 import { registerService } from '../../src/client/recipes/services.ts';
 import { freePorts } from '../free-ports.ts';
+import { until } from '../wait.ts';
 import { createCluster } from './processes.ts';
 
 t.setTimeout(60_000);
@@ -23,8 +24,8 @@ t.test('DNS records expire with a lease, and without quorum at --dns-stale', asy
   });
   const ask = (id: number) =>
     resolvers[id]!.resolve4('web.service.kvorum').catch((error) => error.code);
-  const until = async (id: number, isMeant: (found: unknown) => boolean): Promise<void> => {
-    while (!isMeant(await ask(id)));
+  const untilAnswer = async (id: number, isMeant: (found: unknown) => boolean): Promise<void> => {
+    await until(async () => isMeant(await ask(id)));
   };
   const isThere = (found: unknown): boolean => `${found}` === '10.0.0.1';
   const isGone = (found: unknown): boolean => found === 'ENOTFOUND';
@@ -33,15 +34,15 @@ t.test('DNS records expire with a lease, and without quorum at --dns-stale', asy
   const register = async (ttlSeconds: number) => {
     const lease = await client.holdLease(ttlSeconds);
     await registerService(client, 'services/web', { address: '10.0.0.1:80' }, { lease });
-    await Promise.all(ports.map((_, id) => until(id, isThere)));
+    await Promise.all(ports.map((_, id) => untilAnswer(id, isThere)));
     return lease;
   };
   const lease = await register(1);
   lease.stop();
-  await Promise.all(ports.map((_, id) => until(id, isGone)));
+  await Promise.all(ports.map((_, id) => untilAnswer(id, isGone)));
 
   await register(60);
   await Promise.all([cluster.kill(2), cluster.kill(3)]);
-  await until(1, (found) => found === 'ESERVFAIL');
+  await untilAnswer(1, (found) => found === 'ESERVFAIL');
   t.ok(isThere(await ask(0)), 'the first node serves stale records for an hour');
 });

@@ -1,37 +1,26 @@
 /** `kvorum etcd` bootstraps a cluster with etcd's discovery flags. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { startEtcd } from '../conformance/servers.ts';
+import { startEtcd, urlFlags, urlOf } from '../conformance/servers.ts';
 import { freePorts } from '../free-ports.ts';
 import { needs } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { startDns } from './dns-server.ts';
 import { NodeProcess } from './processes.ts';
 
 t.setTimeout(240_000);
 
-const directory = await mkdtemp(join(tmpdir(), 'kvorum-etcd-discovery-'));
-t.teardown(() => rm(directory, { recursive: true, force: true }));
-
-const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
+const directory = temporaryDirectory(t);
 
 /** Starts a member with ports of its own. */
 async function startMember(t: Test, name: string, flags: readonly string[]) {
   const [peer = 0, client = 0] = await freePorts(2);
   const args = [
-    ...['etcd', '--log-outputs=stdout', `--name=${name}`, `--listen-peer-urls=${urlOf(peer)}`],
-    ...[`--listen-client-urls=${urlOf(client)}`, `--advertise-client-urls=${urlOf(client)}`],
-    ...[`--initial-advertise-peer-urls=${urlOf(peer)}`, `--data-dir=${name}-${peer}`],
+    ...['etcd', '--log-outputs=stdout', `--name=${name}`, `--data-dir=${name}-${peer}`],
+    ...urlFlags(urlOf(client), urlOf(peer)),
   ];
   const open = (more: readonly string[]): NodeProcess => {
-    const node = new NodeProcess(0, '', [...args, ...more], directory);
-    t.teardown(async () => {
-      node.kill('SIGKILL');
-      await node.ended;
-    });
-    return node;
+    return new NodeProcess([...args, ...more], directory).endWith(t);
   };
   return { peer, client, node: open(flags), again: open };
 }
@@ -71,8 +60,7 @@ t.test(
     t.match(fourth.node.errorOutput, /^Error: discovery: cluster is full: it has m\d=http/);
 
     // A restarted member does not contact the discovery service.
-    node.kill('SIGKILL');
-    await node.ended;
+    await node.stop('SIGKILL');
     await again(['--discovery=http://127.0.0.1:1/gone']).waitFor(isServing);
     t.match(await ask(client, 'kv/range', { key: 'YQ==' }), { count: '1' });
   },

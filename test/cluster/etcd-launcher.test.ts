@@ -1,11 +1,13 @@
 /** `kvorum etcd`: node processes started with etcd's flags. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
 import { request } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { urlFlags, urlOf } from '../conformance/servers.ts';
 import { freePorts } from '../free-ports.ts';
+import { answerTo } from '../http-client.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { until } from '../wait.ts';
 import { type LogLine, NodeProcess, runCommand } from './processes.ts';
 
 t.setTimeout(240_000);
@@ -22,14 +24,6 @@ async function choosePlaces(names: readonly string[]): Promise<Places[]> {
   }));
 }
 
-async function directoryOf(t: Test): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-etcd-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
-  return directory;
-}
-
-const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
-
 function initialCluster(places: readonly Places[]): string {
   return places.map(({ name, peer }) => `${name}=${urlOf(peer)}`).join();
 }
@@ -42,17 +36,10 @@ async function start(
   flags: readonly string[] = [],
   environment: Readonly<Record<string, string>> = {},
 ): Promise<NodeProcess> {
-  const args = [
-    ...['etcd', '--log-outputs=stdout', `--name=${name}`, `--listen-peer-urls=${urlOf(peer)}`],
-    ...[`--listen-client-urls=${urlOf(client)}`, `--advertise-client-urls=${urlOf(client)}`],
-    ...[`--initial-advertise-peer-urls=${urlOf(peer)}`, ...flags],
-  ];
-  const node = new NodeProcess(0, `127.0.0.1:${peer}`, args, directory, environment);
-  t.teardown(async () => {
-    node.kill('SIGKILL');
-    await node.ended;
-  });
-  await node.waitFor((line) => line.event === 'gateway started');
+  const urls = urlFlags(urlOf(client), urlOf(peer));
+  const args = ['etcd', '--log-outputs=stdout', `--name=${name}`, ...urls, ...flags];
+  const node = new NodeProcess(args, directory, environment).endWith(t);
+  await node.logged('gateway started');
   return node;
 }
 
@@ -68,26 +55,24 @@ async function ask(port: number, path: string, body: object): Promise<Record<str
 }
 
 /** Polls the member list until `isDone` accepts it, and returns it. */
-async function members(port: number, isDone: (names: string) => boolean): Promise<string[]> {
-  for (;;) {
+function members(port: number, isDone: (names: string) => boolean): Promise<string[]> {
+  return until(async () => {
     const { members } = await ask(port, 'cluster/member/list', {});
     const lines = (members as { name?: string; clientURLs?: string[] }[]).map(
       ({ name = '', clientURLs = [] }) => `${name} ${clientURLs}`,
     );
-    if (isDone(lines.sort().join())) return lines;
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
+    return isDone(lines.sort().join()) && lines;
+  });
 }
 
 t.test('a single node needs no --initial-cluster, and ignores it on restart', async (t) => {
-  const directory = await directoryOf(t);
+  const directory = temporaryDirectory(t);
   const [place] = await choosePlaces(['one']);
   const node = await start(t, directory, place!, [], { ETCD_INITIAL_CLUSTER_TOKEN: 'mine' });
   await ask(place!.client, 'kv/put', { key: 'YQ==', value: 'MQ==' });
   const named = await members(place!.client, (names) => names.includes('http'));
   t.strictSame(named, [`one ${urlOf(place!.client)}`]);
-  node.kill('SIGTERM');
-  t.match(await node.ended, { code: 0 });
+  t.match(await node.stop('SIGTERM'), { code: 0 });
 
   // A restarted member ignores --initial-cluster.
   await start(t, directory, place!, ['--initial-cluster=odd=http://127.0.0.1:1']);
@@ -95,7 +80,7 @@ t.test('a single node needs no --initial-cluster, and ignores it on restart', as
 });
 
 t.test('a member lists its name and client URL before they are committed', async (t) => {
-  const directory = await directoryOf(t);
+  const directory = temporaryDirectory(t);
   const places = await choosePlaces(['a', 'b']);
   const [first, second] = places as [Places, Places];
   const flags = [`--initial-cluster=${initialCluster(places)}`, '--enable-v2'];
@@ -120,23 +105,21 @@ t.test('a member lists its name and client URL before they are committed', async
 t.test(
   'a removal that costs the majority tells a stopped voter from an unstarted one',
   async (t) => {
-    const directory = await directoryOf(t);
+    const directory = temporaryDirectory(t);
     const places = await choosePlaces(['a', 'b', 'c']);
     const [first, second, third] = places as [Places, Places, Places];
     const flags = [`--initial-cluster=${initialCluster(places)}`];
     const nodes = await Promise.all(
       [first, second].map((each) => start(t, directory, each, flags)),
     );
-    await Promise.all(
-      nodes.map((node) => node.waitFor(({ event }) => event === 'member published')),
-    );
+    await Promise.all(nodes.map((node) => node.logged('member published')));
     const { header } = await ask(second.client, 'kv/range', { key: 'YQ==' });
     const { member_id: ID } = header as { member_id: string };
     const remove = () => ask(first.client, 'cluster/member/remove', { ID });
     await t.rejects(remove(), /not enough started members/);
 
     const last = await start(t, directory, third, flags);
-    await last.waitFor(({ event }) => event === 'member published');
+    await last.logged('member published');
     await ask(first.client, 'kv/range', { key: 'YQ==' });
     last.kill('SIGKILL');
     const isOffline = ({ event, peer }: LogLine): boolean => event === 'peer offline' && peer === 2;
@@ -146,7 +129,7 @@ t.test(
 );
 
 t.test("etcd's API shows a new voter as a voter while it awaits promotion", async (t) => {
-  const directory = await directoryOf(t);
+  const directory = temporaryDirectory(t);
   const places = await choosePlaces(['a', 'b', 'c']);
   const [first, second, third] = places as [Places, Places, Places];
   await start(t, directory, first, []);
@@ -177,7 +160,7 @@ t.test("etcd's API shows a new voter as a voter while it awaits promotion", asyn
 });
 
 t.test('three members bootstrap, and a fourth joins only after member add', async (t) => {
-  const directory = await directoryOf(t);
+  const directory = temporaryDirectory(t);
   const places = await choosePlaces(['b', 'a', 'c', 'd']);
   const born = places.slice(0, 3);
   const nodes = await Promise.all(
@@ -215,7 +198,7 @@ t.test('three members bootstrap, and a fourth joins only after member add', asyn
 });
 
 t.test('snapshot restore accepts the cluster flags of etcd', async (t) => {
-  const directory = await directoryOf(t);
+  const directory = temporaryDirectory(t);
   const [old, ...places] = await choosePlaces(['old', 'y', 'x']);
   const node = await start(t, directory, old!);
   await ask(old!.client, 'kv/put', { key: 'YQ==', value: 'MQ==' });
@@ -228,8 +211,7 @@ t.test('snapshot restore accepts the cluster flags of etcd', async (t) => {
     `127.0.0.1:${old!.peer}`,
   ]);
   t.equal(saved.code, 0, saved.errorOutput);
-  node.kill('SIGKILL');
-  await node.ended;
+  await node.stop('SIGKILL');
 
   for (const { name, peer } of places) {
     const flags = ['--name', name, '--initial-cluster', initialCluster(places)];
@@ -248,28 +230,19 @@ t.test('snapshot restore accepts the cluster flags of etcd', async (t) => {
 
 /** Sends `GET /health` over a Unix socket. */
 async function healthAt(socketPath: string): Promise<string> {
-  const { promise, resolve, reject } = Promise.withResolvers<string>();
-  const call = request({ socketPath, path: '/health' }, async (reply) => {
-    let text = '';
-    for await (const chunk of reply) text += chunk;
-    resolve(text);
-  });
-  call.on('error', reject).end();
-  return promise;
+  return (await answerTo(request({ socketPath, path: '/health' }))).text;
 }
 
 t.test('a node listens on Unix sockets and on ephemeral ports', async (t) => {
-  const directory = await directoryOf(t);
+  const directory = temporaryDirectory(t);
   const [clients, peers] = [join(directory, 'clients'), join(directory, 'peers')];
   const advertised = '--advertise-client-urls=http://127.0.0.1:2379';
   const open = async (listenPeers: string): Promise<NodeProcess> => {
     const urls = `unix://${clients},http://127.0.0.1:0`;
     const flags = [`--listen-client-urls=${urls}`, `--listen-peer-urls=${listenPeers}`, advertised];
-    const node = new NodeProcess(0, '', ['etcd', '--log-outputs=stdout', ...flags], directory, {});
-    t.teardown(async () => {
-      node.kill('SIGKILL');
-      await node.ended;
-    });
+    const node = new NodeProcess(['etcd', '--log-outputs=stdout', ...flags], directory, {}).endWith(
+      t,
+    );
     await node.waitFor((line) => line.event === 'gateway started' && line.path === clients);
     return node;
   };
@@ -283,11 +256,10 @@ t.test('a node listens on Unix sockets and on ephemeral ports', async (t) => {
   t.equal(told.output, 'a\n1\n');
 
   // A killed node leaves its socket files behind. They must not prevent a restart.
-  first.kill('SIGKILL');
-  await first.ended;
+  await first.stop('SIGKILL');
   const second = await open('http://127.0.0.1:0');
   t.match(await healthAt(clients), '"health":"true"');
-  const started = await second.waitFor((line) => line.event === 'node started');
+  const started = await second.logged('node started');
   const chosen = await runCommand(['--endpoints', `127.0.0.1:${started.port}`, 'get', 'a']);
   t.equal(chosen.output, 'a\n1\n');
 });

@@ -5,6 +5,7 @@
 
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
+import { until } from '../wait.ts';
 import { type ProcessCluster, startCluster } from './processes.ts';
 
 const WORKERS = 32;
@@ -32,30 +33,26 @@ function startWorkers(
   const counts = new Map<string, number>();
   let total = 0;
   let isStopped = false;
-  let told: (() => void)[] = [];
   const work = async (key: string): Promise<void> => {
     for (let count = 0; !isStopped; count += 1) {
       await write(client, key, count);
       counts.set(key, count + 1);
       total += 1;
-      for (const tell of told.splice(0)) tell();
     }
   };
   const workers = Promise.all(Array.from({ length: WORKERS }, (_, at) => work(`${at}`)));
   workers.catch(() => {
     isStopped = true;
-    for (const tell of told.splice(0)) tell();
   });
   return {
     counts,
     untilMore: async (count) => {
       const goal = total + count;
-      while (total < goal && !isStopped) await new Promise<void>((done) => told.push(done));
+      await until(() => total >= goal || isStopped);
     },
     stop: async () => {
       isStopped = true;
       await workers;
-      told = [];
     },
   };
 }

@@ -51,7 +51,7 @@ t.test('a follower that needs compacted entries receives a snapshot', async (t) 
     await cluster.start(away);
     await cluster.client([away], 60_000).get('k0');
   } while (!cluster.node(away).lines.some(({ event }) => event === 'receiving a snapshot'));
-  await cluster.node(away).waitFor((line) => line.event === 'snapshot installed');
+  await cluster.node(away).logged('snapshot installed');
   const local = cluster.client([away]);
   const read = await local.range('k', { prefix: true });
   t.equal(read.count, 30);

@@ -11,7 +11,8 @@ import { Cleanup } from '../chaos/cleanup.ts';
 import { probeMachine } from '../chaos/machine.ts';
 import { SmallDisk } from '../chaos/small-disk.ts';
 import { needsAll } from '../requirements.ts';
-import { createCluster, nextTick } from './processes.ts';
+import { until } from '../wait.ts';
+import { createCluster } from './processes.ts';
 
 const needsMounts = needsAll({ 'permission to mount a tmpfs': probeMachine().hasMounts });
 
@@ -46,15 +47,11 @@ async function deleteUntilFull(client: Client): Promise<void> {
 
 /** Retries a put until it is accepted. */
 async function putUntilTaken(client: Client, key: string): Promise<void> {
-  for (;;) {
-    try {
-      await client.put(key, 'taken');
-      return;
-    } catch (error) {
+  await until(() =>
+    client.put(key, 'taken').catch((error: unknown) => {
       if (!(error instanceof KvorumError) || error.code !== ErrorCode.NoSpace) throw error;
-      await nextTick();
-    }
-  }
+    }),
+  );
 }
 
 t.test(
@@ -97,8 +94,7 @@ t.test(
 
     // After a graceful stop, a node must create a new file when it starts.
     const stopped = cluster.nodes[0]!;
-    stopped.kill('SIGTERM');
-    await stopped.ended;
+    await stopped.stop('SIGTERM');
     disk.fill();
     await cluster.start(0);
     await cluster.leader();
@@ -124,8 +120,7 @@ t.test('a node that fills its own disk can restart, delete and compact', needsMo
   }
   t.notOk(hasLogged('disk full'), 'no write has failed');
 
-  node.kill('SIGTERM');
-  await node.ended;
+  await node.stop('SIGTERM');
   await cluster.start(0);
   await cluster.leader();
   const { revision } = await client.delete('fill/', { prefix: true });

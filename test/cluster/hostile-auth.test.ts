@@ -26,6 +26,7 @@ import { decodeError, writeHello, writePing } from '../../src/rpc/codecs/connect
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { freePorts } from '../free-ports.ts';
+import { responseTo } from '../http-client.ts';
 import { addUser, enableAuth } from '../node/admit/auth-fixture.ts';
 import { CLIENT_HELLO, RawClient } from '../rpc/raw-client.ts';
 import { SAMPLES } from '../rpc/samples.ts';
@@ -56,9 +57,7 @@ const cluster = await createCluster(t, {
 });
 const metricsFlags = ['--listen-metrics-urls', `http://127.0.0.1:${metricsPort}`];
 await Promise.all([0, 1, 2].map((id) => cluster.start(id, id === 0 ? metricsFlags : [])));
-await Promise.all(
-  cluster.nodes.map((node) => node?.waitFor(({ event }) => event === 'gateway started')),
-);
+await Promise.all(cluster.nodes.map((node) => node?.logged('gateway started')));
 const { endpoints } = cluster;
 const root = await enableAuth(t, endpoints, { tls: { trustedCaFile: ours.caFile, ...operator } });
 await root.put(KEY, VALUE);
@@ -215,7 +214,7 @@ t.test('a certificate identifies a user on client connections only', async (t) =
 });
 
 /** Sends an HTTP request, and resolves with the status and the response. */
-function ask(
+async function ask(
   port: number,
   path: string,
   own: Issued | undefined,
@@ -223,16 +222,9 @@ function ask(
   const files = own && { cert: readFileSync(own.certFile), key: readFileSync(own.keyFile) };
   const method = path.startsWith('/v3') ? 'POST' : 'GET';
   const place = { host: '127.0.0.1', port, path, method, agent: false, rejectUnauthorized: false };
-  return new Promise((resolve, reject) => {
-    const call = request({ ...place, ...files }, (answer) => {
-      const chunks: Buffer[] = [];
-      answer.on('data', (chunk) => chunks.push(chunk));
-      answer.on('end', () => {
-        resolve({ status: answer.statusCode ?? 0, heard: Buffer.concat(chunks) });
-      });
-    });
-    call.on('error', reject).end(method === 'POST' ? '{"key":"AA==","range_end":"AA=="}' : '');
-  });
+  const body = method === 'POST' ? '{"key":"AA==","range_end":"AA=="}' : '';
+  const response = await responseTo(request({ ...place, ...files }), body);
+  return { status: response.statusCode ?? 0, heard: Buffer.concat(await response.toArray()) };
 }
 
 const PATHS = [

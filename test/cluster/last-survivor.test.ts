@@ -2,8 +2,9 @@
 
 import t from 'tap';
 import { Role } from '../../include/node.ts';
+import { until } from '../wait.ts';
 import { startLoad } from './load.ts';
-import { nextTick, startCluster } from './processes.ts';
+import { startCluster } from './processes.ts';
 
 t.setTimeout(300_000);
 
@@ -15,7 +16,7 @@ t.test('--force-new-cluster keeps the data, and new members can join', async (t)
   await load.stop();
   const { commitIndex } = await cluster.leader();
   const survivor = cluster.client([2]);
-  while ((await survivor.status()).lastIndex < commitIndex) await nextTick();
+  await until(async () => (await survivor.status()).lastIndex >= commitIndex);
   await Promise.all(cluster.endpoints.map((_, id) => cluster.kill(id)));
 
   await cluster.start(2, ['--force-new-cluster']);

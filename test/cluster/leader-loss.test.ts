@@ -1,7 +1,8 @@
 /** etcd clients that use all endpoints survive leader loss. ROUNDS=n kills n leaders. */
 
 import t from 'tap';
-import { etcdctl, type Running, startEtcdctl } from '../conformance/etcdctl.ts';
+import type { Child } from '../child.ts';
+import { etcdctl, startEtcdctl } from '../conformance/etcdctl.ts';
 import { startGateways } from '../conformance/servers.ts';
 import { needs } from '../requirements.ts';
 
@@ -36,7 +37,7 @@ t.test('watches and puts survive kill -9 of the leader', needs('etcdctl'), async
 class Clients {
   readonly #endpoints: readonly string[];
   readonly #prefix: string;
-  readonly #watchers: Running[] = [];
+  readonly #watchers: Child[] = [];
 
   constructor(endpoints: readonly string[], prefix: string) {
     this.#endpoints = endpoints;
@@ -60,7 +61,9 @@ class Clients {
   async tellAll(key: string): Promise<void> {
     const isTold = (output: string): boolean => output.includes(`${this.#prefix}${key}\n`);
     let areTold = false;
-    const told = Promise.allSettled(this.#watchers.map((watcher) => watcher.until(isTold)));
+    const told = Promise.allSettled(
+      this.#watchers.map((watcher) => watcher.until(() => isTold(watcher.output))),
+    );
     void told.then(() => {
       areTold = true;
     });
@@ -69,10 +72,8 @@ class Clients {
 
   /** Stops the watches, and returns the output of those that had already exited. */
   async end(): Promise<string[]> {
-    const lost = this.#watchers.filter(({ child }) => child.exitCode !== null);
-    for (const { child } of this.#watchers) child.kill('SIGKILL');
-    await Promise.all(this.#watchers.map(({ ended }) => ended));
-    const outcomes = await Promise.all(lost.map(({ ended }) => ended));
-    return outcomes.map(({ errorOutput }) => errorOutput);
+    const lost = this.#watchers.filter((watcher) => watcher.process.exitCode !== null);
+    await Promise.all(this.#watchers.map((watcher) => watcher.stop('SIGKILL')));
+    return lost.map(({ errorOutput }) => errorOutput);
   }
 }

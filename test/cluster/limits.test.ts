@@ -1,15 +1,13 @@
 /** etcd's limit and keepalive flags, as clients observe them. */
 
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t from 'tap';
 import { connect as connectNative } from '../../src/client/connect.ts';
+import { startAsEtcd, urlOf } from '../conformance/servers.ts';
 import { freePorts } from '../free-ports.ts';
-import { NodeProcess } from './processes.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 t.setTimeout(120_000);
 
@@ -17,27 +15,15 @@ const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 const SETTINGS = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
 
 t.test('the limit and keepalive flags of etcd take effect', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-limits-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
-  const [peer = 0, client = 0, ...others] = await freePorts(4);
-  const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
-  const node = new NodeProcess(
-    0,
-    `127.0.0.1:${peer}`,
-    [
-      ...['etcd', '--log-outputs=stdout', `--listen-peer-urls=${urlOf(peer)}`],
-      ...[`--listen-client-urls=${urlOf(client)}`, `--advertise-client-urls=${urlOf(client)}`],
-      ...[`--initial-advertise-peer-urls=${urlOf(peer)}`, '--max-request-bytes=4000000'],
-      ...['--max-txn-ops=200', '--experimental-max-learners=1', '--max-concurrent-streams=7'],
-      ...['--grpc-keepalive-interval=400ms', '--grpc-keepalive-timeout=2s'],
+  const { port: client, peerPort: peer } = await startAsEtcd(t, temporaryDirectory(t), [
+    ...['--max-request-bytes=4000000', '--max-txn-ops=200', '--experimental-max-learners=1'],
+    ...[
+      '--max-concurrent-streams=7',
+      '--grpc-keepalive-interval=400ms',
+      '--grpc-keepalive-timeout=2s',
     ],
-    directory,
-  );
-  t.teardown(async () => {
-    node.kill('SIGKILL');
-    await node.ended;
-  });
-  await node.waitFor((line) => line.event === 'gateway started');
+  ]);
+  const others = await freePorts(2);
   const ask = async (path: string, body: object): Promise<string> => {
     const answer = await fetch(`${urlOf(client)}/v3/${path}`, {
       method: 'POST',

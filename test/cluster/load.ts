@@ -2,6 +2,7 @@
 
 import type { Client } from '../../include/client.ts';
 import { KvorumError, Retry } from '../../include/rpc.ts';
+import { until } from '../wait.ts';
 
 /** A running write load. */
 export type Load = {
@@ -22,7 +23,6 @@ export type Load = {
 export function startLoad(clients: readonly Client[], writersPerClient: number): Load {
   const acknowledged = new Map<string, string>();
   const failures: unknown[] = [];
-  let waiting: (() => void)[] = [];
   let isStopping = false;
   let failure: unknown;
 
@@ -32,8 +32,6 @@ export function startLoad(clients: readonly Client[], writersPerClient: number):
       try {
         await client.put(key, `value of ${key}`);
         acknowledged.set(key, `value of ${key}`);
-        for (const resolve of waiting) resolve();
-        waiting = [];
       } catch (error) {
         failures.push(error);
         if (error instanceof KvorumError && error.retry !== Retry.Never) continue;
@@ -49,7 +47,10 @@ export function startLoad(clients: readonly Client[], writersPerClient: number):
   return {
     acknowledged,
     failures,
-    nextAcknowledgement: () => new Promise((resolve) => waiting.push(resolve)),
+    nextAcknowledgement: async () => {
+      const { size } = acknowledged;
+      await until(() => acknowledged.size > size, { what: 'an acknowledged write' });
+    },
     stop: async () => {
       isStopping = true;
       await Promise.all(writers);

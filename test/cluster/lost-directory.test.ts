@@ -5,13 +5,8 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { AlarmKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
-import {
-  createCluster,
-  type LogLine,
-  nextTick,
-  type ProcessCluster,
-  runCommand,
-} from './processes.ts';
+import { until } from '../wait.ts';
+import { createCluster, type LogLine, type ProcessCluster, runCommand } from './processes.ts';
 
 const ALL = [0, 1, 2];
 
@@ -21,7 +16,7 @@ const REQUEST_MS = 60_000;
 t.setTimeout(600_000);
 
 const untilLogged = (cluster: ProcessCluster, id: number, event: string): Promise<LogLine> =>
-  cluster.node(id).waitFor((line) => line.event === event);
+  cluster.node(id).logged(event);
 
 const directoryOf = (cluster: ProcessCluster, id: number): string =>
   join(cluster.directory, `node-${id}`);
@@ -114,7 +109,7 @@ t.test('a rolled-back follower is detected and readmitted', async (t) => {
     const { peers, lastIndex } = await client.status({ endpoint: cluster.endpoints[leader]! });
     return peers.every(({ matchIndex }) => matchIndex === lastIndex);
   };
-  while (!(await isMatched())) await nextTick();
+  await until(isMatched);
   await cluster.kill(victim);
   rollBack();
 
@@ -238,7 +233,7 @@ t.test('wiped members of a cluster that grew from one node can rejoin', async (t
     await cluster.join();
     const isVoter = async (): Promise<boolean> =>
       (await client.members()).members.some((one) => one.id === id && !one.isLearner && one.name);
-    while (!(await isVoter())) await nextTick();
+    await until(isVoter);
   }
   for (const id of [2, 0]) {
     await cluster.kill(id);

@@ -5,19 +5,20 @@ import t from 'tap';
 import type { Client, MembersReply } from '../../include/client.ts';
 import { TRIM_INTERVAL_MS } from '../../include/node.ts';
 import { freePorts } from '../free-ports.ts';
+import { nextPoll, until } from '../wait.ts';
 import { findLost, startLoad } from './load.ts';
-import { nextPoll, runCommand, startCluster } from './processes.ts';
+import { runCommand, startCluster } from './processes.ts';
 
 /** Polls the member list until it satisfies a condition. */
-async function until(
+function untilMembers(
   client: Client,
   isWanted: (reply: MembersReply) => boolean,
 ): Promise<MembersReply> {
-  for (;;) {
+  const find = async () => {
     const reply = await client.members().catch(() => undefined);
-    if (reply !== undefined && isWanted(reply)) return reply;
-    await nextPoll();
-  }
+    return reply && isWanted(reply) && reply;
+  };
+  return until(find, { what: `the members ${isWanted}`, pause: nextPoll });
 }
 
 const voters = ({ members }: MembersReply): number[] =>
@@ -31,7 +32,7 @@ t.test('no write fails while a cluster goes from 1 to 5 to 3 members', async (t)
   await load.nextAcknowledgement();
   for (let id = 1; id <= 4; id += 1) {
     await cluster.join();
-    await until(operator, (reply) => voters(reply).length === id + 1);
+    await untilMembers(operator, (reply) => voters(reply).length === id + 1);
     for (let count = 0; count < 50; count += 1) await load.nextAcknowledgement();
   }
   const all = cluster.client();
@@ -74,14 +75,17 @@ t.test('a dead node is replaced in one step, under load', async (t) => {
   const url = `http://127.0.0.1:${port}`;
   const change = ['member', 'change', '--add', url, '--remove', String(dead), '--wait'];
   const changed = runCommand(['--endpoints', endpoint, ...change]);
-  await until(cluster.client(running), (reply) => reply.members.length === 4);
+  await untilMembers(cluster.client(running), (reply) => reply.members.length === 4);
   await cluster.start(id);
   const { code, output, errorOutput } = await changed;
   t.equal(code, 0, errorOutput);
   t.match(output, `Member ${id} added to cluster `);
   t.match(output, `KVORUM_LISTEN="127.0.0.1:${port}"`);
   t.match(errorOutput, `member ${id} is in the cluster`);
-  const members = await until(cluster.client(running), (reply) => reply.members.length === 3);
+  const members = await untilMembers(
+    cluster.client(running),
+    (reply) => reply.members.length === 3,
+  );
   t.strictSame(voters(members), [...running, id]);
   await load.stop();
   t.strictSame(await findLost(cluster.client([id]), load), []);
@@ -98,7 +102,7 @@ t.test('a membership change completes after its leader is killed', async (t) => 
   const started = cluster.start(id);
   await cluster.kill(leader);
   await started;
-  await until(client, (reply) => voters(reply).includes(id));
+  await untilMembers(client, (reply) => voters(reply).includes(id));
   await load.stop();
   t.strictSame(await findLost(cluster.client([id]), load), []);
   await cluster.start(leader);
@@ -113,14 +117,16 @@ t.test('a node killed while it joins resumes joining after a restart', async (t)
     await Promise.all(Array.from({ length: 50 }, (_, i) => client.put(`k${from + i}`, value)));
   }
   // The node needs a snapshot only once the leader has flushed, and has then trimmed its log.
-  while ((await client.status()).dbSizeInUseBytes < 1_000 * value.length) await nextPoll();
+  await until(async () => (await client.status()).dbSizeInUseBytes >= 1_000 * value.length, {
+    pause: nextPoll,
+  });
   await sleep(TRIM_INTERVAL_MS);
   await client.put('k0', value);
   const node = await cluster.join();
-  await node.waitFor((line) => line.event === 'receiving a snapshot');
+  await node.logged('receiving a snapshot');
   await cluster.kill(1);
   await cluster.start(1);
-  await until(client, (reply) => voters(reply).length === 2);
+  await untilMembers(client, (reply) => voters(reply).length === 2);
   const { count } = await cluster.client([1]).range('k', { prefix: true, countOnly: true });
   t.equal(count, 2_000);
 
@@ -184,7 +190,7 @@ t.test('--force cannot add an unstarted voter to a single-node cluster', async (
 
   t.equal((await add()).code, 0, 'a new member starts as a learner');
   await cluster.start(1);
-  t.strictSame(voters(await until(client, (reply) => voters(reply).length === 2)), [0, 1]);
+  t.strictSame(voters(await untilMembers(client, (reply) => voters(reply).length === 2)), [0, 1]);
 });
 
 t.test('a node that cannot join reports the reason', async (t) => {

@@ -28,7 +28,8 @@ import {
 import { writeMessage } from '../../src/rpc/codecs/raft.ts';
 import { writeReport } from '../../src/rpc/codecs/report.ts';
 import { CLIENT_HELLO, RawClient } from '../rpc/raw-client.ts';
-import { nextTick, type ProcessCluster, startCluster } from './processes.ts';
+import { until } from '../wait.ts';
+import { type ProcessCluster, startCluster } from './processes.ts';
 
 const NON_MEMBER = 100;
 const ABSURD_TERM = 2 ** 48 - 2;
@@ -167,7 +168,7 @@ t.test('a non-member cannot raise an alarm', async (t) => {
   const cluster = await startCluster(t);
   const { nodeId: leader } = await cluster.leader();
   // Alarms need cluster version 2.
-  while ((await statusOf(cluster, leader)).clusterVersion < 2) await nextTick();
+  await until(async () => (await statusOf(cluster, leader)).clusterVersion >= 2);
   const nonMember = await claim(cluster, NON_MEMBER, leader);
   const alarm = { nodeId: NON_MEMBER, kind: 1, action: 1 } as const;
   nonMember.write((writer) => writeReport(writer, { type: FrameType.AlarmSet, body: alarm }));

@@ -9,17 +9,17 @@
  * keeps running in the background once it has started.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { connect } from '../../src/client/connect.ts';
+import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
 import { garble, PRECIOUS } from '../node/garble.ts';
 import { COMMAND } from '../program.ts';
 import { skipFileWithout } from '../requirements.ts';
-import { nextTick } from './processes.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { until } from '../wait.ts';
 
 skipFileWithout('curl');
 
@@ -63,8 +63,8 @@ async function readPage(name: string): Promise<Page> {
 class Stage {
   readonly #directory: string;
   readonly #ports: ReadonlyMap<string, number>;
-  /** Servers that were started. */
-  #running: ChildProcess[] = [];
+  /** The processes that were started. */
+  #running: Child[] = [];
 
   constructor(directory: string, ports: ReadonlyMap<string, number>) {
     this.#directory = directory;
@@ -88,37 +88,26 @@ class Stage {
     const isServer = /^kvorum (serve|etcd) (?!--check-config)/.test(command);
     // A data directory identifies a node.
     const own = / --data-dir \S+/.exec(this.here(command))?.[0] ?? command;
-    const old = this.#running.filter(({ spawnargs }) => spawnargs.join(' ').includes(own));
-    if (isServer) await Promise.all(old.map((node) => endServer(node, 'SIGTERM')));
-    const child = spawn('bash', ['-c', `${isServer ? 'exec ' : ''}${this.here(command)}`], {
+    const old = this.#running.filter(({ process }) => process.spawnargs.join(' ').includes(own));
+    if (isServer) await Promise.all(old.map((node) => node.stop('SIGTERM')));
+    const child = new Child(['bash', '-c', `${isServer ? 'exec ' : ''}${this.here(command)}`], {
       cwd: this.#directory,
-      env: {
-        ...process.env,
+      environment: {
         PATH: `${this.#directory}/bin:${process.env.PATH}`,
         KVORUM_ENDPOINTS: this.here(ENDPOINTS.join()),
         KVORUM_COMMAND_TIMEOUT: '60s',
       },
-      stdio: ['ignore', 'pipe', 'pipe'],
+      timeoutMs: COMMAND_MS_MAX,
     });
-    if (isServer) this.#running.push(child);
-    let printed = '';
-    const outcome = new Promise<string | undefined>((done) => {
-      const hear = (chunk: Buffer): void => {
-        printed += chunk;
-        if (isServer && printed.includes(`"event":"${started}"`)) done(undefined);
-      };
-      child.stdout.on('data', hear);
-      child.stderr.on('data', hear);
-      child.once('close', (code, signal) => {
-        const isAsMeant = code === (command.startsWith('diff ') ? EXIT_DIFFERENT : 0) && !isServer;
-        done(isAsMeant ? undefined : `${command}: ${code ?? signal}: ${printed}`);
-      });
-    });
-    const alarm = setTimeout(() => child.kill('SIGKILL'), COMMAND_MS_MAX);
-    const failure = await outcome;
-    clearTimeout(alarm);
-    if (failure === undefined && command.includes('--join')) await this.#untilReached();
-    return failure;
+    this.#running.push(child);
+    if (isServer) await child.printed(`"event":"${started}"`);
+    else {
+      const { code, signal } = await child.ended;
+      const isAsMeant = code === (command.startsWith('diff ') ? EXIT_DIFFERENT : 0);
+      if (!isAsMeant) return `${command}: ${code ?? signal}: ${child.allOutput}`;
+    }
+    if (command.includes('--join')) await this.#untilReached();
+    return undefined;
   }
 
   /** Waits until the running nodes reach all members, including one that has just joined. */
@@ -131,7 +120,7 @@ class Stage {
         (one) => one.status === 'rejected' || one.value.peers.every(({ isOnline }) => isOnline),
       );
     };
-    while (!(await areReached())) await nextTick();
+    await until(areReached);
     await client.close();
   }
 
@@ -152,7 +141,7 @@ class Stage {
     for (const id of [1, 2]) await garble(join(this.#directory, 'lib/kvorum', String(id)), id);
     await this.startNodes('--corrupt-check-time=1s');
     const client = connect({ endpoints: ENDPOINTS.map((place) => this.here(place)) });
-    while ((await client.alarms()).alarms.length < 3) await nextTick();
+    await until(async () => (await client.alarms()).alarms.length >= 3);
     await client.close();
   }
 
@@ -160,19 +149,12 @@ class Stage {
   async stop(how: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const running = this.#running;
     this.#running = [];
-    await Promise.all(running.map((child) => endServer(child, how)));
+    await Promise.all(running.map((child) => child.stop(how)));
   }
 }
 
-async function endServer(child: ChildProcess, how: NodeJS.Signals): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const ended = new Promise((done) => child.once('close', done));
-  child.kill(how);
-  await ended;
-}
-
 async function createStage(t: Test, commands: readonly string[]): Promise<Stage> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-operations-'));
+  const directory = temporaryDirectory(t);
   const own = [...ENDPOINTS, '127.0.0.1:2379'];
   const named = commands.flatMap((command) => {
     return [...command.matchAll(PLACE)].map(([, address, , port]) => `${address}:${port}`);
@@ -180,10 +162,7 @@ async function createStage(t: Test, commands: readonly string[]): Promise<Stage>
   const places = [...new Set([...own, ...named])];
   const ports = await freePorts(places.length);
   const stage = new Stage(directory, new Map(places.map((place, slot) => [place, ports[slot]!])));
-  t.teardown(async () => {
-    await stage.stop();
-    await rm(directory, { recursive: true, force: true });
-  });
+  t.teardown(() => stage.stop());
   for (const name of ['bin', 'lib/kvorum', 'backups']) {
     await mkdir(join(directory, name), { recursive: true });
   }

@@ -15,7 +15,6 @@ import { SHELL_COMMAND } from '../program.ts';
 import {
   type ClusterOptions,
   createCluster,
-  nextPoll,
   type ProcessCluster,
   runCommand,
 } from './processes.ts';
@@ -82,15 +81,16 @@ export class Operator {
 
   /** Reads `k` linearizably from one member. */
   async get(id: number): Promise<string | undefined> {
-    for (;;) {
+    const read = async () => {
       const client = this.cluster.client([id], REQUEST_MS);
       const { kvs, nodeId } = await client.range('k');
       const own = await client.status({ endpoint: this.cluster.endpoints[id]! });
       await client.close();
-      // The client fails over to another member while this one cannot answer.
-      if (own.nodeId === nodeId) return kvs[0]?.value.toString();
-      await nextPoll();
-    }
+      return { value: kvs[0]?.value.toString(), answeredBy: nodeId, ownId: own.nodeId };
+    };
+    // The client fails over to another member while this one cannot answer.
+    return (await this.cluster.poll(id, read, ({ answeredBy, ownId }) => answeredBy === ownId))
+      .value;
   }
 
   /** Checks that a member does not answer a read, even a serializable one. */
@@ -105,22 +105,24 @@ export class Operator {
   }
 
   /** Waits until `isMeant` accepts a member's standing. */
-  async untilStanding(id: number, isMeant: (standing: Standing) => unknown): Promise<Standing> {
-    for (;;) {
+  untilStanding(id: number, isMeant: (standing: Standing) => unknown): Promise<Standing> {
+    const read = async () => {
       // A client keeps the first cluster id that it sees, but the member may adopt another.
       const client = this.cluster.client([id]) as OperatorClient;
-      const endpoint = this.cluster.endpoints[id]!;
-      const standing = await client.standing({ endpoint }).catch(() => undefined);
-      await client.close();
-      if (standing !== undefined && isMeant(standing)) return standing;
-      await nextPoll();
-    }
+      const standing = client.standing({ endpoint: this.cluster.endpoints[id]! });
+      return standing.catch(() => undefined).finally(() => client.close());
+    };
+    return this.cluster.poll(id, read, isMeant);
   }
 
   /** Waits until a member has no leader. */
   async untilLeaderless(id: number): Promise<void> {
     const [client, endpoint] = [this.cluster.client([id]), this.cluster.endpoints[id]!];
-    while ((await client.status({ endpoint })).leader !== NO_NODE) await nextPoll();
+    await this.cluster.poll(
+      id,
+      () => client.status({ endpoint }),
+      ({ leader }) => leader === NO_NODE,
+    );
   }
 
   /** Waits until these members are the voters, and each knows that all of them are admitted. */

@@ -3,120 +3,63 @@
  * It signals only processes that it started, by process ID.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { inspect } from 'node:util';
 import type { Test } from 'tap';
 import type { Client, ClientOptions } from '../../include/client.ts';
 import { Role } from '../../include/node.ts';
 import type { StatusReply } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
+import { Child, type Ending, type Outcome } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
 import { commandFor, PROGRAM } from '../program.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { nextPoll, until } from '../wait.ts';
 
 const OLDER_NODE = resolve(import.meta.dirname, 'older-node.ts');
+
+/** How much of each node's log an error shows. */
+const SHOWN_LINES = 20;
 
 /** One line of a node's log. */
 export type LogLine = { readonly event: string; readonly [field: string]: unknown };
 
-/** How a process ended. */
-export type Ending = { readonly code: number | null; readonly signal: NodeJS.Signals | null };
-
-/** A node as a process. */
-export class NodeProcess {
-  readonly id: number;
-  readonly endpoint: string;
+/** kvorum, or a program that uses it, as a process whose stdout is a log. */
+export class NodeProcess extends Child {
+  /** The node's ID and endpoint, if it belongs to a ProcessCluster. */
+  id = 0;
+  endpoint = '';
   readonly lines: LogLine[] = [];
-  errorOutput = '';
-  readonly ended: Promise<Ending>;
-  readonly #child: ChildProcess;
-  #listeners: (() => void)[] = [];
 
   constructor(
-    id: number,
-    endpoint: string,
     args: readonly string[],
     cwd: string,
     environment: Readonly<Record<string, string>> = {},
     program = PROGRAM,
   ) {
-    this.id = id;
-    this.endpoint = endpoint;
-    const [file, ...first] = commandFor(program, environment);
-    const child = spawn(file, [...first, ...args], {
-      cwd,
-      env: { ...process.env, ...environment },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    this.#child = child;
-    createInterface({ input: child.stdout }).on('line', (line) => {
+    super([...commandFor(program, environment), ...args], { cwd, environment });
+    createInterface({ input: this.process.stdout! }).on('line', (line) => {
       this.lines.push(line.startsWith('{') ? JSON.parse(line) : { event: line });
-      for (const listener of this.#listeners) listener();
-    });
-    child.stderr.on('data', (chunk: Buffer) => {
-      this.errorOutput += chunk.toString();
-      for (const listener of this.#listeners) listener();
-    });
-    this.ended = new Promise((done) => {
-      child.once('close', (code, signal) => {
-        done({ code, signal });
-        for (const listener of this.#listeners) listener();
-      });
     });
   }
 
-  /** Whether the process is still running. */
-  get isRunning(): boolean {
-    return this.#child.exitCode === null && this.#child.signalCode === null;
-  }
-
-  /** Sends a signal to this process. */
-  kill(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
-  /** The process id. */
-  get pid(): number {
-    return this.#child.pid ?? 0;
-  }
-
-  /** Whether the process has exited or was killed. */
-  get hasEnded(): boolean {
-    return this.#child.exitCode !== null || this.#child.signalCode !== null;
-  }
-
-  /**
-   * Waits for a line that `isMeant` accepts, from line `from` on. Rejects when the process ends.
-   */
+  /** Waits for a line that `isMeant` accepts, from line `from` on. Rejects if the process ends. */
   waitFor(isMeant: (line: LogLine) => boolean, from = 0): Promise<LogLine> {
-    return this.#until(() => this.lines.slice(from).find(isMeant));
+    return this.until(() => this.lines.slice(from).find(isMeant), { what: `the line ${isMeant}` });
   }
 
-  /** Waits until stderr matches a pattern. Rejects if the process exits. */
+  /** Waits for the first line with this event. Rejects if the process ends. */
+  logged(event: string): Promise<LogLine> {
+    return this.until(() => this.lines.find((line) => line.event === event), {
+      what: `"${event}"`,
+    });
+  }
+
+  /** Waits until stderr matches a pattern. Rejects if the process ends. */
   async untilTold(pattern: RegExp): Promise<void> {
-    await this.#until(() => pattern.exec(this.errorOutput) ?? undefined);
-  }
-
-  /** Calls `find` after each output of the process, until it returns a value. */
-  async #until<T>(find: () => T | undefined): Promise<T> {
-    for (;;) {
-      const found = find();
-      if (found !== undefined) return found;
-      if (this.hasEnded) {
-        throw new Error(
-          `node ${this.id} ended: ${this.errorOutput}${JSON.stringify(this.lines.at(-1))}`,
-        );
-      }
-      await new Promise<void>((done) => {
-        const listener = (): void => {
-          this.#listeners = this.#listeners.filter((each) => each !== listener);
-          done();
-        };
-        this.#listeners.push(listener);
-      });
-    }
+    await this.until(() => pattern.test(this.errorOutput), { what: String(pattern) });
   }
 }
 
@@ -171,31 +114,27 @@ export class ProcessCluster {
       ? ['--id', String(id), '--conf', 'nodes.conf']
       : ['--join', running.join() || endpoint, '--listen', endpoint];
     const flags = [...place, '--data-dir', `node-${id}`, ...this.#flags, ...more];
-    const args = ['serve', ...flags];
-    return this.#add(new NodeProcess(id, endpoint, args, this.directory, environment, program));
+    return this.startWith(id, ['serve', ...flags], environment, program);
   }
 
   /** Starts a node that speaks an older version of the protocol; resolves when it serves. */
   startOlder(id: number, version: number): Promise<NodeProcess> {
     const args = [String(id), 'nodes.conf', `node-${id}`, String(version)];
-    const endpoint = this.endpoints[id] ?? '';
-    return this.#add(new NodeProcess(id, endpoint, args, this.directory, {}, OLDER_NODE));
+    return this.startWith(id, args, {}, OLDER_NODE);
   }
 
   /** Starts a node with exactly these arguments; resolves when it serves. */
-  startWith(
+  async startWith(
     id: number,
     args: readonly string[],
     environment: Readonly<Record<string, string>> = {},
+    program = PROGRAM,
   ): Promise<NodeProcess> {
-    const endpoint = this.endpoints[id] ?? '';
-    return this.#add(new NodeProcess(id, endpoint, args, this.directory, environment));
-  }
-
-  async #add(node: NodeProcess): Promise<NodeProcess> {
+    const node = new NodeProcess(args, this.directory, environment, program);
+    Object.assign(node, { id, endpoint: this.endpoints[id] ?? '' });
     this.#started.push(node);
-    this.nodes[node.id] = node;
-    await node.waitFor((line) => line.event === 'node started');
+    this.nodes[id] = node;
+    await node.logged('node started');
     return node;
   }
 
@@ -214,15 +153,12 @@ export class ProcessCluster {
 
   /** Kills a node with SIGKILL and waits for it to exit. */
   async kill(id: number): Promise<void> {
-    const node = this.node(id);
-    node.kill('SIGKILL');
-    await node.ended;
+    await this.node(id).stop('SIGKILL');
   }
 
   /** Stops a node gracefully and waits for it to exit. */
   stop(id: number): Promise<Ending> {
-    this.node(id).kill('SIGTERM');
-    return this.node(id).ended;
+    return this.node(id).stop('SIGTERM');
   }
 
   /** Waits until these nodes report a cluster version. */
@@ -231,8 +167,44 @@ export class ProcessCluster {
     for (const id of ids) {
       // A node rejects the request while it installs a snapshot.
       const ask = () => client.status({ endpoint: this.endpoints[id]! }).catch(() => undefined);
-      while ((await ask())?.clusterVersion !== version) await nextPoll();
+      await this.poll(id, ask, ({ clusterVersion }) => clusterVersion === version);
     }
+  }
+
+  /**
+   * Polls a node until `isMeant` accepts what `read` returns, and returns that. Rejects as soon as
+   * the node has exited. An error shows the last value, and the state of every node.
+   */
+  async poll<T>(
+    id: number,
+    read: () => Promise<T | undefined>,
+    isMeant: (value: T) => unknown,
+  ): Promise<T> {
+    let last: T | undefined;
+    const what = (): string =>
+      `${isMeant} of node ${id}; last value: ${inspect(last, { depth: 5 })}${this.#describe()}`;
+    const find = async () => {
+      if (this.nodes[id]?.isRunning === false) throw new Error(`a node exited before ${what()}`);
+      last = await read();
+      return last !== undefined && isMeant(last);
+    };
+    await until(find, { what, pause: nextPoll });
+    return last!;
+  }
+
+  #describe(): string {
+    return this.nodes
+      .map((node) => {
+        if (node === undefined) return '';
+        const { exitCode, signalCode } = node.process;
+        const state = node.isRunning ? 'is running' : `exited with ${exitCode ?? signalCode}`;
+        const log = node.output
+          .split('\n')
+          .slice(-SHOWN_LINES - 1)
+          .join('\n');
+        return `\nnode ${node.id} ${state}\n${node.errorOutput}${log}`;
+      })
+      .join('');
   }
 
   /** A node that was started. */
@@ -251,10 +223,10 @@ export class ProcessCluster {
   }
 
   /** Polls the given nodes until they agree on a leader, and returns its status. */
-  async leader(ids?: readonly number[]): Promise<StatusReply> {
+  leader(ids?: readonly number[]): Promise<StatusReply> {
     const asked = ids ?? [...this.endpoints.keys()];
     const client = this.client(asked);
-    for (;;) {
+    const findAgreed = async () => {
       const replies = await Promise.all(
         asked.map((id) =>
           client.status({ endpoint: this.endpoints[id] ?? '' }).catch(() => undefined),
@@ -262,17 +234,16 @@ export class ProcessCluster {
       );
       const leader = replies.find((reply) => reply?.role === Role.Leader);
       const agree = replies.every((reply) => reply?.leader === leader?.nodeId);
-      if (leader !== undefined && agree) return leader;
-      await nextPoll();
-    }
+      return agree && leader;
+    };
+    const what = (): string => `nodes ${asked} to agree on a leader${this.#describe()}`;
+    return until(findAgreed, { what, pause: nextPoll });
   }
 
-  /** Ends every process started here and removes the directory. */
+  /** Closes the clients, and ends every process started here. */
   async close(): Promise<void> {
     for (const client of this.#clients) await client.close();
-    for (const node of this.#started) node.kill('SIGKILL');
-    await Promise.all(this.#started.map((node) => node.ended));
-    await rm(this.directory, { recursive: true, force: true });
+    await Promise.all(this.#started.map((node) => node.stop('SIGKILL')));
   }
 }
 
@@ -281,7 +252,7 @@ export async function createCluster(
   t: Test,
   { size = 3, flags = [], attributes = {} }: ClusterOptions = {},
 ): Promise<ProcessCluster> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
+  const directory = temporaryDirectory(t);
   const ports = await freePorts(size);
   const lines = ports.map((port, id) => `${id} 127.0.0.1 ${port} ${attributes[id] ?? ''}`);
   await writeFile(join(directory, 'nodes.conf'), `${lines.join('\n')}\n`);
@@ -299,38 +270,10 @@ export async function startCluster(t: Test, options: ClusterOptions = {}): Promi
 }
 
 /** Runs a CLI command to completion. */
-export async function runCommand(
+export function runCommand(
   args: readonly string[],
   options: { readonly cwd?: string; readonly input?: string; readonly program?: string } = {},
-): Promise<{
-  readonly code: number | null;
-  readonly output: string;
-  readonly errorOutput: string;
-}> {
-  const [file, ...first] = commandFor(options.program ?? PROGRAM);
-  const child = spawn(file, [...first, ...args], {
-    stdio: ['pipe', 'pipe', 'pipe'],
-    cwd: options.cwd,
-  });
-  let output = '';
-  let errorOutput = '';
-  child.stdout.on('data', (chunk: Buffer) => {
-    output += chunk.toString();
-  });
-  child.stderr.on('data', (chunk: Buffer) => {
-    errorOutput += chunk.toString();
-  });
-  child.stdin.end(options.input ?? '');
-  const code = await new Promise<number | null>((done) => child.once('close', done));
-  return { code, output, errorOutput };
-}
-
-/** Yields briefly between two polls. */
-export function nextTick(): Promise<void> {
-  return new Promise((done) => setTimeout(done, 5));
-}
-
-/** Waits between two polls of other processes, each of which costs CPU time on both sides. */
-export function nextPoll(): Promise<void> {
-  return new Promise((done) => setTimeout(done, 40));
+): Promise<Outcome> {
+  const { cwd, input = '', program = PROGRAM } = options;
+  return new Child([...commandFor(program), ...args], { cwd, input }).outcome();
 }

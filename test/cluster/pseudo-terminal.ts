@@ -3,9 +3,8 @@
  * terminates only processes that it started.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import type { Test } from 'tap';
+import { Child } from '../child.ts';
 import { SHELL_COMMAND } from '../program.ts';
 import { skipFileWithout } from '../requirements.ts';
 
@@ -25,42 +24,39 @@ export type TerminalOptions = {
 
 /** A terminal that runs one command line. */
 export class PseudoTerminal {
-  /** The raw output so far. Lines end with CRLF. */
-  output = '';
-  readonly #script: ChildProcess;
-  readonly #ended: Promise<unknown>;
+  readonly #script: Child;
   #seen = 0;
-  #look = (): void => {};
 
   /** @param command run by `sh`; redirected output does not reach the terminal */
   constructor(t: Test, command: string, options: TerminalOptions) {
-    const { cwd, columns = 80, environment = {} } = options;
+    const { cwd, columns = 80 } = options;
     const sized = `stty cols ${columns} rows 40; ${command}`;
-    const { NO_COLOR: _, ...inherited } = process.env;
-    this.#script = spawn('script', ['-qec', sized, '/dev/null'], {
+    const environment = {
+      NO_COLOR: undefined,
+      TERM: 'xterm',
+      SHELL: '/bin/sh',
+      ...options.environment,
+    };
+    this.#script = new Child(['script', '-qec', sized, '/dev/null'], {
       cwd,
-      env: { ...inherited, TERM: 'xterm', SHELL: '/bin/sh', ...environment },
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
-    this.#script.stdout?.setEncoding('utf8').on('data', (text: string) => {
-      this.output += text;
-      this.#look();
-    });
-    this.#ended = once(this.#script, 'close').then(([code]) => {
-      this.#look();
-      return code;
-    });
-    t.teardown(() => this.#script.kill('SIGKILL'));
+      environment,
+      isInteractive: true,
+    }).endWith(t);
+  }
+
+  /** The raw output so far. Lines end with CRLF. */
+  get output(): string {
+    return this.#script.output;
   }
 
   /** Types something; `\x03` is Ctrl-C. */
   type(text: string): void {
-    this.#script.stdin?.write(text);
+    this.#script.process.stdin?.write(text);
   }
 
   /** Its exit code, once the command line has ended. */
-  async ended(): Promise<unknown> {
-    return this.#ended;
+  async ended(): Promise<number | null> {
+    return (await this.#script.ended).code;
   }
 
   /** Closes the terminal, which sends SIGHUP to its processes. */
@@ -70,18 +66,8 @@ export class PseudoTerminal {
 
   /** Waits until `text` appears after the previous match. */
   async shown(text: string): Promise<void> {
-    const found = new Promise<true>((resolve) => {
-      this.#look = () => {
-        const at = this.output.indexOf(text, this.#seen);
-        if (at < 0) return;
-        this.#seen = at + text.length;
-        this.#look = () => {};
-        resolve(true);
-      };
-      this.#look();
-    });
-    const isFound = await Promise.race([found, this.#ended.then(() => false)]);
-    if (isFound !== true) throw new Error(`"${text}" was not shown: ${this.output}`);
+    await this.#script.until(() => this.output.includes(text, this.#seen), { what: `"${text}"` });
+    this.#seen = this.output.indexOf(text, this.#seen) + text.length;
   }
 }
 

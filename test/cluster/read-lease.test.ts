@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { MetricKind } from '../../include/metrics.ts';
+import { until } from '../wait.ts';
 import { createCluster, type ProcessCluster, runCommand } from './processes.ts';
 
 t.setTimeout(120_000);
@@ -21,7 +22,7 @@ t.test('a leader has a read lease only if a majority enables lease reads', async
   await client.put('a', '1');
   const { nodeId: leader } = await cluster.leader();
   const atLeader = cluster.client([leader]);
-  while ((await leasedRounds(cluster, leader)) === 0) await atLeader.get('a');
+  await until(() => leasedRounds(cluster, leader), { pause: () => atLeader.get('a') });
 
   // Restart both followers, one of them without the option. The other one then becomes the leader,
   // but gets no lease promises.

@@ -53,8 +53,7 @@ t.test('each of three nodes serves the CLI', async (t) => {
   await t.test('on SIGTERM the leader transfers leadership and exits with 0', async (t) => {
     const { nodeId: old } = await cluster.leader();
     const node = cluster.node(old);
-    node.kill('SIGTERM');
-    t.strictSame(await node.ended, { code: 0, signal: null });
+    t.strictSame(await node.stop('SIGTERM'), { code: 0, signal: null });
     t.ok(node.lines.some((line) => line.event === 'handing leadership over'));
     const others = [0, 1, 2].filter((id) => id !== old);
     t.not((await cluster.leader(others)).nodeId, old);

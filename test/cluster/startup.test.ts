@@ -88,27 +88,23 @@ t.test('a data directory of another node or cluster is rejected', async (t) => {
 
 t.test('dev runs all nodes in one process and shuts down gracefully', async (t) => {
   const cluster = await createCluster(t);
-  const dev = new NodeProcess(-1, '', ['dev', '--data-dir', 'data'], cluster.directory);
-  t.teardown(() => dev.kill('SIGKILL'));
-  await dev.waitFor((line) => line.event === 'leader elected');
+  const dev = new NodeProcess(['dev', '--data-dir', 'data'], cluster.directory).endWith(t);
+  await dev.logged('leader elected');
   await cluster.leader();
   t.equal((await cluster.client([1]).put('a', '1')).revision, 2);
   for (const id of [0, 1, 2]) await dev.waitFor((line) => line.node === id);
   t.strictSame([...new Set(dev.lines.map((line) => line.node))].sort(), [0, 1, 2]);
-  dev.kill('SIGTERM');
-  t.strictSame(await dev.ended, { code: 0, signal: null });
+  t.strictSame(await dev.stop('SIGTERM'), { code: 0, signal: null });
 });
 
 t.test('dev reports a node that cannot start and continues without it', async (t) => {
   const cluster = await createCluster(t);
   const squatter = await squat(cluster.endpoints[2] ?? '');
   t.teardown(() => squatter.close());
-  const dev = new NodeProcess(-1, '', ['dev', '--data-dir', 'data'], cluster.directory);
-  t.teardown(() => dev.kill('SIGKILL'));
+  const dev = new NodeProcess(['dev', '--data-dir', 'data'], cluster.directory).endWith(t);
   await cluster.leader([0, 1]);
   t.equal((await cluster.client([0, 1]).put('a', '1')).revision, 2);
   await dev.untilTold(/node 2 exited with code/);
   t.match(dev.errorOutput, `cannot listen on ${cluster.endpoints[2]}`);
-  dev.kill('SIGINT');
-  await dev.ended;
+  await dev.stop('SIGINT');
 });

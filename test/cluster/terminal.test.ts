@@ -1,12 +1,12 @@
 /** Output on an 80-column terminal: `make run`, servers, `status` and `top`. */
 
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { get } from 'node:https';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { freePorts } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { runCommand } from './processes.ts';
 import { kvorum, PseudoTerminal, plainLines } from './pseudo-terminal.ts';
 
@@ -17,8 +17,7 @@ const MAKE = `make -s -C '${ROOT}' -o node_modules/.kvorum-installed -o target/k
 
 /** A directory with a nodes.conf. */
 async function prepare(t: Test, count: number): Promise<{ directory: string; ports: number[] }> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-terminal-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const ports = await freePorts(count + 1);
   const lines = ports.slice(0, count).map((port, id) => `${id} 127.0.0.1 ${port}`);
   lines[0] += ` client=${ports[count]}`;

@@ -3,19 +3,18 @@
  * clients that have a trusted certificate and rejects all others.
  */
 
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { connect } from '../../src/client/connect.ts';
 import { startOneNode } from '../commands/one-node.ts';
 import { etcdctl } from '../conformance/etcdctl.ts';
 import { freePorts } from '../free-ports.ts';
+import { answerTo } from '../http-client.ts';
 import { needs } from '../requirements.ts';
-import { createCluster, NodeProcess, nextTick, runCommand } from './processes.ts';
+import { until } from '../wait.ts';
+import { createCluster, NodeProcess, runCommand } from './processes.ts';
 
 t.setTimeout(240_000);
 
@@ -48,7 +47,7 @@ await Promise.all(
     const rules = ['--trusted-ca-file', 'certs/ca.crt', '--client-cert-auth'];
     const metrics = ['--listen-metrics-urls', `https://127.0.0.1:${ports[3 + id]}`];
     const node = await cluster.start(id, [...own, ...rules, ...metrics]);
-    await node.waitFor(({ event }) => event === 'gateway started');
+    await node.logged('gateway started');
   }),
 );
 
@@ -92,9 +91,8 @@ const guests = [
 async function ask(port: number, path: string, proof: object, body = '') {
   const method = body === '' ? 'GET' : 'POST';
   const sent = request({ host: '127.0.0.1', port, path, method, agent: false, ...proof });
-  sent.end(body);
-  const [response]: IncomingMessage[] = await once(sent, 'response');
-  return { status: response?.statusCode, answer: response && (await text(response)) };
+  const { status, text } = await answerTo(sent, body);
+  return { status, answer: text };
 }
 
 for (const [name, proof] of guests) {
@@ -131,7 +129,7 @@ t.test('make-mirror presents the --dest-cert certificate to its destination', as
   const mirror = source.start(['make-mirror', endpoints.join(), ...flags]);
   const [trustedCaFile, certFile, keyFile] = alice.filter((word) => !word.startsWith('--'));
   const client = connect({ endpoints, tls: { trustedCaFile, certFile, keyFile } });
-  while ((await client.get('mirrored')) === undefined) await nextTick();
+  await until(async () => (await client.get('mirrored')) !== undefined);
   await client.close();
   mirror.interrupt();
   t.match(await mirror.ended, { exitCode: 130, err: '' });
@@ -153,8 +151,7 @@ for (const [slot, origin] of [
     const flags = [...own, '--trusted-ca-file', 'certs/ca.crt', '--data-dir', `new-${slot}`];
     const place = `127.0.0.1:${ports[6 + slot]}`;
     const words = ['serve', '--discovery', `${origin}/${slot}`, '--listen', place, ...flags];
-    const node = new NodeProcess(0, place, words, cwd);
-    t.teardown(() => node.kill('SIGKILL'));
-    await node.waitFor(({ event }) => event === 'node started');
+    const node = new NodeProcess(words, cwd).endWith(t);
+    await node.logged('node started');
   });
 }

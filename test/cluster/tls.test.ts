@@ -7,8 +7,10 @@ import t from 'tap';
 import type { Client, TlsClientSettings } from '../../include/client.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
+import { answerTo } from '../http-client.ts';
 import { createAuthority } from '../tls/authority.ts';
-import { createCluster, nextTick, type ProcessCluster, startCluster } from './processes.ts';
+import { until } from '../wait.ts';
+import { createCluster, type ProcessCluster, startCluster } from './processes.ts';
 
 t.setTimeout(240_000);
 
@@ -39,8 +41,8 @@ class Writer {
 
   /** Waits for some more writes. */
   async progress(): Promise<void> {
-    const until = this.count + 20;
-    while (this.count < until && this.failures.length === 0) await nextTick();
+    const goal = this.count + 20;
+    await until(() => this.count >= goal || this.failures.length !== 0);
   }
 
   async #run(client: Client): Promise<void> {
@@ -60,13 +62,11 @@ async function restartAll(
   writer: Writer,
 ): Promise<void> {
   for (const id of cluster.endpoints.keys()) {
-    const old = cluster.node(id);
-    old.kill('SIGTERM');
-    await old.ended;
+    await cluster.node(id).stop('SIGTERM');
     const node = await cluster.start(id, flags);
     const peers = cluster.endpoints.length - 1;
     const isOnline = ({ event }: { event: string }): boolean => event === 'peer online';
-    while (node.lines.filter(isOnline).length < peers) await nextTick();
+    await until(() => node.lines.filter(isOnline).length >= peers);
     await writer.progress();
   }
 }
@@ -108,9 +108,7 @@ t.test('certificates rotate under load, and untrusted clients are rejected', asy
   await writer.progress();
   install(authority.issue('renewed'));
   const nodes = endpoints.map((_, id) => cluster.node(id));
-  await Promise.all(
-    nodes.map((node) => node.waitFor(({ event }) => event === 'credentials read again')),
-  );
+  await Promise.all(nodes.map((node) => node.logged('credentials read again')));
   await writer.progress();
   const other = connect({ endpoints, tls: { ...trust, ...alice } });
   await other.put('after', 'it');
@@ -126,12 +124,8 @@ t.test('certificates rotate under load, and untrusted clients are rejected', asy
     await t.rejects(untrusted.get('after'), { code: ErrorCode.Unreachable, message });
     await untrusted.close();
   }
-  const status = await new Promise((resolve, reject) => {
-    const socketPath = join(cluster.directory, 'gateway.sock');
-    request({ socketPath, path: '/health' }, (answer) => resolve(answer.statusCode))
-      .on('error', reject)
-      .end();
-  });
+  const socketPath = join(cluster.directory, 'gateway.sock');
+  const { status } = await answerTo(request({ socketPath, path: '/health' }));
   t.equal(status, 400);
   await writer.stop();
   t.strictSame(writer.failures, []);

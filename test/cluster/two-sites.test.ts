@@ -9,9 +9,10 @@ import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
 import { runCommand } from '../commands/fake-terminal.ts';
 import { freePorts } from '../free-ports.ts';
+import { until } from '../wait.ts';
 import { findLost, startLoad } from './load.ts';
 import { Operator } from './operator.ts';
-import { createCluster, nextPoll } from './processes.ts';
+import { createCluster } from './processes.ts';
 import { ROUND_TRIP_MS, SiteLink } from './site-link.ts';
 
 const EAST = [0, 1, 2];
@@ -55,10 +56,6 @@ async function kvorum(...args: string[]) {
   const outcome = await runCommand(args, { environment });
   if (outcome.exitCode !== 0) throw new Error(outcome.err);
   return outcome;
-}
-
-async function until(isMet: () => Promise<unknown>): Promise<void> {
-  while (!(await isMet())) await nextPoll();
 }
 
 async function medianPutMs(): Promise<string> {

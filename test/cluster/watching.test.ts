@@ -2,6 +2,7 @@
 
 import t from 'tap';
 import { WatchError, type WatchEvents } from '../../include/client.ts';
+import { until } from '../wait.ts';
 import { startCluster } from './processes.ts';
 
 t.test('a watch sees every write once and in order, whichever node is killed', async (t) => {
@@ -13,12 +14,6 @@ t.test('a watch sees every write once and in order, whichever node is killed', a
   const written: number[] = [];
   const seen: { readonly revision: number; readonly value: string; readonly before: string }[] = [];
   let isStopped = false;
-  let told: (() => void)[] = [];
-  const tellAll = (): void => {
-    const waiting = told;
-    told = [];
-    for (const tell of waiting) tell();
-  };
   const writer = cluster.client(undefined, 60_000);
   const writing = (async () => {
     for (let count = 0; !isStopped; count += 1) {
@@ -31,15 +26,11 @@ t.test('a watch sees every write once and in order, whichever node is killed', a
         const before = prevKv?.value.toString() ?? '';
         seen.push({ revision: kv.modRevision, value: kv.value.toString(), before });
       }
-      tellAll();
     }
   })();
-  const untilSeen = async (goal: () => number): Promise<void> => {
-    while (seen.length < goal()) await new Promise<void>((done) => told.push(done));
-  };
-  const untilMoreSeen = (count: number): Promise<void> => {
+  const untilMoreSeen = (count: number) => {
     const goal = seen.length + count;
-    return untilSeen(() => goal);
+    return until(() => seen.length >= goal);
   };
 
   for (const id of [0, 1, 2]) {
@@ -51,7 +42,7 @@ t.test('a watch sees every write once and in order, whichever node is killed', a
   await untilMoreSeen(100);
   isStopped = true;
   await writing;
-  await untilSeen(() => written.length);
+  await until(() => seen.length >= written.length);
   await watcher.close();
   await watching;
 

@@ -1,10 +1,12 @@
 /** Runs commands in this process and captures their output. */
 
+import { once } from 'node:events';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { type CommandContext, closeClients } from '../../src/commands/line/context.ts';
 import { createInterrupts, type Interrupts } from '../../src/commands/line/interrupts.ts';
 import { run } from '../../src/commands/run.ts';
 import { createTerminal } from '../../src/commands/terminal/terminal.ts';
+import { until } from '../wait.ts';
 
 /** The result of a command. */
 export type Outcome = { readonly exitCode: number; readonly out: string; readonly err: string };
@@ -43,11 +45,17 @@ export async function runCommand(
   const output = keep();
   const errorOutput = keep();
   const input = Readable.from(options.input === undefined ? [] : [Buffer.from(options.input)]);
-  const context: CommandContext = {
-    terminal: createTerminal({ input, output, errorOutput }, options.environment ?? {}),
-    run,
-    clients: new Map(),
-  };
+  const terminal = createTerminal({ input, output, errorOutput }, options.environment ?? {});
+  return finish(args, { terminal }, output, errorOutput);
+}
+
+async function finish(
+  args: readonly string[],
+  own: Pick<CommandContext, 'terminal' | 'interrupts'>,
+  output: KeptOutput,
+  errorOutput: KeptOutput,
+): Promise<Outcome> {
+  const context = { ...own, run, clients: new Map() };
   const exitCode = await run(args, context);
   await closeClients(context);
   return { exitCode, out: output.text(), err: errorOutput.text() };
@@ -68,18 +76,9 @@ export function startCommand(
     { input, output, errorOutput },
     { ...process.env, ...environment },
   );
-  const context: CommandContext = {
-    ...{ terminal, run, clients: new Map() },
-    interrupts: counted.interrupts,
-  };
-  const finish = async (): Promise<Outcome> => {
-    const exitCode = await run(args, context);
-    await closeClients(context);
-    return { exitCode, out: output.text(), err: errorOutput.text() };
-  };
   return {
     input,
-    ended: finish(),
+    ended: finish(args, { terminal, interrupts: counted.interrupts }, output, errorOutput),
     printed: output.has,
     complained: errorOutput.has,
     interrupt: () => {
@@ -113,15 +112,9 @@ export function startShell(environment: Readonly<Record<string, string>>): Runni
   const output = Object.assign(keep(), { isTTY: true, columns: 80 });
   const errorOutput = keep();
   const terminal = createTerminal({ input, output, errorOutput }, environment);
-  const context: CommandContext = { terminal, run, clients: new Map() };
-  const finish = async (): Promise<Outcome> => {
-    const exitCode = await run(['shell'], context);
-    await closeClients(context);
-    return { exitCode, out: output.text(), err: errorOutput.text() };
-  };
   return {
     input,
-    ended: finish(),
+    ended: finish(['shell'], { terminal }, output, errorOutput),
     printed: output.has,
     complained: errorOutput.has,
     interrupt: () => input.write('\x03'),
@@ -145,24 +138,17 @@ type KeptOutput = Writable & {
 function keep(): KeptOutput {
   let kept = '';
   let seen = 0;
-  let look = (): void => {};
   const stream = new Writable({
     write: (chunk, _encoding, done) => {
       kept += Buffer.from(chunk).toString();
-      look();
+      stream.emit('written');
       done();
     },
   });
-  const has = (text: string): Promise<void> =>
-    new Promise((resolve) => {
-      look = () => {
-        const at = kept.indexOf(text, seen);
-        if (at < 0) return;
-        seen = at + text.length;
-        look = () => {};
-        resolve();
-      };
-      look();
-    });
+  const has = async (text: string): Promise<void> => {
+    const what = (): string => `${JSON.stringify(text)} in ${JSON.stringify(kept.slice(seen))}`;
+    await until(() => kept.includes(text, seen), { what, pause: () => once(stream, 'written') });
+    seen = kept.indexOf(text, seen) + text.length;
+  };
   return Object.assign(stream, { text: () => kept, has });
 }

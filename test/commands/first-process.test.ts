@@ -1,11 +1,13 @@
 /** As the first process of a container, a command reacts to signals as it does anywhere else. */
 
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { Child } from '../child.ts';
+import { listenOnLoopback } from '../free-ports.ts';
 import { COMMAND } from '../program.ts';
 import { needsAll, skipFile } from '../requirements.ts';
 import { startOneNode } from './one-node.ts';
@@ -17,22 +19,19 @@ skipFile(needsAll({ 'user and PID namespaces (unshare)': hasNamespaces }));
 
 /** Starts kvorum as process 1. `stop` sends it a signal and returns its exit code. */
 function startFirst(t: Test, args: readonly string[]) {
-  const env = { ...process.env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' };
-  const outer = spawn('unshare', [...UNSHARE, ...COMMAND, ...args], { env });
-  t.teardown(() => outer.kill('SIGKILL'));
-  const stop = async (signal: NodeJS.Signals): Promise<number> => {
+  const environment = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'test' };
+  const outer = new Child(['unshare', ...UNSHARE, ...COMMAND, ...args], { environment }).endWith(t);
+  const stop = async (signal: NodeJS.Signals): Promise<number | null> => {
     const children = readFileSync(`/proc/${outer.pid}/task/${outer.pid}/children`, 'utf8');
     process.kill(Number.parseInt(children, 10), signal);
-    return (await once(outer, 'exit'))[0];
+    return (await outer.ended).code;
   };
-  return { output: outer.stdout, stop };
+  return { outer, stop };
 }
 
 t.test('a signal ends a command that waits for a server', async (t) => {
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
-  t.teardown(() => silent.close());
-  await once(silent.listen(0, '127.0.0.1'), 'listening');
-  const { port } = silent.address() as AddressInfo;
+  const port = await listenOnLoopback(t, silent);
   const flags = [`--endpoints=127.0.0.1:${port}`, '--dial-timeout=1h', '--command-timeout=1h'];
   const dir = t.testdir();
   for (const [args, signal, exitCode] of [
@@ -55,8 +54,8 @@ t.test('a signal ends a command that waits for a server', async (t) => {
 
 t.test('a command that handles the signal still cleans up', async (t) => {
   const { endpoint, client } = await startOneNode(t);
-  const { output, stop } = startFirst(t, ['lock', 'job', '--ttl=3600', `--endpoints=${endpoint}`]);
-  await once(output, 'data');
+  const { outer, stop } = startFirst(t, ['lock', 'job', '--ttl=3600', `--endpoints=${endpoint}`]);
+  await outer.line(0);
   t.equal(await stop('SIGTERM'), 0);
   t.equal((await client.range('job', { prefix: true })).count, 0);
 });

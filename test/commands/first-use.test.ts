@@ -21,15 +21,10 @@ function enterEmptyDirectory(t: Test): string {
 }
 
 async function serve(t: Test, flags: readonly string[]): Promise<NodeProcess> {
-  const node = new NodeProcess(0, '', ['serve', ...flags], process.cwd());
-  t.teardown(() => stop(node));
-  await node.waitFor(({ event }) => event === 'gateway started');
+  const node = new NodeProcess(['serve', ...flags], process.cwd());
+  t.teardown(() => node.stop('SIGTERM'));
+  await node.logged('gateway started');
   return node;
-}
-
-async function stop(node: NodeProcess): Promise<void> {
-  node.kill('SIGTERM');
-  await node.ended;
 }
 
 async function choosePorts() {
@@ -75,12 +70,12 @@ t.test('a single node keeps its data across a restart and a restore', async (t) 
   let node = await serve(t, flags);
   t.match(await run('put a 10'), { out: 'OK\n' });
   t.equal((await fetch(`http://127.0.0.1:${clientPort}/health`)).status, 200);
-  await stop(node);
+  await node.stop('SIGTERM');
 
   node = await serve(t, flags);
   t.match(await run('get a'), { out: 'a\n10\n' });
   t.match(await run('snapshot save backup'), { exitCode: 0 });
-  await stop(node);
+  await node.stop('SIGTERM');
 
   rmSync('data', { recursive: true });
   t.match(await run(`snapshot restore backup --listen ${endpoint}`), { exitCode: 0 });

@@ -7,9 +7,10 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { CoreClient } from '../../include/client.ts';
 import type { RateLimit } from '../../include/kvstore.ts';
-import { createCluster, nextPoll, startCluster } from '../cluster/processes.ts';
+import { createCluster, startCluster } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { addUser, enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
+import { nextPoll, until } from '../wait.ts';
 import { type Outcome, type RunningCommand, startCommand } from './fake-terminal.ts';
 
 t.setTimeout(300_000);
@@ -64,7 +65,9 @@ const mirror = (user: string, from: string, to: string): string =>
   `--dest-user ${user}:${PASSWORD} ${cluster.endpoints}`;
 
 async function untilMirrored(prefix: string, isOver: () => boolean): Promise<void> {
-  while (!isOver() && (await read(prefix)).length < KEYS.length) await nextPoll();
+  await until(async () => isOver() || (await read(prefix)).length >= KEYS.length, {
+    pause: nextPoll,
+  });
 }
 
 await putAll('restore-prefix/');
@@ -196,7 +199,9 @@ async function runAll(names: readonly Name[], event: Event): Promise<Outcome[]> 
   });
   if (event.isOutwaited) {
     for (const run of runs) {
-      while (!run.isOver && (await exceededCount(run.subject.prefix)) < 2) await nextPoll();
+      await until(async () => run.isOver || (await exceededCount(run.subject.prefix)) >= 2, {
+        pause: nextPoll,
+      });
     }
     await lift();
   }
@@ -265,7 +270,7 @@ t.test('a bulk write whose end state fits a full quota frees space first', async
   void mirroring.ended.then(() => {
     isOver = true;
   });
-  while (!isOver && (await valuesOf('fit/to/'))[0] === '') await nextPoll();
+  await until(async () => isOver || (await valuesOf('fit/to/'))[0] !== '', { pause: nextPoll });
   mirroring.interrupt();
   await mirroring.ended;
   for (const prefix of ['fit/imported/', 'fit/restored/', 'fit/to/']) {

@@ -3,16 +3,15 @@
  * top-level import can cost more than the command's own work.
  */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { join, relative, resolve } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { Child } from '../child.ts';
 import { serve, startFakeNode } from '../client/fake-node.ts';
+import { listenOnLoopback } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const MAIN = join(ROOT, 'src/main.ts');
@@ -20,11 +19,10 @@ const LISTING = join(import.meta.dirname, 'list-loads.ts');
 
 const node = await startFakeNode(0, serve(0));
 t.teardown(() => node.close());
-const directory = mkdtempSync(join(tmpdir(), 'kvorum-loads-'));
-t.teardown(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory(t);
 
 type Start = {
-  readonly code: number;
+  readonly code: number | null;
   readonly complaint: string;
   /** What the main thread loaded: files from the root of the project, and packages. */
   readonly loads: readonly string[];
@@ -32,11 +30,10 @@ type Start = {
 
 /** Runs the program to its end. */
 async function start(args: readonly string[]): Promise<Start> {
-  const words = [`--import=${LISTING}`, MAIN, ...args];
-  const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(process.execPath, words, { env, stdio: ['ignore', 'ignore', 'pipe'] });
-  const [output, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
-  const [complaint = '', list = ''] = output.split(/^loaded /m);
+  const command = [process.execPath, `--import=${LISTING}`, MAIN, ...args];
+  const environment = { KVORUM_ENDPOINTS: node.endpoint };
+  const { code, errorOutput } = await new Child(command, { environment }).outcome();
+  const [complaint = '', list = ''] = errorOutput.split(/^loaded /m);
   const urls: readonly string[] = JSON.parse(list);
   const loads = urls.map((url) => (url.startsWith('file:') ? nameOf(fileURLToPath(url)) : url));
   return { code, complaint, loads };
@@ -91,10 +88,8 @@ t.test('--help loads all commands', async (t) => {
 });
 
 t.test('a busy client port is found before anything is started or written', async (t) => {
-  const busy = createServer().listen(0, '127.0.0.1');
-  await once(busy, 'listening');
-  t.teardown(() => busy.close());
-  const { port } = busy.address() as AddressInfo;
+  const busy = createServer();
+  const port = await listenOnLoopback(t, busy);
   const dataDir = join(directory, 'data');
   const client = `http://127.0.0.1:${port}`;
   const places = [`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`];

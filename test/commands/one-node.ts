@@ -1,12 +1,9 @@
 /** A real node in this process, for commands to ask. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Test } from 'tap';
 import type { Client } from '../../include/client.ts';
-import { createNode } from '../../src/kvorum.ts';
-import { freePorts } from '../free-ports.ts';
+import { clientOf } from '../node/admit/auth-fixture.ts';
+import { clusterFor } from '../test-cluster.ts';
 import { type Outcome, type RunningCommand, runCommand, startCommand } from './fake-terminal.ts';
 
 /** A node, and ways to run commands on it. */
@@ -21,17 +18,8 @@ export type OneNode = {
 
 /** Starts a cluster of one node on a free port; stopped when the test ends. */
 export async function startOneNode(t: Test): Promise<OneNode> {
-  const dataDir = await mkdtemp(join(tmpdir(), 'kvorum-'));
-  const [port = 0] = await freePorts(1);
-  const cluster = [{ id: 0, address: '127.0.0.1', port }];
-  const node = await createNode({ dataDir, cluster, id: 0 });
-  const client = node.client();
-  t.teardown(async () => {
-    await client.close();
-    await node.stop();
-    await rm(dataDir, { recursive: true, force: true });
-  });
-  const endpoint = `127.0.0.1:${port}`;
+  const [endpoint = ''] = (await clusterFor(t, 1)).endpoints;
+  const client = clientOf(t, [endpoint]);
   const environment = { KVORUM_ENDPOINTS: endpoint };
   const wordsOf = (line: string | readonly string[]): readonly string[] =>
     typeof line === 'string' ? line.split(' ') : line;

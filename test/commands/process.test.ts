@@ -1,33 +1,28 @@
 /** The CLI as a real process: streams, environment, exit codes and a piped shell. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import manifest from '../../package.json' with { type: 'json' };
+import { Child } from '../child.ts';
 import { serve, startFakeNode } from '../client/fake-node.ts';
-import { commandLine } from '../program.ts';
+import { COMMAND } from '../program.ts';
+import { until } from '../wait.ts';
 import type { Outcome } from './fake-terminal.ts';
 
 const node = await startFakeNode(0, serve(0));
 t.teardown(() => node.close());
 
+function start(args: readonly string[]): Child {
+  const environment = { KVORUM_ENDPOINTS: node.endpoint };
+  return new Child([...COMMAND, ...args], { environment, isInteractive: true });
+}
+
 /** Runs the program to its end. */
 async function kvorum(args: readonly string[], input = ''): Promise<Outcome> {
-  const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(...commandLine(args), { env });
-  let out = '';
-  let err = '';
-  child.stdout.setEncoding('utf8').on('data', (text) => {
-    out += text;
-  });
-  child.stderr.setEncoding('utf8').on('data', (text) => {
-    err += text;
-  });
-  child.stdin.on('error', () => {}); // it may end before it has read everything
-  child.stdin.end(input);
-  const [exitCode] = await once(child, 'close');
-  return { exitCode, out, err };
+  const child = start(args);
+  child.process.stdin!.end(input);
+  const { code, output, errorOutput } = await child.outcome();
+  return { exitCode: code ?? -1, out: output, err: errorOutput };
 }
 
 for (const word of ['version', '--version']) t.test(word, (t) => tellsVersion(t, word));
@@ -105,31 +100,26 @@ t.test('a hundred lines of a shell share one connection', async (t) => {
   const before = node.requests.length;
   const running = kvorum(['shell'], lines);
   let most = 0;
-  while (node.requests.length < before + 100) {
+  await until(() => {
+    if (node.requests.length >= before + 100) return true;
     most = Math.max(most, node.connectionCount());
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+    return false;
+  });
   t.equal(most, 1);
   t.equal((await running).out, 'OK\n'.repeat(100));
 });
 
 t.test('a finished command does not wait for the end of stdin', async (t) => {
-  const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(...commandLine(['txn']), { env });
-  t.teardown(() => child.kill('SIGKILL'));
-  child.stdin.write('bogus\n');
-  const [exitCode] = await once(child, 'close');
-  t.equal(exitCode, 3);
+  const child = start(['txn']).endWith(t);
+  child.process.stdin!.write('bogus\n');
+  t.equal((await child.ended).code, 3);
 });
 
 t.test('the process exits with 141 when its stdout is closed', async (t) => {
-  const env = { ...process.env, KVORUM_ENDPOINTS: node.endpoint };
-  const child = spawn(...commandLine(['shell']), { env });
-  child.stdin.on('error', () => {});
-  child.stdin.write('get a\n');
-  await once(child.stdout, 'data');
-  child.stdout.destroy();
-  child.stdin.write('get a\n'.repeat(10));
-  const [exitCode] = await once(child, 'close');
-  t.equal(exitCode, 141);
+  const child = start(['shell']);
+  child.process.stdin!.write('get a\n');
+  await child.line(0);
+  child.process.stdout!.destroy();
+  child.process.stdin!.write('get a\n'.repeat(10));
+  t.equal((await child.ended).code, 141);
 });

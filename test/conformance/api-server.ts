@@ -1,17 +1,17 @@
 /** A real kube-apiserver (conda-forge: kubernetes-server) on loopback, and requests to it. */
 
-import { spawn } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
+import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
+import { responseTo } from '../http-client.ts';
+import { nextPoll, until } from '../wait.ts';
 
 const TOKEN = 'let-me-in';
 
@@ -40,12 +40,7 @@ export function startComponent(
   flags: Readonly<Record<string, string | number>>,
 ): void {
   const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  const child = spawn(name, words, { stdio: 'ignore' });
-  const ended = once(child, 'close');
-  t.teardown(async () => {
-    child.kill('SIGKILL');
-    await ended;
-  });
+  new Child([name, ...words]).endWith(t);
 }
 
 /** Starts an API server on a cluster's client ports. Resolves when it is ready. */
@@ -84,7 +79,11 @@ export async function startApiServer(
   // Until it is ready, the API server runs start-up hooks, and exits if one of them fails.
   for (const path of ['/api/v1/namespaces/default', '/readyz']) {
     const probe = () => open(port, 'GET', path).catch(() => undefined);
-    while ((await probe())?.resume().statusCode !== 200) await sleep(100);
+    const what = `${path} of the API server`;
+    await until(async () => (await probe())?.resume().statusCode === 200, {
+      what,
+      pause: nextPoll,
+    });
   }
   const watch: ApiServer['watch'] = async (path, onEvent) => {
     const stream = await open(port, 'GET', path);
@@ -109,19 +108,12 @@ function kubeconfigOf(port: number): object {
 }
 
 /** Sends a request. Resolves with the response before its body is read. */
-async function open(
-  port: number,
-  method: string,
-  path: string,
-  body?: object,
-): Promise<IncomingMessage> {
+function open(port: number, method: string, path: string, body?: object): Promise<IncomingMessage> {
   const text = body === undefined ? '' : JSON.stringify(body);
   const headers = {
     authorization: `Bearer ${TOKEN}`,
     'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
     'content-length': Buffer.byteLength(text),
   };
-  const sent = request({ host: '127.0.0.1', port, method, path, headers, agent }).end(text);
-  const [response] = await once(sent, 'response');
-  return response;
+  return responseTo(request({ host: '127.0.0.1', port, method, path, headers, agent }), text);
 }

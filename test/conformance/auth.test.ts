@@ -2,8 +2,9 @@
 
 import { Etcd3 } from 'etcd3';
 import t from 'tap';
+import type { Outcome } from '../child.ts';
 import { needs } from '../requirements.ts';
-import { etcdctl, type Outcome, PATIENT } from './etcdctl.ts';
+import { etcdctl, PATIENT } from './etcdctl.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
 /** The commands to run in order, each with its stdin. */

@@ -3,15 +3,15 @@
  * etcd's tools accept. Clients must see no difference.
  */
 
-import { cp, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createCluster, NodeProcess, runCommand } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { needs } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { etcdctl, PATIENT, startEtcdctl } from './etcdctl.ts';
-import { startEtcd, startEtcdProcess } from './servers.ts';
+import { startEtcd, startEtcdProcess, urlFlags } from './servers.ts';
 
 t.setTimeout(240_000);
 
@@ -89,8 +89,7 @@ async function hashOf(endpoint: string, flags: readonly string[]): Promise<strin
  * Starts an etcd with HISTORY, most of it only in its WAL, and records its output for QUESTIONS.
  */
 async function startWithHistory(t: Test) {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const [data = '', backup = ''] = ['data', 'backup'].map((name) => join(directory, name));
   const late = ['--backend-batch-interval=1h', '--backend-batch-limit=1000000'];
   const etcd = await startEtcdProcess(t, ['--data-dir', data, ...late]);
@@ -114,14 +113,15 @@ async function moveInAndOut(t: Test, { etcd, answers, hash, backup: old }: Histo
   t.strictSame(said.split(', ').slice(0, 3), status.split(', ').slice(0, 3));
   await must(['snapshot', 'restore', old, '--id', '0', '--data-dir', 'node-0'], directory);
   const node = await cluster.start(0);
-  await node.waitFor((line) => line.event === 'gateway started');
+  await node.logged('gateway started');
   await cluster.leader();
   const kvorum = `127.0.0.1:${port}`;
   t.strictSame(await run(kvorum, QUESTIONS), answers);
   const watch = startEtcdctl(kvorum, ['watch', '--rev=8', '--prefix', '']);
   const past = 'DELETE\nb\n\nPUT\nb\n2\nPUT\nc\n1\nDELETE\nc\n\nPUT\nc\n2\nDELETE\nb\n\n';
-  t.equal(await watch.until(({ length }) => length >= past.length), past, 'a watch resumes');
-  watch.child.kill();
+  await watch.until(() => watch.output.length >= past.length);
+  t.equal(watch.output, past, 'a watch resumes');
+  watch.kill('SIGTERM');
   t.match(await logIn(kvorum), ['get a\na\n4\n']);
 
   // Export, with etcdctl and with kvorum.
@@ -154,21 +154,20 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
   const [port = 0, peer = 0] = await freePorts(2);
   const [kvorum, peers] = [`127.0.0.1:${port}`, `http://127.0.0.1:${peer}`];
   const flagsFor = (path: string): string[] => [
-    ...['etcd', `--data-dir=${path}`, '--log-outputs=stdout', `--listen-peer-urls=${peers}`],
-    ...[`--listen-client-urls=http://${kvorum}`, `--advertise-client-urls=http://${kvorum}`],
-    `--initial-advertise-peer-urls=${peers}`,
+    ...['etcd', `--data-dir=${path}`, '--log-outputs=stdout'],
+    ...urlFlags(`http://${kvorum}`, peers),
   ];
   const start = async (path: string): Promise<NodeProcess> => {
-    const node = new NodeProcess(0, `127.0.0.1:${peer}`, flagsFor(path), directory);
-    t.teardown(() => stop(node));
-    await node.waitFor((line) => line.event === 'gateway started');
+    const node = new NodeProcess(flagsFor(path), directory);
+    t.teardown(() => node.stop('SIGTERM'));
+    await node.logged('gateway started');
     await node.untilTold(/^Imported .*\n/m);
     t.match(node.errorOutput, /^Imported .*\/member at revision 13; etcd's files are left/m);
     return node;
   };
   const running = await runCommand(flagsFor(data));
   t.match(running, { code: 1, errorOutput: /etcd is running \(process \d+\) and holds .*: stop/ });
-  await etcd.kill('SIGKILL');
+  await etcd.child.stop('SIGKILL');
   const copy = `${data}.copy`;
   await cp(data, copy, { recursive: true });
 
@@ -176,25 +175,20 @@ async function takeOver(t: Test, { etcd, directory, data, answers }: History): P
   const first = await start(data);
   t.strictSame(await run(kvorum, QUESTIONS), answers);
   t.match(await logIn(kvorum), ['get a\na\n4\n'], 'plaintext passwords in the WAL work');
-  await stop(first);
+  await first.stop('SIGTERM');
 
   // After a graceful stop, the data is in etcd's database.
-  await (await startEtcdProcess(t, ['--data-dir', copy])).kill('SIGTERM');
+  await (await startEtcdProcess(t, ['--data-dir', copy])).child.stop('SIGTERM');
   const second = await start(copy);
   t.strictSame(await run(kvorum, QUESTIONS), answers);
-  await stop(second);
+  await second.stop('SIGTERM');
 
   // If etcd writes to the directory again, kvorum must not ignore that.
   const back = await startEtcdProcess(t, ['--data-dir', copy]);
   await run(back.endpoint, 'put a 5');
-  await back.kill('SIGTERM');
+  await back.child.stop('SIGTERM');
   const refused = await runCommand(flagsFor(copy));
   t.match(refused, { code: 1, errorOutput: /etcd has run in .* since kvorum imported it/ });
-}
-
-async function stop(node: NodeProcess): Promise<void> {
-  node.kill('SIGTERM');
-  await node.ended;
 }
 
 t.test('an etcd cluster moves to kvorum', needs('etcd', 'etcdctl'), async (t) => {

@@ -1,15 +1,14 @@
 /** etcd and etcdctl accept certificates from `kvorum cert`. Needs an installed etcd. */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
+import { Child } from '../child.ts';
 import { runCommand } from '../commands/fake-terminal.ts';
 import { freePorts } from '../free-ports.ts';
 import { needs } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { urlFlags } from './servers.ts';
 
 const MEMBERS = ['m1', 'm2'];
 
@@ -30,41 +29,19 @@ async function startSecured(t: Test, directory: string, certs: string): Promise<
   const cluster = MEMBERS.map((name, slot) => `${name}=${url(slot + MEMBERS.length)}`).join(',');
   const started = MEMBERS.map(async (name, slot) => {
     const [client, peer] = [url(slot), url(slot + MEMBERS.length)];
-    const child = spawn(
-      'etcd',
-      [
-        ...['--name', name, '--data-dir', join(directory, name), '--logger', 'zap'],
-        ...['--listen-client-urls', client, '--advertise-client-urls', client],
-        ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-        ...['--initial-cluster', cluster],
-        ...[...tlsFlags(certs, name, ''), ...tlsFlags(certs, name, 'peer-')],
-      ],
-      { stdio: ['ignore', 'ignore', 'pipe'] },
-    );
-    t.teardown(() => end(child));
-    const lines: string[] = [];
-    for await (const line of createInterface({ input: child.stderr })) {
-      lines.push(line);
-      if (line.includes('serving client traffic securely')) {
-        child.stderr.resume();
-        return client;
-      }
-    }
-    throw new Error(`etcd ended: ${lines.slice(-5).join('\n')}`);
+    const child = new Child([
+      ...['etcd', '--name', name, '--data-dir', join(directory, name), '--logger', 'zap'],
+      ...[...urlFlags(client, peer), '--initial-cluster', cluster],
+      ...[...tlsFlags(certs, name, ''), ...tlsFlags(certs, name, 'peer-')],
+    ]);
+    await child.endWith(t).printed('serving client traffic securely');
+    return client;
   });
   return Promise.all(started);
 }
 
-async function end(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null) return;
-  const ended = once(child, 'exit');
-  child.kill('SIGKILL');
-  await ended;
-}
-
 t.test('etcd and etcdctl use the certificates for mTLS', needs('etcd', 'etcdctl'), async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-certificates-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const certs = join(directory, 'certs');
   const people = [...MEMBERS.map((name) => ['--server', name]), ['--client', 'alice']];
   for (const words of [['init'], ...people.map((person) => ['issue', ...person])]) {

@@ -1,55 +1,44 @@
 /** kvorum as a discovery service, with which etcd and kvorum members bootstrap a cluster. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { text as readText } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
+import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
-import { temporaryDirectory } from '../kvstore/map/map-homes.ts';
 import { COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';
-import { startGateways } from './servers.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { nextPoll } from '../wait.ts';
+import { startGateways, urlFlags, urlOf } from './servers.ts';
 
 /** The command that starts a member of each implementation. */
 const PROGRAMS = { etcd: ['etcd'], kvorum: [...COMMAND, 'etcd'] } as const;
 
-type Member = { readonly process: ChildProcess; readonly client: string };
+type Member = { readonly child: Child; readonly client: string };
 
 /** Starts a member with only a discovery URL. */
 async function startMember(
   t: Test,
-  [file, ...words]: readonly string[],
+  program: readonly string[],
   name: string,
   discovery: string,
 ): Promise<Member> {
-  const directory = await temporaryDirectory(t);
-  const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-  const args = [
-    ...['--name', name, '--data-dir', directory, '--discovery', discovery],
-    ...['--discovery-fallback', 'exit'],
-    ...['--listen-client-urls', client!, '--advertise-client-urls', client!],
-    ...['--listen-peer-urls', peer!, '--initial-advertise-peer-urls', peer!],
-  ];
-  const child = spawn(file!, [...words, ...args], { stdio: ['ignore', 'ignore', 'pipe'] });
-  t.teardown(async () => {
-    if (child.exitCode !== null || !child.kill('SIGKILL')) return;
-    await once(child, 'exit');
-  });
-  return { process: child, client: client! };
+  const [client = '', peer = ''] = (await freePorts(2)).map(urlOf);
+  const child = new Child([
+    ...[...program, '--name', name, '--data-dir', temporaryDirectory(t), '--discovery', discovery],
+    ...['--discovery-fallback', 'exit', ...urlFlags(client, peer)],
+  ]);
+  return { child: child.endWith(t), client };
 }
 
 /** The names of a cluster's members, once it serves. */
-async function namesAt({ client, process }: Member): Promise<string[]> {
-  for (;;) {
+function namesAt({ client, child }: Member): Promise<string[]> {
+  const findNames = async () => {
     const init = { method: 'POST', body: '{}' };
     const answer = await fetch(`${client}/v3/cluster/member/list`, init).catch(() => undefined);
-    if (answer?.ok === true) {
-      const { members } = (await answer.json()) as { members: { name: string }[] };
-      if (members.every(({ name }) => name !== undefined)) return members.map(({ name }) => name);
-    }
-    if (process.exitCode !== null) throw new Error('a member ended');
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+    if (!answer?.ok) return undefined;
+    const { members } = (await answer.json()) as { members: { name: string }[] };
+    return members.every(({ name }) => name !== undefined) && members.map(({ name }) => name);
+  };
+  return child.until(findNames, { what: 'the names of all members', pause: nextPoll });
 }
 
 t.setTimeout(120_000);
@@ -65,14 +54,9 @@ for (const [whose, program] of Object.entries(PROGRAMS)) {
       const [one, two] = await Promise.all(starts);
       for (const member of [one!, two!]) {
         t.strictSame((await namesAt(member)).sort(), ['one', 'two']);
-        member.process.stderr?.resume();
       }
       const late = await startMember(t, program, 'three', url);
-      const [said] = await Promise.all([
-        readText(late.process.stderr!),
-        once(late.process, 'exit'),
-      ]);
-      t.match(said, /discovery: cluster is full/);
+      t.match((await late.child.outcome()).errorOutput, /discovery: cluster is full/);
     },
   );
 }

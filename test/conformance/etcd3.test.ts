@@ -3,6 +3,7 @@
 import { Etcd3, Range } from 'etcd3';
 import t, { type Test } from 'tap';
 import { needs } from '../requirements.ts';
+import { until } from '../wait.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
 function open(t: Test, endpoint: string): Etcd3 {
@@ -122,8 +123,7 @@ async function locksAndElections(t: Test, client: Etcd3): Promise<void> {
   t.equal(await election.leader(), 'first');
   const observer = await election.observe();
   await campaign.proclaim('changed');
-  while (observer.leader() !== 'changed')
-    await new Promise((resolve) => observer.once('change', resolve));
+  await until(() => observer.leader() === 'changed');
   await observer.cancel();
   await campaign.resign();
   t.equal(await election.leader(), undefined);

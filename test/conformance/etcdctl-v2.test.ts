@@ -1,8 +1,7 @@
 /** etcdctl in v2 mode prints the same against kvorum as against etcd. Needs both programs. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import t, { type Test } from 'tap';
+import { Child } from '../child.ts';
 import { etcdctl } from '../commands/etcdctl/real-etcdctl.ts';
 import { needs } from '../requirements.ts';
 import { startEtcd, startGateways } from './servers.ts';
@@ -94,16 +93,10 @@ function show(text: string, port: number): string {
 async function tryExecWatch(t: Test, port: number): Promise<void> {
   const endpoints = ['--endpoints', `http://127.0.0.1:${port}`];
   const words = [...endpoints, 'exec-watch', '--recursive', '/new', '--', 'echo', 'changed'];
-  const env = { ...process.env, ETCDCTL_API: '2' };
-  const child = spawn('etcdctl', words, { env });
-  let told = '';
-  child.stdout.on('data', (chunk: Buffer) => {
-    told += chunk.toString();
-  });
-  while (told === '') await etcdctl([...endpoints, 'set', '/new', '1'], '', port, '2');
-  t.match(told, /^changed\n/);
-  child.kill();
-  await once(child, 'close');
+  const child = new Child(['etcdctl', ...words], { environment: { ETCDCTL_API: '2' } });
+  const pause = () => etcdctl([...endpoints, 'set', '/new', '1'], '', port, '2');
+  t.match(await child.until(() => child.output, { pause }), /^changed\n/);
+  await child.stop('SIGTERM');
 }
 
 t.setTimeout(120_000);

@@ -1,8 +1,9 @@
 /** Debian's etcdctl prints the same against kvorum as against etcd. */
 
 import t, { type Test } from 'tap';
+import type { Outcome } from '../child.ts';
 import { needs } from '../requirements.ts';
-import { etcdctl, type Outcome, startEtcdctl } from './etcdctl.ts';
+import { etcdctl, startEtcdctl } from './etcdctl.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
 /** The commands to run in order, each with its stdin. */
@@ -120,14 +121,13 @@ t.test('a watch prints events as they come', needs('etcd', 'etcdctl'), async (t)
   const endpoint = clientEndpoints[0] ?? '';
   const watch = startEtcdctl(endpoint, ['watch', '--prefix', '/app/', '--prev-kv', '--rev=2']);
   await etcdctl(endpoint, ['put', '/app/a', '1']);
-  await watch.until((output) => output.endsWith('/app/a\n1\n'));
+  await watch.until(() => watch.output.endsWith('/app/a\n1\n'));
   await etcdctl(endpoint, ['put', '/app/a', '2']);
   await etcdctl(endpoint, ['put', '/other', '2']);
   await etcdctl(endpoint, ['del', '/app/a']);
-  const output = await watch.until((text) => text.endsWith('DELETE\n/app/a\n2\n/app/a\n\n'));
-  t.equal(output, 'PUT\n/app/a\n1\nPUT\n/app/a\n1\n/app/a\n2\nDELETE\n/app/a\n2\n/app/a\n\n');
-  watch.child.kill('SIGINT');
-  await watch.ended;
+  await watch.until(() => watch.output.endsWith('DELETE\n/app/a\n2\n/app/a\n\n'));
+  t.equal(watch.output, 'PUT\n/app/a\n1\nPUT\n/app/a\n1\n/app/a\n2\nDELETE\n/app/a\n2\n/app/a\n\n');
+  await watch.stop('SIGINT');
 });
 
 t.test(
@@ -176,15 +176,14 @@ async function mirrorIsKept(t: Test): Promise<void> {
   const mirror = startEtcdctl(endpoint, ['make-mirror', '--prefix=/m/', etcd]);
   const arrived = async (key: string): Promise<void> => {
     while ((await etcdctl(etcd, ['get', key])).output === '') {
-      if (mirror.child.exitCode !== null) throw new Error((await mirror.ended).errorOutput);
+      if (!mirror.isRunning) throw new Error((await mirror.outcome()).errorOutput);
     }
   };
   await arrived('/m/a');
   await etcdctl(endpoint, ['put', '/m/b', '2']);
   await arrived('/m/b');
   t.equal((await etcdctl(etcd, ['get', '--prefix', '/m/'])).output, '/m/a\n1\n/m/b\n2\n');
-  mirror.child.kill('SIGKILL');
-  await mirror.ended;
+  await mirror.stop('SIGKILL');
 }
 
 async function leaseLives(t: Test): Promise<void> {
@@ -195,7 +194,7 @@ async function leaseLives(t: Test): Promise<void> {
   t.match(id, /./, granted.output);
   await etcdctl(endpoint, ['put', 'k', 'v', `--lease=${id}`]);
   const alive = startEtcdctl(endpoint, ['lease', 'keep-alive', id]);
-  await alive.until((output) => output.includes(`lease ${id} keepalived with TTL(60)`));
+  await alive.until(() => alive.output.includes(`lease ${id} keepalived with TTL(60)`));
   const left = await etcdctl(endpoint, ['lease', 'timetolive', id, '--keys']);
   t.match(
     left.output,
@@ -205,29 +204,26 @@ async function leaseLives(t: Test): Promise<void> {
   t.equal((await etcdctl(endpoint, ['lease', 'list'])).output, `found 1 leases\n${id}\n`);
   t.equal((await etcdctl(endpoint, ['lease', 'revoke', id])).output, `lease ${id} revoked\n`);
   t.equal((await etcdctl(endpoint, ['get', 'k'])).output, '');
-  alive.child.kill('SIGKILL');
-  await alive.ended;
+  await alive.stop('SIGKILL');
 }
 
 async function contestsAreWaitedFor(t: Test): Promise<void> {
   const { clientEndpoints } = await startGateways(t);
   const endpoint = clientEndpoints[0] ?? '';
   const first = startEtcdctl(endpoint, ['lock', 'name']);
-  await first.until((output) => output.startsWith('name/'));
+  await first.until(() => first.output.startsWith('name/'));
   const second = startEtcdctl(endpoint, ['lock', 'name', 'echo', 'held']);
-  first.child.kill('SIGINT');
-  t.equal((await second.ended).output, 'held\n');
+  first.kill('SIGINT');
+  t.equal((await second.outcome()).output, 'held\n');
   await first.ended;
 
   const leader = startEtcdctl(endpoint, ['elect', 'post', 'one']);
-  await leader.until((output) => output.endsWith('one\n'));
+  await leader.until(() => leader.output.endsWith('one\n'));
   const observer = startEtcdctl(endpoint, ['elect', '-l', 'post']);
-  await observer.until((output) => output.endsWith('one\n'));
+  await observer.until(() => observer.output.endsWith('one\n'));
   const next = startEtcdctl(endpoint, ['elect', 'post', 'two']);
-  leader.child.kill('SIGINT');
-  await observer.until((output) => output.endsWith('two\n'));
-  next.child.kill('SIGINT');
-  await next.ended;
-  observer.child.kill('SIGKILL');
-  await observer.ended;
+  leader.kill('SIGINT');
+  await observer.until(() => observer.output.endsWith('two\n'));
+  await next.stop('SIGINT');
+  await observer.stop('SIGKILL');
 }

@@ -13,6 +13,7 @@ import {
 } from '../../src/etcd/schema/kv.ts';
 import { LeaseGrantRequest } from '../../src/etcd/schema/lease.ts';
 import { needs } from '../requirements.ts';
+import { until } from '../wait.ts';
 import { envelope, GrpcClient, type Told } from './grpc-client.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
@@ -219,10 +220,7 @@ t.test(
     t.equal(second.code, '4');
     t.equal(second.message, 'context deadline exceeded');
     const prefix = { key: Buffer.from('a/'), range_end: Buffer.from('a0') };
-    for (;;) {
-      const { count } = await client.call(KVService.Range, prefix);
-      if (count === 1) break;
-    }
+    await until(async () => (await client.call(KVService.Range, prefix)).count === 1);
     client.close();
   },
 );

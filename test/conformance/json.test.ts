@@ -2,7 +2,9 @@
 
 import { request as httpRequest } from 'node:http';
 import t, { type Test } from 'tap';
+import { answerTo } from '../http-client.ts';
 import { needs } from '../requirements.ts';
+import { until } from '../wait.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
 /** Selects the response format of the etcd release under comparison. */
@@ -142,19 +144,8 @@ const REQUESTS: readonly Asked[] = [
 
 function ask(endpoint: string, { path, body, method = 'POST', headers }: Asked): Promise<Told> {
   const [host, port] = endpoint.split(':');
-  return new Promise((resolve, reject) => {
-    const call = httpRequest({ host, port, path, method, headers }, (reply) => {
-      let text = '';
-      reply.on('data', (chunk: Buffer) => {
-        text += chunk.toString();
-      });
-      reply.on('end', () => {
-        resolve({ status: reply.statusCode ?? 0, headers: reply.headers, text });
-      });
-    });
-    call.on('error', reject);
-    call.end(typeof body === 'object' ? JSON.stringify(body) : body);
-  });
+  const call = httpRequest({ host, port, path, method, headers });
+  return answerTo(call, typeof body === 'object' ? JSON.stringify(body) : body);
 }
 
 /** Returns the parts of a response that are compared. */
@@ -242,7 +233,6 @@ function byWatch(lines: readonly string[]): string[] {
 function openWatch(endpoint: string, requests: readonly object[]) {
   const [host, port] = endpoint.split(':');
   const lines: string[] = [];
-  let tell = (): void => {};
   const call = httpRequest({ host, port, path: '/v3/watch', method: 'POST' }, (reply) => {
     let rest = '';
     reply.on('error', () => undefined);
@@ -250,7 +240,6 @@ function openWatch(endpoint: string, requests: readonly object[]) {
       const parts = `${rest}${chunk}`.split('\n');
       rest = parts.pop() ?? '';
       lines.push(...parts);
-      tell();
     });
   });
   call.on('error', () => undefined);
@@ -258,11 +247,7 @@ function openWatch(endpoint: string, requests: readonly object[]) {
   return {
     close: () => call.destroy(),
     until: async (isEnough: (lines: readonly string[]) => boolean): Promise<string[]> => {
-      while (!isEnough(lines)) {
-        await new Promise<void>((resolve) => {
-          tell = resolve;
-        });
-      }
+      await until(() => isEnough(lines), { what: `the lines ${isEnough}` });
       return lines;
     },
   };

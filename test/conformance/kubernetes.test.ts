@@ -7,6 +7,7 @@
 import t, { type Test } from 'tap';
 import { runCommand } from '../cluster/processes.ts';
 import { needs } from '../requirements.ts';
+import { until } from '../wait.ts';
 import { type ApiServer, type Ask, startApiServer } from './api-server.ts';
 import { startGateways } from './servers.ts';
 
@@ -23,29 +24,17 @@ type List = {
 /** Follows all config maps from a revision on. */
 async function follow(api: ApiServer, from: string) {
   const seen: { readonly type: string; readonly object: ConfigMap }[] = [];
-  let told = (): void => {};
-  await api.watch<(typeof seen)[number]>(`${MAPS}?watch=1&resourceVersion=${from}`, (event) => {
-    seen.push(event);
-    told();
-  });
-  const until = async (count: number): Promise<void> => {
-    while (seen.length < count) {
-      await new Promise<void>((resolve) => {
-        told = resolve;
-      });
-    }
-  };
-  return { seen, until };
+  await api.watch<(typeof seen)[number]>(`${MAPS}?watch=1&resourceVersion=${from}`, (event) =>
+    seen.push(event),
+  );
+  return { seen, until: (count: number) => until(() => seen.length >= count) };
 }
 
 const mapOf = (name: string) => ({ metadata: { name }, data: { name } });
 
 /** Creates an object, retrying after a lost response. A retry may find that it already exists. */
 async function create(ask: Ask, name: string): Promise<void> {
-  for (;;) {
-    const { status } = await ask('POST', MAPS, mapOf(name));
-    if (status === 201 || status === 409) return;
-  }
+  await until(async () => [201, 409].includes((await ask('POST', MAPS, mapOf(name))).status));
 }
 
 /** Finds a client that creates objects without end, and stops it while a Lease is being renewed. */

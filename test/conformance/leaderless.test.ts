@@ -5,6 +5,7 @@ import t from 'tap';
 import { encode } from '../../src/etcd/protobuf/encode.ts';
 import { PutRequest, RangeRequest } from '../../src/etcd/schema/kv.ts';
 import { WatchCreateRequest, WatchRequest } from '../../src/etcd/schema/watch.ts';
+import { until } from '../wait.ts';
 import { envelope, GrpcClient } from './grpc-client.ts';
 import { startGateways } from './servers.ts';
 
@@ -49,13 +50,13 @@ t.test('without a leader, hasleader calls fail and other calls wait', async (t) 
   await Promise.all([cluster.kill(1), cluster.kill(2)]);
 
   t.equal(await demanding.ended, '14', 'the stream ends by itself');
-  for (;;) {
-    const { code, message } = await grpc.ask(`${KV}/Range`, range(true), { hasleader: 'true' });
-    if (code === '0') continue; // the node has not noticed yet
-    t.equal(code, '14');
-    t.equal(message, 'etcdserver: no leader');
-    break;
-  }
+  // The node may not have noticed yet.
+  const { code, message } = await until(async () => {
+    const told = await grpc.ask(`${KV}/Range`, range(true), { hasleader: 'true' });
+    return told.code !== '0' && told;
+  });
+  t.equal(code, '14');
+  t.equal(message, 'etcdserver: no leader');
   t.equal((await grpc.ask(`${KV}/Range`, range(true))).code, '0', 'a local read needs no leader');
   const [late, later] = await Promise.all([
     grpc.ask(`${KV}/Put`, put),
@@ -68,6 +69,6 @@ t.test('without a leader, hasleader calls fail and other calls wait', async (t) 
 
   await Promise.all([cluster.start(1), cluster.start(2)]);
   const told = new Promise((resolve) => patient.stream.once('data', resolve));
-  for (;;) if ((await grpc.ask(`${KV}/Put`, put)).code === '0') break;
+  await until(async () => (await grpc.ask(`${KV}/Put`, put)).code === '0');
   await told;
 });

@@ -1,8 +1,10 @@
 /** etcdctl's maintenance commands: a full store, its alarm, hashes and defragmentation. */
 
 import t, { type Test } from 'tap';
+import type { Outcome } from '../child.ts';
 import { needs } from '../requirements.ts';
-import { etcdctl, type Outcome } from './etcdctl.ts';
+import { until } from '../wait.ts';
+import { etcdctl } from './etcdctl.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
 t.setTimeout(240_000);
@@ -71,12 +73,9 @@ async function compare(t: Test): Promise<void> {
   }
   // Two such values exceed the quota of either server. kvorum notices slightly later.
   for (const endpoint of endpoints) {
-    for (;;) {
-      const put = await etcdctl(endpoint, ['put', 'large'], LARGE);
-      if (put.code === 0) continue;
-      t.match(put.errorOutput, 'Error: etcdserver: mvcc: database space exceeded\n');
-      break;
-    }
+    const put = () => etcdctl(endpoint, ['put', 'large'], LARGE);
+    const { errorOutput } = await until(() => put().then((each) => each.code !== 0 && each));
+    t.match(errorOutput, 'Error: etcdserver: mvcc: database space exceeded\n');
   }
   const deletion = 'ver("a") > "7"\n\nput a 1\n\n\n';
   for (const command of FULL) {

@@ -1,8 +1,9 @@
 /** Debian's Python clients for v3 and v2 get the same results from kvorum as from etcd. */
 
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
+import { Child } from '../child.ts';
 import { findProgram, needsAll, type SkipOptions } from '../requirements.ts';
 import { startEtcd, startGateways } from './servers.ts';
 
@@ -11,16 +12,8 @@ const PYTHON = '/usr/bin/python3';
 
 const SCRIPT = join(import.meta.dirname, 'python-clients.py');
 
-function run(library: string, endpoint: string): Promise<string> {
-  const child = spawn(PYTHON, [SCRIPT, library, ...endpoint.split(':')], {
-    // The library's threads sometimes print errors on exit.
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
-  let text = '';
-  child.stdout.on('data', (chunk: Buffer) => {
-    text += chunk.toString();
-  });
-  return new Promise((resolve) => child.once('close', () => resolve(text)));
+async function run(library: string, endpoint: string): Promise<string> {
+  return (await new Child([PYTHON, SCRIPT, library, ...endpoint.split(':')]).outcome()).output;
 }
 
 function needsLibrary(library: string): SkipOptions {

@@ -1,11 +1,10 @@
 /** After a takeover, kvorum holds exactly what etcd held, although etcd logged rejected writes. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { needs } from '../requirements.ts';
-import { startEtcdProcess, takeOver } from './servers.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { startAsEtcd, startEtcdProcess } from './servers.ts';
 
 t.setTimeout(120_000);
 
@@ -78,15 +77,14 @@ async function read(endpoint: string): Promise<Json> {
 
 for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
   t.test(`rejected writes stay rejected after etcd got ${signal}`, needs('etcd'), async (t) => {
-    const directory = await mkdtemp(join(tmpdir(), 'kvorum-take-over-'));
-    t.teardown(() => rm(directory, { recursive: true, force: true }));
+    const directory = temporaryDirectory(t);
     const etcd = await startEtcdProcess(t, [
       ...[`--data-dir=${join(directory, 'data')}`, '--bcrypt-cost=4'],
       ...['--backend-batch-interval=1h', '--backend-batch-limit=1000000'],
     ]);
     await write(t, etcd.endpoint);
     const expected = await read(etcd.endpoint);
-    await etcd.kill(signal);
-    t.strictSame(await read((await takeOver(t, directory)).endpoint), expected);
+    await etcd.child.stop(signal);
+    t.strictSame(await read((await startAsEtcd(t, directory)).endpoint), expected);
   });
 }

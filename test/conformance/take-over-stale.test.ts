@@ -1,28 +1,28 @@
 /** After a takeover, the operator learns that copies of etcd's database are no backups. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { runCommand } from '../commands/fake-terminal.ts';
 import { needs } from '../requirements.ts';
-import { startEtcdProcess, takeOver } from './servers.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { startAsEtcd, startEtcdProcess } from './servers.ts';
 
 t.setTimeout(240_000);
 
 const EVENT = "etcd's database is no longer updated";
 
 t.test('every start and `status` warn until the file is gone', needs('etcd'), async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-take-over-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
-  await (await startEtcdProcess(t, [`--data-dir=${join(directory, 'data')}`])).kill('SIGTERM');
+  const directory = temporaryDirectory(t);
+  await (await startEtcdProcess(t, [`--data-dir=${join(directory, 'data')}`])).child.stop(
+    'SIGTERM',
+  );
   const start = async (isStale: boolean) => {
-    const started = await takeOver(t, directory);
+    const started = await startAsEtcd(t, directory);
     const warning = started.node.lines.find(({ event }) => event === EVENT);
     t.equal(warning?.path, isStale ? join('data', 'member', 'snap', 'db') : undefined);
     const stop = async (): Promise<void> => {
-      started.node.kill('SIGTERM');
-      await started.node.ended;
+      await started.node.stop('SIGTERM');
     };
     const status = async (format: string): Promise<string> =>
       (await runCommand(['status', '--endpoints', started.endpoint, '-w', format])).out;

@@ -1,12 +1,12 @@
 /** After a takeover, kvorum holds the v2 keys that etcd held, with their indexes and TTLs. */
 
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { createRandom } from '../../src/base/random.ts';
 import { needs } from '../requirements.ts';
-import { startEtcdProcess, takeOver } from './servers.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { startAsEtcd, startEtcdProcess } from './servers.ts';
 
 t.setTimeout(600_000);
 
@@ -88,12 +88,6 @@ async function read(endpoint: string): Promise<unknown> {
   });
 }
 
-async function directoryOf(t: Test): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-take-over-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
-  return directory;
-}
-
 const startEtcdIn = (t: Test, directory: string, ...flags: string[]) =>
   startEtcdProcess(t, [`--data-dir=${join(directory, 'data')}`, '--enable-v2', ...flags]);
 
@@ -103,7 +97,7 @@ for (const [seed, name, snapshotCount] of [
   [3, 'in several Raft snapshots, of which the latest is corrupt', 40],
 ] as const) {
   t.test(`v2 keys that are ${name}`, needs('etcd'), async (t) => {
-    const directory = await directoryOf(t);
+    const directory = temporaryDirectory(t);
     const etcd = await startEtcdIn(t, directory, `--snapshot-count=${snapshotCount}`);
     await write(etcd.endpoint, seed);
     await advanceIndex(etcd.endpoint);
@@ -111,13 +105,13 @@ for (const [seed, name, snapshotCount] of [
     await send(etcd.endpoint, 'PUT', '/v2/keys/leader?value=one&ttl=3000');
     const expected = await read(etcd.endpoint);
     const { index } = await send(etcd.endpoint, 'GET', '/v2/keys/');
-    await etcd.kill('SIGKILL');
+    await etcd.child.stop('SIGKILL');
     const snap = join(directory, 'data', 'member', 'snap');
     const snapshots = (await readdir(snap)).filter((file) => file.endsWith('.snap')).sort();
     t.equal(snapshots.length > 0, seed > 1);
     if (seed === 3) await writeFile(join(snap, snapshots.at(-1)!), 'torn');
 
-    const { endpoint } = await takeOver(t, directory, ['--enable-v2']);
+    const { endpoint } = await startAsEtcd(t, directory, ['--enable-v2']);
     t.strictSame(await read(endpoint), expected);
     const wait = (from: number) =>
       send(endpoint, 'GET', `/v2/keys/leader?wait=true&waitIndex=${from}`);
@@ -132,12 +126,12 @@ t.test(
   'an imported TTL expires, and a path that is too long is reported',
   needs('etcd'),
   async (t) => {
-    const directory = await directoryOf(t);
+    const directory = temporaryDirectory(t);
     const etcd = await startEtcdIn(t, directory);
     await send(etcd.endpoint, 'PUT', `/v2/keys/${'x'.repeat(2_000)}?value=1`);
     const { index } = await send(etcd.endpoint, 'PUT', '/v2/keys/brief?value=1&ttl=5');
-    await etcd.kill('SIGKILL');
-    const { endpoint, node } = await takeOver(t, directory, ['--enable-v2']);
+    await etcd.child.stop('SIGKILL');
+    const { endpoint, node } = await startAsEtcd(t, directory, ['--enable-v2']);
     const event = await send(endpoint, 'GET', `/v2/keys/brief?wait=true&waitIndex=${index + 1}`);
     t.match(event, { action: 'expire' });
     t.match(node.errorOutput, /1 of etcd's v2 keys are not imported, because a path exceeds 1800/);
@@ -145,13 +139,13 @@ t.test(
 );
 
 t.test('keys that only v2 authentication protects are not exposed', needs('etcd'), async (t) => {
-  const directory = await directoryOf(t);
+  const directory = temporaryDirectory(t);
   const etcd = await startEtcdIn(t, directory, '--bcrypt-cost=4');
   await send(etcd.endpoint, 'PUT', '/v2/keys/secret?value=1');
   await send(etcd.endpoint, 'PUT', '/v2/auth/users/root', { user: 'root', password: 'word' });
   await send(etcd.endpoint, 'PUT', '/v2/auth/enable');
-  await etcd.kill('SIGTERM');
-  const { endpoint, node } = await takeOver(t, directory, ['--enable-v2']);
+  await etcd.child.stop('SIGTERM');
+  const { endpoint, node } = await startAsEtcd(t, directory, ['--enable-v2']);
   t.match(await send(endpoint, 'GET', '/v2/keys/secret'), { errorCode: 100 });
   t.match(node.errorOutput, /v2 keys are not imported, because only v2 authentication protects/);
 });

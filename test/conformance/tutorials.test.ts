@@ -3,18 +3,16 @@
  * output, except for IDs, indexes and addresses.
  */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { Child } from '../child.ts';
 import { NodeProcess } from '../cluster/processes.ts';
 import { PATIENT_V2 } from '../commands/etcdctl/real-etcdctl.ts';
 import { startVoting } from '../examples/start-voting.ts';
 import { freePorts } from '../free-ports.ts';
 import { COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { until } from '../wait.ts';
 
 t.setTimeout(120_000);
 
@@ -39,20 +37,13 @@ class Typist {
     const patience = this.#environment.ETCDCTL_API === '2' ? PATIENT_V2.join(' ') : '';
     const etcdctl = `etcdctl() { command etcdctl ${patience} "$@"; }`;
     const script = `${etcdctl}; kvorum() { ${KVORUM} "$@"; }; ${line}`;
-    const shell = spawn('bash', ['-o', 'pipefail', '-c', script], {
-      env: { ...process.env, ...this.#environment },
-      stdio: ['ignore', 'pipe', 'pipe'],
+    const shell = new Child(['bash', '-o', 'pipefail', '-c', script], {
+      environment: this.#environment,
     });
-    let printed = '';
-    for (const output of [shell.stdout, shell.stderr]) {
-      output.on('data', (chunk: Buffer) => {
-        printed += chunk.toString();
-      });
-    }
-    const ended = once(shell, 'close');
-    while (meanwhile !== undefined && shell.exitCode === null) await this.type(meanwhile);
-    await ended;
-    return printed;
+    if (meanwhile !== undefined)
+      await until(() => !shell.isRunning, { what: line, pause: () => this.type(meanwhile) });
+    await shell.ended;
+    return shell.allOutput;
   }
 
   /** Runs command lines in order, and compares their output with the expected output. */
@@ -68,7 +59,7 @@ class Typist {
 
 /** Starts one node with etcd's flags, and with an additional port for legacy clients. */
 async function startAlone(t: Test): Promise<Record<'HOST' | 'OLD' | 'NATIVE', string>> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-tutorial-'));
+  const directory = temporaryDirectory(t);
   const places = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const [HOST = '', OLD = '', NATIVE = ''] = places;
   const [client, old, peer] = places.map((place) => `http://${place}`);
@@ -83,13 +74,8 @@ async function startAlone(t: Test): Promise<Record<'HOST' | 'OLD' | 'NATIVE', st
     ],
     ...['--initial-advertise-peer-urls', `${peer}`, '--initial-cluster', `default=${peer}`],
   ];
-  const node = new NodeProcess(0, NATIVE, flags, directory);
-  t.teardown(async () => {
-    node.kill('SIGKILL');
-    await node.ended;
-    await rm(directory, { recursive: true, force: true });
-  });
-  await node.waitFor(({ event }) => event === 'gateway started');
+  const node = new NodeProcess(flags, directory).endWith(t);
+  await node.logged('gateway started');
   return { HOST, OLD, NATIVE };
 }
 

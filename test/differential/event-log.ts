@@ -1,5 +1,6 @@
 /** Collects the events of a watch, and waits for a given revision. */
 
+import { until } from '../wait.ts';
 import type { Answer } from './steps.ts';
 
 /** An expected event counts as lost after this time. */
@@ -17,34 +18,25 @@ export class EventLog {
   #end: Answer | undefined = undefined;
   /** A revision whose events were split across batches. */
   #tornRevision = 0;
-  #wake: () => void = () => undefined;
 
   /** Adds one batch of events. */
   add(events: readonly Event[]): void {
     const last = this.#events.at(-1)?.kv.modRevision ?? 0;
     if (events[0]?.kv.modRevision === last) this.#tornRevision = last;
     this.#events.push(...events);
-    this.#wake();
   }
 
   /** Records that the server ended the watch. */
   end(why: Answer): void {
     this.#end = why;
-    this.#wake();
   }
 
   /** All events up to a revision, once one of that revision or a later one has come. */
   async until(revision: number): Promise<Answer> {
-    const deadline = Promise.withResolvers<void>();
-    const timer = setTimeout(deadline.resolve, LOST_MS);
-    let isLost = false;
-    while (!this.#isThere(revision) && !isLost) {
-      const woken = new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-      isLost = await Promise.race([woken.then(() => false), deadline.promise.then(() => true)]);
-    }
-    clearTimeout(timer);
+    const isLost = await until(() => this.#isThere(revision), { timeoutMs: LOST_MS }).then(
+      () => false,
+      () => true,
+    );
     const events = this.#events.filter((event) => event.kv.modRevision <= revision);
     return {
       events,

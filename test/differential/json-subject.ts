@@ -2,6 +2,7 @@
 
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
+import { responseTo } from '../http-client.ts';
 import { answerOf, isJson, type Json, requestOf, watchBody } from './etcd-json.ts';
 import type { Refusal, Subject, Watching } from './side.ts';
 import type { Answer, Step, WatchStep } from './steps.ts';
@@ -46,11 +47,7 @@ export class JsonSubject implements Subject {
   }
 
   #open(path: string, body: Json): Promise<IncomingMessage> {
-    return new Promise((resolve, reject) => {
-      const options = { port: this.#port, host: '127.0.0.1', path, method: 'POST' };
-      const call = httpRequest({ ...options, agent: this.#agent }, resolve);
-      call.on('error', reject);
-      call.end(JSON.stringify(body));
-    });
+    const options = { port: this.#port, host: '127.0.0.1', path, method: 'POST' };
+    return responseTo(httpRequest({ ...options, agent: this.#agent }), JSON.stringify(body));
   }
 }

@@ -1,9 +1,11 @@
 /** The two servers that a differential test compares. */
 
 import type { Test } from 'tap';
-import { temporaryDirectory } from '../kvstore/map/map-homes.ts';
-import { RealEtcd } from './etcd.ts';
+import { startEtcdProcess } from '../conformance/servers.ts';
 import { type SubjectNode, startSubjectNode } from './subject-node.ts';
+
+type Version = { readonly etcdserver: string };
+type RealEtcd = { readonly port: number; readonly version: string };
 
 /** A kvorum cluster and an etcd. Both end with the test that started them. */
 export class Servers {
@@ -24,11 +26,12 @@ export class Servers {
    * @param flags of both
    */
   static async start(test: Test, size: 1 | 3, flags: readonly string[] = []): Promise<Servers> {
-    const directory = await temporaryDirectory(test);
     const start = (): Promise<SubjectNode> => startSubjectNode(test, size, flags);
-    const [kvorum, etcd] = await Promise.all([start(), RealEtcd.start(directory, flags)]);
-    test.teardown(() => etcd.stop());
-    return new Servers(etcd, kvorum, start);
+    const [kvorum, etcd] = await Promise.all([start(), startEtcdProcess(test, flags)]);
+    const { etcdserver } = (await (
+      await fetch(`http://${etcd.endpoint}/version`)
+    ).json()) as Version;
+    return new Servers({ port: etcd.port, version: etcdserver }, kvorum, start);
   }
 
   /** The node that receives the requests. */
@@ -38,7 +41,7 @@ export class Servers {
 
   /** Starts a new cluster if a sequence has crashed the node. Returns true if it did. */
   async replaceCrashed(): Promise<boolean> {
-    if (!this.#kvorum.cluster.node(0).hasEnded) return false;
+    if (this.#kvorum.cluster.node(0).isRunning) return false;
     this.#kvorum = await this.#startKvorum();
     return true;
   }

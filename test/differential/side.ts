@@ -4,6 +4,7 @@
  * mapped to revision 1 in requests and responses.
  */
 
+import { inTime } from '../wait.ts';
 import { type Answer, mapFields, type Step, show, type WatchStep } from './steps.ts';
 
 /** A server, addressed with its real revisions. */
@@ -47,16 +48,8 @@ function shiftRevisions<T>(data: T, by: number): T {
 }
 
 /** Awaits a promise with a timeout. */
-async function inTime<T>(promise: Promise<T>, step: Step | WatchStep): Promise<T> {
-  const deadline = Promise.withResolvers<never>();
-  const timer = setTimeout(() => {
-    deadline.reject(new Error(`no answer in ${ANSWER_MS / 1_000} s to ${show(step)}`));
-  }, ANSWER_MS);
-  try {
-    return await Promise.race([promise, deadline.promise]);
-  } finally {
-    clearTimeout(timer);
-  }
+function answered<T>(promise: Promise<T>, step: Step | WatchStep): Promise<T> {
+  return inTime(promise, () => `an answer to ${show(step)}`, ANSWER_MS);
 }
 
 /** A server's state during a sequence. */
@@ -84,12 +77,12 @@ export class Side {
 
   /** Sends a step, with revisions relative to the start of the sequence. */
   async ask(step: Step): Promise<Answer> {
-    return this.#fromReal(await inTime(this.#subject.ask(this.#toReal(step)), step));
+    return this.#fromReal(await answered(this.#subject.ask(this.#toReal(step)), step));
   }
 
   /** Starts a watch, with revisions relative to the start of the sequence. */
   async watch(step: WatchStep): Promise<Watching | Refusal> {
-    const watching = await inTime(this.#subject.watch(this.#toReal(step)), step);
+    const watching = await answered(this.#subject.watch(this.#toReal(step)), step);
     if (!('until' in watching)) return watching;
     this.#watchings.push(watching);
     return {

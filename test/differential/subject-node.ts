@@ -24,7 +24,7 @@ export async function startSubjectNode(
   await Promise.all(others.map((id) => cluster.start(id)));
   if (size > 1) await cluster.leader(others);
   await cluster.start(0);
-  await cluster.node(0).waitFor((line) => line.event === 'gateway started');
+  await cluster.node(0).logged('gateway started');
   await cluster.untilVersion([0, ...others], PROTOCOL_VERSION);
   return { cluster, port };
 }

@@ -17,6 +17,7 @@ import { openPort } from '../../src/dns/listener.ts';
 import { startOneNode } from '../commands/one-node.ts';
 import { needs } from '../requirements.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
+import { until } from '../wait.ts';
 import { AskedNames, queryOf } from './ask-names.ts';
 
 const LOCAL = { host: '127.0.0.1', port: 0 };
@@ -36,21 +37,21 @@ t.test('DNS records follow registrations and removals', async (t) => {
   const resolver = new Resolver({ timeout: 1_000 });
   resolver.setServers([`127.0.0.1:${dns.port}`]);
   const ask = (name: string) => resolver.resolve4(name).catch((error) => error.code);
-  const until = async (name: string, isMeant: (found: unknown) => boolean): Promise<void> => {
-    while (!isMeant(await ask(name)));
+  const untilAnswer = async (name: string, isMeant: (found: unknown) => boolean): Promise<void> => {
+    await until(async () => isMeant(await ask(name)));
   };
 
   // There is no answer until the node has confirmed its membership.
-  await until('0.node.kvorum', (found) => `${found}` === '127.0.0.1');
+  await untilAnswer('0.node.kvorum', (found) => `${found}` === '127.0.0.1');
   t.strictSame(await ask('www.example.com'), ['1.1.1.1'], 'an existing record is served');
   const lease = await client.holdLease(60);
   const place = { address: '10.0.0.1:80', metadata: { tags: ['v2'] } };
   await registerService(client, 'services/web', place, { lease });
-  await until('v2.web.service.kvorum', (found) => `${found}` === '10.0.0.1');
+  await untilAnswer('v2.web.service.kvorum', (found) => `${found}` === '10.0.0.1');
   const [srv] = await resolver.resolveSrv('web.service.kvorum');
   t.match(srv, { port: 80, name: '0a000001.addr.kvorum' });
   await lease.release();
-  await until('web.service.kvorum', (found) => found === 'ENOTFOUND');
+  await untilAnswer('web.service.kvorum', (found) => found === 'ENOTFOUND');
 
   await t.test('dig gets the same answers', needs('dig'), async (t) => {
     const run = promisify(execFile);

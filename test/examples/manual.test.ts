@@ -11,14 +11,13 @@
  * test/packaging/packed.test.ts runs the examples of the embedding page.
  */
 
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { Child } from '../child.ts';
 import { startCluster } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { SHELL_COMMAND } from '../program.ts';
@@ -83,14 +82,8 @@ async function runShell(t: Test, command: string, { cwd, env }: Context): Promis
   if (!line.endsWith('&')) {
     return (await runFile('bash', ['-c', `exec 2>&1; ${line}`], { cwd, env })).stdout;
   }
-  const child = spawn('bash', ['-c', `exec 2>&1 ${line.slice(0, -1)}`], { cwd, env });
-  const ended = once(child, 'exit');
-  t.teardown(async () => {
-    child.kill('SIGKILL');
-    await ended;
-  });
-  const [first] = await once(createInterface({ input: child.stdout }), 'line');
-  return first;
+  const background = ['bash', '-c', `exec 2>&1 ${line.slice(0, -1)}`];
+  return new Child(background, { cwd, inherited: env, isInteractive: true }).endWith(t).line(0);
 }
 
 async function checkCommands(t: Test, block: string, context: Context): Promise<void> {
@@ -106,7 +99,7 @@ for (const page of PAGES) {
   t.test(`the examples in ${page} work as shown`, needs('etcdctl', 'curl'), async (t) => {
     const [clientPort] = await freePorts(1);
     const cluster = await startCluster(t, { attributes: { 0: `client=${clientPort}` } });
-    await cluster.node(0).waitFor(({ event }) => event === 'gateway started');
+    await cluster.node(0).logged('gateway started');
     await cluster.untilVersion([0, 1, 2], PROTOCOL_VERSION);
     const { endpoints } = cluster;
     const env = {

@@ -1,10 +1,10 @@
 /** Copies an example into a standalone project that uses the library of this source tree. */
 
-import { cp, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Test } from 'tap';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 
@@ -16,8 +16,7 @@ const PACKAGES = {
 
 /** Copies an example to where the packages resolve to the source; removed when the test ends. */
 export async function createProject(t: Test, example: string): Promise<string> {
-  const project = await mkdtemp(join(tmpdir(), 'kvorum-example-'));
-  t.teardown(() => rm(project, { recursive: true, force: true }));
+  const project = temporaryDirectory(t);
   const isOurs = (path: string): boolean => !path.includes('node_modules');
   await cp(join(root, 'examples', example), project, { recursive: true, filter: isOurs });
   await linkPackages(project);

@@ -12,12 +12,7 @@ async function openProject(t: Test): Promise<(program: string, ...args: string[]
   const project = await createProject(t, 'recipes');
   return (program, ...args) => {
     const flags = [...args, '--endpoints', cluster.endpoints.join()];
-    const started = new NodeProcess(0, '', flags, project, {}, join(project, program));
-    t.teardown(async () => {
-      started.kill('SIGKILL');
-      await started.ended;
-    });
-    return started;
+    return new NodeProcess(flags, project, {}, join(project, program)).endWith(t);
   };
 }
 
@@ -51,8 +46,7 @@ t.test('the proxy routes to registered instances and skips a crashed one', async
   const greet = ({ address }: { readonly address: string }): string => `hello from ${address}\n`;
   t.strictSame(new Set([await ask(), await ask()]), new Set([first, second].map(greet)));
 
-  first.program.kill('SIGKILL');
-  await first.program.ended;
+  await first.program.stop('SIGKILL');
   const answers = [await ask(), await ask(), await ask()];
   t.strictSame(new Set(answers), new Set([greet(second)]), 'it is skipped at once');
   await told(proxy, new RegExp(`instances: ${second.address}$`), proxy.lines.length - 1);
@@ -60,8 +54,7 @@ t.test('the proxy routes to registered instances and skips a crashed one', async
   await killLeader(t);
   const third = await register();
   await told(proxy, new RegExp(`instances: .*${third.address}`));
-  second.program.kill('SIGTERM');
-  t.match(await second.program.ended, { code: 0 });
+  t.match(await second.program.stop('SIGTERM'), { code: 0 });
   await told(proxy, new RegExp(`instances: ${third.address}$`));
   t.equal(await ask(), greet(third));
 });
@@ -156,8 +149,11 @@ t.test('another worker finishes the item of a crashed worker', async (t) => {
     worker.lines.map(({ event }) => event).filter((line) => line.startsWith('finished')),
     ['finished two', 'finished three', 'finished one'],
   );
-  worker.kill('SIGTERM');
-  t.match(await worker.ended, { code: 0 }, 'it acknowledges its last job before it exits');
+  t.match(
+    await worker.stop('SIGTERM'),
+    { code: 0 },
+    'it acknowledges its last job before it exits',
+  );
   const { kvs } = await cluster.client().range('queue/', { prefix: true });
   t.strictSame(kvs, []);
 });

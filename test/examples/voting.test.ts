@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import t from 'tap';
 import { needsBrowser, openBrowser } from '../browser.ts';
 import { startCluster } from '../cluster/processes.ts';
+import { until } from '../wait.ts';
 import { startVoting } from './start-voting.ts';
 
 async function ask(
@@ -23,7 +24,6 @@ class Follower {
   readonly #place: string;
   readonly #eachCount: number;
   #lastId = '';
-  #onChange = (): void => {};
 
   constructor(place: string, eachCount: number) {
     this.#place = place;
@@ -33,13 +33,11 @@ class Follower {
 
   /** Waits until the latest count of each option is as expected. */
   async until(expected: Readonly<Record<string, number>>): Promise<void> {
-    for (;;) {
+    const isCounted = (): boolean => {
       const latest = Object.assign({}, ...this.changes);
-      if (Object.keys(expected).every((option) => latest[option] === expected[option])) return;
-      await new Promise<void>((resolve) => {
-        this.#onChange = resolve;
-      });
-    }
+      return Object.keys(expected).every((option) => latest[option] === expected[option]);
+    };
+    await until(isCounted, { what: `the counts ${JSON.stringify(expected)}` });
   }
 
   #listen(): void {
@@ -54,7 +52,6 @@ class Follower {
         if (!line.startsWith('data: ')) return;
         this.changes.push(JSON.parse(line.slice(6)));
         heardCount += 1;
-        this.#onChange();
         if (heardCount === this.#eachCount) request.destroy();
       });
     });
@@ -128,7 +125,7 @@ t.test('a hundred voters are counted exactly while the leader is killed', async 
   let killed: Promise<void> | undefined;
   const vote = async (voter: number): Promise<void> => {
     const body = { option: (voter % 2) + 1, voter: `voter ${voter}` };
-    while ((await ask(`${place}/votes`, 'POST', body)).status !== 200);
+    await until(async () => (await ask(`${place}/votes`, 'POST', body)).status === 200);
     countedCount += 1;
     if (countedCount === 20) killed = cluster.kill(leader);
   };

@@ -1,9 +1,8 @@
 /** Runs 10,000 fuzzer cases, and checks that the fuzzer detects deliberate faults. */
 
-import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
-import { text } from 'node:stream/consumers';
 import t from 'tap';
+import { Child } from '../child.ts';
 import { CANARIES, type Canary } from './canaries.ts';
 import { createTallies, type Finding, runCase } from './cases.ts';
 import type { Target } from './target.ts';
@@ -47,12 +46,9 @@ for (const [name, why] of [
   });
 }
 
-async function runMain(canary: Canary, environment: Readonly<Record<string, string>>) {
-  const env = { ...process.env, SEED: '1', ...environment, CANARY: canary };
-  const main = resolve(import.meta.dirname, 'main.ts');
-  const child = spawn(process.execPath, [main], { env, stdio: ['ignore', 'pipe', 'inherit'] });
-  const ended = new Promise((done) => child.once('exit', done));
-  return { output: await text(child.stdout), code: await ended };
+function runMain(canary: Canary, environment: Readonly<Record<string, string>>) {
+  const main = [process.execPath, resolve(import.meta.dirname, 'main.ts')];
+  return new Child(main, { environment: { SEED: '1', ...environment, CANARY: canary } }).outcome();
 }
 
 t.test('the fuzzer detects a decoder that hangs', async (t) => {

@@ -20,6 +20,7 @@ import { SnapshotImport } from '../../src/kvstore/snapshots/import.ts';
 import { END_BYTES, END_MARK, PAIR_HEADER_BYTES } from '../../src/kvstore/snapshots/stream.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
+import { chunksOf } from '../kvstore/entries.ts';
 import { applyRandomCommands } from './random-store.ts';
 import type { Target } from './target.ts';
 import { useStore } from './use-store.ts';
@@ -29,10 +30,7 @@ const SNAPSHOTS = await Promise.all([0, 3, 10, 30].map(snapshotOf));
 async function snapshotOf(commandCount: number): Promise<Buffer> {
   const store = await openStore(createMemoryLocation());
   applyRandomCommands(store, createRandom(commandCount), commandCount);
-  const reader = await store.exportSnapshot();
-  const chunks: Buffer[] = [];
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) chunks.push(chunk);
-  reader.close();
+  const chunks = await chunksOf(store);
   await store.close();
   return Buffer.concat(chunks);
 }

@@ -1,6 +1,7 @@
 /** Runs each kind of request once against a store that was built from external input. */
 
-import type { HashResult, LongRead, Store, WatchSink } from '../../include/kvstore.ts';
+import type { Store, WatchSink } from '../../include/kvstore.ts';
+import { isLongRead } from '../kvstore/entries.ts';
 import { deleteOf, putOf, rangeOf } from '../kvstore/store-requests.ts';
 import { timeAt, treeDelete, treeGet, treePut } from '../kvstore/v2/tree-requests.ts';
 import { watchOf } from '../kvstore/watch/watch-requests.ts';
@@ -56,10 +57,6 @@ function lookAtTree({ v2 }: Store): void {
     v2.wait({ path: '/', isRecursive: true, fromIndex, eventsMax: ASKED_MAX }, undefined);
   }
   v2.nextExpirationMs();
-}
-
-function isLongRead(begun: object | number): begun is LongRead<HashResult> {
-  return typeof begun === 'object' && 'step' in begun;
 }
 
 function readLeases(store: Store): void {

@@ -1,18 +1,18 @@
 /** Test helpers that send HTTP requests to a gateway, whose node may be hung. */
 
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import type { Test } from 'tap';
 import { LIVE_TIMEOUT_MS } from '../../include/gateway.ts';
 import { NO_LOG } from '../../include/log.ts';
-import { ConnectionRole, PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { type Clock, createSystemClock } from '../../src/base/clock.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { startGateway } from '../../src/gateway/gateway.ts';
 import { writeHello } from '../../src/rpc/codecs/connection.ts';
 import { bytesOf } from '../../src/sim/faults/frames.ts';
-import { nextTick } from '../cluster/processes.ts';
+import { listenOnLoopback } from '../free-ports.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
+import { CLIENT_HELLO } from '../rpc/raw-client.ts';
+import { nextTick, until } from '../wait.ts';
 
 /** Awaits a promise, and advances the clock meanwhile if it is a manual one. */
 export async function during<T>(promise: Promise<T>, clock: Clock): Promise<T> {
@@ -20,10 +20,11 @@ export async function during<T>(promise: Promise<T>, clock: Clock): Promise<T> {
   const settled = promise.finally(() => {
     isSettled = true;
   });
-  while (!isSettled) {
+  const pause = (): Promise<void> => {
     if (clock instanceof ManualClock) clock.advance(LIVE_TIMEOUT_MS / 4);
-    await nextTick();
-  }
+    return nextTick();
+  };
+  await until(() => isSettled, { what: 'a response on a manual clock', pause });
   return await settled;
 }
 
@@ -53,20 +54,11 @@ export async function openGateway(
 
 /** Simulates a node whose event loop hangs: it sends HELLO and nothing else. */
 export async function startHung(t: Test): Promise<string> {
-  const hello = {
-    version: PROTOCOL_VERSION,
-    role: ConnectionRole.Client,
-    clusterId: 7n,
-    nodeId: 0,
-    targetId: -1,
-  };
+  const hello = { ...CLIENT_HELLO, clusterId: 7n, nodeId: 0 };
   const server = createServer((socket) => {
     socket.on('error', () => {});
     socket.write(bytesOf((writer) => writeHello(writer, hello)));
     t.teardown(() => socket.destroy());
   });
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  t.teardown(() => server.close());
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `127.0.0.1:${await listenOnLoopback(t, server)}`;
 }

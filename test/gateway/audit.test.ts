@@ -1,7 +1,6 @@
 /** The audit log for native and etcd clients, with authentication enabled and disabled. */
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../include/log.ts';
@@ -11,11 +10,11 @@ import { startGateway } from '../../src/gateway/gateway.ts';
 import { openAuditFile } from '../../src/node/audit/audit-file.ts';
 import { addUser, clientOf, enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
 import { LoneMember } from '../node/lone-member.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 /** Starts a node that audits writes, and its gateway. */
 async function startAudited(t: Test) {
-  const directory = mkdtempSync(join(tmpdir(), 'kvorum-audit-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const path = join(directory, 'audit.log');
   const clock = createSystemClock();
   const settings = { path, level: 'writes', fileBytesMax: 1_000_000, filesMax: 1 } as const;

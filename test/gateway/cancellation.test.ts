@@ -6,8 +6,8 @@ import { encode } from '../../src/etcd/protobuf/encode.ts';
 import { KVService, RangeRequest } from '../../src/etcd/schema/kv.ts';
 import { H2Flag, H2Frame, PREFACE } from '../../src/gateway/http2/frames.ts';
 import type { Header } from '../../src/gateway/http2/hpack.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { envelope, GrpcClient } from '../conformance/grpc-client.ts';
+import { until } from '../wait.ts';
 import { frame, headersFrame, RawClient, u32 } from './http2/raw-http2.ts';
 import { type InProcess, startInProcess } from './in-process.ts';
 
@@ -78,9 +78,9 @@ async function leave(
 ): Promise<number> {
   const before = started.toldBytes();
   const caller = begin();
-  while ((await underWay(started)) === 0 && !caller.hasLeft?.()) await nextTick();
+  await until(async () => (await underWay(started)) !== 0 || caller.hasLeft?.());
   caller.leave();
-  while ((await underWay(started)) > 0) await nextTick();
+  await until(async () => (await underWay(started)) <= 0);
   return started.toldBytes() - before;
 }
 
@@ -151,8 +151,8 @@ t.test('ranges pause for a client with a zero window, and others are served', as
   const streams = ask(client, WAITING);
   const other = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => other.close());
-  while (toldBytes() - before < ANSWER_BYTES) await nextTick();
-  while ((await underWay(started)) > 0) await nextTick();
+  await until(() => toldBytes() - before >= ANSWER_BYTES);
+  await until(async () => (await underWay(started)) <= 0);
   const { kvs } = await other.call(KVService.Range, keys);
   t.equal(kvs.length, KEYS);
   const told = toldBytes() - before;

@@ -8,6 +8,7 @@ import { connect } from '../../src/client/connect.ts';
 import { createCluster } from '../cluster/processes.ts';
 import { grpcCaller } from '../differential/auth/caller.ts';
 import { freePorts } from '../free-ports.ts';
+import { answerTo } from '../http-client.ts';
 import { createAuthority } from '../tls/authority.ts';
 
 t.setTimeout(120_000);
@@ -25,7 +26,7 @@ t.test('a client certificate identifies a gRPC user, and a token takes precedenc
     flags: [...tls, '--trusted-ca-file', authority.caFile, '--client-cert-auth'],
     attributes: { 0: `client=${port}` },
   });
-  await (await cluster.start(0)).waitFor(({ event }) => event === 'gateway started');
+  await (await cluster.start(0)).logged('gateway started');
 
   const shown = (name: string) => {
     const { certFile, keyFile } = authority.issue(name, { names: '' });
@@ -70,11 +71,7 @@ t.test('a client certificate identifies a gRPC user, and a token takes precedenc
   const { token } = await ann!.ask('/v3/auth/authenticate', login, undefined);
   t.notOk('error' in (await ann!.ask('/v3/kv/put', KEY, String(token))));
 
-  const status = await new Promise((resolve, reject) => {
-    const options = { port, host: '127.0.0.1', method: 'POST', path: '/v3/kv/range' };
-    request({ ...options, ...shown('ann') }, (answer) => resolve(answer.statusCode))
-      .on('error', reject)
-      .end(JSON.stringify(KEY));
-  });
+  const options = { port, host: '127.0.0.1', method: 'POST', path: '/v3/kv/range' };
+  const { status } = await answerTo(request({ ...options, ...shown('ann') }), JSON.stringify(KEY));
   t.equal(status, 400, 'JSON needs a token, since browsers send certificates cross-site');
 });

@@ -8,10 +8,10 @@ import { FrameType } from '../../include/rpc.ts';
 import { encode } from '../../src/etcd/protobuf/encode.ts';
 import { PutRequest } from '../../src/etcd/schema/kv.ts';
 import { digestOf } from '../../src/node/identity/token-expiry.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { envelope, GrpcClient } from '../conformance/grpc-client.ts';
 import { grpcCaller } from '../differential/auth/caller.ts';
 import { addUser, enableAuth, PASSWORD, revoke } from '../node/admit/auth-fixture.ts';
+import { until } from '../wait.ts';
 import { startInProcess } from './in-process.ts';
 import { create, WatchClient } from './watch-client.ts';
 
@@ -68,7 +68,7 @@ t.test('with authentication enabled', async (t) => {
     const command = { type: FrameType.Auth, body } as const;
     member.writes.proposer.propose({ type: FrameType.As, principal: CLUSTER, command });
     const range = () => caller.ask('/v3/kv/range', { key: 'aw==' }, token);
-    while (!('error' in (await range()))) await nextTick();
+    await until(async () => 'error' in (await range()));
 
     const count = 24;
     for (let put = 0; put < count; put += 1) await root.put('k', Buffer.alloc(1_000_000));

@@ -1,18 +1,16 @@
 /** Starting the gateway. */
 
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import t from 'tap';
 import { NO_LOG } from '../../include/log.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { startGateway } from '../../src/gateway/gateway.ts';
+import { listenOnLoopback } from '../free-ports.ts';
 import { ManualClock } from '../rpc/manual-clock.ts';
 
 t.test('a gateway whose port is in use leaves no timer behind', async (t) => {
-  const other = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
-  t.teardown(() => void other.close());
-  await once(other, 'listening');
-  const { port } = other.address() as AddressInfo;
+  const other = createServer((socket) => socket.destroy());
+  const port = await listenOnLoopback(t, other);
   const clock = new ManualClock();
   const started = startGateway({
     endpoint: `127.0.0.1:${port}`,

@@ -3,7 +3,7 @@
 import type { Duplex } from 'node:stream';
 import type { Test } from 'tap';
 import type { Client } from '../../include/client.ts';
-import type { Log } from '../../include/log.ts';
+import { NO_LOG } from '../../include/log.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
 import { createRandom } from '../../src/base/random.ts';
 import { type GatewayOptions, startGateway } from '../../src/gateway/gateway.ts';
@@ -13,8 +13,6 @@ import { openTcp } from '../../src/rpc/connections/dial.ts';
 import { createStateVersionMemory } from '../../src/rpc/connections/state-version.ts';
 import { clientOf } from '../node/admit/auth-fixture.ts';
 import { LoneMember } from '../node/lone-member.ts';
-
-const QUIET: Log = { debug() {}, info() {}, warn() {}, error() {} };
 
 /** A gateway and its node. */
 export type InProcess = {
@@ -54,7 +52,14 @@ export async function startInProcess(
     return stream;
   };
   const gateway = await startGateway({
-    ...{ endpoint, clusterId, nodeId: 0, openStream, stateVersion: stateVersionMemory, log: QUIET },
+    ...{
+      endpoint,
+      clusterId,
+      nodeId: 0,
+      openStream,
+      stateVersion: stateVersionMemory,
+      log: NO_LOG,
+    },
     ...{ clock: createSystemClock(), random: createRandom(1) },
     listens: [{ host: '127.0.0.1', port: 0 }],
     ...limits,

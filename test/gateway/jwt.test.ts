@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import t from 'tap';
 import { ROOT } from '../../include/kvstore.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { startGateways } from '../conformance/servers.ts';
 import { grpcCaller } from '../differential/auth/caller.ts';
 import { enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
+import { until } from '../wait.ts';
 
 t.setTimeout(120_000);
 
@@ -32,11 +32,7 @@ t.test('an etcd client whose JWT has expired logs in again', async (t) => {
   const token = String((await caller.ask('/v3/auth/authenticate', login, undefined)).token);
   t.equal(token.split('.').length, 3);
   const ask = () => caller.ask('/v3/kv/range', { key: 'YQ==' }, token);
-  let answer = await ask();
-  while (!('error' in answer)) {
-    await nextTick();
-    answer = await ask();
-  }
+  const answer = await until(() => ask().then((each) => 'error' in each && each));
   t.strictSame(answer, { error: 'etcdserver: invalid auth token', code: 16 });
   t.equal(await client.get('a').string(), '1');
 });

@@ -33,6 +33,7 @@ import type { Exchange, ExchangeListener } from '../../src/gateway/http/exchange
 import { BODY_FACTOR_MAX, JsonCall } from '../../src/gateway/json/json-call.ts';
 import { addLease } from '../../src/gateway/v3/lease.ts';
 import { addWatch } from '../../src/gateway/v3/watch.ts';
+import { u32 } from './http2/raw-http2.ts';
 
 const ADMIT_ALL = { admit: (_call: unknown, proceed: () => void) => proceed(), follow: () => {} };
 
@@ -210,12 +211,6 @@ t.test('too many requests queued behind a pending watch end the stream', async (
   receiver.onMessage({ create_request });
   t.equal(ended?.code, GrpcCode.ResourceExhausted);
 });
-
-function u32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeUInt32BE(value);
-  return bytes;
-}
 
 t.test('a unary call above the limit is rejected immediately', async (t) => {
   const meters = new CallMeters(createSystemClock());

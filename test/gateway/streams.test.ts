@@ -11,6 +11,7 @@ import { MaintenanceService } from '../../src/etcd/schema/maintenance.ts';
 import { LeaderRequest } from '../../src/etcd/schema/v3election.ts';
 import { LockRequest } from '../../src/etcd/schema/v3lock.ts';
 import { envelope, GrpcClient } from '../conformance/grpc-client.ts';
+import { until } from '../wait.ts';
 import { type InProcess, startInProcess } from './in-process.ts';
 import { cancel, create, responsesOf } from './watch-client.ts';
 
@@ -41,10 +42,6 @@ function callOf(session: ClientHttp2Session, path: string): ClientHttp2Stream {
 /** Counts the open client and server sockets of this process. */
 function socketCount(): number {
   return process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length;
-}
-
-async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await new Promise((resolve) => setTimeout(resolve, 5));
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Scaling, failed upgrades, evictions and lost volumes on a real node. */
 
-import { attempt, run, until } from '../kube-node/processes.ts';
+import { attempt, eventually, run } from '../kube-node/processes.ts';
 import {
   exec,
   expectMembers,
@@ -49,7 +49,7 @@ await runSteps({
   'the leader can be evicted, and nothing else stops a pod meanwhile': async (t) => {
     await exec(0, 'move-leader 1');
     await run('kubectl taint node node drained:NoSchedule');
-    await until('the eviction', async () => (await evict('kvorum-1')).isOk);
+    await eventually('the eviction', async () => (await evict('kvorum-1')).isOk);
     await untilPending('kvorum-1');
     t.match((await evict('kvorum-0')).output, 'disruption budget');
     const upgrade = `${UPGRADE} --set 'tolerations[0].operator=Exists'`;

@@ -1,7 +1,7 @@
 /** The loss of a quorum, and restores, on a real node. */
 
 import { appendFileSync } from 'node:fs';
-import { attempt, run, until } from '../kube-node/processes.ts';
+import { attempt, eventually, run } from '../kube-node/processes.ts';
 import {
   expectMembers,
   expectRefusal,
@@ -18,7 +18,7 @@ import { runSteps } from './stage.ts';
 
 await runSteps({
   'the cluster is never open during the install': async (t) => {
-    const probing = until('the first response', async () => {
+    const probing = eventually('the first response', async () => {
       const host = await run(`kubectl get pod kvorum-0 -o jsonpath='{.status.podIP}'`);
       const flags = `--endpoints=https://${host}:2379 --insecure-skip-tls-verify`;
       const { isOk, output } = await attempt(`kvorum put open 1 ${flags}`);

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import type { Test } from 'tap';
-import { attempt, run, until } from '../kube-node/processes.ts';
+import { attempt, eventually, run } from '../kube-node/processes.ts';
 import { RECIPES } from './recipes.ts';
 import { post, Writer } from './writer.ts';
 
@@ -44,7 +44,7 @@ export async function podIds(): Promise<string[]> {
 
 /** Waits until a pod has been replaced by one that does not run. */
 export async function untilPending(pod: string): Promise<void> {
-  await until(pod, async () => (await run(`kubectl get pod ${pod}`)).includes('Pending'));
+  await eventually(pod, async () => (await run(`kubectl get pod ${pod}`)).includes('Pending'));
 }
 
 /** Returns the contents of Secrets, by key. */
@@ -61,7 +61,7 @@ export async function startWriter(): Promise<void> {
     }
   }
   const password = await run('cat password');
-  await until('the Service', () => post('/v3/auth/authenticate', { name: 'root', password }));
+  await eventually('the Service', () => post('/v3/auth/authenticate', { name: 'root', password }));
   writer = new Writer();
   isWriting = true;
 }
@@ -85,9 +85,12 @@ export async function install(t: Test): Promise<void> {
  * @param members `ID NAME` of each voter
  */
 export async function expectMembers(t: Test, members: readonly string[]): Promise<void> {
-  await until(`${members.length} pods`, async () => (await podIds()).length === members.length);
+  await eventually(
+    `${members.length} pods`,
+    async () => (await podIds()).length === members.length,
+  );
   await run(`kubectl wait ${MEMBER_PODS} --for=condition=Ready --timeout=5m`);
-  const listed = await until('the promotion of all members', async () => {
+  const listed = await eventually('the promotion of all members', async () => {
     const lines = (await exec(0, 'member list')).trim().split('\n');
     const rows = lines.map((line) => line.split(', '));
     const isSettled = rows.every((row) => row[2] !== '' && row.at(-1) === 'false');

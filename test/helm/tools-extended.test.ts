@@ -1,7 +1,7 @@
 /** The chart on a real node without `helm install`: rendered and applied, and as a subchart. */
 
 import { appendFileSync, writeFileSync } from 'node:fs';
-import { run, until } from '../kube-node/processes.ts';
+import { eventually, run } from '../kube-node/processes.ts';
 import { expectMembers, FIVE, follow, podIds, startWriter, stopWriter, THREE } from './release.ts';
 import { REPOSITORY, runSteps } from './stage.ts';
 
@@ -39,7 +39,7 @@ await runSteps({
     await run(`${TEMPLATE} --set config.auto-compaction-retention=1x > kvorum.yaml`);
     await follow('Apply the rendered chart', 1, 2);
     const logs = 'kubectl logs deployment/kvorum-scale -c check';
-    await until('the error', async () => /Error: .*1x/.test(await run(logs)));
+    await eventually('the error', async () => /Error: .*1x/.test(await run(logs)));
     await t.rejects(run('kubectl rollout status deployment kvorum-scale --timeout=1s'));
   },
 

@@ -7,7 +7,7 @@ import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { connect } from '../../src/client/connect.ts';
-import { until } from '../kube-node/processes.ts';
+import { eventually } from '../kube-node/processes.ts';
 
 const SERVICE = 'kvorum.default.svc.cluster.local';
 const WRITE_INTERVAL_MS = 400;
@@ -76,7 +76,7 @@ export class Writer {
     const before = this.acknowledged.length;
     const clients = (): unknown[] =>
       this.acknowledged.slice(before).map((key) => key.split('/')[1]);
-    await until('a write', () => new Set(clients()).size === 2 || this.failures.length > 0);
+    await eventually('a write', () => new Set(clients()).size === 2 || this.failures.length > 0);
   }
 
   /** Resolves when the last write has ended. */

@@ -2,7 +2,7 @@
 
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { until } from './processes.ts';
+import { eventually } from './processes.ts';
 
 /** Where Linux mounts the hierarchies. */
 export const CGROUP_ROOT = '/sys/fs/cgroup';
@@ -58,7 +58,7 @@ export async function removeCgroup(path: string): Promise<void> {
   for (const entry of fs.readdirSync(path, { withFileTypes: true })) {
     if (entry.isDirectory()) await removeCgroup(join(path, entry.name));
   }
-  await until(`the removal of ${path}`, () => fs.promises.rmdir(path).then(() => true));
+  await eventually(`the removal of ${path}`, () => fs.promises.rmdir(path).then(() => true));
 }
 
 function rowsOf(path: string, separator: string): string[][] {

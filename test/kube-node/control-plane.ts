@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parse } from 'yaml';
 import { NODE_ADDRESS, NODE_NAME } from './isolate.ts';
-import { type Daemon, run, startDaemon, until, untilSucceeds } from './processes.ts';
+import { type Daemon, eventually, run, startDaemon, untilSucceeds } from './processes.ts';
 import { POD_SUBNET } from './runtime.ts';
 
 /** The programs that this file needs. */
@@ -71,7 +71,7 @@ export async function writeKubeadmFiles(etcd: LocalEtcd): Promise<void> {
 
 /** Waits for etcd, then starts the API server and waits until it is ready. It can be repeated. */
 export async function startApiServer(): Promise<Daemon> {
-  await until('etcd', async () => (await fetch('http://127.0.0.1:2381/health')).ok);
+  await eventually('etcd', async () => (await fetch('http://127.0.0.1:2381/health')).ok);
   const daemon = startComponent('kube-apiserver');
   await untilSucceeds('kubectl get --raw /readyz');
   return daemon;

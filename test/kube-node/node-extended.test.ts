@@ -6,7 +6,7 @@ import { skipFileWithout } from '../requirements.ts';
 import { KUBERNETES_PROGRAMS, startKubernetes } from './cluster.ts';
 import { buildImage } from './images.ts';
 import { isolate } from './isolate.ts';
-import { run, until } from './processes.ts';
+import { eventually, run } from './processes.ts';
 import { PAUSE_IMAGE } from './runtime.ts';
 
 skipFileWithout(...KUBERNETES_PROGRAMS);
@@ -17,5 +17,5 @@ t.test('a pod reaches a Service by its name', async (t) => {
   const server = '/bin/busybox httpd -f -h /etc';
   await run(`kubectl run web --image ${PAUSE_IMAGE} --port 80 --expose --command -- ${server}`);
   const get = 'kubectl exec web -- busybox wget -qO- http://web.default/hostname';
-  t.equal(await until('a response', () => run(get)), 'web\n');
+  t.equal(await eventually('a response', () => run(get)), 'web\n');
 });

@@ -9,7 +9,7 @@ import manifest from '../../package.json' with { type: 'json' };
 import * as plane from '../kube-node/control-plane.ts';
 import { BINARY, importFiles, importLayout } from '../kube-node/images.ts';
 import { isolate, NODE_ADDRESS, NODE_NAME } from '../kube-node/isolate.ts';
-import { run, startDaemon, until, untilSucceeds } from '../kube-node/processes.ts';
+import { eventually, run, startDaemon, untilSucceeds } from '../kube-node/processes.ts';
 import { RUNTIME_PROGRAMS, startContainerd, startKubelet } from '../kube-node/runtime.ts';
 import { findProgram, skipFileWithout } from '../requirements.ts';
 import { ROOT } from '../runner/suites.ts';
@@ -74,7 +74,9 @@ export async function init(imageTag: string): Promise<void> {
   await Promise.all([
     run(`kubeadm init --config ${plane.KUBEADM_CONFIG} --skip-phases preflight,addon`),
     // There is no systemd to start the kubelet.
-    until('kubelet-start', () => existsSync('/var/lib/kubelet/config.yaml')).then(startKubelet),
+    eventually('kubelet-start', () => existsSync('/var/lib/kubelet/config.yaml')).then(
+      startKubelet,
+    ),
   ]);
   await untilMirrored(FIRST);
 }
@@ -85,7 +87,7 @@ export async function untilMirrored(host: Host): Promise<void> {
     await host.run("sed -n 's/.*image: //p' /etc/kubernetes/manifests/etcd.yaml")
   ).trim();
   const get = `kubectl -n kube-system get pod etcd-${host.name} -o jsonpath={.spec..image}`;
-  await until(`the pod of ${host.name}`, async () => (await run(get)) === image);
+  await eventually(`the pod of ${host.name}`, async () => (await run(get)) === image);
 }
 
 /** Creates node 2 or a later one, and runs the phases of `kubeadm join` that concern etcd. */
@@ -118,7 +120,7 @@ async function createHost(number: number): Promise<Host> {
       /etc/kubernetes/{*admin.conf,pki/{ca,sa,front-proxy-ca,etcd/ca}.*}`);
   const hold = `echo $$ >/run/${name}.pid; exec sleep infinity`;
   startDaemon(name, ['--net', '--mount', '--uts', 'sh', '-c', hold], 'unshare');
-  const pid = await until(name, () => readFileSync(`/run/${name}.pid`, 'utf8').trim());
+  const pid = await eventually(name, () => readFileSync(`/run/${name}.pid`, 'utf8').trim());
   const enter = ['--target', pid, '--net', '--mount', '--uts'];
   const there = (script: string) =>
     run(`nsenter ${enter.join(' ')} bash -e -o pipefail -c "$(cat)"`, script);
@@ -131,7 +133,7 @@ async function createHost(number: number): Promise<Host> {
     mount --make-rshared /
     tar -xf ~/shared.tar -C /; mkdir /etc/kubernetes/manifests; mv ~/kubelet.conf /etc/kubernetes`);
   startDaemon(name, [...enter, 'containerd', '--config=/run/containerd.toml'], 'nsenter');
-  await until(`containerd of ${name}`, () => there('ctr version'));
+  await eventually(`containerd of ${name}`, () => there('ctr version'));
   await there(`${ctr} import ~/images.tar`);
   const flags = ['--config=/run/kubelet.json', '--kubeconfig=/etc/kubernetes/kubelet.conf'];
   startDaemon(name, [...enter, 'kubelet', ...flags], 'nsenter');

@@ -1,7 +1,7 @@
 /** Three control plane nodes move from real etcd to kvorum, lose and gain a node, and move back. */
 
 import t from 'tap';
-import { until } from '../kube-node/processes.ts';
+import { eventually } from '../kube-node/processes.ts';
 import { addHost, ETCD_TAG, FIRST, init, KVORUM_TAG, prepareMachine } from './hosts.ts';
 import { createObjects, etcdctl, move } from './runbook.ts';
 
@@ -20,7 +20,7 @@ t.test('a member whose running copy is put back rejoins and catches up', async (
   await host.run('cp -r /var/lib/etcd/member /var/lib/copy');
   await etcdctl(FIRST, 'put after copy');
   await host.run('rm -r /var/lib/etcd/member; cp -r /var/lib/copy /var/lib/etcd/member');
-  await until('the readmission', () => host.run('grep -r "readmitted to the" /var/log/pods'));
+  await eventually('the readmission', () => host.run('grep -r "readmitted to the" /var/log/pods'));
   t.match(await host.run('cat /var/log/pods/*/etcd/*'), 'member/ was replaced by a copy');
   t.equal(await etcdctl(host, 'get after'), 'after\ncopy\n');
 });

@@ -1,7 +1,7 @@
 /** The life of a control plane that kubeadm founds on kvorum. */
 
 import t from 'tap';
-import { attempt, run, until } from '../kube-node/processes.ts';
+import { attempt, eventually, run } from '../kube-node/processes.ts';
 import { PAUSE_IMAGE } from '../kube-node/runtime.ts';
 import {
   addHost,
@@ -41,7 +41,7 @@ t.test('renewed certificates are served without a restart', async (t) => {
   const served = '{ openssl s_client 127.0.0.1:2379 || true; } | openssl x509 -noout -serial';
   const old = await run(served);
   await run('kubeadm certs renew all');
-  await until('the new certificate', async () => (await run(served)) !== old);
+  await eventually('the new certificate', async () => (await run(served)) !== old);
   t.equal(await etcdctl(FIRST, 'put with renewed'), 'OK\n');
   await checkObjects();
 });

@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { FLUSH_BYTES, type WatchSink, type WatchStream } from '../../include/kvstore.ts';
 import { createLmdbLocation } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
+import { account } from './entries.ts';
 import { putOf } from './store-requests.ts';
 import { watchOf } from './watch/watch-requests.ts';
-import { account } from './watch/watched-store.ts';
 
 const PUTS = 40_000;
 const WATCHES = 10_000;

@@ -1,7 +1,5 @@
 /** After a crash or a disk failure, the store holds exactly one of its flushed states. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
@@ -10,35 +8,24 @@ import { createRandom } from '../../src/base/random.ts';
 import { createLmdbLocation } from '../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
+import { Child } from '../child.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { applyEntry, CRASH_LIMITS } from './crash-entries.ts';
-import { temporaryDirectory } from './map/map-homes.ts';
 import { putOf, rangeOf } from './store-requests.ts';
 
 const KILLS = 12;
 
 /** Runs and kills the child. Returns the last applied index that it reported as durable. */
 async function runAndKill(directory: string, seed: number, afterLines: number): Promise<number> {
-  const child = spawn(
-    process.execPath,
-    [join(import.meta.dirname, 'crash-child.ts'), directory, String(seed)],
-    { stdio: ['ignore', 'pipe', 'inherit'] },
-  );
-  let output = '';
-  const { promise: isTime, resolve: now } = Promise.withResolvers<void>();
-  child.stdout.on('data', (chunk: Buffer) => {
-    output += chunk.toString();
-    if (output.split('\n').length > afterLines) now();
-  });
-  const exit = once(child, 'close');
-  child.once('exit', () => now());
-  await isTime;
-  child.kill('SIGKILL');
-  await exit;
-  return Number(output.trimEnd().split('\n').at(-1));
+  const script = join(import.meta.dirname, 'crash-child.ts');
+  const child = new Child([process.execPath, script, directory, String(seed)]);
+  await child.until(() => child.output.split('\n').length > afterLines || !child.isRunning);
+  await child.stop('SIGKILL');
+  return Number(child.output.trimEnd().split('\n').at(-1));
 }
 
 t.test('after kill -9 the store is in the state of its applied index', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const seed = 7;
   const random = createRandom(seed);
   const twin = await openStore(createMemoryLocation(), CRASH_LIMITS);
@@ -62,18 +49,18 @@ t.test('after kill -9 the store is in the state of its applied index', async (t)
 });
 
 t.test('a flush fails with the path and a remedy if the file cannot grow', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const script = join(import.meta.dirname, 'full-disk-child.ts');
   // Drop the test runner's NODE_OPTIONS, which would make the process exit on SIGXFSZ.
   const shell = `unset NODE_OPTIONS; trap '' XFSZ; ulimit -f 4000; exec "$0" "$@"`;
-  const limited = spawn('/bin/sh', ['-c', shell, process.execPath, script, directory], {
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
-  let output = '';
-  limited.stdout.on('data', (chunk: Buffer) => {
-    output += chunk.toString();
-  });
-  await once(limited, 'close');
+  const { output } = await new Child([
+    '/bin/sh',
+    '-c',
+    shell,
+    process.execPath,
+    script,
+    directory,
+  ]).outcome();
   const seen: unknown = JSON.parse(output);
   const path = join(directory, 'store', 'store.lmdb');
   t.match(seen, { path, message: /cannot write the store .*free some space/, isFinal: true });
@@ -84,7 +71,7 @@ t.test('a flush fails with the path and a remedy if the file cannot grow', async
 });
 
 t.test('a store that cannot be opened reports its path and the cause', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const good = await openStore(createLmdbLocation(directory));
   for (let count = 0; count < 50; count += 1) applyEntry(good, 1);
   await good.close();
@@ -112,7 +99,7 @@ t.test('a store that cannot be opened reports its path and the cause', async (t)
   const refused = openStore(createLmdbLocation(directory));
   await t.rejects(refused, { name: 'StoreError', path, message: /EISDIR.*make the file readable/ });
 
-  const missing = join(await temporaryDirectory(t), 'none');
+  const missing = join(temporaryDirectory(t), 'none');
   await writeFile(missing, '');
   await t.rejects(openStore(createLmdbLocation(missing)), {
     name: 'StoreError',
@@ -137,7 +124,7 @@ t.test('a crash while a snapshot is installed leaves the old state or the new on
   const position = { term: 1, configuration: { voters: [], outgoing: [], learners: [] } };
   /** Fills an incoming map, simulates a crash at a point, and returns which state survives. */
   const crashAt = async (point: 'written' | 'closed' | 'renamed'): Promise<number> => {
-    const directory = await temporaryDirectory(t);
+    const directory = temporaryDirectory(t);
     const home = createLmdbLocation(directory);
     const store = await openStore(home);
     store.put(putOf('old', 'x'));

@@ -13,10 +13,9 @@ import { ErrorCode } from '../../include/rpc.ts';
 import { STORE_LIMITS } from '../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../src/sim/disk/memory-base.ts';
+import { applyEach, installSnapshotOf } from './entries.ts';
 import { HOMES } from './map/map-homes.ts';
 import { deleteOf, putOf, rangeOf } from './store-requests.ts';
-
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
 /** Low limits, so that deleting a few keys takes several steps. */
 const LIMITS = { ...STORE_LIMITS, deleteAtOnceKeysMax: 2, deleteStepKeysMax: 1 };
@@ -27,14 +26,6 @@ const LENGTHS = [1_900, 1_901, 1_978, 1_979, 65_535, 65_536, 131_072, 1_500_000]
 const keyOf = (length: number): string => 'k'.repeat(length);
 const KEYS = LENGTHS.map(keyOf);
 
-function apply(store: Store, ...writes: (() => unknown)[]): void {
-  for (const write of writes) {
-    write();
-    const index = store.applied().index + 1;
-    store.setApplied({ index, term: 1, configuration: CONFIGURATION });
-  }
-}
-
 /** Returns the lengths of the stored keys. */
 function lengthsIn(store: Store, more: object = {}): number[] {
   const result = store.range(rangeOf('k', 'l', more));
@@ -42,16 +33,7 @@ function lengthsIn(store: Store, more: object = {}): number[] {
 }
 
 async function copyOf(source: Store): Promise<Store> {
-  const target = await openStore(createMemoryLocation(), LIMITS);
-  const reader = await source.exportSnapshot();
-  const writer = await target.importSnapshot();
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
-    await writer.write(chunk);
-  }
-  reader.close();
-  await writer.finish();
-  await target.installSnapshot();
-  return target;
+  return installSnapshotOf(source, await openStore(createMemoryLocation(), LIMITS));
 }
 
 for (const { name, create } of HOMES) {
@@ -60,8 +42,8 @@ for (const { name, create } of HOMES) {
   t.test(`${name}: long keys work with leases, deletions, restarts and history`, async (t) => {
     const home = await create(t);
     let store = await open(home);
-    apply(store, () => store.leaseGrant({ id: 5n, ttlSeconds: 60 }));
-    for (const key of KEYS) apply(store, () => store.put(putOf(key, 'v', { lease: 5n })));
+    applyEach(store, () => store.leaseGrant({ id: 5n, ttlSeconds: 60 }));
+    for (const key of KEYS) applyEach(store, () => store.put(putOf(key, 'v', { lease: 5n })));
     t.strictSame(lengthsIn(store), LENGTHS);
     await store.close();
     store = await open(home);
@@ -73,7 +55,7 @@ for (const { name, create } of HOMES) {
     t.match(store.range(rangeOf(KEYS.at(-1)!)), { count: 1, kvs: [{ version: 1 }] });
     t.match(store.range(rangeOf(keyOf(65_536), '\0', { countOnly: true })), { count: 3 });
 
-    apply(store, () => store.deleteRange(deleteOf(keyOf(1_950), 'l')));
+    applyEach(store, () => store.deleteRange(deleteOf(keyOf(1_950), 'l')));
     store.deletions.step();
     await store.flush();
     const half = await copyOf(store);
@@ -85,7 +67,7 @@ for (const { name, create } of HOMES) {
       t.strictSame(lengthsIn(each, { revision: 9 }), LENGTHS, 'the history is readable');
     }
     t.equal(half.hash(), store.hash());
-    apply(store, () => store.compact({ revision: store.revision(), physical: false }));
+    applyEach(store, () => store.compact({ revision: store.revision(), physical: false }));
     while (store.compactStep());
     t.strictSame(lengthsIn(store), [1_900, 1_901]);
     await half.close();
@@ -102,10 +84,10 @@ t.test('a role may have permissions on long keys, up to a total size', async (t)
     const permission = { key: Buffer.from(key), rangeEnd, type, isDenial: false };
     return store.auth.apply({ action: AuthAction.RoleGrantPermission, role: 'r', permission });
   };
-  apply(store, () => store.auth.apply({ action: AuthAction.RoleAdd, role: 'r' }));
+  applyEach(store, () => store.auth.apply({ action: AuthAction.RoleAdd, role: 'r' }));
   const answers: unknown[] = [];
   for (const key of [keyOf(70_000), keyOf(1_400_000), keyOf(1_500_000), keyOf(1_450_000), 'a']) {
-    apply(store, () => answers.push(grant(key)));
+    applyEach(store, () => answers.push(grant(key)));
   }
   await store.close();
   const again = await openStore(home);

@@ -1,15 +1,15 @@
 /** The processes of one cluster in one security mode, and the data that it has acknowledged. */
 
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import type { Client } from '../../include/client.ts';
 import { Role } from '../../include/node.ts';
 import { connect } from '../../src/client/connect.ts';
 import { NodeProcess } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { nextPoll, until } from '../wait.ts';
 import { callGateway, type Data, PREFIX, REQUEST_MS, readGateway, readNative } from './requests.ts';
 import { type Credentials, createSecurity, type Mode, type Security } from './security.ts';
 
@@ -42,12 +42,11 @@ export class Deployment {
 
   /** Creates a deployment without servers, which is removed when the test ends. */
   static async create(t: Test, mode: Mode): Promise<Deployment> {
-    const directory = mkdtempSync(join(tmpdir(), 'kvorum-lifecycle-'));
+    const directory = temporaryDirectory(t);
     const deployment = new Deployment(directory, await createSecurity(mode, directory));
-    t.teardown(async () => {
-      await Promise.all(deployment.#servers.map((server) => deployment.stop(server, 'SIGKILL')));
-      rmSync(directory, { recursive: true, force: true });
-    });
+    t.teardown(() =>
+      Promise.all(deployment.#servers.map((server) => deployment.stop(server, 'SIGKILL'))),
+    );
     return deployment;
   }
 
@@ -61,17 +60,14 @@ export class Deployment {
 
   /** Starts a server and waits for its gateway. @param program that of another release */
   async start(server: Server, program?: string): Promise<void> {
-    const id = this.#servers.indexOf(server);
-    const endpoint = endpointOf(server);
-    server.process = new NodeProcess(id, endpoint, server.args, this.directory, {}, program);
+    server.process = new NodeProcess(server.args, this.directory, {}, program);
     this.#unprobed.add(server);
-    await server.process.waitFor(({ event }) => event === 'gateway started');
+    await server.process.logged('gateway started');
   }
 
   /** Ends a server's process, if it has one. */
   async stop(server: Server, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    server.process?.kill(signal);
-    await server.process?.ended;
+    await server.process?.stop(signal);
   }
 
   /** Deletes the data directory of a stopped server. */
@@ -89,7 +85,7 @@ export class Deployment {
     // A member that finds a restored cluster restarts itself with that cluster's id. A client that
     // connected before would keep the old id.
     const started = server.process!;
-    await started.waitFor(({ event }) => event === 'leader elected');
+    await started.logged('leader elected');
     const lastStart = started.lines.findLastIndex(({ event }) => event === 'node started');
     await started.waitFor(({ event }) => event === 'gateway started', lastStart);
     const id = (await this.untilVoters())[this.members.indexOf(server)]!;
@@ -97,10 +93,8 @@ export class Deployment {
       const endpoint = endpointOf(server);
       // Both requests are rejected while the member catches up.
       const roleOf = async () => (await client.status({ endpoint }).catch(() => undefined))?.role;
-      while ((await roleOf()) !== Role.Leader) {
-        if (!server.process?.isRunning) throw new Error(`ended: ${server.process?.errorOutput}`);
-        await client.moveLeader(id).catch(pause);
-      }
+      const pause = () => client.moveLeader(id).catch(nextPoll);
+      await started.until(async () => (await roleOf()) === Role.Leader, { pause });
     });
   }
 
@@ -128,13 +122,13 @@ export class Deployment {
   untilVoters(): Promise<number[]> {
     const wanted = this.members.map(({ peerPort }) => peerPort);
     return this.withClient(async (client) => {
-      for (;;) {
+      const findIds = async () => {
         const { members } = await client.members();
         const voters = members.filter(({ isLearner }) => !isLearner);
         const ids = wanted.flatMap((port) => voters.find((each) => each.port === port)?.id ?? []);
-        if (ids.length === wanted.length && members.length === wanted.length) return ids;
-        await pause();
-      }
+        return ids.length === wanted.length && members.length === wanted.length && ids;
+      };
+      return until(findIds, { what: `exactly the voters at ports ${wanted}`, pause: nextPoll });
     });
   }
 
@@ -172,9 +166,4 @@ export class Deployment {
 /** Returns the address of a server's native port. */
 export function endpointOf({ peerPort }: Server): string {
   return `127.0.0.1:${peerPort}`;
-}
-
-/** Waits between two polls. Each poll costs CPU time in the test and in up to three servers. */
-export function pause(): Promise<void> {
-  return sleep(100);
 }

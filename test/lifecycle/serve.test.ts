@@ -9,7 +9,8 @@ import { BCRYPT_COST_MIN } from '../../src/base/passwords/passwords.ts';
 import { runCommand } from '../cluster/processes.ts';
 import { keepTemporaryFilesInMemory } from '../memory-directory.ts';
 import { needsHistory, unpackRelease } from '../upgrade/releases.ts';
-import { Deployment, endpointOf, pause, type Server } from './deployment.ts';
+import { nextPoll, until } from '../wait.ts';
+import { Deployment, endpointOf, type Server } from './deployment.ts';
 import { clientFlags, GUEST_USER, MODES, ROOT_USER } from './security.ts';
 
 keepTemporaryFilesInMemory();
@@ -41,7 +42,9 @@ async function found(cluster: Deployment, program: string): Promise<void> {
     async (client) => {
       // Users need a cluster version above the initial one.
       for (const endpoint of cluster.members.map(endpointOf)) {
-        while ((await client.status({ endpoint })).clusterVersion <= 1) await pause();
+        await until(async () => (await client.status({ endpoint })).clusterVersion > 1, {
+          pause: nextPoll,
+        });
       }
       if (!hasAuth) return;
       await client.addUser(GUEST_USER.user, { password: GUEST_USER.password });
@@ -63,7 +66,9 @@ async function upgrade(cluster: Deployment): Promise<void> {
     await cluster.start(server);
   }
   await cluster.withClient(async (client) => {
-    while ((await client.status()).clusterVersion !== PROTOCOL_VERSION) await pause();
+    await until(async () => (await client.status()).clusterVersion === PROTOCOL_VERSION, {
+      pause: nextPoll,
+    });
   });
 }
 

@@ -3,9 +3,8 @@
  * flags, and the cluster then grows as an etcd cluster does.
  */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import t, { type Test } from 'tap';
+import { Child } from '../child.ts';
 import { etcdctl } from '../conformance/etcdctl.ts';
 import { needs } from '../requirements.ts';
 import { Deployment, type Server } from './deployment.ts';
@@ -47,19 +46,8 @@ function etcdFlags(cluster: Deployment, server: Server): string[] {
 
 /** Runs a real etcd on a server until it has data, and users if the mode has them. */
 async function runEtcd(t: Test, cluster: Deployment, server: Server): Promise<void> {
-  const etcd = spawn('etcd', etcdFlags(cluster, server), { cwd: cluster.directory });
-  const ended = once(etcd, 'close');
-  t.teardown(() => void etcd.kill('SIGKILL'));
-  await new Promise((resolve, reject) => {
-    let log = '';
-    for (const stream of [etcd.stdout, etcd.stderr]) {
-      stream.on('data', (chunk) => {
-        log += chunk;
-        if (log.includes('serving client traffic')) resolve(log);
-      });
-    }
-    void ended.then(() => reject(new Error(`etcd ended: ${log}`)), reject);
-  });
+  const etcd = new Child(['etcd', ...etcdFlags(cluster, server)], { cwd: cluster.directory });
+  await etcd.endWith(t).printed('serving client traffic');
   const { hasAuth, operator } = cluster.security;
   const users = [ROOT_USER, GUEST_USER].map(({ user, password }) => `user add ${user}:${password}`);
   const auth = [...users, 'role add root', 'user grant-role root root', 'auth enable'];
@@ -70,8 +58,7 @@ async function runEtcd(t: Test, cluster: Deployment, server: Server): Promise<vo
     t.match(outcome, { code: 0 }, `etcd: ${line}`);
   }
   cluster.acknowledged[`${PREFIX}0`] = 'by-etcd';
-  etcd.kill('SIGTERM');
-  await ended;
+  await etcd.stop('SIGTERM');
 }
 
 async function startMember(cluster: Deployment, server: Server): Promise<void> {

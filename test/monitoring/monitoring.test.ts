@@ -1,19 +1,19 @@
 /** Checks the alert rules and the dashboard with promtool, and against real members. */
 
 import { spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import * as fs from 'node:fs';
 import * as https from 'node:https';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { parse } from 'yaml';
 import { ALARM_KIND_NAMES } from '../../include/kvstore.ts';
 import { createCluster } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
+import { answerTo } from '../http-client.ts';
 import { skipFileWithout } from '../requirements.ts';
 import { createPeerAuthority } from '../tls/issued-peers.ts';
+import { nextPoll, until } from '../wait.ts';
 
 skipFileWithout('promtool');
 t.setTimeout(600_000);
@@ -67,9 +67,7 @@ async function scrapeCluster(t: Test): Promise<string[]> {
     '--backup-target=backups',
   ];
   await Promise.all([0, 1].map((id) => cluster.start(id, flags)));
-  await Promise.any(
-    [0, 1].map((id) => cluster.node(id).waitFor(({ event }) => event === 'backup snapshot stored')),
-  );
+  await Promise.any([0, 1].map((id) => cluster.node(id).logged('backup snapshot stored')));
   await cluster.stop(1);
   fs.cpSync(join(cluster.directory, 'node-1'), join(cluster.directory, 'copy'), {
     recursive: true,
@@ -83,19 +81,22 @@ async function scrapeCluster(t: Test): Promise<string[]> {
     ...flags.slice(0, -1),
   ]);
   const nodes = [cluster.node(0), await cluster.start(1, flags)];
-  for (const node of nodes) await node.waitFor(({ event }) => event === 'gateway started');
+  for (const node of nodes) await node.logged('gateway started');
   const files = [tls.trustedCaFile, tls.certFile, tls.keyFile];
   const [ca, cert, key] = files.map((path) => fs.readFileSync(path!));
   const request = async (port: number | undefined, path: string, body?: object, verb = 'POST') => {
     const options = { host: '127.0.0.1', port, path, ca, cert, key, method: body ? verb : 'GET' };
-    for (; ; await sleep(50)) {
-      const sent = https.request({ ...options, agent: false }).end(JSON.stringify(body));
-      const [response] = await once(sent, 'response');
-      const page = await text(response);
-      if (response.statusCode === 200) return page;
+    const tryOnce = async () => {
+      const answer = await answerTo(
+        https.request({ ...options, agent: false }),
+        JSON.stringify(body),
+      );
       // A member responds with a server error while it has no leader, or is too slow.
-      if (response.statusCode < 500) throw new Error(`${path}: ${page}`);
-    }
+      return answer.status < 500 && answer;
+    };
+    const { status, text } = await until(tryOnce, { what: path, pause: nextPoll });
+    if (status !== 200) throw new Error(`${path}: ${text}`);
+    return text;
   };
   const { header } = JSON.parse(await request(ports[0], '/v3/kv/put', { key: 'YQ==' }));
   for (const limit of ['kind=quota&softKeys=1&hardKeys=2', 'kind=prefix&requestsPerSecond=9']) {
@@ -103,21 +104,22 @@ async function scrapeCluster(t: Test): Promise<string[]> {
   }
   const alarm = { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: header.member_id };
   await request(ports[0], '/v3/maintenance/alarm', alarm);
-  for (; ; await sleep(200)) {
+  const late = [
+    'kvorum_backup_age_seconds',
+    'kvorum_disk_free_bytes',
+    'kvorum_learner_lag_seconds{learner="2"}',
+  ];
+  const findComplete = async () => {
     const pages = await Promise.all(ports.map((port) => request(port, '/metrics')));
-    const late = [
-      'kvorum_backup_age_seconds',
-      'kvorum_disk_free_bytes',
-      'kvorum_learner_lag_seconds{learner="2"}',
-    ];
-    if (!pages.join().includes('\nkvorum_foreign_node_info{')) continue;
-    if (!late.every((name) => pages.join().includes(`\n${name} `))) continue;
-    return pages.flatMap((page, id) =>
-      [...`up 1\n${page}`.matchAll(/^(\w+)(?:\{(.*)\})? /gm)].map(
-        ([, name, labels = '']) => `${name}{job="kvorum",instance="${id}",${labels}}`,
-      ),
-    );
-  }
+    const starts = ['kvorum_foreign_node_info{', ...late.map((name) => `${name} `)];
+    return starts.every((start) => pages.join().includes(`\n${start}`)) && pages;
+  };
+  const pages = await until(findComplete, { what: 'all metrics', pause: () => sleep(200) });
+  return pages.flatMap((page, id) =>
+    [...`up 1\n${page}`.matchAll(/^(\w+)(?:\{(.*)\})? /gm)].map(
+      ([, name, labels = '']) => `${name}{job="kvorum",instance="${id}",${labels}}`,
+    ),
+  );
 }
 
 /** Returns what a query names although no series has it. Every selector must have braces. */

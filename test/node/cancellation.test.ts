@@ -1,7 +1,7 @@
 /** Requests of a native client end on disconnect or CANCEL, and pause under backpressure. */
 
 import t, { type Test } from 'tap';
-import { NO_RANGE_END, type RangeRequest, SortOrder, SortTarget } from '../../include/kvstore.ts';
+import { NO_RANGE_END } from '../../include/kvstore.ts';
 import {
   CLIENT_QUEUED_BYTES_PAUSE,
   ErrorCode,
@@ -12,9 +12,10 @@ import { serveClient } from '../../src/node/admit/client-connection.ts';
 import { writeCancel } from '../../src/rpc/codecs/connection.ts';
 import { decodeReply } from '../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
-import { nextTick } from '../cluster/processes.ts';
+import { putOf, rangeOf } from '../kvstore/store-requests.ts';
 import { RawClient } from '../rpc/raw-client.ts';
 import { startServer } from '../rpc/test-server.ts';
+import { until } from '../wait.ts';
 import { LoneMember } from './lone-member.ts';
 
 const KEYS = 3_000;
@@ -24,27 +25,20 @@ const VALUE_BYTES = 1_000;
 const RANGES = 200;
 const WAITING = 20;
 
-function rangeOf(key: string, rangeEnd: Buffer) {
-  const revisions = { minModRevision: 0, maxModRevision: 0, minCreateRevision: 0 };
-  const body: RangeRequest = {
-    ...{ key: Buffer.from(key), rangeEnd, limit: 0, revision: 0, serializable: false },
-    ...{ sortOrder: SortOrder.None, sortTarget: SortTarget.Key, keysOnly: false },
-    ...{ countOnly: false, ...revisions, maxCreateRevision: 0, pageBytes: 0, uncounted: false },
-  };
-  return { type: FrameType.Range, body } as const;
+function readOf(key: string, rangeEnd: Buffer) {
+  return { type: FrameType.Range, body: rangeOf(key, '', { rangeEnd }) } as const;
 }
 
-const ALL = rangeOf('k/', Buffer.from('k0'));
-const ONE = rangeOf('k/1', NO_RANGE_END);
+const ALL = readOf('k/', Buffer.from('k0'));
+const ONE = readOf('k/1', NO_RANGE_END);
 
 /** A member with some megabytes, and a port. */
 async function start(t: Test) {
   const lone = await LoneMember.start(t);
   const value = Buffer.alloc(VALUE_BYTES, 'v');
-  const flags = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
   await Promise.all(
     Array.from({ length: KEYS }, (_, slot) =>
-      lone.write({ type: FrameType.Put, body: { key: Buffer.from(`k/${slot}`), value, ...flags } }),
+      lone.write({ type: FrameType.Put, body: putOf(`k/${slot}`, '', { value }) }),
     ),
   );
   const server = await startServer(t, { onClient: (each) => serveClient(lone.member, each) });
@@ -67,9 +61,9 @@ t.test('range reads end when their client disconnects', async (t) => {
   const client = await RawClient.greet(server.port);
   const asked = Array.from({ length: RANGES }, () => ALL);
   ask(client, asked);
-  while (readServer.longReadCount === 0) await nextTick();
+  await until(() => readServer.longReadCount !== 0);
   client.socket.destroy();
-  while (readServer.longReadCount > 0) await nextTick();
+  await until(() => readServer.longReadCount <= 0);
   t.ok(metrics.ranges < RANGES / 2, `${metrics.ranges} of ${RANGES} were read`);
   await lone.read(ONE);
 });
@@ -111,13 +105,12 @@ t.test('a CANCEL that crosses the response does not affect a reused id', async (
 t.test('a write that is in the log takes effect although it is cancelled', async (t) => {
   const { lone, server } = await start(t);
   const client = await RawClient.greet(server.port);
-  const flags = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
-  const body = { key: Buffer.from('w'), value: Buffer.from('1'), ...flags };
+  const body = putOf('w', '1');
   ask(client, [{ type: FrameType.Put, body }]);
   client.write((writer) => writeCancel(writer, 1));
   await client.heard(2);
   t.equal(client.frames[1]?.type, FrameType.Reply);
-  t.equal((await lone.read(rangeOf('w', NO_RANGE_END))).kvs.length, 1);
+  t.equal((await lone.read(readOf('w', NO_RANGE_END))).kvs.length, 1);
 });
 
 t.test('reads pause for a client that does not read, and others are served', async (t) => {
@@ -129,9 +122,9 @@ t.test('reads pause for a client that does not read, and others are served', asy
     client,
     Array.from({ length: WAITING }, () => ALL),
   );
-  while (readServer.longReadCount === 0) await nextTick();
+  await until(() => readServer.longReadCount !== 0);
   const [connection] = server.clients;
-  while ((connection?.queuedBytes ?? 0) < CLIENT_QUEUED_BYTES_PAUSE) await nextTick();
+  await until(() => (connection?.queuedBytes ?? 0) >= CLIENT_QUEUED_BYTES_PAUSE);
 
   const { ranges } = metrics;
   const other = await RawClient.greet(server.port);

@@ -6,8 +6,8 @@ import { AlarmKind } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import { entryOf } from '../../src/node/raft/raft.ts';
 import { summarizeEntry } from '../../src/node/state-machine/entry-summary.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { flipAll } from '../kvstore/lmdb/bit-rot.ts';
+import { until } from '../wait.ts';
 import { PRECIOUS } from './garble.ts';
 import { alarmsOf, GrowingCluster } from './growing-cluster.ts';
 
@@ -19,16 +19,11 @@ const ALONE = { maintenance: { corruptCheckMs: 0 }, heartbeatMs: 100, electionMs
 /** Starts three members, with a corrupt value on one follower. */
 async function startThree(t: Test): Promise<readonly [GrowingCluster, odd: number]> {
   const cluster = await GrowingCluster.start(t, ALONE);
-  const client = cluster.client();
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
+  const client = await cluster.growToThree();
   await client.put('precious', PRECIOUS);
   await client.put('other', 'sound');
   const { revision } = await client.put('last', 'sound');
-  for (const { member } of cluster.nodes.values()) {
-    while (member.store.revision() < revision) await nextTick();
-    await member.store.flush();
-  }
+  await cluster.flushAt(revision);
   const leader = await cluster.leader();
   const odd = [0, 1, 2].find((id) => id !== leader)!;
   await rot(cluster, odd);
@@ -78,7 +73,7 @@ t.test('apply halts at an entry that hits corruption', async (t) => {
   await t.test('apply halts again after a restart replays that entry', async (t) => {
     await cluster.stopNode(odd);
     const { member } = await cluster.startNode(odd);
-    while (!member.isCorrupt) await nextTick();
+    await until(() => member.isCorrupt);
     await t.rejects(cluster.client([odd]).get('precious'), { code: ErrorCode.CorruptCluster });
   });
 });
@@ -86,12 +81,12 @@ t.test('apply halts at an entry that hits corruption', async (t) => {
 t.test('a leader that hits corruption gives up leadership', async (t) => {
   const [cluster, odd] = await startThree(t);
   await cluster.client().moveLeader(odd);
-  while ((await cluster.leader()) !== odd) await nextTick();
+  await until(async () => (await cluster.leader()) === odd);
   await cluster
     .client([odd])
     .get('precious', { serializable: true })
     .catch(() => {});
-  while ((await cluster.leader()) === odd) await nextTick();
+  await until(async () => (await cluster.leader()) !== odd);
   const others = [0, 1, 2].filter((id) => id !== odd);
   t.strictSame(await alarmsOf(cluster, others), [{ nodeId: odd, kind: AlarmKind.Corrupt }]);
   t.equal((await cluster.client(others).get('precious'))?.value.toString(), PRECIOUS);

@@ -1,8 +1,5 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { connect as connectTcp } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { ErrorCode } from '../../include/rpc.ts';
@@ -14,15 +11,11 @@ import {
   type NodeFault,
   Role,
 } from '../../src/kvorum.ts';
+import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 const FAST = { heartbeatMs: 20, electionMs: 200 };
-
-async function makeDirectory(t: Test): Promise<string> {
-  const path = await mkdtemp(join(tmpdir(), 'kvorum-embed-'));
-  t.teardown(() => rm(path, { recursive: true, force: true }));
-  return path;
-}
 
 async function rejectsWith(
   t: Test,
@@ -37,7 +30,7 @@ async function rejectsWith(
 }
 
 t.test('a standalone node keeps its data across restarts', async (t) => {
-  const dataDir = await makeDirectory(t);
+  const dataDir = temporaryDirectory(t);
   for (const expected of [undefined, '1', '2']) {
     const node = await createNode({ dataDir, ...FAST });
     const client = node.client();
@@ -51,7 +44,7 @@ t.test('a standalone node keeps its data across restarts', async (t) => {
 
 t.test('a standalone node opens no port', async (t) => {
   const before = process.getActiveResourcesInfo().filter((name) => name === 'TCPServerWrap').length;
-  const node = await createNode({ dataDir: await makeDirectory(t), ...FAST });
+  const node = await createNode({ dataDir: temporaryDirectory(t), ...FAST });
   const client = node.client();
   await client.put('a', '1');
   const after = process.getActiveResourcesInfo();
@@ -63,7 +56,7 @@ t.test('a standalone node opens no port', async (t) => {
 });
 
 t.test('transactions, watches and leases work within the process', async (t) => {
-  const node = await createNode({ dataDir: await makeDirectory(t), ...FAST });
+  const node = await createNode({ dataDir: temporaryDirectory(t), ...FAST });
   const client = node.client();
   const watcher = client.watch('w/', { prefix: true });
   await watcher.created;
@@ -88,7 +81,7 @@ t.test('transactions, watches and leases work within the process', async (t) => 
 });
 
 t.test('many large values pass intact through the in-memory connection', async (t) => {
-  const node = await createNode({ dataDir: await makeDirectory(t), ...FAST });
+  const node = await createNode({ dataDir: temporaryDirectory(t), ...FAST });
   const client = node.client();
   const values = Array.from({ length: 20 }, (_, id) => Buffer.alloc(300_000 + id, id));
   await Promise.all(values.map((value, id) => client.put(`large/${id}`, value)));
@@ -99,14 +92,14 @@ t.test('many large values pass intact through the in-memory connection', async (
 });
 
 t.test('a second node cannot open a data directory that is in use', async (t) => {
-  const dataDir = await makeDirectory(t);
+  const dataDir = temporaryDirectory(t);
   const node = await createNode({ dataDir, ...FAST });
   await rejectsWith(t, createNode({ dataDir, ...FAST }), FaultKind.DirectoryLocked);
   await node.stop();
 });
 
 t.test('the data directory of another cluster is rejected', async (t) => {
-  const dataDir = await makeDirectory(t);
+  const dataDir = temporaryDirectory(t);
   await (await createNode({ dataDir, ...FAST })).stop();
   const [port] = await freePorts(1);
   const cluster = [{ id: 0, address: '127.0.0.1', port: port ?? 0 }];
@@ -115,7 +108,7 @@ t.test('the data directory of another cluster is rejected', async (t) => {
 });
 
 t.test('an invalid cluster option is rejected with a configuration fault', async (t) => {
-  const dataDir = await makeDirectory(t);
+  const dataDir = temporaryDirectory(t);
   const refused = [
     [[{ id: 0, address: 'not a host', port: 1 }], 0, /"not" is not|not a port/],
     [[{ id: 0, address: 'localhost', port: 0 }], 0, /"0" is not a port/],
@@ -133,7 +126,7 @@ t.test('an invalid cluster option is rejected with a configuration fault', async
 
 /** Three members of a cluster, all in this process. */
 async function startMembers(t: Test): Promise<{ nodes: EmbeddedNode[]; endpoints: string[] }> {
-  const directory = await makeDirectory(t);
+  const directory = temporaryDirectory(t);
   const ports = await freePorts(3);
   const cluster = ports.map((port, id) => ({ id, address: '127.0.0.1', port }));
   const nodes = await Promise.all(
@@ -170,7 +163,7 @@ t.test('members in one process form a cluster, and the client of each can write'
 t.test('a cluster can be given as the text of a nodes.conf', async (t) => {
   const [port] = await freePorts(1);
   const cluster = `# alone, but reachable\n7 127.0.0.1 ${port}\n`;
-  const node = await createNode({ dataDir: await makeDirectory(t), cluster, id: 7, ...FAST });
+  const node = await createNode({ dataDir: temporaryDirectory(t), cluster, id: 7, ...FAST });
   t.equal(node.id, 7);
   const socket = connectTcp(port ?? 0, '127.0.0.1');
   await once(socket, 'connect');
@@ -179,7 +172,7 @@ t.test('a cluster can be given as the text of a nodes.conf', async (t) => {
 });
 
 t.test('a client of a stopped node fails with Unreachable', async (t) => {
-  const node = await createNode({ dataDir: await makeDirectory(t), ...FAST });
+  const node = await createNode({ dataDir: temporaryDirectory(t), ...FAST });
   const client = node.client();
   await client.put('a', '1');
   await node.stop();
@@ -188,35 +181,22 @@ t.test('a client of a stopped node fails with Unreachable', async (t) => {
 });
 
 /** Runs a program that writes until it hits a file size limit of a few MiB. */
-async function fillDisk(
-  dataDir: string,
-  how: string,
-): Promise<{ code: number | null; output: string; errorOutput: string }> {
+function fillDisk(dataDir: string, how: string) {
   const program = join(import.meta.dirname, 'fill-disk.ts');
   // With the test runner's NODE_OPTIONS, SIGXFSZ would end the process instead of failing a write.
   const limited = `unset NODE_OPTIONS; ulimit -f 6000; exec "${process.execPath}"`;
   const command = `${limited} "${program}" "${dataDir}" ${how}`;
-  const child = spawn('bash', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'] });
-  let output = '';
-  let errorOutput = '';
-  child.stdout.on('data', (chunk: Buffer) => {
-    output += chunk.toString();
-  });
-  child.stderr.on('data', (chunk: Buffer) => {
-    errorOutput += chunk.toString();
-  });
-  const [code] = await once(child, 'close');
-  return { code, output, errorOutput };
+  return new Child(['bash', '-c', command]).outcome();
 }
 
 t.test('onFatal is called when the disk of an embedded node fails', async (t) => {
-  const { code, output } = await fillDisk(await makeDirectory(t), 'told');
+  const { code, output } = await fillDisk(temporaryDirectory(t), 'told');
   t.equal(code, 3);
   t.match(output, /told (NodeFault|StoreError): .*EFBIG/);
 });
 
 t.test('without onFatal a disk failure ends the program and loses no write', async (t) => {
-  const dataDir = await makeDirectory(t);
+  const dataDir = temporaryDirectory(t);
   const { code, output, errorOutput } = await fillDisk(dataDir, 'untold');
   t.equal(code, 1);
   t.match(errorOutput, /(NodeFault|StoreError): .*EFBIG/);

@@ -1,7 +1,5 @@
 /** Test helper: an in-process cluster on real ports that starts with one node. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import type { Client, ClientOptions, MembersReply } from '../../include/client.ts';
@@ -11,9 +9,30 @@ import { type ClusterConfig, type NodeFault, Role } from '../../include/node.ts'
 import { createSystemClock } from '../../src/base/clock.ts';
 import { connect } from '../../src/client/connect.ts';
 import { type Node, type NodeOptions, startNode } from '../../src/node/node.ts';
+import type { NodeMachine } from '../../src/node/options.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { until } from '../wait.ts';
+
+/** The options of a node that founds its cluster at once, and whose fault fails the test. */
+export function nodeOptionsOf(
+  t: Test,
+  id: number,
+  cluster: ClusterConfig,
+  dataDir: string,
+): NodeOptions {
+  return {
+    id,
+    cluster,
+    dataDir,
+    version: 'test',
+    clock: createSystemClock(),
+    log: NO_LOG,
+    foundingWaitMs: 0,
+    onFatal: (cause) => t.fail(`node ${id} failed: ${cause}`),
+  };
+}
 
 /** The cluster. */
 export class GrowingCluster {
@@ -36,12 +55,16 @@ export class GrowingCluster {
   }
 
   /** Starts with node 0 alone. */
-  static async start(t: Test, more: Partial<NodeOptions> = {}): Promise<GrowingCluster> {
-    const directory = await mkdtemp(join(tmpdir(), 'kvorum-members-'));
+  static async start(
+    t: Test,
+    more: Partial<NodeOptions> = {},
+    machine: Partial<NodeMachine> = {},
+  ): Promise<GrowingCluster> {
+    const directory = temporaryDirectory(t);
     const [port = 0] = await freePorts(1);
     const cluster = new GrowingCluster(t, directory, port, more);
     t.teardown(() => cluster.#close());
-    await cluster.startNode(0);
+    cluster.nodes.set(0, await startNode(cluster.optionsOf(0), machine));
     return cluster;
   }
 
@@ -56,17 +79,12 @@ export class GrowingCluster {
   optionsOf(id: number): NodeOptions {
     const port = this.ports.get(id) ?? 0;
     const isFirst = id === 0;
+    const cluster = isFirst ? this.#cluster : { ...this.#cluster, nodes: [] };
     return {
-      id,
-      cluster: isFirst ? this.#cluster : { ...this.#cluster, nodes: [] },
+      ...nodeOptionsOf(this.#t, id, cluster, this.directoryOf(id)),
       ...(isFirst ? {} : { place: { address: '127.0.0.1', port } }),
-      dataDir: this.directoryOf(id),
-      version: 'test',
-      clock: createSystemClock(),
-      log: NO_LOG,
       heartbeatMs: 30,
       electionMs: 200,
-      foundingWaitMs: 0,
       onFatal: (cause) => this.faults.set(id, cause as NodeFault),
       ...this.#more,
     };
@@ -108,30 +126,37 @@ export class GrowingCluster {
     return id;
   }
 
-  /** Polls the member list until `isWanted` accepts it. */
-  async until(client: Client, isWanted: (reply: MembersReply) => boolean): Promise<MembersReply> {
-    for (;;) {
-      const reply = await client.members();
-      if (isWanted(reply)) return reply;
-      await nextTick();
+  /** Adds two voters. Returns a client of the first node. */
+  async growToThree(): Promise<Client> {
+    const client = this.client([0]);
+    await this.addVoter(client);
+    await this.addVoter(client);
+    return client;
+  }
+
+  /** Waits until every node has applied a revision, and flushes their stores. */
+  async flushAt(revision: number): Promise<void> {
+    for (const { member } of this.nodes.values()) {
+      await until(() => member.store.revision() >= revision);
+      await member.store.flush();
     }
+  }
+
+  /** Polls the member list until `isWanted` accepts it. */
+  until(client: Client, isWanted: (reply: MembersReply) => boolean): Promise<MembersReply> {
+    const find = () => client.members().then((reply) => isWanted(reply) && reply);
+    return until(find, { what: `the members ${isWanted}` });
   }
 
   /** Waits for a leader and returns its ID. */
   async leader(): Promise<number> {
-    for (;;) {
-      for (const [id, { member }] of this.nodes) if (member.raft.role === Role.Leader) return id;
-      await nextTick();
-    }
+    const find = () => [...this.nodes].find(([, { member }]) => member.raft.role === Role.Leader);
+    return (await until(find, { what: 'a leader' }))[0];
   }
 
   /** Waits until a node stops by itself, and returns its fault. */
-  async fault(id: number): Promise<NodeFault> {
-    for (;;) {
-      const fault = this.faults.get(id);
-      if (fault !== undefined) return fault;
-      await nextTick();
-    }
+  fault(id: number): Promise<NodeFault> {
+    return until(() => this.faults.get(id), { what: `node ${id} to stop by itself` });
   }
 
   /** A client of some nodes, or of all that run. */
@@ -150,19 +175,14 @@ export class GrowingCluster {
     for (const [id, fault] of this.faults) {
       if (fault.kind !== 'member-removed') this.#t.fail(`node ${id} failed: ${fault}`);
     }
-    await rm(this.#directory, { recursive: true, force: true });
   }
 }
 
 /** Waits until the given members list alarms, and returns them. */
-export async function alarmsOf(
+export function alarmsOf(
   cluster: GrowingCluster,
   ids: readonly number[],
 ): Promise<readonly Alarm[]> {
   const client = cluster.client(ids);
-  for (;;) {
-    const { alarms } = await client.alarms();
-    if (alarms.length > 0) return alarms;
-    await nextTick();
-  }
+  return until(() => client.alarms().then(({ alarms }) => alarms.length > 0 && alarms));
 }

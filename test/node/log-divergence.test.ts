@@ -5,8 +5,8 @@ import { AlarmKind } from '../../include/kvstore.ts';
 import type { Entry } from '../../include/node.ts';
 import { ErrorCode } from '../../include/rpc.ts';
 import type { Member } from '../../src/node/member/member.ts';
-import { nextTick } from '../cluster/processes.ts';
-import { createTestLog, type LogLine, Signal } from '../rpc/test-server.ts';
+import { createTestLog, type LogLine } from '../rpc/test-server.ts';
+import { until } from '../wait.ts';
 import { GrowingCluster } from './growing-cluster.ts';
 
 t.setTimeout(240_000);
@@ -32,7 +32,7 @@ t.test('a member with a diverged entry stops serving and raises an alarm', async
   const odd = ids.find((id) => id !== leader) ?? -1;
   const lines: LogLine[] = [];
   await cluster.stopNode(odd);
-  const { member } = await cluster.startNode(odd, { log: createTestLog(lines, new Signal()) });
+  const { member } = await cluster.startNode(odd, { log: createTestLog(lines) });
   garble(member, 'honest', 'forged');
   await client.put('a', 'honest');
   await client.put('b', 'x');
@@ -41,7 +41,7 @@ t.test('a member with a diverged entry stops serving and raises an alarm', async
   const { store } = cluster.nodes.get(leader)!.member;
   const isTold = (): boolean =>
     store.alarms().some(({ nodeId, kind }) => nodeId === odd && kind === alarm.kind);
-  while (!isTold()) await nextTick();
+  await until(isTold);
   const line = lines.find(({ event }) => event === "the log differs from the leader's");
   t.match(line?.fields, { from: leader, index: Number, term: Number, hash: Number });
   t.not(line?.fields?.hash, line?.fields?.otherHash);

@@ -1,12 +1,8 @@
 /** Test helper: an in-process single-member cluster that is called without a socket. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Test } from 'tap';
 import type { WatchBatch, WatchSink } from '../../include/kvstore.ts';
-import { NO_LOG } from '../../include/log.ts';
-import { Role } from '../../include/node.ts';
+import { ELECTION_MS, HEARTBEAT_MS, Role } from '../../include/node.ts';
 import {
   type Command,
   type ErrorCode,
@@ -17,35 +13,33 @@ import {
   type Redirect,
   type Reply,
 } from '../../include/rpc.ts';
-import { createSystemClock } from '../../src/base/clock.ts';
 import { handleRead, handleWrite } from '../../src/node/admit/handlers.ts';
 import { ClientWatches, type WatchOperation } from '../../src/node/admit/watches.ts';
 import type { Member } from '../../src/node/member/member.ts';
-import { type Node, type NodeOptions, startNode } from '../../src/node/node.ts';
+import type { Node, NodeOptions } from '../../src/node/node.ts';
 import type { NodeMachine } from '../../src/node/options.ts';
-import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import type { ReadRequest } from '../../src/node/read/read-index-queue.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../src/node/respond/responder.ts';
 import { encodeCommand } from '../../src/rpc/codecs/command.ts';
-import { nextTick } from '../cluster/processes.ts';
-import { freePorts } from '../free-ports.ts';
+import { until } from '../wait.ts';
+import { GrowingCluster } from './growing-cluster.ts';
 
 /** The body of a reply to a request of a type. */
 export type BodyOf<T extends Reply['type']> = Extract<Reply, { readonly type: T }>['body'];
 
 /** A single member in its own directory. */
 export class LoneMember {
-  readonly #options: NodeOptions;
+  readonly #cluster: GrowingCluster;
   #node: Node;
 
-  constructor(options: NodeOptions, node: Node) {
-    this.#options = options;
-    this.#node = node;
+  constructor(cluster: GrowingCluster) {
+    this.#cluster = cluster;
+    this.#node = cluster.nodes.get(0)!;
   }
 
   /** Where it listens, `host:port`. */
   get endpoint(): string {
-    const { address, port } = this.#options.cluster.nodes[0]!;
+    const { address, port } = this.#cluster.optionsOf(0).cluster.nodes[0]!;
     return `${address}:${port}`;
   }
 
@@ -56,7 +50,7 @@ export class LoneMember {
   /** Restarts the member on its data directory, and resolves when it is the leader. */
   async restart(): Promise<void> {
     await this.#node.stop();
-    this.#node = await startNode(this.#options);
+    this.#node = await this.#cluster.startNode(0);
     await this.#lead();
   }
 
@@ -103,8 +97,8 @@ export class LoneMember {
 
   /** Waits until the member is the leader and has committed the cluster version. */
   async #lead(): Promise<void> {
-    while (this.member.raft.role !== Role.Leader) await nextTick();
-    while (this.member.store.clusterVersion() < PROTOCOL_VERSION) await nextTick();
+    await until(() => this.member.raft.role === Role.Leader);
+    await until(() => this.member.store.clusterVersion() >= PROTOCOL_VERSION);
   }
 
   #ask<T extends Reply['type']>(type: T, ask: (responder: Responder) => void): Promise<BodyOf<T>> {
@@ -119,24 +113,9 @@ export class LoneMember {
     more: Partial<NodeOptions> = {},
     machine: Partial<NodeMachine> = {},
   ): Promise<LoneMember> {
-    const directory = await mkdtemp(join(tmpdir(), 'kvorum-lone-'));
-    const [port] = await freePorts(1);
-    const options: NodeOptions = {
-      id: 0,
-      cluster: parseNodesConf('nodes.conf', `0 127.0.0.1 ${port}`),
-      dataDir: join(directory, 'data'),
-      version: 'test',
-      clock: createSystemClock(),
-      log: NO_LOG,
-      foundingWaitMs: 0,
-      onFatal: (cause) => t.fail(`the node failed: ${cause}`),
-      ...more,
-    };
-    const lone = new LoneMember(options, await startNode(options, machine));
-    t.teardown(async () => {
-      await lone.stop();
-      await rm(directory, { recursive: true, force: true });
-    });
+    const onFatal = (cause: unknown) => t.fail(`the node failed: ${cause}`);
+    const options = { heartbeatMs: HEARTBEAT_MS, electionMs: ELECTION_MS, onFatal, ...more };
+    const lone = new LoneMember(await GrowingCluster.start(t, options, machine));
     await lone.#lead();
     return lone;
   }
@@ -148,14 +127,14 @@ export class LoneWatcher {
   readonly told: string[] = [];
   isFull = false;
   readonly watches: ClientWatches;
-  #onTold: () => void = () => {};
 
   constructor(member: Member) {
     const sink: WatchSink = {
       isFull: () => this.isFull,
       events: (watchId, batch) => this.#tellAll(watchId, batch),
-      progress: (watchId, revision) => this.#tell(`${watchId} progress @${revision}`),
-      cancelled: (watchId, code, revision) => this.#tell(`${watchId} ended ${code} @${revision}`),
+      progress: (watchId, revision) => this.told.push(`${watchId} progress @${revision}`),
+      cancelled: (watchId, code, revision) =>
+        this.told.push(`${watchId} ended ${code} @${revision}`),
     };
     this.watches = new ClientWatches(member, member.applying.watchNotifier, sink);
   }
@@ -163,33 +142,24 @@ export class LoneWatcher {
   request(id: number, operation: WatchOperation): void {
     const responder: Responder = {
       ...NO_FLOW_CONTROL,
-      respond: () => this.#tell(`answer ${id}`),
-      reject: (_id, code) => this.#tell(`refused ${code}`),
-      redirect: () => this.#tell('redirected'),
+      respond: () => this.told.push(`answer ${id}`),
+      reject: (_id, code) => this.told.push(`refused ${code}`),
+      redirect: () => this.told.push('redirected'),
     };
     this.watches.request(responder, id, operation);
   }
 
   /** Resolves once `count` messages have been received. */
   async heard(count: number): Promise<readonly string[]> {
-    while (this.told.length < count) {
-      await new Promise<void>((resolve) => {
-        this.#onTold = resolve;
-      });
-    }
+    await until(() => this.told.length >= count);
     return this.told;
   }
 
   #tellAll(watchId: number, { events }: WatchBatch): void {
     for (const { kind, kv } of events) {
       const what = kind === 0 ? `put ${kv.key}=${kv.value}` : `delete ${kv.key}`;
-      this.#tell(`${watchId} ${what} @${kv.modRevision}`);
+      this.told.push(`${watchId} ${what} @${kv.modRevision}`);
     }
-  }
-
-  #tell(what: string): void {
-    this.told.push(what);
-    this.#onTold();
   }
 }
 

@@ -1,14 +1,14 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { NO_LOG } from '../../include/log.ts';
 import { FaultKind, NodeFault } from '../../include/node.ts';
-import { createSystemClock } from '../../src/base/clock.ts';
 import { connect } from '../../src/client/connect.ts';
 import { type Node, type NodeOptions, startNode } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { freePorts } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { until } from '../wait.ts';
+import { nodeOptionsOf } from './growing-cluster.ts';
 
 type Home = {
   readonly directory: string;
@@ -17,18 +17,10 @@ type Home = {
 };
 
 async function createHome(t: Test): Promise<Home> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-node-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const [port] = await freePorts(1);
-  const options = {
-    id: 0,
-    cluster: parseNodesConf('nodes.conf', `0 127.0.0.1 ${port}`),
-    dataDir: join(directory, 'data'),
-    version: 'test',
-    clock: createSystemClock(),
-    log: NO_LOG,
-    onFatal: (cause: unknown) => t.fail(`the node failed: ${cause}`),
-  };
+  const cluster = parseNodesConf('nodes.conf', `0 127.0.0.1 ${port}`);
+  const options = nodeOptionsOf(t, 0, cluster, join(directory, 'data'));
   return { directory, options, endpoint: `127.0.0.1:${port}` };
 }
 
@@ -65,8 +57,8 @@ t.test('a store older than the start of the WAL is refused with a remedy', async
   const trimming = { ...home, options: { ...home.options, logKept: kept } };
   await withNode(trimming, async (client, node) => {
     for (let i = 0; i < 50; i += 1) await client.put(`k${i}`, 'v');
-    const isTrimmed = (): boolean => node.member.options.wal.baseIndex > 0;
-    while (!isTrimmed()) await client.put('again', 'v');
+    const { wal } = node.member.options;
+    await until(() => wal.baseIndex > 0, { pause: () => client.put('again', 'v') });
   });
   await rm(join(home.options.dataDir, 'store'), { recursive: true });
   const refused = await startNode(home.options).catch((error: unknown) => error);

@@ -1,31 +1,15 @@
 /** The keyspace of etcd's v2 API on a node, through the client library. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { AlarmKind, V2ErrorCode } from '../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../include/rpc.ts';
-import { createNode, type EmbeddedNode } from '../../src/kvorum.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { treeDelete, treePut } from '../kvstore/v2/tree-requests.ts';
+import { clusterFor } from '../test-cluster.ts';
+import { until } from '../wait.ts';
 import { LoneMember } from './lone-member.ts';
 
-const FAST = { heartbeatMs: 20, electionMs: 200 };
-
-async function startNode(t: Test): Promise<EmbeddedNode> {
-  const dataDir = await mkdtemp(join(tmpdir(), 'kvorum-v2-'));
-  const node = await createNode({ dataDir, ...FAST });
-  t.teardown(async () => {
-    await node.stop();
-    await rm(dataDir, { recursive: true, force: true });
-  });
-  return node;
-}
-
 t.test('a written value is readable and is delivered to a wait', async (t) => {
-  const client = (await startNode(t)).client();
-  t.teardown(() => client.close());
+  const { client } = await clusterFor(t, 1);
   const waiting = client.v2.wait('/app', { recursive: true });
   const written = await client.v2.put('/app/a', '10');
   t.match(written, { index: 1, refusal: undefined });
@@ -40,8 +24,7 @@ t.test('a written value is readable and is delivered to a wait', async (t) => {
 });
 
 t.test('the leader expires a v2 directory, and not before its TTL', async (t) => {
-  const client = (await startNode(t)).client();
-  t.teardown(() => client.close());
+  const { client } = await clusterFor(t, 1);
   const beganMs = performance.now();
   await client.v2.put('/d', '', { directory: true, ttlSeconds: 1 });
   await client.v2.put('/d/a', '1');
@@ -56,8 +39,7 @@ t.test('the leader expires a v2 directory, and not before its TTL', async (t) =>
 });
 
 t.test('a path beyond its limits is rejected with the limit', async (t) => {
-  const client = (await startNode(t)).client();
-  t.teardown(() => client.close());
+  const { client } = await clusterFor(t, 1);
   const deep = '/a'.repeat(10_000);
   await t.rejects(client.v2.get(deep), {
     code: ErrorCode.KeyTooLong,
@@ -76,7 +58,7 @@ t.test('a v2 keyspace over its quota rejects puts and accepts deletes', async (t
   const write = (body: ReturnType<typeof treePut>) => lone.write({ type: FrameType.V2Write, body });
   const value = 'v'.repeat(100_000);
   for (let number = 0; number < 15; number += 1) await write(treePut(`/${number}`, value));
-  while (store.alarms().length === 0) await nextTick();
+  await until(() => store.alarms().length !== 0);
   t.strictSame(store.alarms(), [{ nodeId: 0, kind: AlarmKind.NoSpace }]);
   await t.rejects(write(treePut('/more', value)), { code: ErrorCode.NoSpace });
   t.match(await write(treeDelete('/1')), { refusal: undefined });

@@ -1,17 +1,16 @@
 /** Shell completion with the scripts that `kvorum completion` prints. */
 
 import { spawnSync } from 'node:child_process';
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { COMPLETION_SCRIPTS } from '../../src/commands/tools/completion.ts';
 import { runCommand } from '../cluster/processes.ts';
 import { SHELL_COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
-const directory = await mkdtemp(join(tmpdir(), 'kvorum-completion-'));
-t.teardown(() => rm(directory, { recursive: true, force: true }));
+const directory = temporaryDirectory(t);
 const program = join(directory, 'kvorum');
 await writeFile(program, `#!/bin/sh\nexec ${SHELL_COMMAND} "$@"\n`);
 await chmod(program, 0o755);

@@ -5,17 +5,16 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
 import { findProgram, needs, needsAll } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 
-const directory = await mkdtemp(join(tmpdir(), 'kvorum-deb-'));
-t.teardown(() => rm(directory, { recursive: true, force: true }));
+const directory = temporaryDirectory(t);
 
 function run(file: string, ...args: readonly string[]): string {
   return execFileSync(file, args, {

@@ -5,11 +5,8 @@
 
 import { execFile } from 'node:child_process';
 import { createHash, X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
@@ -23,8 +20,10 @@ import {
 } from '../../scripts/package-architectures.ts';
 import { createAuthority, issueCertificate } from '../../src/tls/certificates/issue.ts';
 import { probeMachine } from '../chaos/machine.ts';
+import { listenOnLoopback } from '../free-ports.ts';
 import { startInProcess } from '../gateway/in-process.ts';
 import { findProgram, needsAll, skipFileWithout } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { createVolume, exec, type Image, unpack } from './container.ts';
 import { recipe } from './recipe.ts';
 
@@ -45,8 +44,7 @@ const PLATFORMS = [
 /** Client timeouts for a busy host. */
 const PATIENT = ['--dial-timeout=60s', '--command-timeout=120s'];
 
-const home = fs.mkdtempSync(join(tmpdir(), 'kvorum-dist-'));
-t.teardown(() => fs.rmSync(home, { recursive: true, force: true }));
+const home = temporaryDirectory(t);
 const dist = join(home, 'target/dist');
 const layout = join(home, 'target/image');
 const machine = probeMachine();
@@ -201,9 +199,7 @@ async function checkCaBundle(t: Test, image: Image): Promise<void> {
     requestCount += 1;
     response.writeHead(403).end('<Error><Code>AccessDenied</Code></Error>');
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.teardown(() => server.close());
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(t, server);
   const list = ['kvorum', 'backup', 'list', `s3://backups/a?endpoint=https://127.0.0.1:${port}`];
   const environment = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret' };
   await t.rejects(exec({ image, environment }, ...list), /certificate/);

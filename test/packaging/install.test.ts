@@ -5,24 +5,16 @@
  * The commands use kvorum's default ports, so they run in a network namespace of their own.
  */
 
-import { execFile, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { execFile, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { transformSync } from 'esbuild';
 import t, { type Test } from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
+import { Child } from '../child.ts';
 import { findProgram, needsAll, type SkipOptions } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
@@ -42,8 +34,7 @@ const USER_ENV: NodeJS.ProcessEnv = {
     .join(delimiter),
 };
 
-const home = mkdtempSync(join(tmpdir(), 'kvorum-install-'));
-t.teardown(() => rmSync(home, { recursive: true, force: true }));
+const home = temporaryDirectory(t);
 t.setTimeout(1_200_000);
 
 async function run(line: readonly string[], cwd: string, env = USER_ENV): Promise<string> {
@@ -73,9 +64,9 @@ async function installGlobally(source: string): Promise<string> {
 /** An empty directory and a network namespace, and a way to run `kvorum` in them. */
 async function openShell(t: Test, kvorum: readonly string[], env = USER_ENV) {
   const cwd = makeDirectory();
-  const holder = spawn('unshare', ['-rn', 'sh', '-c', 'ip link set lo up && echo up && exec cat']);
-  t.teardown(() => void holder.stdin.end());
-  await once(holder.stdout, 'data');
+  const script = 'ip link set lo up && echo up && exec cat';
+  const holder = new Child(['unshare', '-rn', 'sh', '-c', script], { isInteractive: true });
+  await holder.endWith(t).printed('up');
   const enter = [
     'nsenter',
     `--target=${holder.pid}`,
@@ -85,22 +76,10 @@ async function openShell(t: Test, kvorum: readonly string[], env = USER_ENV) {
     ...kvorum,
   ];
   const start = async (line: string, gatewayCount = 1): Promise<() => Promise<unknown>> => {
-    const [file = '', ...args] = [...enter, ...line.split(' ')];
-    const server = spawn(file, args, { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
-    const ended = once(server, 'exit').then(([code]) => code);
-    const stop = (): Promise<unknown> => {
-      server.kill('SIGTERM');
-      return ended;
-    };
+    const server = new Child([...enter, ...line.split(' ')], { cwd, inherited: env });
+    const stop = async (): Promise<unknown> => (await server.stop('SIGTERM')).code;
     t.teardown(stop);
-    let log = '';
-    await new Promise((resolve, reject) => {
-      server.stdout.on('data', (chunk) => {
-        log += chunk;
-        if (log.split('gateway started').length > gatewayCount) resolve(log);
-      });
-      void ended.then(() => reject(new Error(`kvorum ${line} ended: ${log}`)));
-    });
+    await server.until(() => server.output.split('gateway started').length > gatewayCount);
     return stop;
   };
   const patient = { ...env, KVORUM_COMMAND_TIMEOUT: '60s' };

@@ -1,12 +1,12 @@
 /** The manual page, `make uninstall` and `make help`. */
 
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import t from 'tap';
 import { ExitCode } from '../../src/commands/line/errors.ts';
 import { loadTable } from '../../src/commands/table/commands.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 
@@ -28,8 +28,7 @@ t.test('the manual page has every command', async (t) => {
 });
 
 t.test('make uninstall removes everything except the configuration', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'kvorum-install-'));
-  t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const binary = join(directory, 'program');
   writeFileSync(binary, '#!/bin/sh\necho script\n', { mode: 0o755 });
   const system = join(directory, 'system');

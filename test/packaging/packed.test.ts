@@ -3,8 +3,7 @@
  * example of docs/develop/embedding.md.
  */
 
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -13,7 +12,9 @@ import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import manifest from '../../package.json' with { type: 'json' };
+import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 /** Runs a command as a user would, without the test runner's NODE_OPTIONS. */
 const PLAIN = ['-u', 'NODE_OPTIONS'];
@@ -91,20 +92,14 @@ t.test('an embedded standalone node keeps its data across restarts', async (t) =
 
 t.test('three programs that each embed a member form a cluster', async (t) => {
   const ports = (await freePorts(3)).map(String);
-  const members = ['0', '1', '2'].map((id) => {
-    const args = [...PLAIN, process.execPath, 'member.mjs', id, ...ports];
-    const child = spawn('env', args, { cwd: project, stdio: ['ignore', 'pipe', 'inherit'] });
-    return { id, child };
-  });
-  for (const { id, child } of members) {
-    const [line] = await once(child.stdout, 'data');
-    t.equal(String(line), `member ${id} has written\n`);
-  }
-  for (const { child } of members) {
-    const ended = once(child, 'exit');
-    child.kill('SIGTERM');
-    t.strictSame(await ended, [0, null], 'it stops gracefully');
-  }
+  const command = ['env', ...PLAIN, process.execPath, 'member.mjs'];
+  const members = ['0', '1', '2'].map(
+    (id) => new Child([...command, id, ...ports], { cwd: project }),
+  );
+  for (const [id, member] of members.entries())
+    t.equal(await member.line(0), `member ${id} has written`);
+  for (const member of members)
+    t.strictSame(await member.stop('SIGTERM'), { code: 0, signal: null }, 'it stops gracefully');
 });
 
 t.test('three Raft cores in one process apply the same entries', async (t) => {
@@ -140,8 +135,7 @@ t.test('a bundled program that imports the client runs outside the project', asy
     console.log(typeof connect);
   `;
   await writeFile(join(project, 'bundled.mjs'), code);
-  const away = await mkdtemp(join(tmpdir(), 'kvorum-bundle-'));
-  t.teardown(() => rm(away, { recursive: true, force: true }));
+  const away = temporaryDirectory(t);
   const esbuild = join(root, 'node_modules/.bin/esbuild');
   const external = ['lmdb', 'pino', 'yaml', 'yargs'].map((name) => `--external:${name}`);
   const bundle = join(away, 'bundle.mjs');

@@ -1,12 +1,12 @@
 /** A node run as a service: systemd notifications and the log file. */
 
-import { spawn } from 'node:child_process';
 import { chmod, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import t, { type Test } from 'tap';
-import { createCluster, NodeProcess, nextTick, runCommand } from '../cluster/processes.ts';
+import { Child } from '../child.ts';
+import { createCluster, NodeProcess, runCommand } from '../cluster/processes.ts';
 import { needs } from '../requirements.ts';
+import { until } from '../wait.ts';
 
 /** Prints each datagram to a socket as a line. Perl is on every Debian; Node has no such socket. */
 const RECEIVER = `
@@ -23,14 +23,10 @@ async function startNode(
   environment: (directory: string) => Promise<Record<string, string>>,
   flags: readonly string[] = [],
 ): Promise<{ readonly node: NodeProcess; readonly directory: string }> {
-  const { directory, endpoints } = await createCluster(t, { size: 1 });
+  const { directory } = await createCluster(t, { size: 1 });
   const args = ['serve', '--id', '0', '--data-dir', 'node-0', ...flags];
   const variables = await environment(directory);
-  const node = new NodeProcess(0, endpoints[0] ?? '', args, directory, variables);
-  t.teardown(async () => {
-    node.kill('SIGKILL');
-    await node.ended;
-  });
+  const node = new NodeProcess(args, directory, variables).endWith(t);
   return { node, directory };
 }
 
@@ -46,8 +42,7 @@ t.test('a node notifies systemd when it is ready and when it stops', async (t) =
   const { node } = await startNode(t, fakeManager);
   await node.untilTold(/READY/);
   t.ok(node.lines.some((line) => line.event === 'node started'));
-  node.kill('SIGTERM');
-  t.strictSame(await node.ended, { code: 0, signal: null });
+  t.strictSame(await node.stop('SIGTERM'), { code: 0, signal: null });
   t.equal(node.errorOutput, 'here: READY=1\nhere: STOPPING=1\n');
 });
 
@@ -66,8 +61,7 @@ t.test('a node ignores a watchdog that is set for another process', async (t) =>
     WATCHDOG_PID: '1',
   }));
   await node.untilTold(/READY/);
-  node.kill('SIGTERM');
-  await node.ended;
+  await node.stop('SIGTERM');
   t.notMatch(node.errorOutput, 'WATCHDOG');
 });
 
@@ -76,17 +70,15 @@ t.test('a node sends no notification without NOTIFY_SOCKET', async (t) => {
     ...(await fakeManager(directory)),
     NOTIFY_SOCKET: '',
   }));
-  await node.waitFor((line) => line.event === 'node started');
-  node.kill('SIGTERM');
-  await node.ended;
+  await node.logged('node started');
+  await node.stop('SIGTERM');
   t.equal(node.errorOutput, '');
 });
 
 t.test('a node keeps running if systemd-notify is missing', async (t) => {
   const { node } = await startNode(t, async () => ({ NOTIFY_SOCKET: 'here', PATH: '/nowhere' }));
   await node.untilTold(/systemd-notify: not found/);
-  node.kill('SIGTERM');
-  t.strictSame(await node.ended, { code: 0, signal: null });
+  t.strictSame(await node.stop('SIGTERM'), { code: 0, signal: null });
 });
 
 t.test(
@@ -95,22 +87,17 @@ t.test(
   async (t) => {
     const { directory } = await createCluster(t, { size: 1 });
     const path = join(directory, 'notify');
-    const receiver = spawn('perl', ['-e', RECEIVER, path], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    t.teardown(() => receiver.kill());
-    const states = createInterface({ input: receiver.stdout })[Symbol.asyncIterator]();
-    t.equal((await states.next()).value, 'bound');
+    const receiver = new Child(['perl', '-e', RECEIVER, path]).endWith(t);
+    t.equal(await receiver.line(0), 'bound');
     const { node } = await startNode(t, async () => ({
       NOTIFY_SOCKET: path,
       PATH: '/nowhere',
       WATCHDOG_USEC: '100000',
     }));
-    t.match((await states.next()).value, /^READY=1/);
-    let state = (await states.next()).value;
-    while (!String(state).startsWith('WATCHDOG=1')) state = (await states.next()).value;
+    t.match(await receiver.line(1), /^READY=1/);
+    await receiver.printed('\nWATCHDOG=1');
     node.kill('SIGTERM');
-    while (!String(state).startsWith('STOPPING=1')) state = (await states.next()).value;
+    await receiver.printed('\nSTOPPING=1');
     t.strictSame(await node.ended, { code: 0, signal: null });
   },
 );
@@ -119,21 +106,19 @@ t.test('a node keeps running if the notification socket is missing', async (t) =
   const { node } = await startNode(t, async (directory) => ({
     NOTIFY_SOCKET: join(directory, 'missing'),
   }));
-  await node.waitFor((line) => line.event === 'service manager cannot be told');
-  node.kill('SIGTERM');
-  t.strictSame(await node.ended, { code: 0, signal: null });
+  await node.logged('service manager cannot be told');
+  t.strictSame(await node.stop('SIGTERM'), { code: 0, signal: null });
 });
 
 t.test('SIGHUP reopens the log file, and the rotated file keeps earlier lines', async (t) => {
   const { node, directory } = await startNode(t, async () => ({}), ['--log-file', 'log']);
   const [now, old] = [join(directory, 'log'), join(directory, 'log.1')];
   const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
-  while (!(await read(now)).includes('"leader elected"')) await nextTick();
+  await until(async () => (await read(now)).includes('"leader elected"'));
   await rename(now, old);
   node.kill('SIGHUP');
-  while (!(await read(now)).includes('"log file reopened"')) await nextTick();
-  node.kill('SIGTERM');
-  t.strictSame(await node.ended, { code: 0, signal: null });
+  await until(async () => (await read(now)).includes('"log file reopened"'));
+  t.strictSame(await node.stop('SIGTERM'), { code: 0, signal: null });
   t.strictSame(node.lines, [], 'nothing on stdout');
   const events = (text: string): string[] =>
     text
@@ -146,18 +131,16 @@ t.test('SIGHUP reopens the log file, and the rotated file keeps earlier lines', 
 
 t.test('SIGHUP is harmless without a log file', async (t) => {
   const { node } = await startNode(t, async () => ({}));
-  await node.waitFor((line) => line.event === 'node started');
+  await node.logged('node started');
   node.kill('SIGHUP');
-  node.kill('SIGTERM');
-  t.strictSame(await node.ended, { code: 0, signal: null });
+  t.strictSame(await node.stop('SIGTERM'), { code: 0, signal: null });
 });
 
 t.test('a full log disk is reported and does not stop the node', async (t) => {
   const { node } = await startNode(t, async () => ({}), ['--log-file', '/dev/full']);
   await node.untilTold(/dropped/);
   node.kill('SIGHUP');
-  node.kill('SIGTERM');
-  t.strictSame(await node.ended, { code: 0, signal: null });
+  t.strictSame(await node.stop('SIGTERM'), { code: 0, signal: null });
   t.match(node.errorOutput, /^cannot write to \/dev\/full \(ENOSPC\): lines are dropped/);
 });
 

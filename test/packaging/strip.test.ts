@@ -1,18 +1,17 @@
 /** Stripping debug information from the third-party executables in the binary. */
 
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { strip } from '../../scripts/package-strip.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 const ADDON = '@lmdb/lmdb-linux-x64/node.napi.glibc.node';
 const require = createRequire(import.meta.url);
 
 t.test('a stripped addon is smaller and has the same exports', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-strip-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const whole = await readFile(require.resolve(ADDON));
   const stripped = strip(whole);
   t.ok(stripped.length < whole.length / 3, `${whole.length} to ${stripped.length} bytes`);

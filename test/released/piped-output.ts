@@ -35,7 +35,7 @@ export async function pipedOutput(
   const [port] = await freePorts(1);
   const cluster = await createCluster(t, { size: 1, attributes: [`client=${port}`] });
   const node = await cluster.start(0, [], {}, program);
-  await node.waitFor(({ event }) => event === 'gateway started');
+  await node.logged('gateway started');
   await cluster.untilVersion([0], (await cluster.leader()).protocolVersion);
   const forms: Record<string, string[]> = {};
   for (const line of SCRIPT.filter((each) => hasCommand(each.split(' ')[0]!))) {

@@ -16,12 +16,7 @@ async function openPrograms(t: Test, release: ReleaseName): Promise<Start> {
   await linkPackages(home);
   return (program, ...args) => {
     const flags = [...args, '--endpoints', cluster.endpoints.join()];
-    const started = new NodeProcess(0, '', flags, home, {}, join(home, program));
-    t.teardown(async () => {
-      started.kill('SIGKILL');
-      await started.ended;
-    });
-    return started;
+    return new NodeProcess(flags, home, {}, join(home, program)).endWith(t);
   };
 }
 

@@ -1,9 +1,9 @@
 /** Starts a program of any release and lists its surface. */
 
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import { Child } from '../child.ts';
 import { createCluster } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
 import { describeSurface, type Subject, type Surface } from './surface.ts';
@@ -31,14 +31,13 @@ export async function runningSurface(
     VARIABLES_LOG: join(cluster.directory, 'variables'),
   };
   const nodes = await Promise.all(ports.map((_, id) => cluster.start(id, [], logging, program)));
-  for (const node of nodes) await node.waitFor(({ event }) => event === 'gateway started');
+  for (const node of nodes) await node.logged('gateway started');
   await cluster.leader();
 
-  const env = { ...process.env, ...logging, KVORUM_ENDPOINTS: cluster.endpoints.join() };
+  const environment = { ...logging, KVORUM_ENDPOINTS: cluster.endpoints.join() };
   for (const args of SHORT_COMMANDS) {
-    await new Promise((done) => {
-      execFile(process.execPath, [program, ...args], { env, cwd: cluster.directory }, done);
-    });
+    await new Child([process.execPath, program, ...args], { environment, cwd: cluster.directory })
+      .ended;
   }
   return describeSurface({
     ...subject,

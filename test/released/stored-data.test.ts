@@ -4,17 +4,16 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { Client } from '../../include/client.ts';
-import { NO_LOG } from '../../include/log.ts';
 import { RELEASE } from '../../include/release.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../include/rpc.ts';
-import { createSystemClock } from '../../src/base/clock.ts';
 import { connect } from '../../src/client/connect.ts';
 import { startNode } from '../../src/node/node.ts';
 import { parseNodesConf } from '../../src/node/peers/nodes-conf.ts';
 import { listedIdentity } from '../../src/server/bootstrap/listed-identity.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { runCommand } from '../commands/fake-terminal.ts';
 import { startOneNode } from '../commands/one-node.ts';
+import { nodeOptionsOf } from '../node/growing-cluster.ts';
+import { until } from '../wait.ts';
 import { type Contents, READER_LOGIN, ROOT_LOGIN, readContents, toJson } from './contents.ts';
 import { unpackRecord } from './recorded-files.ts';
 import { RELEASE_NAMES, type ReleaseName, releasesSince } from './releases.ts';
@@ -42,16 +41,9 @@ async function withNode(
 ): Promise<void> {
   const dataDir = join(home, name);
   const conf = parseNodesConf('nodes.conf', readFileSync(join(home, 'nodes.conf'), 'utf8'));
-  const node = await startNode({
-    id: 0,
-    cluster: listedIdentity({ followsRestore: true }, { id: 0, cluster: conf }, dataDir).cluster,
-    dataDir,
-    version: RELEASE,
-    clock: createSystemClock(),
-    log: NO_LOG,
-    listens: false,
-    onFatal: (cause) => t.threw(cause),
-  });
+  const { cluster } = listedIdentity({ followsRestore: true }, { id: 0, cluster: conf }, dataDir);
+  const options = { ...nodeOptionsOf(t, 0, cluster, dataDir), version: RELEASE, listens: false };
+  const node = await startNode(options);
   const clients: Client[] = [];
   const connectAs = (login: object): Client => {
     const options = { endpoints: ['127.0.0.1:1'], requestTimeoutMs: 60_000, ...login };
@@ -80,7 +72,7 @@ async function checkDirectory(
       t.equal(String((await reader.get('app/text'))?.value), 'grüße 世界\n');
       await t.rejects(reader.get('app/empty'), { code: ErrorCode.PermissionDenied });
     }
-    while ((await client.status()).clusterVersion < PROTOCOL_VERSION) await nextTick();
+    await until(async () => (await client.status()).clusterVersion >= PROTOCOL_VERSION);
     await client.put('~ new', RELEASE);
   });
   await withNode(copy, name, async (client) => {

@@ -14,6 +14,7 @@ import { decodeError, writeHello } from '../../src/rpc/codecs/connection.ts';
 import { FrameReader } from '../../src/rpc/frames/reader.ts';
 import type { FrameWriter } from '../../src/rpc/frames/writer.ts';
 import { bytesOf, type Frame } from '../../src/sim/faults/frames.ts';
+import { until } from '../wait.ts';
 
 /** The HELLO of a client of any cluster. */
 export const CLIENT_HELLO: Hello = {
@@ -30,17 +31,13 @@ export class RawClient {
   readonly frames: Frame[] = [];
   /** Settles once the socket is closed, for whatever reason. */
   readonly closed: Promise<void>;
-  #onFrame: () => void = () => {};
 
   constructor(socket: Socket) {
     this.socket = socket;
     const reader = new FrameReader(0xffff_ffff, (type, _flags, id, buffer, start, end) => {
       this.frames.push({ type, id, body: Buffer.from(buffer.subarray(start, end)) });
     });
-    socket.on('data', (chunk) => {
-      reader.read(chunk);
-      this.#onFrame();
-    });
+    socket.on('data', (chunk) => reader.read(chunk));
     socket.on('error', () => {});
     this.closed = new Promise((resolve) => socket.on('close', () => resolve()));
   }
@@ -66,15 +63,11 @@ export class RawClient {
 
   /** Resolves once `count` frames have arrived. Rejects if the socket closes first. */
   async heard(count: number): Promise<void> {
-    while (this.frames.length < count) {
-      const next = new Promise<'frame'>((resolve) => {
-        this.#onFrame = () => resolve('frame');
-      });
-      const ended = this.closed.then(() => 'closed' as const);
-      if ((await Promise.race([next, ended])) === 'frame') continue;
-      if (this.frames.length >= count) return;
+    await until(() => this.frames.length >= count || this.socket.closed, {
+      what: `${count} frames`,
+    });
+    if (this.frames.length < count)
       throw new Error(`closed after ${this.frames.length} of ${count} frames`);
-    }
   }
 
   /** The error in the most recent ERROR frame. */

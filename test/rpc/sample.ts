@@ -14,5 +14,9 @@ export type Sample<T> = {
   readonly isCutRefused: boolean;
 };
 
-/** Erases a sample's type, so that all samples fit in one table. */
-export const sample = <T>(given: Sample<T>): Sample<unknown> => given as Sample<unknown>;
+/** Erases a sample's type, so that all samples fit in one table. By default, cuts are rejected. */
+export function sample<T>(
+  given: Omit<Sample<T>, 'isCutRefused'> & { isCutRefused?: boolean },
+): Sample<unknown> {
+  return { isCutRefused: true, ...given } as Sample<unknown>;
+}

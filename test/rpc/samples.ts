@@ -92,6 +92,14 @@ import {
 } from './generate.ts';
 import { type Sample, sample } from './sample.ts';
 
+const drawIntroduction = (random: Random) => ({
+  incarnation: generateIncarnation(random),
+  cluster: generateIncarnation(random),
+  recorded: generateIncarnation(random),
+  isRejoining: random.below(2) === 0,
+  isUpgraded: random.below(2) === 0,
+});
+
 const connectionFrames: Sample<unknown>[] = [
   sample({
     name: 'HELLO',
@@ -105,7 +113,6 @@ const connectionFrames: Sample<unknown>[] = [
     }),
     write: (writer, _id, hello) => writeHello(writer, hello),
     decode: decodeHello,
-    isCutRefused: true,
   }),
   sample({
     name: 'ERROR',
@@ -128,7 +135,6 @@ const connectionFrames: Sample<unknown>[] = [
     }),
     write: writeRedirect,
     decode: decodeRedirect,
-    isCutRefused: true,
   }),
   sample({
     name: 'CANCEL',
@@ -136,7 +142,6 @@ const connectionFrames: Sample<unknown>[] = [
     draw: () => undefined,
     write: (writer, id) => writeCancel(writer, id),
     decode: decodeCancel,
-    isCutRefused: true,
   }),
   sample({
     name: 'FORWARD',
@@ -144,7 +149,6 @@ const connectionFrames: Sample<unknown>[] = [
     draw: (random) => random.below(2) === 1,
     write: (writer, _id, isOn) => writeForward(writer, isOn),
     decode: decodeForward,
-    isCutRefused: true,
   }),
   sample({
     name: 'COMMITTED',
@@ -152,7 +156,6 @@ const connectionFrames: Sample<unknown>[] = [
     draw: (random) => random.below(2 ** 32),
     write: (writer, _id, index) => writeCommitted(writer, index),
     decode: decodeCommitted,
-    isCutRefused: true,
   }),
   sample({
     name: 'CLIENT_NOTICE',
@@ -160,31 +163,19 @@ const connectionFrames: Sample<unknown>[] = [
     draw: drawClientNotice,
     write: writeClientNotice,
     decode: decodeClientNotice,
-    isCutRefused: true,
   }),
   sample({
     name: 'INTRODUCE',
     type: FrameType.Introduce,
-    draw: (random) => ({
-      incarnation: generateIncarnation(random),
-      cluster: generateIncarnation(random),
-      recorded: generateIncarnation(random),
-      isRejoining: random.below(2) === 0,
-      isUpgraded: random.below(2) === 0,
-    }),
+    draw: drawIntroduction,
     decode: decodeIntroduction,
-    isCutRefused: true,
     write: (writer, _id, introduction) => writeIntroduction(writer, introduction),
   }),
   sample({
     name: 'INTRODUCE with evidence',
     type: FrameType.Introduce,
     draw: (random) => ({
-      incarnation: generateIncarnation(random),
-      cluster: generateIncarnation(random),
-      recorded: generateIncarnation(random),
-      isRejoining: random.below(2) === 0,
-      isUpgraded: random.below(2) === 0,
+      ...drawIntroduction(random),
       evidence: {
         commitIndex: random.below(2 ** 32),
         commitTerm: random.below(2 ** 32),
@@ -211,7 +202,6 @@ const connectionFrames: Sample<unknown>[] = [
     draw: drawCounter,
     write: (writer, _id, stamp) => writePing(writer, stamp),
     decode: decodeStamp,
-    isCutRefused: true,
   }),
   sample({
     name: 'PONG',
@@ -219,7 +209,6 @@ const connectionFrames: Sample<unknown>[] = [
     draw: drawCounter,
     write: writePong,
     decode: decodeStamp,
-    isCutRefused: true,
   }),
 ];
 
@@ -370,7 +359,6 @@ function logged(
       const command = decodeCommand(data);
       return 'body' in command ? command.body : undefined;
     },
-    isCutRefused: true,
   });
 }
 
@@ -396,71 +384,49 @@ const messages: Sample<unknown>[] = Object.entries(MessageType)
       draw: (random) => packMessage(drawMessage(random, type)),
       write: (writer, _id, message) => writeMessage(writer, unpackMessage(message)),
       decode: (buffer, start, end) => packMessage(decodeMessage(type, buffer, start, end)),
-      isCutRefused: true,
     }),
   );
 
+/** What one member reports to another. */
+function report(
+  name: string,
+  type: Parameters<typeof decodeReport>[0],
+  draw: (random: Random) => object,
+): Sample<unknown> {
+  return sample({
+    name,
+    type,
+    draw,
+    write: (writer, _id, body) => writeReport(writer, { type, body } as never),
+    decode: (buffer, start, end) => decodeReport(type, buffer, start, end).body,
+  });
+}
+
 const reports: Sample<unknown>[] = [
-  sample({
-    name: 'HASH_REPORT',
-    type: FrameType.HashReport,
-    draw: (random) => ({ index: drawCounter(random), ...drawHash(random) }),
-    write: (writer, _id, body) => writeReport(writer, { type: FrameType.HashReport, body }),
-    decode: (buffer, start, end) => decodeReport(FrameType.HashReport, buffer, start, end).body,
-    isCutRefused: true,
-  }),
-  sample({
-    name: 'TOKEN_USES',
-    type: FrameType.TokenUses,
-    draw: drawTokenUses,
-    write: (writer, _id, body) => writeReport(writer, { type: FrameType.TokenUses, body }),
-    decode: (buffer, start, end) => decodeReport(FrameType.TokenUses, buffer, start, end).body,
-    isCutRefused: true,
-  }),
-  sample({
-    name: 'LEADER_HOLD',
-    type: FrameType.LeaderHold,
-    draw: (random) => ({ target: random.below(9), term: drawCounter(random) }),
-    write: (writer, _id, body) => writeReport(writer, { type: FrameType.LeaderHold, body }),
-    decode: (buffer, start, end) => decodeReport(FrameType.LeaderHold, buffer, start, end).body,
-    isCutRefused: true,
-  }),
-  sample({
-    name: 'STOPPING',
-    type: FrameType.Stopping,
-    draw: () => ({}),
-    write: (writer, _id, body) => writeReport(writer, { type: FrameType.Stopping, body }),
-    decode: (buffer, start, end) => decodeReport(FrameType.Stopping, buffer, start, end).body,
-    isCutRefused: true,
-  }),
-  sample({
-    name: 'LOCATIONS',
-    type: FrameType.Locations,
-    draw: (random) => ({
-      locations: Array.from({ length: random.below(4) }, (_, id) => ({
-        id,
-        ip: `10.0.0.${random.below(256)}`,
-      })),
-    }),
-    write: (writer, _id, body) => writeReport(writer, { type: FrameType.Locations, body }),
-    decode: (buffer, start, end) => decodeReport(FrameType.Locations, buffer, start, end).body,
-    isCutRefused: true,
-  }),
-  sample({
-    name: 'FITNESS',
-    type: FrameType.Fitness,
-    draw: (random) => ({
-      isCorrupt: random.below(2) === 0,
-      isStalled: random.below(2) === 0,
-      isFull: random.below(2) === 0,
-      isLow: random.below(2) === 0,
-      hasQuorum: random.below(2) === 0,
-      latencyMs: drawCounter(random),
-    }),
-    write: (writer, _id, body) => writeReport(writer, { type: FrameType.Fitness, body }),
-    decode: (buffer, start, end) => decodeReport(FrameType.Fitness, buffer, start, end).body,
-    isCutRefused: true,
-  }),
+  report('HASH_REPORT', FrameType.HashReport, (random) => ({
+    index: drawCounter(random),
+    ...drawHash(random),
+  })),
+  report('TOKEN_USES', FrameType.TokenUses, drawTokenUses),
+  report('LEADER_HOLD', FrameType.LeaderHold, (random) => ({
+    target: random.below(9),
+    term: drawCounter(random),
+  })),
+  report('STOPPING', FrameType.Stopping, () => ({})),
+  report('LOCATIONS', FrameType.Locations, (random) => ({
+    locations: Array.from({ length: random.below(4) }, (_, id) => ({
+      id,
+      ip: `10.0.0.${random.below(256)}`,
+    })),
+  })),
+  report('FITNESS', FrameType.Fitness, (random) => ({
+    isCorrupt: random.below(2) === 0,
+    isStalled: random.below(2) === 0,
+    isFull: random.below(2) === 0,
+    isLow: random.below(2) === 0,
+    hasQuorum: random.below(2) === 0,
+    latencyMs: drawCounter(random),
+  })),
 ];
 
 const snapshotFrames: Sample<unknown>[] = [
@@ -502,7 +468,6 @@ const snapshotFrames: Sample<unknown>[] = [
     draw: drawTotals,
     write: writeSnapshotEnd,
     decode: decodeSnapshotEnd,
-    isCutRefused: true,
   }),
 ];
 

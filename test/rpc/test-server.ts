@@ -11,23 +11,6 @@ import { ManualClock } from './manual-clock.ts';
 
 export const CLUSTER_ID = 0xc0ff_ee00_0000_0001n;
 
-/** Waits for a condition that becomes true in a later event-loop iteration. */
-export class Signal {
-  #waiting: (() => void)[] = [];
-
-  fire(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const wake of waiting) wake();
-  }
-
-  async until(holds: () => boolean): Promise<void> {
-    while (!holds()) {
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    }
-  }
-}
-
 export type LogLine = {
   readonly level: LogLevel;
   readonly event: string;
@@ -35,13 +18,11 @@ export type LogLine = {
 };
 
 /** A log that a test can read. */
-export function createTestLog(lines: LogLine[], signal: Signal): Log {
+export function createTestLog(lines: LogLine[]): Log {
   const at =
     (level: LogLevel) =>
-    (event: string, fields?: LogFields): void => {
-      lines.push({ level, event, fields });
-      signal.fire();
-    };
+    (event: string, fields?: LogFields): void =>
+      void lines.push({ level, event, fields });
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }
 
@@ -56,8 +37,6 @@ export type TestServer = {
   readonly server: Server;
   readonly port: number;
   readonly clock: ManualClock;
-  /** Fires whenever one of the lists below changes. */
-  readonly signal: Signal;
   readonly clients: Connection[];
   readonly peers: NodeId[];
   readonly messages: CoreMessage[];
@@ -71,7 +50,6 @@ export async function startServer(
   options: Partial<ServerOptions> = {},
 ): Promise<TestServer> {
   const clock = new ManualClock();
-  const signal = new Signal();
   const told = { clients: [], peers: [], messages: [], losses: [], lines: [] } as Pick<
     TestServer,
     'clients' | 'peers' | 'messages' | 'losses' | 'lines'
@@ -83,28 +61,18 @@ export async function startServer(
     nodeId: 1,
     clock,
     flushQueue: new FlushQueue(clock),
-    log: createTestLog(told.lines, signal),
+    log: createTestLog(told.lines),
     isMember: (nodeId) => nodeId < 4,
     wasRemoved: (nodeId) => nodeId >= 5 && nodeId < 99,
-    onPeer: (nodeId) => {
-      told.peers.push(nodeId);
-      signal.fire();
-    },
+    onPeer: (nodeId) => void told.peers.push(nodeId),
     onReport: () => {},
-    onMessage: (message) => {
-      told.messages.push(message);
-      signal.fire();
-    },
-    onPeerLost: (nodeId, reason, error) => {
-      told.losses.push({ nodeId, reason, error });
-      signal.fire();
-    },
+    onMessage: (message) => void told.messages.push(message),
+    onPeerLost: (nodeId, reason, error) => void told.losses.push({ nodeId, reason, error }),
     onSnapshot: () => {},
     ...options,
     onClient: (connection) => {
       told.clients.push(connection);
       options.onClient?.(connection);
-      signal.fire();
     },
   });
   t.teardown(async () => {
@@ -112,5 +80,5 @@ export async function startServer(
     clock.advance(10_000);
     await closed;
   });
-  return { server, port: server.port, clock, signal, ...told };
+  return { server, port: server.port, clock, ...told };
 }

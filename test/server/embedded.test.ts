@@ -1,20 +1,18 @@
 /** The client port of a node that `createNode` starts. */
 
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { createNode, NO_LOG } from '../../src/kvorum.ts';
-import { freePorts } from '../free-ports.ts';
+import { freePorts, listenOnLoopback } from '../free-ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 const HOST = '127.0.0.1';
 
-const root = mkdtempSync(join(tmpdir(), 'kvorum-embedded-'));
-t.teardown(() => rmSync(root, { recursive: true }));
+const root = temporaryDirectory(t);
 
 async function loneMember() {
   const [port = 0, clientPort = 0] = await freePorts(2);
@@ -24,9 +22,8 @@ async function loneMember() {
 }
 
 async function occupy(t: Test, port: number): Promise<void> {
-  const server = createServer().listen(port, HOST);
-  await once(server, 'listening');
-  t.teardown(() => server.close());
+  const server = createServer();
+  await listenOnLoopback(t, server, port);
 }
 
 t.test("an embedded node serves etcd's API on its client port until it stops", async (t) => {

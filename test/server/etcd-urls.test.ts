@@ -1,9 +1,8 @@
 /** `kvorum etcd` with several URLs, mixed schemes and client TLS, used through its client ports. */
 
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { connect as connectTcp } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import type { Client } from '../../include/client.ts';
@@ -19,15 +18,17 @@ import { writeRequest } from '../../src/rpc/codecs/request.ts';
 import { connectToPeers } from '../../src/server/bootstrap/member-client.ts';
 import { type Server, startServer } from '../../src/server/server.ts';
 import { createAuthority, issueCertificate } from '../../src/tls/certificates/issue.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { configOf } from '../commands/etcd/config-of.ts';
 import { freePorts } from '../free-ports.ts';
+import { answerTo } from '../http-client.ts';
 import { CLIENT_HELLO, RawClient } from '../rpc/raw-client.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { createPeerAuthority } from '../tls/issued-peers.ts';
+import { nextTick, until } from '../wait.ts';
 
 t.setTimeout(300_000);
 
-const directory = mkdtempSync(join(tmpdir(), 'kvorum-urls-'));
+const directory = temporaryDirectory(t);
 mkdirSync(join(directory, 'peers'));
 const validity = { nowMs: Date.now(), days: 1 };
 const authority = await createAuthority('clients', validity);
@@ -94,33 +95,25 @@ t.teardown(async () => {
   await Promise.all(clients.map((client) => client.close()));
   transport.close();
   await Promise.all(servers.map((each) => each.stop({ handsOver: false })));
-  rmSync(directory, { recursive: true });
 });
 
 /** Sends an HTTPS request to a member's client port, and returns the parsed response. */
-function call(id: number, method: string, path: string, body = ''): Promise<unknown> {
+async function call(id: number, method: string, path: string, body = ''): Promise<unknown> {
   const pem = readFileSync(tls.certFile);
   const headers = { 'content-type': 'application/x-www-form-urlencoded' };
   const options = { method, headers, ca: authority.certificate, cert: pem, key: pem, agent: false };
-  return new Promise((resolve, reject) => {
-    request(`${clientUrl(id)}${path}`, options, async (response) => {
-      resolve(JSON.parse(Buffer.concat(await response.toArray()).toString()));
-    })
-      .on('error', reject)
-      .end(body);
-  });
+  return JSON.parse((await answerTo(request(`${clientUrl(id)}${path}`, options), body)).text);
 }
 
 async function lead(id: number): Promise<void> {
-  while (servers[id]!.node().member.raft.role !== Role.Leader) {
-    await clients[id]!.moveLeader(id).catch(nextTick);
-  }
+  const pause = () => clients[id]!.moveLeader(id).catch(nextTick);
+  await until(() => servers[id]!.node().member.raft.role === Role.Leader, { pause });
 }
 
 t.test('every advertised URL is published as given', async (t) => {
   const isPublished = async (): Promise<boolean> =>
     (await clients[0]!.members()).members.every(({ clientUrls }) => clientUrls !== undefined);
-  while (!(await isPublished())) await nextTick();
+  await until(isPublished);
   const { members } = (await call(0, 'GET', '/v2/members')) as { members: { name: string }[] };
   for (const [id, urls] of peerUrls.entries()) {
     t.hasStrict(

@@ -9,6 +9,7 @@ import {
   TLS_RELOAD_MS,
   type TlsServerSettings,
 } from '../../include/tls.ts';
+import { until } from '../wait.ts';
 import { createAuthority } from './authority.ts';
 import { answerOf, ask, openPlain, openPort, openWay, Today } from './port.ts';
 
@@ -182,7 +183,7 @@ t.test('a silent or stalled handshake is closed at the timeout', async (t) => {
     await once(socket, 'connect');
   }
   halfway.write(Buffer.from('160301', 'hex'));
-  while (acceptor.handshakes.count < 2) await new Promise(setImmediate);
+  await until(() => acceptor.handshakes.count >= 2);
   clock.advance(TLS_HANDSHAKE_TIMEOUT_MS - 1);
   t.equal(acceptor.handshakes.count, 2);
   const gone = [silent, halfway].map(

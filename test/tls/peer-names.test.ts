@@ -10,6 +10,7 @@ import type { TlsPeerSettings } from '../../include/tls.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
 import { openTcp } from '../../src/rpc/connections/dial.ts';
 import { PeerDialer } from '../../src/tls/member-tls.ts';
+import { listenOnLoopback } from '../free-ports.ts';
 import { createPeerAuthority } from './issued-peers.ts';
 
 const issue = await createPeerAuthority(t.testdir());
@@ -20,8 +21,7 @@ const echo = createServer(
   { cert: readFileSync(other.certFile), key: readFileSync(other.keyFile) },
   (stream) => stream.on('error', () => {}).pipe(stream),
 );
-await once(echo.listen(0, '127.0.0.1'), 'listening');
-t.teardown(() => echo.close());
+await listenOnLoopback(t, echo);
 
 /** Dials the other peer and sends it data. Resolves with the echo. */
 async function send(allowed: Partial<TlsPeerSettings>): Promise<string> {

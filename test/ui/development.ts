@@ -18,11 +18,7 @@ export async function startDevelopment(t: Test, size: number): Promise<Developme
   const ports = await freePorts(size);
   const attributes = Object.fromEntries(ports.map((port, id) => [id, `client=${port}`]));
   const cluster = await createCluster(t, { size, attributes });
-  const process = new NodeProcess(-1, '', ['dev', '--data-dir', 'data'], cluster.directory);
-  t.teardown(async () => {
-    process.kill('SIGKILL');
-    await process.ended;
-  });
+  const process = new NodeProcess(['dev', '--data-dir', 'data'], cluster.directory).endWith(t);
   await cluster.leader();
   await process.waitFor((line) => line.event === 'gateway started' && line.node === 0);
   return { cluster, process, place: `http://127.0.0.1:${ports[0]}` };

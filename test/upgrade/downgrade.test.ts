@@ -5,8 +5,9 @@ import type { Client } from '../../include/client.ts';
 import { DowngradeAction, REQUEST_BYTES_MAX } from '../../include/kvstore.ts';
 import { ErrorCode, PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { findLost, startLoad } from '../cluster/load.ts';
-import { createCluster, nextTick } from '../cluster/processes.ts';
+import { createCluster } from '../cluster/processes.ts';
 import { RELEASES } from '../released/releases.ts';
+import { until } from '../wait.ts';
 import { needsHistory, unpackRelease } from './releases.ts';
 
 /** The protocol version of release 0.1. */
@@ -28,12 +29,11 @@ const REQUEST_MS = 120_000;
 t.setTimeout(900_000);
 
 async function untilVoters(client: Client, wanted: readonly number[]): Promise<void> {
-  for (;;) {
+  await until(async () => {
     const reply = await client.members().catch(() => undefined);
     const voters = reply?.members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
-    if (String(voters) === String(wanted)) return;
-    await nextTick();
-  }
+    return String(voters) === String(wanted);
+  });
 }
 
 /** Writes data that 0.1 does not support and removes it again, so that it stays in the log. */

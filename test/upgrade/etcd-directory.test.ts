@@ -4,11 +4,11 @@ import t from 'tap';
 import { DowngradeAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { connect } from '../../src/client/connect.ts';
-import { nextTick } from '../cluster/processes.ts';
 import { Site } from '../differential/deployments/site.ts';
 import { freePorts } from '../free-ports.ts';
 import { RELEASES } from '../released/releases.ts';
 import { needs } from '../requirements.ts';
+import { until } from '../wait.ts';
 import { needsHistory, unpackRelease } from './releases.ts';
 
 const flags = `--name=m --data-dir=m
@@ -21,7 +21,7 @@ t.setTimeout(600_000);
 async function enableDowngrade(port: number): Promise<void> {
   const client = connect({ endpoints: [`127.0.0.1:${port}`], requestTimeoutMs: 120_000 });
   const untilVersion = async (version: number): Promise<void> => {
-    while ((await client.status()).clusterVersion !== version) await nextTick();
+    await until(async () => (await client.status()).clusterVersion === version);
   };
   const version = RELEASES['0.2'].protocolVersion;
   try {

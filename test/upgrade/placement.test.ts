@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import t from 'tap';
 import { DowngradeAction } from '../../include/kvstore.ts';
 import { ErrorCode } from '../../include/rpc.ts';
-import { createCluster, nextPoll, runCommand } from '../cluster/processes.ts';
+import { createCluster, runCommand } from '../cluster/processes.ts';
 import { RELEASES } from '../released/releases.ts';
+import { nextPoll, until } from '../wait.ts';
 import { needsHistory, unpackRelease } from './releases.ts';
 
 const IDS = [0, 1];
@@ -31,8 +32,10 @@ t.test('placement needs 0.4, is restored, and blocks only while set', needsHisto
   await t.rejects(client.updateMember(1, placed), tooOld);
   await cluster.stop(1);
   await cluster.start(1);
-  while ((await cluster.client([0], 60_000).members()).members[0]!.zone === undefined)
-    await nextPoll();
+  await until(
+    async () => (await cluster.client([0], 60_000).members()).members[0]!.zone !== undefined,
+    { pause: nextPoll },
+  );
   t.match(await runCommand(['member', 'list', ...at], { program: older }), { code: 0 });
 
   t.match(await runCommand(['snapshot', 'save', 'file', ...at], { cwd }), { code: 0 });

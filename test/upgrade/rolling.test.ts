@@ -10,6 +10,7 @@ import { createCluster, type ProcessCluster, runCommand } from '../cluster/proce
 import { freePorts } from '../free-ports.ts';
 import { ROOT_LOGIN } from '../released/contents.ts';
 import { RELEASE_NAMES, RELEASES, type ReleaseName } from '../released/releases.ts';
+import { until } from '../wait.ts';
 import { needsHistory, unpackRelease } from './releases.ts';
 
 const IDS = [0, 1, 2];
@@ -112,9 +113,11 @@ t.test(
     const [port] = await freePorts(1);
     const cluster = await createCluster(t, { size: 2, attributes: { 0: `client=${port}` } });
     const [node] = await Promise.all([cluster.start(0), cluster.start(1, [], {}, program)]);
-    await node.waitFor(({ event }) => event === 'gateway started');
+    await node.logged('gateway started');
     const client = cluster.client(undefined, REQUEST_MS);
-    while ((await cluster.leader()).nodeId !== 1) await client.moveLeader(1);
+    await until(async () => (await cluster.leader()).nodeId === 1, {
+      pause: () => client.moveLeader(1),
+    });
 
     const documented = /some members do not know this yet/;
     const tooOld = { code: ErrorCode.ClusterTooOld, message: documented };

@@ -6,8 +6,9 @@ import t, { type Test } from 'tap';
 import { DowngradeAction } from '../../include/kvstore.ts';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { findLost, startLoad } from '../cluster/load.ts';
-import { createCluster, nextPoll, runCommand } from '../cluster/processes.ts';
+import { createCluster, runCommand } from '../cluster/processes.ts';
 import { RELEASES, type ReleaseName, releasesSince } from '../released/releases.ts';
+import { nextPoll, until } from '../wait.ts';
 import { needsHistory, unpackRelease } from './releases.ts';
 
 const IDS = [0, 1, 2];
@@ -31,7 +32,8 @@ async function roundTrip(t: Test, release: ReleaseName): Promise<void> {
       t.match(await cluster.stop(id), { code: 0 });
       await cluster.start(id, [], {}, program);
       // Each release gets to lead members of the other.
-      while ((await cluster.leader()).nodeId !== id) await client.moveLeader(id).catch(nextPoll);
+      const pause = () => client.moveLeader(id).catch(nextPoll);
+      await until(async () => (await cluster.leader()).nodeId === id, { pause });
       await load.nextAcknowledgement();
     }
   };

@@ -3,7 +3,8 @@
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
 import { findLost, startLoad } from '../cluster/load.ts';
-import { createCluster, nextTick } from '../cluster/processes.ts';
+import { createCluster } from '../cluster/processes.ts';
+import { until } from '../wait.ts';
 
 const OLDER = PROTOCOL_VERSION - 1;
 
@@ -29,7 +30,7 @@ async function upgrade(t: Test, older: readonly number[]): Promise<void> {
     Promise.all(cluster.endpoints.map((endpoint) => client.status({ endpoint })));
   // The leader raises the cluster version once all members have reported theirs.
   const reach = async (version: number): Promise<void> => {
-    while ((await statuses()).some((one) => one.clusterVersion < version)) await nextTick();
+    await until(async () => !(await statuses()).some((one) => one.clusterVersion < version));
   };
   await reach(OLDER);
   const load = startLoad([cluster.client(undefined, REQUEST_MS)], 4);
@@ -37,8 +38,7 @@ async function upgrade(t: Test, older: readonly number[]): Promise<void> {
     await load.nextAcknowledgement();
     for (const { clusterVersion } of await statuses()) t.equal(clusterVersion, OLDER);
     const node = cluster.node(id);
-    node.kill('SIGTERM');
-    t.match(await node.ended, { code: 0 });
+    t.match(await node.stop('SIGTERM'), { code: 0 });
     await cluster.start(id);
     await load.nextAcknowledgement();
   }

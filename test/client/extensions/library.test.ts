@@ -19,8 +19,9 @@ import {
   WatchError,
 } from '../../../src/client/library.ts';
 import { startCluster } from '../../../src/testing.ts';
+import { clusterFor } from '../../test-cluster.ts';
 import { startFakeNode } from '../fake-node.ts';
-import { clusterFor, connectPartitionable, untyped, warningsOf } from '../library-cluster.ts';
+import { connectPartitionable, untyped, warningsOf } from '../library-cluster.ts';
 
 const cluster = await clusterFor(t, 1);
 const { client } = cluster;

@@ -3,15 +3,13 @@
 import t from 'tap';
 import { AuthAction, AuthQueryKind } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
-import { headerOf, startFakeNode } from '../fake-node.ts';
+import { connectTo, headerOf, startFakeNode } from '../fake-node.ts';
 
 t.test('a user is added with a bcrypt password hash, in a deduplicated write', async (t) => {
   const node = await startFakeNode(0, ({ reply }) =>
     reply({ type: FrameType.Auth, body: headerOf(0) }),
   );
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   const passwordHash = await client.hashPassword('geheim', 4);
   t.match(passwordHash, /^\$2a\$04\$/);
@@ -31,7 +29,6 @@ t.test('an auth query returns the response of the node', async (t) => {
   const node = await startFakeNode(0, ({ reply }) =>
     reply({ type: FrameType.AuthQuery, body: { ...headerOf(0), ...answer } }),
   );
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   t.match(await client.queryAuth({ question: AuthQueryKind.UserGet, name: 'ann' }), answer);
 });

@@ -5,7 +5,7 @@ import type { PeerStatus } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { discoverNodes } from '../../../src/client/operations/discovery.ts';
-import { type FakeNode, startFakeNode, statusOf, unusedPort } from '../fake-node.ts';
+import { connectTo, type FakeNode, startFakeNode, statusOf, unusedPort } from '../fake-node.ts';
 
 function peer(id: number, port: number): PeerStatus {
   const progress = { matchIndex: 0, snapshotSentBytes: 0, snapshotSizeBytes: 0 };
@@ -47,8 +47,7 @@ t.test('one endpoint discovers all members, queried once each and sorted by ID',
 t.test('an unreachable member is listed with its ID and the error', async (t) => {
   const port = await unusedPort();
   const node = await nodeWithPeers(0, [peer(5, port)]);
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   const [, missing] = await discoverNodes(client);
   t.match(missing, { nodeId: 5, endpoint: `127.0.0.1:${port}`, status: undefined });

@@ -4,8 +4,7 @@ import t, { type Test } from 'tap';
 import type { HistoryEntry } from '../../../include/client.ts';
 import { EventKind, type WatchEvent } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
-import { headerOf, type Script, startFakeNode } from '../fake-node.ts';
+import { connectTo, headerOf, type Script, startFakeNode } from '../fake-node.ts';
 import { FakeWatches, pairAt, putAt } from '../fake-watches.ts';
 
 const REVISION = 20;
@@ -42,8 +41,7 @@ async function startHistory(t: Test, events: readonly WatchEvent[], compactRevis
     }
   };
   const node = await startFakeNode(0, script);
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   return { watches, state, client };
 }
 

@@ -2,13 +2,20 @@
 
 import t, { type Test } from 'tap';
 import { ErrorCode, FrameType, type LeaseKeepAliveReply } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
-import { type FakeNode, headerOf, type Script, serve, startFakeNode } from '../fake-node.ts';
+import { until } from '../../wait.ts';
+import {
+  connectTo,
+  type FakeNode,
+  headerOf,
+  type Script,
+  serve,
+  startFakeNode,
+} from '../fake-node.ts';
+import { aborted } from '../recipes/embedded.ts';
 
 async function startServed(t: Test, script: Script) {
   const node = await startFakeNode(0, script);
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   return { node, client };
 }
 
@@ -24,13 +31,6 @@ function renewing(ttlSeconds: number): Script {
 
 function renewalsAt(node: FakeNode): number {
   return node.requests.filter(({ type }) => type === FrameType.LeaseKeepAlive).length;
-}
-
-function aborted(signal: AbortSignal): Promise<unknown> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve(signal.reason);
-    signal.addEventListener('abort', () => resolve(signal.reason));
-  });
 }
 
 t.test('leases are granted, renewed, inspected, listed and revoked', async (t) => {
@@ -114,7 +114,7 @@ t.test('a lease survives renewals that fail for less than its TTL', async (t) =>
   const { node, client } = await startServed(t, renewing(1));
   const lease = await client.holdLease(1);
   node.script = ({ hangUp }) => hangUp();
-  while (renewalsAt(node) < 2) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => renewalsAt(node) >= 2);
   node.script = renewing(1);
   await new Promise<void>((resolve) => lease.onRenewed(() => resolve()));
   t.notOk(lease.lost.aborted);

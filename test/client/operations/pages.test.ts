@@ -4,8 +4,7 @@ import t from 'tap';
 import { PAGE_BYTES, type Page } from '../../../include/client.ts';
 import type { KeyValue, RangeRequest } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
-import { headerOf, type Script, startFakeNode } from '../fake-node.ts';
+import { connectTo, headerOf, type Script, startFakeNode } from '../fake-node.ts';
 
 const KEYS = Array.from({ length: 25 }, (_, at) => `k${String(at).padStart(2, '0')}`);
 
@@ -44,8 +43,7 @@ function keysOf(pages: readonly Page[]): readonly string[] {
 t.test('pages are consecutive and all read at the revision of the first', async (t) => {
   const asked: RangeRequest[] = [];
   const node = await startFakeNode(0, servePages(asked));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   const pages = await readAll(client.pages('k', { prefix: true, keysOnly: true }));
   t.strictSame(
@@ -71,8 +69,7 @@ t.test('pages are consecutive and all read at the revision of the first', async 
 t.test('a limit applies to all pages together', async (t) => {
   const asked: RangeRequest[] = [];
   const node = await startFakeNode(0, servePages(asked));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   for (const limit of [1, 9, 10, 11, 20, 24, 25, 26]) {
     const pages = await readAll(client.pages('k', { prefix: true, limit }));
     t.strictSame(keysOf(pages), KEYS.slice(0, limit), `limit ${limit}`);
@@ -82,8 +79,7 @@ t.test('a limit applies to all pages together', async (t) => {
 
 t.test('a single key and an empty range each yield one page', async (t) => {
   const node = await startFakeNode(0, servePages([]));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   t.strictSame(keysOf(await readAll(client.pages('k03'))), ['k03']);
   const empty = await readAll(client.pages('x', { prefix: true }));
   t.match(empty, [{ kvs: [] }]);
@@ -92,8 +88,7 @@ t.test('a single key and an empty range each yield one page', async (t) => {
 t.test('a page is not requested until the previous one has been consumed', async (t) => {
   const asked: RangeRequest[] = [];
   const node = await startFakeNode(0, servePages(asked));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   for await (const page of client.pages('k', { prefix: true })) {
     t.equal(page.kvs.length, 10);
     break;
@@ -108,8 +103,7 @@ t.test('pagination fails if its revision is compacted between pages', async (t) 
     if (asked.length === 1) each.reject(ErrorCode.Compacted);
     else script(each);
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await t.rejects(readAll(client.pages('k', { prefix: true })), { code: ErrorCode.Compacted });
   await t.rejects(readAll(client.pages('k', { limit: 0.5 })), { code: ErrorCode.FrameMalformed });
 });

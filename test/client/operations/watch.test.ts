@@ -11,15 +11,15 @@ import { NO_NODE } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
-import { startFakeNode, statusOf } from '../fake-node.ts';
+import { until } from '../../wait.ts';
+import { connectTo, startFakeNode, statusOf } from '../fake-node.ts';
 import { FakeWatches, putAt } from '../fake-watches.ts';
 
 /** A fake node with watches, and a client of it. */
 async function startWatched(t: Test) {
   const watches = new FakeWatches();
   const node = await startFakeNode(0, watches.script);
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   return { watches, node, client };
 }
 
@@ -138,9 +138,7 @@ t.test('an idle watch fails over when its node stops responding', async (t) => {
   const watches = [new FakeWatches(), new FakeWatches()] as const;
   const first = await startFakeNode(0, watches[0].script);
   const second = await startFakeNode(1, watches[1].script);
-  const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints }, { random: { below: () => 0 } });
-  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+  const client = connectTo(t, [first, second], {}, { random: { below: () => 0 } });
   await client.watch('a').created;
   first.freeze();
   t.equal((await watches[1].untilCreated(1)).body.startRevision, 8);
@@ -150,9 +148,7 @@ t.test('a watch that its node cancels with NoLeader fails over', async (t) => {
   const watches = [new FakeWatches(), new FakeWatches()] as const;
   const first = await startFakeNode(0, watches[0].script);
   const second = await startFakeNode(1, watches[1].script);
-  const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints }, { random: { below: () => 0 } });
-  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+  const client = connectTo(t, [first, second], {}, { random: { below: () => 0 } });
   watches[0].onCreated = ({ incoming, body }) =>
     incoming.sendCancelled(body.watchId, { code: ErrorCode.NoLeader, compactRevision: 0 });
   client.watch('a');
@@ -195,9 +191,9 @@ t.test('a watch restricted to one node retries that node until it is accepted', 
   const { watches, node, client } = await startWatched(t);
   const other = await startFakeNode(1, ({ hangUp }) => hangUp());
   const watcher = client.watch('a', { endpoint: other.endpoint });
-  while (other.requests.length < 2) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => other.requests.length >= 2);
   other.script = ({ reject }) => reject(ErrorCode.NoLeader);
-  while (other.requests.length < 4) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => other.requests.length >= 4);
   other.script = watches.script;
   t.equal(await watcher.created, 8);
   t.equal(node.requests.length, 0);
@@ -227,8 +223,7 @@ t.test('a compacted watch yields its earlier events and then fails once', async 
 
 t.test('a rejected watch reports the error through created and the iterator', async (t) => {
   const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.WatchRangeEmpty));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   const watcher = client.watch('b', { rangeEnd: 'a' });
   const refusal = { code: ErrorCode.WatchRangeEmpty };
   await t.rejects(watcher.created, refusal);

@@ -6,9 +6,12 @@ import {
   createDoubleBarrier,
   ErrorCode,
 } from '../../../src/kvorum.ts';
-import { aborted, cleanedUp, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts';
+import { clientOf } from '../../node/admit/auth-fixture.ts';
+import { clusterFor } from '../../test-cluster.ts';
+import { aborted, cleanedUp, keysBelow, SHORT_TTL_SECONDS } from './embedded.ts';
 
-const makeClient = await startNode(t);
+const { endpoints } = await clusterFor(t, 1);
+const makeClient = () => clientOf(t, endpoints);
 
 t.test('waiters block at a barrier until it is released', async (t) => {
   const barrier = createBarrier(makeClient(), 'gate');

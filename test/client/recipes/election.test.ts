@@ -1,8 +1,11 @@
 import t from 'tap';
 import { createElection, ErrorCode, type KeyValue } from '../../../src/kvorum.ts';
-import { aborted, keysBelow, SHORT_TTL_SECONDS, startNode } from './embedded.ts';
+import { clientOf } from '../../node/admit/auth-fixture.ts';
+import { clusterFor } from '../../test-cluster.ts';
+import { aborted, keysBelow, SHORT_TTL_SECONDS } from './embedded.ts';
 
-const makeClient = await startNode(t);
+const { endpoints } = await clusterFor(t, 1);
+const makeClient = () => clientOf(t, endpoints);
 
 /** Observes an election, and returns the leader values in order. */
 function observed(name: string): { next: () => Promise<string>; close: () => Promise<void> } {

@@ -1,31 +1,10 @@
-/** Test helpers that start an embedded node and create clients for it. */
+/** What the tests of recipes wait for. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import type { Test } from 'tap';
 import { runtimeOf } from '../../../src/client/operations/runtime.ts';
-import { type Client, createNode } from '../../../src/kvorum.ts';
+import type { Client } from '../../../src/kvorum.ts';
 
 /** Seconds of the shortest lease that the node grants: 1.5 elections, rounded up. */
 export const SHORT_TTL_SECONDS = 1;
-
-/** Starts a node; returns how to make clients of it. All are gone when the test ends. */
-export async function startNode(t: Test): Promise<() => Client> {
-  const dataDir = await mkdtemp(join(tmpdir(), 'kvorum-recipes-'));
-  const node = await createNode({ dataDir, heartbeatMs: 20, electionMs: 200 });
-  const clients: Client[] = [];
-  t.teardown(async () => {
-    for (const client of clients) await client.close();
-    await node.stop();
-    await rm(dataDir, { recursive: true, force: true });
-  });
-  return () => {
-    const client = node.client();
-    clients.push(client);
-    return client;
-  };
-}
 
 /** Resolves when a signal aborts, with its reason. */
 export function aborted(signal: AbortSignal): Promise<unknown> {

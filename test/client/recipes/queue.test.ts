@@ -1,8 +1,10 @@
 import t from 'tap';
 import { type Client, createQueue, ErrorCode, PRIORITY_MAX } from '../../../src/kvorum.ts';
-import { startNode } from './embedded.ts';
+import { clientOf } from '../../node/admit/auth-fixture.ts';
+import { clusterFor } from '../../test-cluster.ts';
 
-const makeClient = await startNode(t);
+const { endpoints } = await clusterFor(t, 1);
+const makeClient = () => clientOf(t, endpoints);
 
 t.test('items are taken in FIFO order', async (t) => {
   const queue = createQueue(makeClient(), 'order');

@@ -6,9 +6,12 @@ import {
   type ServiceEndpoints,
   watchService,
 } from '../../../src/kvorum.ts';
-import { aborted, SHORT_TTL_SECONDS, startNode } from './embedded.ts';
+import { clientOf } from '../../node/admit/auth-fixture.ts';
+import { clusterFor } from '../../test-cluster.ts';
+import { aborted, SHORT_TTL_SECONDS } from './embedded.ts';
 
-const makeClient = await startNode(t);
+const { endpoints } = await clusterFor(t, 1);
+const makeClient = () => clientOf(t, endpoints);
 
 /** The live set of a service, as it changes. */
 function live(name: string): { next: () => Promise<string[]>; close: () => Promise<void> } {

@@ -1,9 +1,11 @@
 import t from 'tap';
 import { createRandom } from '../../../src/base/random.ts';
 import { type Client, ErrorCode, Isolation, transact } from '../../../src/kvorum.ts';
-import { startNode } from './embedded.ts';
+import { clientOf } from '../../node/admit/auth-fixture.ts';
+import { clusterFor } from '../../test-cluster.ts';
 
-const makeClient = await startNode(t);
+const { endpoints } = await clusterFor(t, 1);
+const makeClient = () => clientOf(t, endpoints);
 
 const LEVELS = Object.entries(Isolation);
 const CHECKED = LEVELS.filter(([, isolation]) => isolation !== Isolation.ReadCommitted);

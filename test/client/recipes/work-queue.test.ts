@@ -3,7 +3,9 @@
 import t from 'tap';
 import { z } from 'zod';
 import { ErrorCode } from '../../../src/client/library.ts';
-import { clusterFor, connectPartitionable, warningsOf } from '../library-cluster.ts';
+import { clusterFor } from '../../test-cluster.ts';
+import { until } from '../../wait.ts';
+import { connectPartitionable, warningsOf } from '../library-cluster.ts';
 import { aborted } from './embedded.ts';
 
 t.setTimeout(300_000);
@@ -152,7 +154,7 @@ t.test('each job is acknowledged once while leaders and workers die', async (t) 
   }
   isAdding = false;
   await adding;
-  while (done.size < addedCount) await new Promise((resolve) => done.onChange(resolve));
+  await until(() => done.size >= addedCount);
   stopping.abort();
   await Promise.all(workers);
   const { entries } = await results.list();

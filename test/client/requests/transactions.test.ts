@@ -19,7 +19,7 @@ import {
 } from '../../../src/client/requests/key-requests.ts';
 import { swapRequest, txnRequest } from '../../../src/client/requests/transactions.ts';
 import { isReadTxn } from '../../../src/rpc/codecs/request-columns.ts';
-import { headerOf, redirectTo, serve, startFakeNode } from '../fake-node.ts';
+import { connectTo, headerOf, redirectTo, serve, startFakeNode } from '../fake-node.ts';
 
 const nothing = { counter: 0, value: Buffer.alloc(0), lease: 0n };
 
@@ -146,8 +146,7 @@ t.test('a failed compare-and-swap returns the current key-value pair', async (t)
     if (request.type !== FrameType.Txn) return;
     reply({ type: request.type, body: { ...headerOf(0), succeeded, results: [...results] } });
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   results[0] = { kind: OpKind.Put, result: { revision: 7, prevKv: undefined } };
   const done = { succeeded: true, revision: 7, current: undefined };

@@ -18,7 +18,9 @@ import { gatewayCredentials } from '../../../src/client/routing/credentials.ts';
 import { parseEndpoint } from '../../../src/client/routing/endpoint.ts';
 import { Router } from '../../../src/client/routing/router.ts';
 import { openTcp } from '../../../src/rpc/connections/dial.ts';
+import { putOf } from '../../kvstore/store-requests.ts';
 import {
+  connectTo,
   type FakeNode,
   headerOf,
   type IncomingRequest,
@@ -51,8 +53,7 @@ t.test('a client logs in once per connection, before its first request', async (
     0,
     guarded(() => 0),
   );
-  const client = connect({ endpoints: [node.endpoint], ...ANN });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { ...ANN });
 
   await Promise.all([client.get('a'), client.get('b')]);
   await client.get('c');
@@ -80,8 +81,7 @@ t.test('a rejected login fails the request, and the next request logs in again',
     0,
     guarded(() => refusal),
   );
-  const client = connect({ endpoints: [node.endpoint], ...ANN });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { ...ANN });
 
   await t.rejects(client.get('a'), { code: ErrorCode.AuthFailed });
   await t.rejects(client.put('a', '1'), { code: ErrorCode.AuthFailed });
@@ -98,8 +98,7 @@ t.test('a login that fails with NoLeader is retried', async (t) => {
       return refusals < 0 ? 0 : ErrorCode.NoLeader;
     }),
   );
-  const client = connect({ endpoints: [node.endpoint], ...ANN });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { ...ANN });
   await client.put('a', '1');
   t.equal(typesOf(node).filter((type) => type === FrameType.Login).length, 3);
 });
@@ -114,8 +113,7 @@ for (const code of outdated) {
       refusals -= 1;
       asked.reject(code);
     });
-    const client = connect({ endpoints: [node.endpoint], token: 'x' });
-    t.teardown(() => Promise.all([client.close(), node.close()]));
+    const client = connectTo(t, [node], { token: 'x' });
 
     await client.put('a', '1');
     const { Login, Put } = FrameType;
@@ -142,8 +140,7 @@ t.test('a watch can be created and closed while its client logs in again', async
     // The watch response arrives while the client waits for its second login.
     if (held.length === 2) watches.script(held[0]!);
   });
-  const client = connect({ endpoints: [node.endpoint], ...ANN });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { ...ANN });
 
   const watcher = client.watch('a');
   while (held.length < 1) await client.get('a');
@@ -157,8 +154,7 @@ t.test('a watch can be created and closed while its client logs in again', async
 
 t.test('a client without credentials fails with UserEmpty and does not retry', async (t) => {
   const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.UserEmpty));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await t.rejects(client.get('a'), { code: ErrorCode.UserEmpty });
   t.equal(node.requests.length, 1);
 });
@@ -178,13 +174,7 @@ const KEY = Buffer.from('a');
 const PUT_OF_ANN: Request = {
   type: FrameType.As,
   principal: { token: 'of ann' },
-  request: {
-    type: FrameType.Put,
-    body: {
-      ...{ key: KEY, value: KEY, lease: 0n },
-      ...{ prevKv: false, ignoreValue: false, ignoreLease: false },
-    },
-  },
+  request: { type: FrameType.Put, body: putOf('', '', { key: KEY, value: KEY }) },
 };
 
 function openGatewayRouter(name: string, secret: Buffer): Router {

@@ -1,10 +1,10 @@
 /** Request deadlines and the errors that they produce. */
 
-import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
-import { serve, startFakeNode, statusOf, unusedPort } from '../fake-node.ts';
+import { until } from '../../wait.ts';
+import { connectTo, serve, startFakeNode, statusOf, unusedPort } from '../fake-node.ts';
 
 t.test('if no endpoint is reachable, the error names each one and its failure', async (t) => {
   const ports = [await unusedPort(), await unusedPort()];
@@ -49,8 +49,7 @@ t.test('a put whose node is lost while it is in flight has an unknown outcome', 
 t.test('the deadline error includes the error message of the node', async (t) => {
   const why = 'etcdserver: no leader: cannot reach node 1 at 127.0.0.1:7002';
   const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.NoLeader, why));
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { requestTimeoutMs: 1_000 });
 
   // The deadline may expire between two attempts or during the last one.
   await t.rejects(client.put('a', '1'), { code: ErrorCode.DeadlineExceeded, message: why });
@@ -64,8 +63,7 @@ t.test('an attempt without a response does not hide the previous error', async (
     count += 1;
     if (count === 1) reject(ErrorCode.NoLeader, why);
   });
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { requestTimeoutMs: 1_000 });
 
   await t.rejects(client.put('a', '1'), {
     message:
@@ -88,8 +86,7 @@ t.test('the deadline error names the peers that an unresponsive node cannot reac
   const node = await startFakeNode(0, ({ request, reply }) => {
     if (request.type === 0x14) reply({ type: request.type, body: status });
   });
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { requestTimeoutMs: 1_000 });
 
   const why = 'it cannot reach node 1 at 127.0.0.1:7002 and node 3 at 127.0.0.1:7004';
   await t.rejects(client.put('a', '1'), {
@@ -110,12 +107,11 @@ t.test('a reply after its deadline is dropped and does not affect later requests
     if (asked.request.type === 0x11) late.push(() => serve(0)(asked));
     else serve(0)(asked);
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   await client.put('connected', '');
   await t.rejects(client.get('a', { timeoutMs: 50 }), { code: ErrorCode.DeadlineExceeded });
-  while (late.length === 0) await setImmediate();
+  await until(() => late.length !== 0);
   const answers = [client.put('b', '1'), client.put('c', '1')];
   for (const answer of late) answer();
   for (const answer of answers) t.equal((await answer).nodeId, 0);
@@ -140,8 +136,7 @@ t.test('a timed-out request is cancelled at the node if its protocol supports th
     [2, 0],
   ] as const) {
     const node = await startFakeNode(0, serve(0), 0, version);
-    const client = connect({ endpoints: [node.endpoint] });
-    t.teardown(() => Promise.all([client.close(), node.close()]));
+    const client = connectTo(t, [node]);
     await client.get('b');
     node.script = () => {};
     await t.rejects(client.get('a', { timeoutMs: 50 }), { code: ErrorCode.DeadlineExceeded });

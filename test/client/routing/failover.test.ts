@@ -3,7 +3,7 @@
 import t from 'tap';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
-import { type FakeNode, serve, startFakeNode, unusedPort } from '../fake-node.ts';
+import { connectTo, type FakeNode, serve, startFakeNode, unusedPort } from '../fake-node.ts';
 
 t.test('reads and writes skip an unreachable endpoint', async (t) => {
   const port = await unusedPort();
@@ -68,9 +68,7 @@ t.test('DataLoss from the only configured endpoint is reported without failover'
 t.test('a read is retried on another node when its connection breaks', async (t) => {
   const first = await startFakeNode(0, ({ hangUp }) => hangUp());
   const second = await startFakeNode(1, serve(1));
-  const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints }, { random: { below: () => 0 } });
-  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+  const client = connectTo(t, [first, second], {}, { random: { below: () => 0 } });
 
   t.equal((await client.get('a'))?.value.toString(), 'A');
   t.equal(first.requests.length, 1);
@@ -80,9 +78,7 @@ t.test('a read is retried on another node when its connection breaks', async (t)
 t.test('without sessions, a put on a broken connection fails with unknown outcome', async (t) => {
   const first = await startFakeNode(0, ({ hangUp }) => hangUp());
   const second = await startFakeNode(1, serve(1));
-  const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints, sessions: false }, { random: { below: () => 0 } });
-  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+  const client = connectTo(t, [first, second], { sessions: false }, { random: { below: () => 0 } });
 
   await t.rejects(client.put('a', '1'), {
     code: ErrorCode.ConnectionLost,
@@ -117,8 +113,7 @@ for (const [name, code] of retried) {
       if (node.requests.length < 4) asked.reject(code);
       else serve(0)(asked);
     };
-    const client = connect({ endpoints: [node.endpoint] });
-    t.teardown(() => Promise.all([client.close(), node.close()]));
+    const client = connectTo(t, [node]);
     await client.put('a', '1');
     t.equal(node.requests.length, 4);
   });
@@ -132,8 +127,7 @@ const unknown = [
 for (const [name, code] of unknown) {
   t.test(`without sessions, a put that fails with "${name}" has unknown outcome`, async (t) => {
     const node = await startFakeNode(0, ({ reject }) => reject(code, 'it says why'));
-    const client = connect({ endpoints: [node.endpoint], sessions: false });
-    t.teardown(() => Promise.all([client.close(), node.close()]));
+    const client = connectTo(t, [node], { sessions: false });
     await t.rejects(client.put('a', '1'), {
       code,
       message: 'it says why; the write may or may not have taken effect',
@@ -144,9 +138,7 @@ for (const [name, code] of unknown) {
   t.test(`a read that fails with "${name}" is retried on another endpoint`, async (t) => {
     const first = await startFakeNode(0, ({ reject }) => reject(code));
     const second = await startFakeNode(1, serve(1));
-    const endpoints = [first.endpoint, second.endpoint];
-    const client = connect({ endpoints }, { random: { below: () => 0 } });
-    t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+    const client = connectTo(t, [first, second], {}, { random: { below: () => 0 } });
     await client.get('a');
     t.equal(first.requests.length, 1);
     t.equal(second.requests.length, 1);
@@ -155,8 +147,7 @@ for (const [name, code] of unknown) {
 
 t.test('a permanent error is not retried', async (t) => {
   const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.Compacted));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   const refusal = {
     code: ErrorCode.Compacted,
     message: 'etcdserver: mvcc: required revision has been compacted',
@@ -169,9 +160,7 @@ t.test('a permanent error is not retried', async (t) => {
 t.test('reads fail over from a node that stops responding', async (t) => {
   const first = await startFakeNode(0, serve(0));
   const second = await startFakeNode(1, serve(1));
-  const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints }, { random: { below: () => 0 } });
-  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+  const client = connectTo(t, [first, second], {}, { random: { below: () => 0 } });
   await client.get('a');
   // A stopped process: its kernel takes what is sent, nothing comes back.
   first.freeze();
@@ -182,8 +171,7 @@ t.test('reads fail over from a node that stops responding', async (t) => {
 t.test('a request for a specific endpoint never fails over', async (t) => {
   const port = await unusedPort();
   const node = await startFakeNode(0, serve(0));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await t.rejects(client.status({ endpoint: `127.0.0.1:${port}` }), {
     code: ErrorCode.Unreachable,
     message: /connection refused/,

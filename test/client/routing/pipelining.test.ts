@@ -6,7 +6,8 @@ import { CLIENT_INFLIGHT_MAX, ErrorCode, FrameType } from '../../../include/rpc.
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { connect } from '../../../src/client/connect.ts';
-import { headerOf, type IncomingRequest, serve, startFakeNode } from '../fake-node.ts';
+import { until } from '../../wait.ts';
+import { connectTo, headerOf, type IncomingRequest, serve, startFakeNode } from '../fake-node.ts';
 import { FakeWatches } from '../fake-watches.ts';
 
 t.test('replies are matched to their requests in any order', async (t) => {
@@ -20,8 +21,7 @@ t.test('replies are matched to their requests in any order', async (t) => {
       if (next !== undefined) serve(0)(next);
     }
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   for (let round = 0; round < 3; round += 1) {
     const keys = Array.from({ length: 500 }, (_, i) => `k${round}-${i}`);
@@ -41,8 +41,7 @@ t.test(
     const node = await startFakeNode(0, (asked) => {
       waiting.push(asked);
     });
-    const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 30_000 });
-    t.teardown(() => Promise.all([client.close(), node.close()]));
+    const client = connectTo(t, [node], { requestTimeoutMs: 30_000 });
 
     const answers = Array.from({ length: 10_000 }, (_, i) => client.put(`${i}`, 'x'));
     let answered = 0;
@@ -65,9 +64,7 @@ t.test('a queued write is sent to another node when the connection breaks', asyn
     if (first.requests.length === 1_000) asked.hangUp();
   });
   const second = await startFakeNode(1, serve(1));
-  const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints, sessions: false }, { random: { below: () => 0 } });
-  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+  const client = connectTo(t, [first, second], { sessions: false }, { random: { below: () => 0 } });
 
   const puts = Array.from({ length: 6_000 }, (_, i) => client.put(`${i}`, 'x'));
   const outcomes = await Promise.allSettled(puts);
@@ -98,8 +95,7 @@ t.test('a watch is cancelled at the node even while requests are at their limit'
   });
   // Time stands still, because the cancellation has a deadline and is queued behind the reads.
   const clock = { ...createSystemClock(), nowMs: () => 0 };
-  const client = connect({ endpoints: [node.endpoint] }, { clock });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], {}, { clock });
   const watcher = client.watch('a');
   await watcher.created;
 
@@ -120,8 +116,7 @@ t.test('a value above 1 MiB is sent and received intact', async (t) => {
     };
     reply({ type: FrameType.Put, body: { ...headerOf(0), prevKv } });
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   const { prevKv } = await client.put('big', value, { prevKv: true });
   t.ok(prevKv?.value.equals(value));
   t.equal(prevKv?.lease, 5n);
@@ -129,8 +124,7 @@ t.test('a value above 1 MiB is sent and received intact', async (t) => {
 
 t.test('an oversized request is rejected by the client and affects no other', async (t) => {
   const node = await startFakeNode(0, serve(0));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   const [before, huge, after] = await Promise.allSettled([
     client.put('a', '1'),
     client.put('b', Buffer.alloc(3 * 1024 * 1024)),
@@ -150,7 +144,7 @@ t.test(
     t.teardown(() => node.close());
     const read = client.get('a');
     const write = client.put('a', '1');
-    while (node.requests.length < 2) await new Promise((resolve) => setImmediate(resolve));
+    await until(() => node.requests.length >= 2);
 
     await client.close();
     await t.rejects(read, { code: ErrorCode.Stopped });

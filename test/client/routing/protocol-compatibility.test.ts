@@ -2,17 +2,15 @@
 
 import t from 'tap';
 import { ErrorCode, FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
-import { connect } from '../../../src/client/connect.ts';
 import { watchRequest } from '../../../src/client/requests/key-requests.ts';
 import { adaptRequest } from '../../../src/client/routing/protocol-compatibility.ts';
 import type { Connection } from '../../../src/rpc/connections/connection.ts';
 import { RELEASES } from '../../released/releases.ts';
-import { serve, startFakeNode } from '../fake-node.ts';
+import { connectTo, serve, startFakeNode } from '../fake-node.ts';
 
 t.test('an unsupported request fails with ClusterTooOld and is not sent', async (t) => {
   const node = await startFakeNode(0, serve(0), 0, RELEASES['0.1'].protocolVersion);
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   const tooOld = { code: ErrorCode.ClusterTooOld, message: /upgrade all of them/ };
   await t.rejects(client.addRole('r'), tooOld);
   await t.rejects(client.users(), tooOld);

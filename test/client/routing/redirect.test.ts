@@ -5,7 +5,7 @@ import { type ClientEvent, REDIRECT_HOPS_MAX } from '../../../include/client.ts'
 import { ErrorCode } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
-import { redirectTo, serve, startFakeNode, unusedPort } from '../fake-node.ts';
+import { connectTo, redirectTo, serve, startFakeNode, unusedPort } from '../fake-node.ts';
 
 t.test('a put to a follower reaches the leader, which need not be an endpoint', async (t) => {
   const leader = await startFakeNode(0, serve(0));
@@ -85,8 +85,7 @@ t.test('a node that redirects to itself is retried', async (t) => {
     if (node.requests.length < 3) asked.redirect(redirectTo(node));
     else serve(0)(asked);
   };
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   await client.put('a', '1');
   t.equal(node.requests.length, 3);

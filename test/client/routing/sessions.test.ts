@@ -3,12 +3,12 @@
 import t from 'tap';
 import { ErrorCode, FrameType, type Request } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
-import { redirectTo, serve, startFakeNode } from '../fake-node.ts';
+import { until } from '../../wait.ts';
+import { connectTo, redirectTo, serve, startFakeNode } from '../fake-node.ts';
 
 t.test('the first write opens one session, and reads open none', async (t) => {
   const node = await startFakeNode(0, serve(0));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   await client.get('a');
   await client.txn({ then: [{ get: 'a' }] });
@@ -42,8 +42,7 @@ t.test('writes get a sequence number, and other requests do not', async (t) => {
     numbered.set(asked.request.type, asked.sessionHeader !== undefined);
     serve(0)(asked);
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
 
   await client.put('a', '1');
   await client.delete('a');
@@ -72,8 +71,7 @@ t.test('writes get a sequence number, and other requests do not', async (t) => {
 
 t.test('without sessions, writes get no sequence number', async (t) => {
   const node = await startFakeNode(0, serve(0));
-  const client = connect({ endpoints: [node.endpoint], sessions: false });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { sessions: false });
   await client.put('a', '1');
   t.equal(node.sessionCount(), 0);
   t.strictSame(node.sessionHeaders, []);
@@ -82,9 +80,7 @@ t.test('without sessions, writes get no sequence number', async (t) => {
 t.test('a write is resent with the same sequence number when its connection breaks', async (t) => {
   const first = await startFakeNode(0, ({ hangUp }) => hangUp());
   const second = await startFakeNode(1, serve(1));
-  const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints }, { random: { below: () => 0 } });
-  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+  const client = connectTo(t, [first, second], {}, { random: { below: () => 0 } });
 
   const replies = await Promise.all([client.put('a', '1'), client.put('b', '2')]);
   t.strictSame(
@@ -110,8 +106,7 @@ for (const [name, code] of [
       if (node.requests.length < 3) asked.reject(code);
       else serve(0)(asked);
     };
-    const client = connect({ endpoints: [node.endpoint] });
-    t.teardown(() => Promise.all([client.close(), node.close()]));
+    const client = connectTo(t, [node]);
     await client.put('a', '1');
     t.strictSame(
       node.sessionHeaders.map(({ sequence }) => sequence),
@@ -122,8 +117,7 @@ for (const [name, code] of [
 
 t.test('a write in an expired session is retried in a new session', async (t) => {
   const node = await startFakeNode(0, serve(0));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await client.put('a', '1');
   node.script = (asked) => {
     if (asked.sessionHeader?.session === 1) asked.reject(ErrorCode.SessionExpired);
@@ -143,9 +137,7 @@ t.test('a write in an expired session is retried in a new session', async (t) =>
 t.test('a write of unknown outcome fails when its session has expired', async (t) => {
   const first = await startFakeNode(0, ({ hangUp }) => hangUp());
   const second = await startFakeNode(1, ({ reject }) => reject(ErrorCode.SessionExpired));
-  const endpoints = [first.endpoint, second.endpoint];
-  const client = connect({ endpoints }, { random: { below: () => 0 } });
-  t.teardown(() => Promise.all([client.close(), first.close(), second.close()]));
+  const client = connectTo(t, [first, second], {}, { random: { below: () => 0 } });
 
   await t.rejects(client.put('a', '1'), {
     code: ErrorCode.SessionExpired,
@@ -167,8 +159,7 @@ t.test('a write is retried after NoSpace only if its outcome is unknown', async 
     else if (node.requests.length === 2) asked.reject(ErrorCode.NoSpace);
     else serve(0)(asked);
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await client.put('a', '1');
   t.strictSame(
     node.sessionHeaders.map(({ sequence }) => sequence),
@@ -184,16 +175,14 @@ t.test('a write that had no effect is retried when its session expires', async (
     else if (node.requests.length === 2) asked.reject(ErrorCode.SessionExpired);
     else serve(0)(asked);
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await client.put('a', '1');
   t.match(node.sessionHeaders.at(-1), { session: 2, sequence: 1 });
 });
 
 t.test('the client backs off if every new session expires immediately', async (t) => {
   const node = await startFakeNode(0, ({ reject }) => reject(ErrorCode.SessionExpired));
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { requestTimeoutMs: 1_000 });
   await t.rejects(client.put('a', '1'), {
     code: ErrorCode.DeadlineExceeded,
     message: /; it did not take effect$/,
@@ -206,8 +195,7 @@ t.test('a full session is replaced by a new one', async (t) => {
     if (asked.sessionHeader?.session === 1) asked.reject(ErrorCode.SessionFull);
     else serve(0)(asked);
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await client.put('a', '1');
   t.match(node.sessionHeaders.at(-1), { session: 2, sequence: 1 });
 });
@@ -216,8 +204,7 @@ t.test('a timed-out write is acknowledged, so its cached response can be dropped
   const node = await startFakeNode(0, (asked) => {
     if (node.requests.length > 1) serve(0)(asked);
   });
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await t.rejects(client.put('a', '1', { timeoutMs: 500 }), {
     code: ErrorCode.DeadlineExceeded,
     message: /the write may or may not have taken effect$/,
@@ -228,8 +215,7 @@ t.test('a timed-out write is acknowledged, so its cached response can be dropped
 
 t.test('a write rejected before it is sent leaves no unacknowledged gap', async (t) => {
   const node = await startFakeNode(0, serve(0));
-  const client = connect({ endpoints: [node.endpoint] });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node]);
   await t.rejects(client.put('a', '1', { lease: 2n ** 64n }), { code: ErrorCode.FrameMalformed });
   const tooLarge = client.put('a', Buffer.alloc(3 * 1024 * 1024));
   await t.rejects(tooLarge, { code: ErrorCode.RequestTooLarge });
@@ -251,8 +237,7 @@ t.test('a session is opened at the leader', async (t) => {
 t.test('if no session can be opened, writes report the reason at their deadline', async (t) => {
   const node = await startFakeNode(0, serve(0));
   node.onSession = ({ reject }) => reject(ErrorCode.TooManySessions);
-  const client = connect({ endpoints: [node.endpoint], requestTimeoutMs: 1_000 });
-  t.teardown(() => Promise.all([client.close(), node.close()]));
+  const client = connectTo(t, [node], { requestTimeoutMs: 1_000 });
   await t.rejects(client.put('a', '1'), {
     code: ErrorCode.DeadlineExceeded,
     message: /too many sessions; it did not take effect$/,
@@ -270,7 +255,7 @@ t.test('close fails writes that are waiting for a session with Stopped', async (
   const client = connect({ endpoints: [node.endpoint] });
   t.teardown(() => node.close());
   const write = client.put('a', '1');
-  while (node.sessionCount() === 0) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => node.sessionCount() !== 0);
   await client.close();
   await t.rejects(write, { code: ErrorCode.Stopped, message: 'the client was closed' });
 });

@@ -3,8 +3,9 @@
 import t from 'tap';
 import { z } from 'zod';
 import { ErrorCode, type ViewChange } from '../../../src/client/library.ts';
-import { backOff } from '../../../src/client/operations/retry.ts';
-import { clusterFor, connectPartitionable, untyped, warningsOf } from '../library-cluster.ts';
+import { clusterFor } from '../../test-cluster.ts';
+import { until } from '../../wait.ts';
+import { connectPartitionable, untyped, warningsOf } from '../library-cluster.ts';
 import { aborted } from '../recipes/embedded.ts';
 
 t.setTimeout(300_000);
@@ -64,7 +65,7 @@ t.test('a view that missed a compaction reloads and reports only the differences
   for (const endpoint of cluster.endpoints) {
     // A node that had not applied the compaction yet would replay each change.
     const statusOf = () => client.status({ endpoint }).catch(() => undefined);
-    while ((await statusOf())?.compactRevision !== revision) await backOff(4, undefined);
+    await until(async () => (await statusOf())?.compactRevision === revision);
   }
   t.equal(view.get('deleted'), 'old', 'it keeps its contents during the outage');
   link.heal();

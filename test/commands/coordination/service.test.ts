@@ -1,39 +1,33 @@
 /** `kvorum service`: registration with health checks, and service discovery. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { registerService, watchService } from '../../../src/client/recipes/services.ts';
-import { commandLine } from '../../program.ts';
+import { registerService } from '../../../src/client/recipes/services.ts';
+import { Child } from '../../child.ts';
+import { listenOnLoopback } from '../../free-ports.ts';
+import { COMMAND } from '../../program.ts';
+import { until } from '../../wait.ts';
 import { startOneNode } from '../one-node.ts';
 
 t.test('service', async (t) => {
   const { client, run, start, environment } = await startOneNode(t);
   /** Resolves when a service has so many instances. */
-  const until = async (name: string, count: number): Promise<void> => {
-    for await (const { size } of watchService(client, `services/${name}`)) {
-      if (size === count) return;
-    }
-  };
+  const untilSize = (name: string, count: number) =>
+    until(async () => (await client.range(`services/${name}/`, { prefix: true })).count === count);
 
   await t.test('a service is registered only while its checks pass', async (t) => {
     let status = 200;
     const server = createServer((_, response) => response.writeHead(status).end());
-    t.teardown(() => server.close());
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    const { port } = server.address() as AddressInfo;
+    const port = await listenOnLoopback(t, server);
     const flags = `--address 10.0.0.1 --port ${port} --check-http /health --check-tcp ${port}`;
     const running = start(`service register web ${flags} --check-cmd true --interval 1500ms`);
     await running.complained(`web is registered at 10.0.0.1:${port}\n`);
-    await until('web', 1);
+    await untilSize('web', 1);
     status = 503;
     await running.complained(`deregistered: http://127.0.0.1:${port}/health returned status 503\n`);
-    await until('web', 0);
+    await untilSize('web', 0);
     status = 204;
-    await until('web', 1);
+    await untilSize('web', 1);
     running.interrupt();
     t.equal((await running.ended).exitCode, 0);
     t.equal((await client.range('services/', { prefix: true })).count, 0);
@@ -66,16 +60,11 @@ t.test('service', async (t) => {
     const script =
       'trap "echo reloaded" HUP; trap "exit 4" INT; echo up; while :; do sleep 0.05; done';
     const words = ['service', 'register', 'job', '--port', '80', '--', 'sh', '-c', script];
-    const child = spawn(...commandLine(words), {
-      env: { ...process.env, ...environment },
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
-    t.match((await once(child.stdout, 'data')).join(), 'up\n');
+    const child = new Child([...COMMAND, ...words], { environment });
+    t.equal(await child.line(0), 'up');
     child.kill('SIGHUP');
-    t.match((await once(child.stdout, 'data')).join(), 'reloaded\n');
-    child.kill('SIGINT');
-    const [[code]] = await Promise.all([once(child, 'exit'), text(child.stdout)]);
-    t.equal(code, 4);
+    t.equal(await child.line(1), 'reloaded');
+    t.equal((await child.stop('SIGINT')).code, 4);
   });
 
   await t.test('registered services can be listed, resolved and watched', async (t) => {

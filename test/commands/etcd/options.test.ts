@@ -1,18 +1,17 @@
 /** How `kvorum etcd` reads etcd's flags, environment variables and config file. */
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import t from 'tap';
 import { readOptions } from '../../../src/commands/etcd/options.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 import { runCommand } from '../fake-terminal.ts';
 import { configOf } from './config-of.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'kvorum-etcd-options-'));
+const directory = temporaryDirectory(t);
 mkdirSync(join(directory, 'member', 'wal'), { recursive: true });
 writeFileSync(join(directory, 'member', 'wal', '0000000000000000-0000000000000000.wal'), '');
-t.teardown(() => rmSync(directory, { recursive: true }));
 
 /** Returns the new cluster that a command line describes, and this member's place in it. */
 async function newClusterOf(args: string[]) {

@@ -5,7 +5,7 @@ import { connect, createServer, type Server } from 'node:net';
 import t, { type Test } from 'tap';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { readTcpGateway, startTcpGateway } from '../../../src/commands/etcd/tcp-gateway.ts';
-import { freePorts } from '../../free-ports.ts';
+import { freePorts, listenOnLoopback } from '../../free-ports.ts';
 import { runCommand } from '../fake-terminal.ts';
 
 /** Starts a fake member that responds with its name and the data that it received. */
@@ -13,9 +13,7 @@ async function startMember(t: Test, name: string, port: number): Promise<Server>
   const server = createServer((socket) => {
     socket.once('data', (chunk) => socket.end(`${name} ${chunk}`));
   });
-  server.listen(port, '127.0.0.1');
-  await once(server, 'listening');
-  t.teardown(() => server.close());
+  await listenOnLoopback(t, server, port);
   return server;
 }
 

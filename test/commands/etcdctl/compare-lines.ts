@@ -1,10 +1,7 @@
 /** The same command lines to etcdctl on an etcd and to kvorum on a node, answers compared. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Test } from 'tap';
-import { RealEtcd } from '../../differential/etcd.ts';
+import { startEtcdProcess } from '../../conformance/servers.ts';
 import type { Outcome } from '../fake-terminal.ts';
 import { startOneNode } from '../one-node.ts';
 import { errorsOf, etcdctl, withoutIds } from './real-etcdctl.ts';
@@ -35,12 +32,7 @@ export async function compareLines(
   t: Test,
   linesFor: (version: string) => readonly Line[],
 ): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-etcd-'));
-  const etcd = await RealEtcd.start(directory, ['--bcrypt-cost=4']);
-  t.teardown(async () => {
-    await etcd.stop();
-    await rm(directory, { recursive: true, force: true });
-  });
+  const etcd = await startEtcdProcess(t, ['--bcrypt-cost=4']);
   const node = await startOneNode(t);
   const { out } = await etcdctl(['version'], '', etcd.port);
   const version = /etcdctl version: (\d+\.\d+)/.exec(out)?.[1] ?? '';

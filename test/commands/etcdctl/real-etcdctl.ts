@@ -1,6 +1,6 @@
 /** The real etcdctl, and what of its output another tool's can be held to. */
 
-import { spawn } from 'node:child_process';
+import { Child } from '../../child.ts';
 import type { Outcome } from '../fake-terminal.ts';
 
 /** What must differ: ids, terms, and what is left of a lease by now. */
@@ -40,20 +40,8 @@ export async function etcdctl(
 ): Promise<Outcome> {
   // That of v2 wants a URL in its environment.
   const endpoint = `${api === '2' ? 'http://' : ''}127.0.0.1:${port}`;
-  const env = { ...process.env, ETCDCTL_API: api, ETCDCTL_ENDPOINTS: endpoint };
-  const child = spawn('etcdctl', [...(api === '2' ? PATIENT_V2 : []), ...words], { env });
-  let out = '';
-  let err = '';
-  child.stdout.on('data', (chunk: Buffer) => {
-    out += chunk.toString();
-  });
-  child.stderr.on('data', (chunk: Buffer) => {
-    err += chunk.toString();
-  });
-  child.stdin.on('error', () => {}); // it may end before it has read everything
-  child.stdin.end(input);
-  const exitCode = await new Promise<number>((done) =>
-    child.once('close', (code) => done(code ?? -1)),
-  );
-  return { exitCode, out, err };
+  const environment = { ETCDCTL_API: api, ETCDCTL_ENDPOINTS: endpoint };
+  const command = ['etcdctl', ...(api === '2' ? PATIENT_V2 : []), ...words];
+  const { code, output, errorOutput } = await new Child(command, { environment, input }).outcome();
+  return { exitCode: code ?? -1, out: output, err: errorOutput };
 }

@@ -4,9 +4,9 @@ import t from 'tap';
 import { STAMP_INTERVAL_MS } from '../../../include/kvstore.ts';
 import { sinceVersion } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { addUser, enableAuth, PASSWORD } from '../../node/admit/auth-fixture.ts';
 import { GrowingCluster } from '../../node/growing-cluster.ts';
+import { nextTick, until } from '../../wait.ts';
 import { runCommand } from '../fake-terminal.ts';
 
 t.setTimeout(280_000);
@@ -21,7 +21,7 @@ async function start(t, more = {}) {
   setDay('01');
   const clock = { ...createSystemClock(), wallMs: () => Date.now() + offsetMs };
   const cluster = await GrowingCluster.start(t, { clock, electionMs: 500, ...more });
-  while (cluster.nodes.get(0).member.store.clusterVersion() === 1) await nextTick();
+  await until(() => cluster.nodes.get(0).member.store.clusterVersion() !== 1);
   const endpointOf = (id) => `127.0.0.1:${cluster.ports.get(id)}`;
   const putOn = async (day) => {
     setDay(day);
@@ -69,7 +69,7 @@ t.test('get rejects a time that is uncertain, compacted or malformed', async (t)
   const { store } = cluster.nodes.get(0).member;
   const { index } = store.applied();
   setDay('12');
-  while (store.applied().index < index + 2) await nextTick();
+  await until(() => store.applied().index >= index + 2);
   t.match(await run(`get k --time ${timeOf('13')}`), {
     exitCode: 1,
     err: /clock was set back, and it could be any revision from 2 to 3/,

@@ -1,11 +1,11 @@
 /** Credentials from flags and variables, and password prompts that never echo or save input. */
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { ErrorCode, FrameType, LoginMethod } from '../../../include/rpc.ts';
 import { serve, startFakeNode } from '../../client/fake-node.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 import { runCommand, startCommand, startShell } from '../fake-terminal.ts';
 
 const node = await startFakeNode(0, (asked) => {
@@ -115,8 +115,7 @@ t.test('a password typed on a TTY is not echoed', async (t) => {
 });
 
 t.test('the shell prompts once, and neither echoes nor saves prompted passwords', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'kvorum-history-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory(t);
   const history = join(directory, 'history');
   const variables = { ...environment, KVORUM_USER: 'ann', KVORUM_HISTORY: history };
   const shell = startShell(variables);

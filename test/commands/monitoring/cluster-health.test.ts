@@ -1,11 +1,7 @@
 /** `kvorum cluster-health` on a cluster that loses its members. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t from 'tap';
-import { createNode } from '../../../src/kvorum.ts';
-import { freePorts } from '../../free-ports.ts';
+import { clusterFor } from '../../test-cluster.ts';
 import { runCommand } from '../fake-terminal.ts';
 import { startOneNode } from '../one-node.ts';
 
@@ -17,16 +13,10 @@ t.test('a single member and its cluster are reported as healthy', async (t) => {
 });
 
 t.test('a cluster of three is degraded with one member down, unavailable with two', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-health-'));
-  const ports = await freePorts(3);
-  const cluster = ports.map((port, id) => ({ id, address: '127.0.0.1', port }));
-  const start = (id: number) => createNode({ dataDir: join(directory, `${id}`), cluster, id });
-  const nodes = await Promise.all([start(0), start(1)]);
-  t.teardown(async () => {
-    await nodes[0].stop();
-    await rm(directory, { recursive: true, force: true });
-  });
-  const urls = ports.map((port) => `http://127.0.0.1:${port}`);
+  const cluster = await clusterFor(t, 3);
+  await cluster.kill(2);
+  await cluster.leader();
+  const urls = cluster.endpoints.map((endpoint) => `http://${endpoint}`);
   const health = (timeout: string) =>
     runCommand(['cluster-health', `--endpoints=${urls[0]}`, `--command-timeout=${timeout}`]);
 
@@ -36,7 +26,7 @@ t.test('a cluster of three is degraded with one member down, unavailable with tw
   t.match(degraded.out, `member 2 is unreachable: [${urls[2]}] are all unreachable\n`);
   t.match(degraded.out, /\ncluster is degraded\n$/);
 
-  await nodes[1].stop();
+  await cluster.kill(1);
   const unavailable = await health('2s');
   t.equal(unavailable.exitCode, 5);
   t.match(unavailable.out, `member 0 is unhealthy: got unhealthy result from ${urls[0]}\n`);

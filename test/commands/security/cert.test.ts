@@ -2,11 +2,11 @@
 
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { needs } from '../../requirements.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 import { type Outcome, runCommand } from '../fake-terminal.ts';
 
 const CONF = '0 10.0.0.1 7001\n1 db.example 7001\n';
@@ -19,8 +19,7 @@ type Workshop = {
 };
 
 async function createWorkshop(t: Test): Promise<Workshop> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-cert-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const conf = join(directory, 'nodes.conf');
   await writeFile(conf, CONF);
   const dir = join(directory, 'deep', 'certs');

@@ -1,13 +1,12 @@
 /** `--check-config` agrees with a real start, and has no side effects. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
-import { freePorts } from '../../free-ports.ts';
-import { commandLine } from '../../program.ts';
+import { Child } from '../../child.ts';
+import { freePorts, listenOnLoopback } from '../../free-ports.ts';
+import { COMMAND } from '../../program.ts';
 import { createPeerAuthority } from '../../tls/issued-peers.ts';
 import { runCommand } from '../fake-terminal.ts';
 
@@ -95,9 +94,8 @@ t.test('the check and the start reject a setting with the same error and exit co
 });
 
 t.test('the check creates no file and contacts no host', async (t) => {
-  const server = createServer(() => t.fail('the check has connected')).listen(other, '127.0.0.1');
-  t.teardown(() => server.close());
-  await once(server, 'listening');
+  const server = createServer(() => t.fail('the check has connected'));
+  await listenOnLoopback(t, server, other);
   const before = readdirSync(dir, { recursive: true });
   for (const line of [
     `${JOIN} ${TLS} --log-file @log --audit-log @data/audit --backup-target @backups`,
@@ -126,15 +124,8 @@ t.test('the check prints warnings on stderr and succeeds', async (t) => {
 t.test('settings that pass the check start a server, and pass again beside it', async (t) => {
   const args = argsOf(`${LISTED} ${TLS} --audit-log @data/audit`);
   t.same(await runCommand([...args, '--check-config']), VALID);
-  const server = spawn(...commandLine(args), { stdio: ['ignore', 'pipe', 'inherit'] });
-  const exited = once(server, 'exit');
-  t.teardown(() => server.kill());
-  let log = '';
-  for await (const chunk of server.stdout.iterator({ destroyOnReturn: false })) {
-    log += chunk;
-    if (log.includes('node started')) break;
-  }
+  const server = new Child([...COMMAND, ...args]).endWith(t);
+  await server.printed('node started');
   t.same(await runCommand([...args, '--check-config']), VALID);
-  server.kill();
-  t.same(await exited, [0, null]);
+  t.same(await server.stop('SIGTERM'), { code: 0, signal: null });
 });

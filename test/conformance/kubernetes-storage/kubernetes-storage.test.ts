@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import { Event } from '../../../src/etcd/schema/mvccpb.ts';
+import { until } from '../../wait.ts';
 import { startGateways } from '../servers.ts';
 import { ControlPlane } from './control-plane.ts';
 import { GrpcConnection } from './grpc-connection.ts';
@@ -61,7 +62,7 @@ t.test('every watcher sees each change exactly once and in order', async (t) => 
       plane.writeCount >= WRITES_MIN &&
       plane.listCount >= LISTS_MIN &&
       plane.compactCount >= COMPACTIONS_MIN;
-    while (!isEnough()) await sleep(LOOK_MS);
+    await until(isEnough, { pause: () => sleep(LOOK_MS) });
     await plane.stop();
     // A bookmark follows all events that it covers, so equal revisions imply equal events.
     while (watchers.some(({ revision }) => revision !== watchers[0]!.revision) || isBehind()) {

@@ -1,6 +1,6 @@
 /** Calls any method of a server over JSON or gRPC, with or without a token. */
 
-import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
+import { Agent, request as httpRequest } from 'node:http';
 import { type ClientHttp2Session, connect, type SecureClientSessionOptions } from 'node:http2';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import { encode } from '../../../src/etcd/protobuf/encode.ts';
@@ -15,6 +15,7 @@ import { ElectionService } from '../../../src/etcd/schema/v3election.ts';
 import { LockService } from '../../../src/etcd/schema/v3lock.ts';
 import { WatchService } from '../../../src/etcd/schema/watch.ts';
 import { envelope } from '../../conformance/grpc-client.ts';
+import { responseTo } from '../../http-client.ts';
 import { isJson, type Json } from '../etcd-json.ts';
 
 const PREFIX_BYTES = 5;
@@ -42,10 +43,8 @@ export function jsonCaller(port: number): Caller {
   const agent = new Agent({ keepAlive: true });
   const ask: Caller['ask'] = async (path, body, token) => {
     const headers = token === undefined ? {} : { authorization: token };
-    const reply = await new Promise<IncomingMessage>((resolve, reject) => {
-      const options = { port, host: '127.0.0.1', path, method: 'POST', headers, agent };
-      httpRequest(options, resolve).on('error', reject).end(JSON.stringify(body));
-    });
+    const options = { port, host: '127.0.0.1', path, method: 'POST', headers, agent };
+    const reply = await responseTo(httpRequest(options), JSON.stringify(body));
     const streams = METHODS.get(path)?.streamsResponses === true;
     let text = '';
     for await (const chunk of reply) {

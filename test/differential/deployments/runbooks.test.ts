@@ -1,7 +1,6 @@
 /** Procedures that restore, replace or take over a member end the same with kvorum as with etcd. */
 
 import t from 'tap';
-import { nextTick } from '../../cluster/processes.ts';
 import { needs } from '../../requirements.ts';
 import { compare, type Deployment, type Launch, MUTUAL_TLS_FLAGS, type Site } from './site.ts';
 
@@ -28,13 +27,12 @@ function member(suffix: string, flags = '', scheme = 'http'): Launch {
 
 /** Starts three members, and waits until each knows the leader. */
 async function startThree(site: Site, flags: string, scheme = 'http'): Promise<void> {
-  const from = site.log.length;
   const patient = `${flags} ${SLOW_ELECTIONS}`;
   await Promise.all(
     SUFFIXES.map((each) => site.start(member(each, patient, scheme), `$CLIENT${each}`)),
   );
-  const countReady = () => site.log.slice(from).split('ready to serve client requests').length - 1;
-  while (countReady() < SUFFIXES.length) await nextTick();
+  for (const each of SUFFIXES)
+    await site.servers.get(`$CLIENT${each}`)!.printed('ready to serve client requests');
 }
 
 /** Saves `backup.db` from a single member, changes the key afterwards, and stops the member. */

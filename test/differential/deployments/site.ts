@@ -6,18 +6,19 @@
  * and `$CLIENT2` or `$PEER3` for those of other members. `$METRICS` is one more address.
  */
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Test } from 'tap';
+import { Child } from '../../child.ts';
 import { freePorts } from '../../free-ports.ts';
 import { commandFor, commandLine, PROGRAM } from '../../program.ts';
 import { createPeerAuthority } from '../../tls/issued-peers.ts';
+import { nextPoll, until } from '../../wait.ts';
 
 /** The program under test. */
 export type Product = 'etcd' | 'kvorum';
@@ -46,8 +47,6 @@ const ADDRESSES = ['CLIENT', 'PEER', 'CLIENT2', 'PEER2', 'CLIENT3', 'PEER3', 'ME
 /** These timeouts only bound a hang and are not a speed target. */
 const PATIENT = ['--dial-timeout=120s', '--command-timeout=120s'];
 
-const POLL_MS = 25;
-
 /** Runs a deployment with etcd and with kvorum, and expects the same observations. */
 export async function compare(t: Test, deployment: Deployment): Promise<void> {
   const observe = async (product: Product): Promise<string[]> => {
@@ -71,11 +70,10 @@ export class Site {
   readonly observations: string[] = [];
   /** Flags that every etcdctl command gets. */
   clientFlags = '--endpoints=$CLIENT';
-  /** The output of all servers so far. */
-  log = '';
+  /** The last server that was started at each client address. */
+  readonly servers = new Map<string, Child>();
   readonly product: Product;
   readonly #ports: readonly number[];
-  readonly #servers = new Map<string, { child: ChildProcess; ended: Promise<unknown> }>();
 
   constructor(product: Product, ports: readonly number[]) {
     this.product = product;
@@ -103,31 +101,20 @@ export class Site {
   async start(launch: Launch, client = '$CLIENT', product = this.product): Promise<void> {
     const flags = this.#words(launch.flags ?? '');
     const kvorum = [...commandFor(launch.program ?? PROGRAM), 'etcd'] as const;
-    const [file, ...first] = product === 'etcd' ? (['etcd'] as const) : kvorum;
-    const args = [...first, ...flags];
+    const command = [...(product === 'etcd' ? ['etcd'] : kvorum), ...flags];
     const pairs = this.#words(launch.variables ?? '').map((word) => word.split(/=(.*)/s));
-    const env = { ...process.env, ...Object.fromEntries(pairs) };
-    const child = spawn(file, args, { cwd: this.directory, env });
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', (chunk) => {
-        this.log += chunk;
-      });
-    }
-    const ended = once(child, 'close');
-    this.#servers.set(client, { child, ended });
-    while (!(await isOpen(Number(this.#expand(client).split(':')[1])))) {
-      if (child.exitCode !== null) {
-        await ended; // its last output can arrive after its exit
-        throw new Error(`${product} did not start: ${this.log}`);
-      }
-      await pause(POLL_MS);
-    }
+    const child = new Child(command, {
+      cwd: this.directory,
+      environment: Object.fromEntries(pairs),
+    });
+    this.servers.set(client, child);
+    const port = Number(this.#expand(client).split(':')[1]);
+    await child.until(() => isOpen(port), { what: `port ${port} to open`, pause: nextPoll });
   }
 
   /** Stops the servers with these client addresses, or all of them. */
-  async stop(signal: NodeJS.Signals = 'SIGTERM', clients = [...this.#servers.keys()]) {
-    for (const client of clients) this.#servers.get(client)?.child.kill(signal);
-    for (const client of clients) await this.#servers.get(client)?.ended;
+  async stop(signal: NodeJS.Signals = 'SIGTERM', clients = [...this.servers.keys()]) {
+    await Promise.all(clients.map((client) => this.servers.get(client)?.stop(signal)));
   }
 
   /** Runs etcdctl, and returns its output. Rejects if it fails. */
@@ -155,15 +142,13 @@ export class Site {
 
   /** Records the names and URLs of the members, once all have published theirs. */
   async observeMembers(): Promise<void> {
-    for (;;) {
+    const findPublished = async () => {
       const rows = (await this.etcdctl('member list')).trim().split('\n');
       const members = rows.map((row) => row.split(', ').slice(1));
-      if (members.every(([, , , clientUrls, isLearner]) => clientUrls && isLearner === 'false')) {
-        this.observations.push(...members.map((fields) => this.#abstract(fields.join(' '))).sort());
-        return;
-      }
-      await pause(POLL_MS);
-    }
+      return members.every(([, , , urls, isLearner]) => urls && isLearner === 'false') && members;
+    };
+    const members = await until(findPublished, { pause: nextPoll });
+    this.observations.push(...members.map((fields) => this.#abstract(fields.join(' '))).sort());
   }
 
   /** Records the status and body of a plaintext HTTP request, without the indexes of the v2 API. */

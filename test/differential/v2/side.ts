@@ -9,6 +9,7 @@
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
+import { until } from '../../wait.ts';
 import { type AskStep, showV2Step, type WatchStep } from './steps.ts';
 import { TOPS, TTLS } from './words.ts';
 
@@ -94,34 +95,24 @@ export class V2Side {
     const lines: unknown[] = [];
     let rest = '';
     let isEnded = false;
-    let onMore = (): void => {};
     reply.setEncoding('utf8');
     reply.on('data', (chunk: string) => {
       const parts = `${rest}${chunk}`.split('\n');
       rest = parts.pop() ?? '';
       for (const line of parts) lines.push(this.#fromReal(JSON.parse(line), false));
-      onMore();
     });
     reply.on('error', () => undefined);
     reply.on('close', () => {
       isEnded = true;
-      onMore();
     });
     const endOf = (value: string): number =>
       1 + lines.findIndex((line) => JSON.stringify(line).includes(value));
-    const until = async (value: string): Promise<readonly unknown[]> => {
-      const { promise, resolve, reject } = Promise.withResolvers<void>();
-      const timer = setTimeout(() => {
-        reject(new Error(`nothing more in ${ANSWER_MS} ms for ${showV2Step(step)}`));
-      }, ANSWER_MS);
-      onMore = () => {
-        if (isEnded || endOf(value) > 0) resolve();
-      };
-      onMore();
-      await promise.finally(() => clearTimeout(timer));
+    const linesUpTo = async (value: string): Promise<readonly unknown[]> => {
+      const what = `${value} in ${showV2Step(step)}`;
+      await until(() => isEnded || endOf(value) > 0, { what, timeoutMs: ANSWER_MS });
       return withoutEchoes(lines.slice(0, endOf(value) || lines.length));
     };
-    return { step, head: this.#show(reply, '', false), until };
+    return { step, head: this.#show(reply, '', false), until: linesUpTo };
   }
 
   #open(method: string, target: string, form?: string, isPooled = true): Promise<IncomingMessage> {

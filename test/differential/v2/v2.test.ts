@@ -8,9 +8,8 @@
 import { inspect } from 'node:util';
 import t, { type Test } from 'tap';
 import { createRandom, generateSeed } from '../../../src/base/random.ts';
-import { temporaryDirectory } from '../../kvstore/map/map-homes.ts';
+import { startEtcdProcess } from '../../conformance/servers.ts';
 import { needs } from '../../requirements.ts';
-import { RealEtcd } from '../etcd.ts';
 import { shrink } from '../shrink.ts';
 import { startSubjectNode } from '../subject-node.ts';
 import { FIXED } from './fixed.ts';
@@ -27,12 +26,10 @@ const TIMEOUT_MS = 240_000 + SEQUENCES * 2_000;
 
 /** Starts both, kvorum first; they end with the test. */
 async function open(t: Test): Promise<readonly V2Side[]> {
-  const directory = await temporaryDirectory(t);
   const [{ port }, etcd] = await Promise.all([
     startSubjectNode(t, 3),
-    RealEtcd.start(directory, ['--enable-v2=true']),
+    startEtcdProcess(t, ['--enable-v2=true']),
   ]);
-  t.teardown(() => etcd.stop());
   const sides = [new V2Side(port), new V2Side(etcd.port)];
   t.teardown(() => {
     for (const side of sides) side.close();

@@ -23,11 +23,12 @@ import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { applyRandomCommands, KEYS } from '../../fuzz/random-store.ts';
+import { account, CONFIGURATION } from '../../kvstore/entries.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../../kvstore/store-requests.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { until } from '../../wait.ts';
 import { databaseOf, savedFor, sourceOf } from '../memory-source.ts';
 
-const CONFIGURATION = { voters: [7], outgoing: [], learners: [] };
 const CHANGES = { configuration: CONFIGURATION, bumpRevision: 0, marksCompacted: false };
 
 async function adopt(database: Buffer): Promise<Store> {
@@ -77,7 +78,7 @@ t.test('long keys survive export and import, even if leased or deleted', async (
   const lengths = [1_901, 2_000, 70_000, 1_500_000];
   for (const length of lengths) source.put(putOf('k'.repeat(length), 'v', { lease: 5n }));
   source.deleteRange(deleteOf('k'.repeat(2_000)));
-  source.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
+  account(source);
   const store = await adopt(await savedFor(source));
   for (const revision of [0, 5]) {
     const request = rangeOf('k', 'l', { revision });
@@ -89,12 +90,12 @@ t.test('long keys survive export and import, even if leased or deleted', async (
   // The import counted the long keys, so a downgrade is possible only once they are gone.
   const isInTheWay = (): boolean => {
     const answer = store.downgrade({ action: DowngradeAction.Validate, version: 2 });
-    store.setApplied({ index: store.applied().index + 1, term: 1, configuration: CONFIGURATION });
+    account(store);
     return answer === ErrorCode.DowngradeHasOutsized;
   };
   t.ok(isInTheWay());
   store.deleteRange(deleteOf('k'.repeat(1_901), 'l'));
-  store.setApplied({ index: store.applied().index + 1, term: 1, configuration: CONFIGURATION });
+  account(store);
   while (store.deletions.step());
   const { revision } = store.put(putOf('a', 'x')) as PutResult;
   t.ok(isInTheWay(), 'in the history');
@@ -119,10 +120,10 @@ t.test('an export waits for a large range deletion to finish', async (t) => {
   const store = await openStore(createMemoryLocation(), limits);
   for (const key of KEYS) store.put(putOf(key, 'x'));
   store.deleteRange(deleteOf(KEYS[0]!, String(FROM_KEY)));
-  store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
+  account(store);
   const clock = new ManualClock();
   const saving = savedFor(store, clock);
-  while (clock.alarmCount === 0) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => clock.alarmCount !== 0);
   while (store.deletions.step());
   clock.advance(100);
   const restored = await adopt(await saving);
@@ -148,7 +149,7 @@ t.test('keys that any role denies are removed from every exported role', async (
   };
   grant('all', ReadWrite, 'a', 'z', false);
   grant('few', Read, 'm', 'n', true);
-  store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });
+  account(store);
   const database = new BoltReader(sourceOf(await savedFor(store)));
   const permissions = [...readRoles(database)].map(({ permissions }) =>
     permissions.map(({ type, key, rangeEnd }) => `${type} ${key}-${rangeEnd}`),

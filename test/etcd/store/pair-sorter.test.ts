@@ -1,14 +1,13 @@
 /** The external merge sort yields pairs in order, whether or not it spills to disk. */
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { createRandom } from '../../../src/base/random.ts';
 import { PairSorter } from '../../../src/etcd/store/pair-sorter.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'kvorum-'));
-t.teardown(() => rmSync(directory, { recursive: true, force: true }));
+const directory = temporaryDirectory(t);
 
 t.test('pairs are sorted by key, then by their remaining bytes', async (t) => {
   const random = createRandom(7);

@@ -1,12 +1,12 @@
 /** etcd's --cors and --host-whitelist flags, and disabling the JSON gateway. */
 
-import { once } from 'node:events';
-import { type IncomingMessage, request } from 'node:http';
+import { request } from 'node:http';
 import t from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
+import { answerTo } from '../../http-client.ts';
 import { LoneMember } from '../../node/lone-member.ts';
 import { tuningOf } from '../../server/given-settings.ts';
 
@@ -24,11 +24,8 @@ t.test('a gateway allows only the configured origins and host names', async (t) 
       const method = path.startsWith('/v3') ? 'POST' : 'GET';
       const [port] = gateway.ports;
       const asked = request({ host: '127.0.0.1', port, path, method, headers, agent: false });
-      asked.end(method === 'POST' ? '{}' : undefined);
-      const [answer] = (await once(asked, 'response')) as [IncomingMessage];
-      answer.resume();
-      await once(answer, 'end');
-      return [answer.statusCode, answer.headers['access-control-allow-origin']];
+      const answer = await answerTo(asked, method === 'POST' ? '{}' : undefined);
+      return [answer.status, answer.headers['access-control-allow-origin']];
     };
   };
   const any = await open({});

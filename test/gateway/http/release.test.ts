@@ -4,7 +4,7 @@ import { Validator } from '@seriousme/openapi-schema-validator';
 import t, { type Test } from 'tap';
 import { etcdRelease } from '../../../include/gateway.ts';
 import { PROTOCOL_VERSION } from '../../../include/rpc.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { startInProcess } from '../in-process.ts';
 
 type Answer = { readonly status: number; readonly body: unknown };
@@ -88,7 +88,7 @@ t.test('the OpenAPI document is valid, and all its paths exist', async (t) => {
 
 t.test('Downgrade takes etcd version numbers and returns the errors of etcd', async (t) => {
   const { port, client } = await startInProcess(t, { release: etcdRelease('3.6.0') });
-  while ((await client.status()).clusterVersion < PROTOCOL_VERSION) await nextTick();
+  await until(async () => (await client.status()).clusterVersion >= PROTOCOL_VERSION);
   const ask = async (action: string, version = ''): Promise<unknown> => {
     const body = JSON.stringify({ action, version });
     const path = `http://127.0.0.1:${port}/v3/maintenance/downgrade`;

@@ -18,6 +18,7 @@ import {
   RequestTimeouts,
 } from '../../../src/gateway/http/request-timeouts.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { until } from '../../wait.ts';
 import { startInProcess } from '../in-process.ts';
 
 const DAY_MS = 86_400_000;
@@ -60,7 +61,7 @@ async function open(t: Test) {
   /** Resolves when the server has processed the text. */
   const send = async (text: string): Promise<void> => {
     client.write(text);
-    while (socket.bytesRead < client.bytesWritten && !socket.destroyed) await nextTurn();
+    await until(() => socket.bytesRead >= client.bytesWritten || socket.destroyed);
     await nextTurn();
   };
   /** Returns the time until the server closes, give or take the first poll. */
@@ -137,11 +138,8 @@ t.test('a watch with an open body and a WebSocket outlive a half-sent put', asyn
       received += chunk.toString();
     });
     socket.write(text);
-    const until = async (part: string): Promise<void> => {
-      while (!received.includes(part) && !socket.closed) await nextTurn();
-      t.match(received, part);
-    };
-    return { socket, until };
+    const heard = (part: string) => until(() => received.includes(part) || socket.closed);
+    return { socket, heard };
   };
   // The interim response shows that the server has the headers.
   const begin = (path: string): string =>
@@ -154,17 +152,17 @@ t.test('a watch with an open body and a WebSocket outlive a half-sent put', asyn
     'GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n' +
       'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n',
   );
-  await Promise.all([put.until('100 Continue'), later.until('100 Continue')]);
-  await Promise.all([watch.until('"created"'), webSocket.until('101')]);
+  await Promise.all([put.heard('100 Continue'), later.heard('100 Continue')]);
+  await Promise.all([watch.heard('"created"'), webSocket.heard('101')]);
 
   manual.advance(DAY_MS);
   await once(put.socket, 'close');
   later.socket.write(create);
-  await later.until('"created"');
+  await later.heard('"created"');
   // A text frame with a mask of zeros.
   webSocket.socket.write(Buffer.from([0x81, 0x80 + create.length, 0, 0, 0, 0]));
   webSocket.socket.write(create);
-  await webSocket.until('"created"');
+  await webSocket.heard('"created"');
   await client.put('k', 'v');
-  await watch.until('"events"');
+  await watch.heard('"events"');
 });

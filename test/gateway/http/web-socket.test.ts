@@ -2,8 +2,7 @@
 
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { type AddressInfo, connect, type Socket } from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { MESSAGE_BYTES_MAX } from '../../../include/gateway.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
@@ -11,6 +10,8 @@ import { Outboxes } from '../../../src/gateway/calls/outbox.ts';
 import type { Exchange } from '../../../src/gateway/http/exchange.ts';
 import { openWebSocket } from '../../../src/gateway/http/web-socket.ts';
 import { BODY_FACTOR_MAX } from '../../../src/gateway/json/json-call.ts';
+import { listenOnLoopback } from '../../free-ports.ts';
+import { until } from '../../wait.ts';
 import { startInProcess } from '../in-process.ts';
 import { clientFrame, WebSocketOp } from './web-socket-client.ts';
 
@@ -21,21 +22,13 @@ async function open(t: Test, port: number, path: string) {
   const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`);
   t.teardown(() => socket.close());
   const messages: string[] = [];
-  let tell = (): void => {};
-  socket.addEventListener('message', ({ data }) => {
-    messages.push(String(data));
-    tell();
-  });
+  socket.addEventListener('message', ({ data }) => messages.push(String(data)));
   const closed = new Promise<number>((resolve) => {
     socket.addEventListener('close', ({ code }) => resolve(code));
   });
   await new Promise((resolve) => socket.addEventListener('open', resolve));
   const next = async (): Promise<string> => {
-    while (messages.length === 0) {
-      await new Promise<void>((resolve) => {
-        tell = resolve;
-      });
-    }
+    await until(() => messages.length > 0);
     return messages.shift()!;
   };
   return { next, closed, send: (request: object) => socket.send(JSON.stringify(request)) };
@@ -170,9 +163,7 @@ t.test('the bytes of an incomplete message are reported until it is complete', a
   const server = createServer().on('upgrade', (request, socket: Socket, head) => {
     openWebSocket(request, socket, head, outboxes, listen);
   });
-  t.teardown(() => void server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const socket = await openRaw(t, (server.address() as AddressInfo).port);
+  const socket = await openRaw(t, await listenOnLoopback(t, server));
   await once(socket, 'data');
 
   const large = clientFrame(Text, 'a'.repeat(200_000));
@@ -182,10 +173,10 @@ t.test('the bytes of an incomplete message are reported until it is complete', a
     clientFrame(Text, 'c'.repeat(200)),
   ];
   socket.write(Buffer.concat([...small, large.subarray(0, -1)]));
-  while (bufferedBytes < large.length - 1) await nextTurn();
+  await until(() => bufferedBytes >= large.length - 1);
   t.equal(bufferedBytes, large.length - 1);
   socket.write(large.subarray(-1));
-  while (messageCount < 2) await nextTurn();
+  await until(() => messageCount >= 2);
   t.equal(bufferedBytes, 0);
 });
 

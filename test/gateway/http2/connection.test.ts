@@ -17,6 +17,7 @@ import {
 } from '../../../src/gateway/http2/frames.ts';
 import { type Header, writeHeaderBlock } from '../../../src/gateway/http2/hpack.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { until } from '../../wait.ts';
 import { echo, frame, headersFrame, OPENING, RawClient, REQUEST, serve, u32 } from './raw-http2.ts';
 
 const NONE = Buffer.alloc(0);
@@ -318,11 +319,11 @@ t.test('a broken connection notifies and releases all its streams', async (t) =>
   const client = new RawClient(port);
   client.send(OPENING, ...Array.from({ length: 100 }, (_, at) => headersFrame(2 * at + 1)));
   client.send(frame(H2Frame.RstStream, 0, 1, u32(8)));
-  while (closedCount < 1) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => closedCount >= 1);
   const [connection] = connections;
   t.equal(connection?.streamCount, 99);
   client.socket.resetAndDestroy();
-  while (connections.size > 0) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => connections.size <= 0);
   t.equal(closedCount, 100);
   t.equal(connection?.streamCount, 0);
 });
@@ -337,9 +338,7 @@ t.test('clients that leave together are closed a few per iteration', async (t) =
   });
   const clients = Array.from({ length: clientCount }, () => new RawClient(port));
   for (const client of clients.slice(clientCount / 2)) client.send(OPENING, headersFrame(1));
-  while (openCount < clientCount / 2 || connections.size < clientCount) {
-    await new Promise(setImmediate);
-  }
+  await until(() => openCount >= clientCount / 2 && connections.size >= clientCount);
   for (const { socket } of clients) socket.end();
   let largestStep = 0;
   for (let left = connections.size; left > 0; left = connections.size) {
@@ -366,7 +365,7 @@ t.test('a client that pauses reading gets all the data when it resumes', async (
   client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(2 ** 30)));
   client.socket.pause();
   client.send(headersFrame(1), headersFrame(3));
-  while (waitingBytes === 0) await new Promise((resolve) => setImmediate(resolve));
+  await until(() => waitingBytes !== 0);
   client.socket.resume();
   await client.until(
     ({ type, streamId, flags }) => type === H2Frame.Data && streamId === 1 && flags === 1,
@@ -388,9 +387,7 @@ t.test('a draining connection finishes open streams and refuses new ones', async
   });
   const client = new RawClient(port);
   client.send(OPENING, headersFrame(1, REQUEST, false));
-  while (connections.size === 0 || [...connections][0]?.streamCount !== 1) {
-    await new Promise((resolve) => setImmediate(resolve));
-  }
+  await until(() => connections.size !== 0 && [...connections][0]?.streamCount === 1);
   for (const connection of connections) connection.shutdown();
   await client.until(({ type }) => type === H2Frame.GoAway);
   answer();

@@ -12,6 +12,7 @@ import { H2Flag, H2Frame, PREFACE } from '../../../src/gateway/http2/frames.ts';
 import { type Header, writeHeaderBlock } from '../../../src/gateway/http2/hpack.ts';
 import type { Http2Stream } from '../../../src/gateway/http2/stream.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
+import { until } from '../../wait.ts';
 
 /** A received frame. */
 export type Frame = {
@@ -69,14 +70,12 @@ export class RawClient {
   /** The connection has ended. */
   isClosed = false;
   #rest: Buffer = Buffer.alloc(0);
-  #tell: () => void = () => {};
 
   constructor(port: number) {
     this.socket = connect({ port, host: '127.0.0.1', noDelay: true });
     this.socket.on('error', () => undefined);
     this.socket.on('close', () => {
       this.isClosed = true;
-      this.#tell();
     });
     this.socket.on('data', (chunk: Buffer) => this.#onChunk(chunk));
   }
@@ -87,22 +86,14 @@ export class RawClient {
 
   /** Waits for the first matching frame. Rejects if the connection closes first. */
   async until(isMeant: (frame: Frame) => boolean): Promise<Frame> {
-    for (;;) {
-      const found = this.frames.find(isMeant);
-      if (found !== undefined) return found;
-      if (this.isClosed) throw new Error('the connection was closed');
-      await new Promise<void>((resolve) => {
-        this.#tell = resolve;
-      });
-    }
+    await until(() => this.frames.some(isMeant) || this.isClosed, { what: `the frame ${isMeant}` });
+    const found = this.frames.find(isMeant);
+    if (found === undefined) throw new Error('the connection was closed');
+    return found;
   }
 
   async closed(): Promise<void> {
-    while (!this.isClosed) {
-      await new Promise<void>((resolve) => {
-        this.#tell = resolve;
-      });
-    }
+    await until(() => this.isClosed);
   }
 
   #onChunk(chunk: Buffer): void {
@@ -118,7 +109,6 @@ export class RawClient {
       bytes = bytes.subarray(end);
     }
     this.#rest = bytes;
-    this.#tell();
   }
 }
 

@@ -4,13 +4,9 @@
  */
 
 import { readFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { createNode } from '../../../src/kvorum.ts';
-import { freePorts } from '../../free-ports.ts';
 import { LoneMember } from '../../node/lone-member.ts';
+import { clusterFor } from '../../test-cluster.ts';
 import { openGateway } from '../ask-gateway.ts';
 import { startInProcess } from '../in-process.ts';
 import { create, WatchClient } from '../watch-client.ts';
@@ -70,21 +66,10 @@ const WITHOUT_SERIES = [
 
 /** Starts two in-process members, and serves the leader's pages. */
 async function startPair(t: Test) {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-families-'));
-  const ports = await freePorts(2);
-  const cluster = ports.map((port, id) => ({ id, address: '127.0.0.1', port }));
-  const nodes = await Promise.all(
-    cluster.map(({ id }) => createNode({ dataDir: join(directory, String(id)), cluster, id })),
-  );
-  const client = nodes[0]!.client();
-  t.teardown(async () => {
-    await client.close();
-    for (const node of nodes) await node.stop();
-    await rm(directory, { recursive: true, force: true });
-  });
+  const { client, endpoints } = await clusterFor(t, 2);
   await client.put('a', '1');
   const { clusterId, leader } = await client.status();
-  const page = await openGateway(t, `127.0.0.1:${ports[leader]}`, clusterId);
+  const page = await openGateway(t, endpoints[leader]!, clusterId);
   return { client, page };
 }
 

@@ -14,10 +14,10 @@ import { startGateway } from '../../../src/gateway/gateway.ts';
 import { TEXT_TYPE } from '../../../src/gateway/http/exchange.ts';
 import { METRICS_TEXT_TYPE } from '../../../src/gateway/monitoring/metrics-text.ts';
 import type { NodeOptions } from '../../../src/node/node.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { GrowingCluster } from '../../node/growing-cluster.ts';
 import { LoneMember } from '../../node/lone-member.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { until } from '../../wait.ts';
 import { during, openGateway, startHung } from '../ask-gateway.ts';
 import { startInProcess } from '../in-process.ts';
 
@@ -172,7 +172,7 @@ t.test('endpoints check the method and redirect unclean paths, as in etcd', asyn
 
 t.test('a full store fails /health unless NOSPACE is excluded', async (t) => {
   const { lone, page } = await openLone(t, { maintenance: { quotaBytes: 1 } });
-  while (lone.member.store.alarms().length === 0) await nextTick();
+  await until(() => lone.member.store.alarms().length !== 0);
   const text = '{"health":"false","reason":"ALARM NOSPACE"}\n';
   t.strictSame(await page('/health'), { status: 503, text });
   t.equal((await page('/health?exclude=NOSPACE')).status, 200);
@@ -206,7 +206,7 @@ t.test("another member's alarm fails no probe", async (t) => {
       body: { nodeId, kind, action: AlarmAction.Raise },
     });
   }
-  while ((await client.alarms()).alarms.length < 2) await nextTick();
+  await until(async () => (await client.alarms()).alarms.length >= 2);
   for (const path of ['/livez', '/readyz', '/health?serializable=true']) {
     t.equal((await page(path)).status, 200, path);
   }

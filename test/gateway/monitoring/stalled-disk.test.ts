@@ -11,9 +11,9 @@ import { MaintenanceService } from '../../../src/etcd/schema/maintenance.ts';
 import type { Member } from '../../../src/node/member/member.ts';
 import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
 import { writeStatus } from '../../../src/sim/faults/frames.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { envelope, GrpcClient } from '../../conformance/grpc-client.ts';
 import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
+import { until } from '../../wait.ts';
 import { startInProcess } from '../in-process.ts';
 
 const [SERVING, NOT_SERVING] = [1, 2];
@@ -78,7 +78,7 @@ t.test('a stalled disk fails the health checks until it recovers', async (t) => 
   t.equal(stalled, undefined, 'a client of an older release could not decode the alarm');
   await older.close();
 
-  while (!warnings.includes('disk stalled')) await nextTick();
+  await until(() => warnings.includes('disk stalled'));
   recover();
   await put;
   t.equal(await nextHealth(), SERVING);

@@ -1,8 +1,6 @@
 /** An OTLP/gRPC collector that records the spans that it receives. */
 
-import { once } from 'node:events';
 import { createServer } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import type { Test } from 'tap';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import {
@@ -12,6 +10,8 @@ import {
   type Message,
   MessageType,
 } from '../../../src/etcd/protobuf/schema.ts';
+import { listenOnLoopback } from '../../free-ports.ts';
+import { until } from '../../wait.ts';
 
 /** A span, with attributes as text. */
 export type ToldSpan = {
@@ -59,7 +59,6 @@ const PREFIX_BYTES = 5;
 /** Starts a collector. @returns its port, and a function that waits for a number of spans */
 export async function startCollector(t: Test, listenPort = 0) {
   const spans: ToldSpan[] = [];
-  let wake = (): void => {};
   const server = createServer();
   server.on('stream', async (stream, headers) => {
     const path = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
@@ -72,21 +71,9 @@ export async function startCollector(t: Test, listenPort = 0) {
     stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
     stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
     stream.end(Buffer.alloc(PREFIX_BYTES));
-    wake();
   });
-  server.listen(listenPort, '127.0.0.1');
-  await once(server, 'listening');
-  t.teardown(() => server.close());
-  const { port } = server.address() as AddressInfo;
-  const until = async (count: number): Promise<readonly ToldSpan[]> => {
-    while (spans.length < count) {
-      await new Promise<void>((resolve) => {
-        wake = resolve;
-      });
-    }
-    return spans;
-  };
-  return { port, until };
+  const port = await listenOnLoopback(t, server, listenPort);
+  return { port, until: (count: number) => until(() => spans.length >= count && spans) };
 }
 
 function readSpans(message: Buffer): ToldSpan[] {

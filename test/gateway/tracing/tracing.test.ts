@@ -1,13 +1,10 @@
 /** The spans that a collector receives from a node started with etcd's tracing flags. */
 
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { connect } from 'node:http2';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import t from 'tap';
-import { NodeProcess } from '../../cluster/processes.ts';
-import { freePorts } from '../../free-ports.ts';
+import { startAsEtcd, urlOf } from '../../conformance/servers.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 import { startCollector } from './collector.ts';
 
 t.setTimeout(120_000);
@@ -17,27 +14,13 @@ const PARENT = 'b7ad6b7169203331';
 
 t.test('sampled calls are exported as children of the client span', async (t) => {
   const collector = await startCollector(t);
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-tracing-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
-  const [peer = 0, client = 0] = await freePorts(2);
-  const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
-  const node = new NodeProcess(
-    0,
-    `127.0.0.1:${peer}`,
-    [
-      ...['etcd', '--log-outputs=stdout', `--listen-peer-urls=${urlOf(peer)}`],
-      ...[`--listen-client-urls=${urlOf(client)}`, `--advertise-client-urls=${urlOf(client)}`],
-      ...[`--initial-advertise-peer-urls=${urlOf(peer)}`, '--enable-distributed-tracing'],
+  const { port: client } = await startAsEtcd(t, temporaryDirectory(t), [
+    ...[
+      '--enable-distributed-tracing',
       `--distributed-tracing-address=127.0.0.1:${collector.port}`,
-      ...['--distributed-tracing-instance-id=one', '--distributed-tracing-service-name=store'],
     ],
-    directory,
-  );
-  t.teardown(async () => {
-    node.kill('SIGKILL');
-    await node.ended;
-  });
-  await node.waitFor((line) => line.event === 'gateway started');
+    ...['--distributed-tracing-instance-id=one', '--distributed-tracing-service-name=store'],
+  ]);
 
   const ask = async (path: string, body: object, flags?: string): Promise<number> => {
     const headers = flags === undefined ? {} : { traceparent: `00-${TRACE}-${PARENT}-${flags}` };

@@ -1,8 +1,8 @@
 /** Requests over HTTP/1.1 as they are written, to a gateway that serves v2. */
 
 import { Agent, type IncomingMessage, request } from 'node:http';
-import { text as readText } from 'node:stream/consumers';
 import type { Test } from 'tap';
+import { answerTo, responseTo } from '../../http-client.ts';
 import { startInProcess } from '../in-process.ts';
 
 const FORM = { 'content-type': 'application/x-www-form-urlencoded' };
@@ -38,24 +38,15 @@ export async function startV2(t: Test): Promise<V2Gateway> {
 export function v2At(t: Test, port: number): V2Gateway {
   const agent = new Agent({ keepAlive: true });
   t.teardown(() => agent.destroy());
-  const send = (
+  const begin = (
     method: string,
     path: string,
     body = '',
     headers: Readonly<Record<string, string>> = body === '' ? {} : FORM,
-  ): Promise<IncomingMessage> =>
-    new Promise((resolve, reject) => {
-      const call = request({ host: '127.0.0.1', port, method, path, headers, agent }, resolve);
-      call.on('error', reject);
-      call.end(body);
-    });
+  ) => request({ host: '127.0.0.1', port, method, path, headers, agent });
   return {
     port,
-    ask: async (...what) => {
-      const reply = await send(...what);
-      const { statusCode: status = 0, headers } = reply;
-      return { status, headers, text: await readText(reply) };
-    },
-    open: (path) => send('GET', path),
+    ask: (method, path, body, headers) => answerTo(begin(method, path, body, headers), body),
+    open: (path) => responseTo(begin('GET', path)),
   };
 }

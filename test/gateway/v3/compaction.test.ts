@@ -2,8 +2,8 @@
 
 import t from 'tap';
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { nextTick } from '../../wait.ts';
 import { during, openGateway, startHung } from '../ask-gateway.ts';
 
 t.test('a physical compaction outlasts the usual request timeout', async (t) => {

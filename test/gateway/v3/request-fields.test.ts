@@ -6,9 +6,8 @@
  * drops the field.
  */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect } from 'node:http2';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
@@ -20,8 +19,10 @@ import { AuthService } from '../../../src/etcd/schema/auth.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
 import { startNode } from '../../../src/node/node.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { freePorts } from '../../free-ports.ts';
+import { nodeOptionsOf } from '../../node/growing-cluster.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { until } from '../../wait.ts';
 import { startInProcess } from '../in-process.ts';
 import { AUTH_CASES, ROOT_PASSWORD } from './fields/auth-cases.ts';
 import { KV_CASES } from './fields/kv-cases.ts';
@@ -70,20 +71,16 @@ function fieldsInProto(): string[] {
 
 /** Starts two members, and stops one once the other can serve. Returns its gateway's port. */
 async function startLeaderless(t: Test): Promise<number> {
-  const dataDir = mkdtempSync(join(tmpdir(), 'kvorum-leaderless-'));
+  const dataDir = temporaryDirectory(t);
   const ports = await freePorts(2);
   const conf = ports.map((port, id) => `${id} 127.0.0.1 ${port}`).join('\n');
   const shared = { clock: createSystemClock(), log: NO_LOG };
   const start = (id: number) =>
-    startNode({
-      ...{ id, cluster: parseNodesConf('nodes.conf', conf), dataDir: join(dataDir, String(id)) },
-      ...{ version: 'test', foundingWaitMs: 0, ...shared },
-      onFatal: (cause) => t.fail(`the node failed: ${cause}`),
-    });
+    startNode(nodeOptionsOf(t, id, parseNodesConf('nodes.conf', conf), join(dataDir, `${id}`)));
   const [node, other] = await Promise.all([start(0), start(1)]);
-  while (node.member.cluster.standing.isBehind) await nextTick();
+  await until(() => !node.member.cluster.standing.isBehind);
   await other.stop({ handsOver: false });
-  while (node.member.raft.leader !== NO_NODE) await nextTick();
+  await until(() => node.member.raft.leader === NO_NODE);
   const gateway = await startGateway({
     ...{ endpoint: `127.0.0.1:${ports[0]}`, clusterId: node.member.options.clusterId, nodeId: 0 },
     ...{ listens: [{ host: '127.0.0.1', port: 0 }], random: createRandom(1), ...shared },
@@ -91,7 +88,6 @@ async function startLeaderless(t: Test): Promise<number> {
   t.teardown(async () => {
     await gateway.stop();
     await node.stop();
-    rmSync(dataDir, { recursive: true, force: true });
   });
   return gateway.ports[0]!;
 }

@@ -14,8 +14,7 @@ import {
 import { ERRORS, type ErrorCode } from '../../../include/rpc.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
+import { entry } from '../entries.ts';
 
 /** The cluster secret in tests. */
 export const SECRET: Buffer = Buffer.alloc(32, 7);
@@ -43,14 +42,6 @@ export function nameOf(answer: ErrorCode | 0 | object): string {
 /** Applies a change as an entry of its own. */
 export function change(store: Store, request: AuthRequest): AuthResult | ErrorCode {
   return entry(store, () => store.auth.apply(request));
-}
-
-/** Runs a function as one log entry. */
-export function entry<T>(store: Store, apply: () => T): T {
-  const result = apply();
-  const { index } = store.applied();
-  store.setApplied({ index: index + 1, term: 1, configuration: CONFIGURATION });
-  return result;
 }
 
 /** Returns a user's identity at the current auth revision. */

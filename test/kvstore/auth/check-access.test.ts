@@ -11,8 +11,10 @@ import {
 import { FrameType, type OwnRequest } from '../../../include/rpc.ts';
 import { checkAuthRequest } from '../../../src/kvstore/auth/check-access.ts';
 import { authorize } from '../../../src/node/state-machine/authorize.ts';
-import { deleteOf, delOp, putOf, putOp, rangeOf, rangeOp } from '../store-requests.ts';
-import { addUser, change, entry, guardedStore, nameOf, userNow } from './auth-requests.ts';
+import { entry } from '../entries.ts';
+import { compareOf, deleteOf, delOp, putOf, putOp, rangeOf, rangeOp } from '../store-requests.ts';
+import { watchOf } from '../watch/watch-requests.ts';
+import { addUser, change, guardedStore, nameOf, userNow } from './auth-requests.ts';
 
 /** Ann may read [a, c) and write [b, d). She may write the key of lease 1, but not of lease 2. */
 const store = await guardedStore();
@@ -32,10 +34,7 @@ const remove = (key: string, end = '', prevKv = false): OwnRequest => {
   return { type: FrameType.DeleteRange, body: deleteOf(key, end, prevKv) };
 };
 const watch = (key: string, end = ''): OwnRequest => {
-  const flags = { startRevision: 0, prevKv: false, noPut: false, noDelete: false };
-  const keys = { key: Buffer.from(key), rangeEnd: Buffer.from(end) };
-  const body = { watchId: 1, ...keys, ...flags, progressNotify: false };
-  return { type: FrameType.WatchCreate, body };
+  return { type: FrameType.WatchCreate, body: { watchId: 1, ...watchOf(key, end) } };
 };
 const txnOf = (more: Partial<TxnRequest>): TxnRequest => {
   return { compares: [], success: [], failure: [], ...more };
@@ -45,11 +44,8 @@ const nested = (more: Partial<TxnRequest>): OwnRequest => {
   const inner = { kind: 3, request: txnOf(more) } as const;
   return txn({ failure: [{ kind: 3, request: txnOf({ success: [inner] }) }] });
 };
-const compare = (key: string, end = '') => ({
-  ...{ key: Buffer.from(key), rangeEnd: Buffer.from(end) },
-  ...{ result: CompareResult.Equal, target: CompareTarget.Version },
-  ...{ counter: 0, value: Buffer.alloc(0), lease: 0n },
-});
+const compare = (key: string, end = '') =>
+  compareOf(key, CompareTarget.Version, CompareResult.Equal, 0, end);
 const leaseKeys = (id: bigint): OwnRequest => {
   return { type: FrameType.LeaseTimeToLive, body: { id, keys: true } };
 };

@@ -17,11 +17,11 @@ import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { loadState, STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { entry, snapshotOf } from '../entries.ts';
 import { putOf } from '../store-requests.ts';
 import {
   addUser,
   change,
-  entry,
   guardedStore,
   nameOf,
   permissionOf,
@@ -66,14 +66,6 @@ function describe({ auth }: Store): unknown {
   };
 }
 
-async function streamOf(store: Store): Promise<Buffer> {
-  const reader = await store.exportSnapshot();
-  const chunks: Buffer[] = [];
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) chunks.push(chunk);
-  reader.close();
-  return Buffer.concat(chunks);
-}
-
 t.test('users, roles and tokens survive a restart', async (t) => {
   const home = createMemoryLocation();
   const store = await fullStore(home);
@@ -89,7 +81,7 @@ t.test('a snapshot carries users, roles and tokens', async (t) => {
   const source = await fullStore();
   const target = await openStore(createMemoryLocation());
   const writer = await target.importSnapshot();
-  await writer.write(await streamOf(source));
+  await writer.write(await snapshotOf(source));
   await writer.finish();
   await target.installSnapshot();
   t.strictSame(describe(target), describe(source));
@@ -99,7 +91,7 @@ t.test('a snapshot carries users, roles and tokens', async (t) => {
 
 t.test('a cluster restored from a backup has neither tokens nor the old secret', async (t) => {
   const source = await fullStore();
-  const stream = await streamOf(source);
+  const stream = await snapshotOf(source);
   const home = createMemoryLocation();
   const { configuration } = source.applied();
   const changes = { configuration, bumpRevision: 0, marksCompacted: false };

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { needs } from '../../requirements.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 const CHILD = join(import.meta.dirname, 'address-limit-child.ts');
 
@@ -19,7 +19,7 @@ const CASES = [
 
 for (const [name, openMib, writeMib, status, stdout] of CASES) {
   t.test(name, needs('prlimit'), async (t) => {
-    const args = [...NODE_FLAGS, CHILD, await temporaryDirectory(t), `${openMib}`, `${writeMib}`];
+    const args = [...NODE_FLAGS, CHILD, temporaryDirectory(t), `${openMib}`, `${writeMib}`];
     // With a single malloc arena, no thread takes 64 MiB of the spare address space.
     const env = { ...process.env, MALLOC_ARENA_MAX: '1' };
     const child = spawnSync(process.execPath, args, { encoding: 'utf8', env });

@@ -10,7 +10,7 @@ import {
   RUNTIME_BYTES,
 } from '../../../src/kvstore/lmdb/address-space.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 const GIB = 2 ** 30;
 
@@ -45,7 +45,7 @@ t.test('a map covers the file and leaves most of the spare address space', async
 });
 
 t.test('meta pages that would crash LMDB fail the open with an error', async (t) => {
-  const path = join(await temporaryDirectory(t), 'store.lmdb');
+  const path = join(temporaryDirectory(t), 'store.lmdb');
   await openLmdbTrees(path).root.close();
   const sound = readFileSync(path);
   for (const [offset, bit, message] of [

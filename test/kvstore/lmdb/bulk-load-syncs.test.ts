@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
 import { needs } from '../../requirements.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 const MODULE = new URL('../../../src/kvstore/lmdb/bulk-load.ts', import.meta.url);
 
@@ -19,7 +19,7 @@ const PROGRAM = `
 `;
 
 t.test('only other threads sync a bulk-loaded file', needs('strace'), async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const trace = join(directory, 'trace');
   const flags = ['-f', '-o', trace, '-e', 'trace=fsync,fdatasync,msync'];
   const node = [process.execPath, '--input-type=module', '-e', PROGRAM, join(directory, 'store')];

@@ -9,7 +9,7 @@ import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 type Shape = {
   readonly count: number;
@@ -36,7 +36,7 @@ function pairOf({ keyBytes, valueBytes }: Shape, slot: number): [key: Buffer, va
 
 for (const [name, shape] of SHAPES) {
   t.test(`LMDB reads and writes a file bulk-loaded with ${name}`, async (t) => {
-    const home = createLmdbLocation(await temporaryDirectory(t));
+    const home = createLmdbLocation(temporaryDirectory(t));
     const fill = await home.createIncoming();
     for (let slot = 0; slot < shape.count; slot += 1) {
       const [key, value] = pairOf(shape, slot);
@@ -76,7 +76,7 @@ for (const [name, shape] of SHAPES) {
 }
 
 t.test('an interrupted bulk load leaves an empty store', async (t) => {
-  const path = join(await temporaryDirectory(t), 'store.lmdb');
+  const path = join(temporaryDirectory(t), 'store.lmdb');
   const fill = await createBulkLoader(path);
   for (let slot = 0; slot < 20_000; slot += 1) {
     fill.put(Table.Keys, Buffer.from(String(slot).padStart(9, '0')), Buffer.alloc(200));

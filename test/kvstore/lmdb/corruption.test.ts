@@ -12,35 +12,27 @@ import { createRandom } from '../../../src/base/random.ts';
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { applyEach, installSnapshotOf } from '../entries.ts';
 import { deleteOf, putOf, rangeOf } from '../store-requests.ts';
 import { Listener, watchOf } from '../watch/watch-requests.ts';
 import { flipAll, unseal } from './bit-rot.ts';
 
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const PRECIOUS = 'a value that must not be told wrongly';
 
 type Test = Parameters<typeof temporaryDirectory>[0];
 
-function apply(store: Store, ...writes: (() => unknown)[]): void {
-  for (const write of writes) {
-    write();
-    const index = store.applied().index + 1;
-    store.setApplied({ index, term: 1, configuration: CONFIGURATION });
-  }
-}
-
 /** Writes a store with three keys, updates one of them, and closes it. */
 async function fill(home: StoreLocation): Promise<void> {
   const store = await openStore(home);
-  for (const key of ['a', 'precious', 'z']) apply(store, () => store.put(putOf(key, 'first')));
-  apply(store, () => store.put(putOf('precious', PRECIOUS)));
+  for (const key of ['a', 'precious', 'z']) applyEach(store, () => store.put(putOf(key, 'first')));
+  applyEach(store, () => store.put(putOf('precious', PRECIOUS)));
   await store.close();
 }
 
 /** Opens a store after flipping a bit in each occurrence of `bytes` in its file. */
 async function openRotten(test: Test, bytes: Buffer, at = 0): Promise<Store> {
-  const directory = await temporaryDirectory(test);
+  const directory = temporaryDirectory(test);
   await fill(createLmdbLocation(directory));
   const count = flipAll(join(directory, 'store', 'store.lmdb'), bytes, at);
   if (count === 0) throw new Error('the bytes are not in the file');
@@ -99,13 +91,13 @@ t.test('a write that encounters corruption halts the store', async (t) => {
     ['a compaction', (store) => compactAll(store)],
   ];
   for (const [name, write] of writes) {
-    const directory = await temporaryDirectory(t);
+    const directory = temporaryDirectory(t);
     await fill(createLmdbLocation(directory));
     const path = join(directory, 'store', 'store.lmdb');
     t.ok(flipAll(path, Buffer.from(PRECIOUS)) > 0);
     const store = await openStore(createLmdbLocation(directory));
     const durable = store.durableApplied();
-    apply(store, () => store.put(putOf('other', 'sound')));
+    applyEach(store, () => store.put(putOf('other', 'sound')));
     t.throws(() => write(store), { code: ErrorCode.DataLoss }, name);
     t.equal(store.isHalted(), true, name);
     t.equal(store.flushIfDue(Number.MAX_SAFE_INTEGER), undefined, `${name}: no flush`);
@@ -117,27 +109,20 @@ t.test('a write that encounters corruption halts the store', async (t) => {
 });
 
 function compactAll(store: Store): void {
-  apply(store, () => store.compact({ revision: store.revision(), physical: false }));
+  applyEach(store, () => store.compact({ revision: store.revision(), physical: false }));
   while (store.compactStep());
 }
 
 t.test('installing a snapshot repairs a halted store', async (t) => {
   const source = await openStore(createMemoryLocation());
-  apply(source, () => source.put(putOf('precious', 'sound')));
+  applyEach(source, () => source.put(putOf('precious', 'sound')));
   const store = await openRotten(t, Buffer.from(PRECIOUS));
   t.throws(() => store.put(putOf('precious', 'new', { prevKv: true })));
-  const reader = await source.exportSnapshot();
-  const writer = await store.importSnapshot();
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
-    await writer.write(chunk);
-  }
-  reader.close();
-  await writer.finish();
-  await store.installSnapshot();
+  await installSnapshotOf(source, store);
   t.equal(store.isHalted(), false);
   t.equal(store.corruption(), undefined);
   t.match(store.range(rangeOf('precious')), { kvs: [{ value: Buffer.from('sound') }] });
-  apply(store, () => store.put(putOf('precious', 'newer')));
+  applyEach(store, () => store.put(putOf('precious', 'newer')));
   await source.close();
 });
 
@@ -169,12 +154,12 @@ function hashOf(store: Store): number | undefined {
 }
 
 t.test('a file from an older release gets checksums when it is opened', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const path = join(directory, 'store', 'store.lmdb');
   const filled = await openStore(createLmdbLocation(directory));
   const large = 'v'.repeat(100_000);
   for (let count = 0; count < 400; count += 1) {
-    apply(filled, () => filled.put(putOf(`key-${count % 300}`, `${count} ${large}`)));
+    applyEach(filled, () => filled.put(putOf(`key-${count % 300}`, `${count} ${large}`)));
   }
   const hash = filled.hash();
   await filled.close();

@@ -12,14 +12,14 @@ import { Cleanup } from '../../chaos/cleanup.ts';
 import { probeMachine } from '../../chaos/machine.ts';
 import { SmallDisk } from '../../chaos/small-disk.ts';
 import { needsAll } from '../../requirements.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 import { interceptFileCalls } from './file-calls.ts';
 import { controlOf, digestOf, ModelledMap } from './modelled-map.ts';
 
 const needsMounts = needsAll({ 'permission to mount a tmpfs': probeMachine().hasMounts });
 
 async function openOnSmallDisk(t: Test, retry?: FullDiskRetry) {
-  const place = join(await temporaryDirectory(t), 'mount');
+  const place = join(temporaryDirectory(t), 'mount');
   const cleanup = new Cleanup();
   t.teardown(() => cleanup.putAway());
   const disk = new SmallDisk(place, 64, cleanup);

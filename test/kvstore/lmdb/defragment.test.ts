@@ -11,8 +11,8 @@ import { createLmdbLocation, storeFileOf } from '../../../src/kvstore/lmdb/store
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 import { applyEntry, CRASH_LIMITS } from '../crash-entries.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
 import { flipAll } from './bit-rot.ts';
 import { interceptFileCalls } from './file-calls.ts';
 import { controlOf, digestOf, ModelledMap } from './modelled-map.ts';
@@ -30,7 +30,7 @@ const SWITCH = [
 ];
 
 async function openFragmented(t: Test) {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const model = new ModelledMap(await createLmdbLocation(directory).open());
   await model.fragment();
   return { directory, model, map: model.map, path: storeFileOf(directory) };
@@ -140,7 +140,7 @@ t.test('a hard link to the old file keeps its contents', async (t) => {
 t.test('a crash at any step leaves a flushed state, and never an older one', async (t) => {
   const { directory, model, map } = await openFragmented(t);
   await map.defragment(controlOf());
-  const images = await temporaryDirectory(t);
+  const images = temporaryDirectory(t);
   const digests = [model.digest];
   let durable = 0;
   const crashes: { call: string; durable: number }[] = [];
@@ -251,7 +251,7 @@ t.test('a corrupt record is reported, and never copied with a new checksum', asy
 
 t.test('a store ends up like its twin, with deletions, compactions and a snapshot', async (t) => {
   const seed = 7;
-  const store = await openStore(createLmdbLocation(await temporaryDirectory(t)), CRASH_LIMITS);
+  const store = await openStore(createLmdbLocation(temporaryDirectory(t)), CRASH_LIMITS);
   const twin = await openStore(createMemoryLocation(), CRASH_LIMITS);
   const applySome = (count: number): Promise<void> => {
     for (let applied = 0; applied < count; applied += 1) {

@@ -12,7 +12,7 @@ import t from 'tap';
 import { checkLmdbFile } from '../../../src/kvstore/lmdb/check-file.ts';
 import { lockFileOf, prepareLockFile } from '../../../src/kvstore/lmdb/lock-file.ts';
 import { NEW_PAGE_BYTES, Pages, readTree } from '../../../src/kvstore/lmdb/pages.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 const CHANGED = "LMDB's file format has changed: compare src/kvstore/lmdb/pages.ts with its mdb.c";
 
@@ -60,7 +60,7 @@ function readWithPages(file: number) {
 }
 
 t.test('the installed LMDB writes the page format that kvorum reads', async (t) => {
-  const path = join(await temporaryDirectory(t), 'store.lmdb');
+  const path = join(temporaryDirectory(t), 'store.lmdb');
   const stats = await writeWithLmdb(path);
   t.ok(stats.treeDepth > 1, 'the tree has branch pages');
   t.doesNotThrow(() => checkLmdbFile(path), CHANGED);
@@ -81,7 +81,7 @@ t.test('the installed LMDB writes the page format that kvorum reads', async (t) 
 });
 
 t.test("the installed LMDB's lock file fits into the one that kvorum allocates", async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const [theirs, ours] = [join(directory, 'theirs'), join(directory, 'ours')];
   await writeWithLmdb(theirs);
   prepareLockFile(ours);

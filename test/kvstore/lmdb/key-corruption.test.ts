@@ -15,11 +15,11 @@ import {
 import { createRandom } from '../../../src/base/random.ts';
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { CONFIGURATION } from '../entries.ts';
 import { putOf, rangeOf } from '../store-requests.ts';
 import { flipAll } from './bit-rot.ts';
 
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const KEY_COUNT = 400;
 
 /** The page layout, as described in lmdb/pages.ts. */
@@ -38,7 +38,7 @@ const keyOf = (count: number): string => `key-${String(count).padStart(4, '0')}`
 
 /** Writes and closes a store with several leaf pages. Returns its directory and file. */
 async function fill(test: Test): Promise<{ directory: string; path: string }> {
-  const directory = await temporaryDirectory(test);
+  const directory = temporaryDirectory(test);
   const store = await openStore(createLmdbLocation(directory));
   for (let count = 0; count < KEY_COUNT; count += 1) store.put(putOf(keyOf(count), 'value'));
   store.setApplied({ index: 1, term: 1, configuration: CONFIGURATION });

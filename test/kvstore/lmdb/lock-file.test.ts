@@ -1,7 +1,5 @@
 /** Another process that reads the store file does not harm the process that owns it. */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -10,7 +8,8 @@ import { lockFileOf } from '../../../src/kvstore/lmdb/lock-file.ts';
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { Child } from '../../child.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 const READER = join(import.meta.dirname, 'reader-child.ts');
 const KEY = Buffer.from('key');
@@ -20,13 +19,11 @@ const TRANSACTION_OFFSET = 8;
 
 /** Starts a reader and waits until it has read. Returns a function that stops it. */
 async function startReader(path: string): Promise<() => Promise<unknown>> {
-  const child = spawn(process.execPath, [READER, path], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const exited = once(child, 'exit');
-  const [first] = await Promise.race([once(child.stdout, 'data'), exited]);
-  if (!Buffer.isBuffer(first)) throw new Error(`the reader exited with ${first}`);
+  const child = new Child([process.execPath, READER, path], { isInteractive: true });
+  await child.until(() => child.output);
   return () => {
-    child.stdin.end();
-    return exited;
+    child.process.stdin!.end();
+    return child.ended;
   };
 }
 
@@ -36,7 +33,7 @@ function write(map: ByteMap, value: string): Promise<void> {
 }
 
 t.test('a reader in another process disturbs neither views nor flushes', async (t) => {
-  const home = createLmdbLocation(await temporaryDirectory(t));
+  const home = createLmdbLocation(temporaryDirectory(t));
   const map = await home.open();
   t.teardown(() => map.close());
   // The first flush starts the writer thread, which opens the file a second time.
@@ -53,7 +50,7 @@ t.test('a reader in another process disturbs neither views nor flushes', async (
 });
 
 t.test('a reader of a replaced store does not keep the new store from reusing pages', async (t) => {
-  const home = createLmdbLocation(await temporaryDirectory(t));
+  const home = createLmdbLocation(temporaryDirectory(t));
   const old = await home.open();
   await write(old, 'old');
   const stop = await startReader(join(home.path, 'store.lmdb'));
@@ -73,7 +70,7 @@ t.test('a reader of a replaced store does not keep the new store from reusing pa
 });
 
 t.test('a flush does not overwrite the last commit if the counter was set back', async (t) => {
-  const home = createLmdbLocation(await temporaryDirectory(t));
+  const home = createLmdbLocation(temporaryDirectory(t));
   const map = await home.open();
   await write(map, 'first');
   await write(map, 'second');
@@ -93,7 +90,7 @@ t.test('a flush does not overwrite the last commit if the counter was set back',
 });
 
 t.test('the lock file is allocated in full, and must be a regular file', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   await openLmdbTrees(join(directory, 'a')).root.close();
   const { size } = statSync(lockFileOf(join(directory, 'a')));
   t.equal(size, 16_384);

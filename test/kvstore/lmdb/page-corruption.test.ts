@@ -13,7 +13,8 @@ import { readMeta } from '../../../src/kvstore/lmdb/pages.ts';
 import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { account, CONFIGURATION } from '../entries.ts';
 import { putOf } from '../store-requests.ts';
 import { flipAll } from './bit-rot.ts';
 
@@ -23,20 +24,18 @@ const PAGE_BYTES = 4_096;
 const LEAF = 2;
 /** The type of a branch page. */
 const BRANCH = 1;
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const LARGE = 'l'.repeat(20_000);
 
 type Test = Parameters<typeof temporaryDirectory>[0];
 
 /** Writes and closes a store with a few thousand small and large records. */
 async function fill(test: Test): Promise<{ directory: string; path: string }> {
-  const directory = await temporaryDirectory(test);
+  const directory = temporaryDirectory(test);
   const store = await openStore(createLmdbLocation(directory));
   for (let count = 0; count < 600; count += 1) {
     const value = count % 100 === 0 ? LARGE : 'v'.repeat(count % 300);
     store.put(putOf(`key-${count % 500}`, value));
-    const index = store.applied().index + 1;
-    store.setApplied({ index, term: 1, configuration: CONFIGURATION });
+    account(store);
   }
   await store.close();
   return { directory, path: join(directory, 'store', 'store.lmdb') };

@@ -14,7 +14,7 @@ import {
 import { NO_RETRY } from '../../../src/kvstore/lmdb/preallocate.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 function createFaults() {
   const state = { nowMs: 0, faultCount: 5_000, readCount: 0 };
@@ -68,7 +68,7 @@ t.test('the count is read once per interval', async (t) => {
 t.test('every kind of lookup makes a store forget its faults', async (t) => {
   const usage = { majorPageFault: 0 };
   t.capture(process, 'resourceUsage', () => usage);
-  const path = join(await temporaryDirectory(t), 'store.lmdb');
+  const path = join(temporaryDirectory(t), 'store.lmdb');
   const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   const reads = [
     () => base.get(Table.Keys, Buffer.from('key')),

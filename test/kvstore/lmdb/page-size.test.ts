@@ -7,7 +7,7 @@ import t from 'tap';
 import { SCRUB_BEGIN, type ScrubPosition, Table } from '../../../include/kvstore.ts';
 import { findCorruptPage } from '../../../src/kvstore/lmdb/scrub.ts';
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 const PAGE_BYTES_OFFSET = 48;
 const KEY_COUNT = 2_000;
@@ -24,7 +24,7 @@ const keyOf = (slot: number): Buffer => Buffer.from(String(slot).padStart(8, '0'
 
 for (const pageBytes of [16_384, 65_536]) {
   t.test(`a store with ${pageBytes}-byte pages is readable and passes its checks`, async (t) => {
-    const directory = await temporaryDirectory(t);
+    const directory = temporaryDirectory(t);
     const path = await createFile(directory, pageBytes);
     const home = createLmdbLocation(directory);
     const map = await home.open();
@@ -60,7 +60,7 @@ for (const pageBytes of [16_384, 65_536]) {
 }
 
 t.test('a corrupt page size fails the open with an error', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const path = await createFile(directory, 4_096);
   const sound = readFileSync(path);
   for (const [page, pageBytes, message] of [

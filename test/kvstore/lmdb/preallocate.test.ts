@@ -15,10 +15,9 @@ import { Cleanup } from '../../chaos/cleanup.ts';
 import { probeMachine } from '../../chaos/machine.ts';
 import { SmallDisk } from '../../chaos/small-disk.ts';
 import { needsAll } from '../../requirements.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { CONFIGURATION } from '../entries.ts';
 import { putOf, rangeOf } from '../store-requests.ts';
-
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
 const needsMounts = needsAll({ 'permission to mount a tmpfs': probeMachine().hasMounts });
 
@@ -40,7 +39,7 @@ function drawOverlay(random: Random): Overlay {
 
 /** Opens a new file. `write` returns the preallocated bytes that its transaction left unused. */
 async function openMeasured(t) {
-  const path = join(await temporaryDirectory(t), 'store.lmdb');
+  const path = join(temporaryDirectory(t), 'store.lmdb');
   let reservedBytes = 0;
   const base = createLmdbBase(path, openLmdbTrees(path), async (reserve) => {
     await reserve();
@@ -88,7 +87,7 @@ t.test('no transaction grows the file beyond its preallocated size', async (t) =
 });
 
 t.test('a flush waits for disk space while the store keeps serving', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const waiting = Promise.withResolvers<void>();
   const freed = Promise.withResolvers<void>();
   const home = createLmdbLocation(directory, async (attempt) => {
@@ -116,7 +115,7 @@ t.test('a flush waits for disk space while the store keeps serving', async (t) =
 });
 
 t.test('on a full disk, a flush that may not wait fails before LMDB writes', async (t) => {
-  const home = createLmdbLocation(await temporaryDirectory(t), async () => {
+  const home = createLmdbLocation(temporaryDirectory(t), async () => {
     throw noRoom();
   });
   const store = await openStore(home);
@@ -128,7 +127,7 @@ t.test('on a full disk, a flush that may not wait fails before LMDB writes', asy
 });
 
 t.test('on a real full disk, a flush waits until space has been freed', needsMounts, async (t) => {
-  const place = join(await temporaryDirectory(t), 'mount');
+  const place = join(temporaryDirectory(t), 'mount');
   const leavings = new Cleanup();
   t.teardown(() => leavings.putAway());
   const disk = new SmallDisk(place, 32, leavings);
@@ -160,7 +159,7 @@ t.test(
   'on a real full disk, creating an incoming store fails with an error about space',
   needsMounts,
   async (t) => {
-    const place = join(await temporaryDirectory(t), 'mount');
+    const place = join(temporaryDirectory(t), 'mount');
     const leavings = new Cleanup();
     t.teardown(() => leavings.putAway());
     const disk = new SmallDisk(place, 32, leavings);

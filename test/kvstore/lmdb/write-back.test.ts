@@ -17,12 +17,12 @@ import {
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 import { isDiskFullError } from '../../../src/node/disk/disk-full-retry.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 import { interceptFileCalls } from './file-calls.ts';
 
 /** Returns the path of an empty file, and calls `onSync` before each sync of it. */
 async function watchedFile(t: Test, onSync: () => void): Promise<string> {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   writeFileSync(join(directory, 'store.lmdb'), '');
   const restore = interceptFileCalls(directory, (call) => {
     if (call === 'datasync store.lmdb') onSync();
@@ -79,7 +79,7 @@ t.test('only Linux uses write-back', async (t) => {
 });
 
 t.test('a store writes back a large flush, but not a small one', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const path = join(directory, 'store.lmdb');
   const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   const calls = new Set<string>();
@@ -110,7 +110,7 @@ t.test('a long history counts only if the flush deletes', async (t) => {
 });
 
 t.test('a store does not write back updates of a few keys with a long history', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const path = join(directory, 'store.lmdb');
   const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   let main = 0;

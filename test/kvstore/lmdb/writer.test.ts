@@ -14,7 +14,7 @@ import { WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
-import { temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 type Written = readonly (readonly [table: Table, key: Buffer, value: Buffer | undefined])[];
 
@@ -25,7 +25,7 @@ function recordsOf(written: Written) {
 }
 
 t.test('revisions are stored correctly in whatever order they are written', async (t) => {
-  const path = join(await temporaryDirectory(t), 'file');
+  const path = join(temporaryDirectory(t), 'file');
   const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   t.teardown(() => base.close());
   const random = createRandom(7);
@@ -56,7 +56,7 @@ t.test('revisions are stored correctly in whatever order they are written', asyn
 });
 
 t.test('a failed write stores nothing, and the next write succeeds', async (t) => {
-  const path = join(await temporaryDirectory(t), 'file');
+  const path = join(temporaryDirectory(t), 'file');
   const { root, trees } = openLmdbTrees(path);
   const writer = new LmdbWriter(path);
   t.teardown(async () => {
@@ -76,7 +76,7 @@ t.test('a failed write stores nothing, and the next write succeeds', async (t) =
 });
 
 t.test('if the file cannot be opened, every write fails with the reason', async (t) => {
-  const notDirectory = join(await temporaryDirectory(t), 'file');
+  const notDirectory = join(temporaryDirectory(t), 'file');
   await writeFile(notDirectory, 'x');
   const writer = new LmdbWriter(join(notDirectory, 'file'));
   const records = recordsOf([[Table.Keys, Buffer.from('a'), Buffer.from('b')]]);
@@ -90,7 +90,7 @@ const DIGIT_KEYS = { ...ALL_PAIRS, to: Buffer.from(':') };
 
 /** Creates a base with enough other keys that its large flushes use nested transactions. */
 async function createLargeBase(t: Test) {
-  const path = join(await temporaryDirectory(t), 'file');
+  const path = join(temporaryDirectory(t), 'file');
   const file = openLmdbTrees(path);
   const base = createLmdbBase(path, file, NO_RETRY);
   t.teardown(() => base.close());

@@ -8,8 +8,9 @@ import { createRandom, type Random } from '../../../src/base/random.ts';
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { PIECE_BYTES, WHOLE_KEY_BYTES_MAX } from '../../../src/kvstore/map/long-keys.ts';
 import { ALL_PAIRS } from '../../../src/kvstore/map/pair-cursor.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 import { flipAll } from '../lmdb/bit-rot.ts';
-import { HOMES, temporaryDirectory } from './map-homes.ts';
+import { HOMES } from './map-homes.ts';
 import { findDifference } from './map-twin.ts';
 
 /** The length from which keys are split, and the boundaries of their pieces. */
@@ -66,7 +67,7 @@ t.test('a scan and a scrub detect a bit flip in a long key or its value', async 
   const key = Buffer.alloc(5_000, 'long');
   key.write('precious', 2_500);
   for (const bytes of ['precious', 'a value']) {
-    const directory = await temporaryDirectory(t);
+    const directory = temporaryDirectory(t);
     const home = createLmdbLocation(directory);
     let map = await home.open();
     map.put(Table.Keys, key, Buffer.from('a value'));

@@ -11,20 +11,13 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
-import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account, isLongRead, STEPPED_LIMITS } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, rangeOp, showRange, showTxn, txnOf } from '../store-requests.ts';
-import { account } from '../watch/watched-store.ts';
 
 const KEYS = 600;
-
-/** Low limits, so that a few hundred keys take many steps. */
-const LIMITS = {
-  ...STORE_LIMITS,
-  ...{ deleteAtOnceKeysMax: 20, deleteStepKeysMax: 7, readVisitsMax: 9 },
-};
 
 function keyOf(number: number): string {
   return `k${String(number).padStart(4, '0')}`;
@@ -55,10 +48,6 @@ function randomRead(store: Store, random: Random): RangeRequest {
     pageBytes: random.below(4) === 0 ? random.below(2_000) : 0,
     uncounted: random.below(5) === 0,
   });
-}
-
-function isLongRead<T>(begun: object | number | LongRead<T>): begun is LongRead<T> {
-  return typeof begun === 'object' && 'step' in begun;
 }
 
 type UnderWay = {
@@ -108,7 +97,7 @@ for (const home of HOMES) {
     const ended = new Map<string, number>();
     const seeds = home.name === 'memory' ? 20 : 8;
     for (let seed = 1; seed <= seeds; seed += 1) {
-      const store = await openStore(await home.create(t), LIMITS);
+      const store = await openStore(await home.create(t), STEPPED_LIMITS);
       const fault = await run(store, createRandom(seed), ended);
       if (fault !== '') t.fail(`seed ${seed}: ${fault}`);
       await store.close();
@@ -118,7 +107,7 @@ for (const home of HOMES) {
 }
 
 t.test('a read-only transaction sees one revision in all its ranges', async (t) => {
-  const store = await openStore(createMemoryLocation(), LIMITS);
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
   for (let count = 0; count < 50; count += 1) {
     store.put(putOf(keyOf(count), 'old'));
     account(store);
@@ -151,7 +140,7 @@ t.test('a short read completes in its first step', async (t) => {
 });
 
 t.test('a stepwise read fails with ReplyTooLarge once it exceeds its size limit', async (t) => {
-  const store = await openStore(createMemoryLocation(), LIMITS);
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
   for (let count = 0; count < 50; count += 1) {
     store.put(putOf(keyOf(count), 'v'.repeat(100)));
     account(store);

@@ -11,18 +11,9 @@ import {
 } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account, applyPut } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
-import { deleteOf, putOf, rangeOf, showError } from '../store-requests.ts';
-
-function account(store: Store): void {
-  const configuration = { voters: [0], outgoing: [], learners: [] };
-  store.setApplied({ index: store.applied().index + 1, term: 1, configuration });
-}
-
-function put(store: Store, key: string, value: string): void {
-  store.put(putOf(key, value));
-  account(store);
-}
+import { deleteOf, rangeOf, showError } from '../store-requests.ts';
 
 /** A page as text: its keys, then whether there is more, and the count. */
 function page(store: Store, more: Partial<RangeRequest>): string {
@@ -35,8 +26,8 @@ function page(store: Store, more: Partial<RangeRequest>): string {
 for (const home of HOMES) {
   t.test(`${home.name}: pageBytes ends a page in the same way as a limit`, async (t) => {
     const store = await openStore(await home.create(t));
-    for (const key of ['a', 'b', 'c', 'd']) put(store, key, 'v'.repeat(9));
-    put(store, 'e', 'v'.repeat(99));
+    for (const key of ['a', 'b', 'c', 'd']) applyPut(store, key, 'v'.repeat(9));
+    applyPut(store, 'e', 'v'.repeat(99));
     const table: readonly [Partial<RangeRequest>, string][] = [
       [{ pageBytes: 19 }, 'a+ 5'],
       [{ pageBytes: 20 }, 'ab+ 5'],
@@ -107,9 +98,9 @@ t.test('an uncounted page visits few more keys than it returns, at any revision'
   const { home, take } = countingHome();
   const store = await openStore(home);
   const keys = 2_000;
-  for (let count = 0; count < keys; count += 1) put(store, `k${10_000 + count}`, 'value');
+  for (let count = 0; count < keys; count += 1) applyPut(store, `k${10_000 + count}`, 'value');
   const revision = store.revision();
-  for (let count = 0; count < keys; count += 1) put(store, `k${10_000 + count}`, 'again');
+  for (let count = 0; count < keys; count += 1) applyPut(store, `k${10_000 + count}`, 'again');
   store.deleteRange(deleteOf('k11', 'k12'));
   account(store);
   const cost = (more: Partial<RangeRequest>): number => {
@@ -129,7 +120,7 @@ t.test('an uncounted page visits few more keys than it returns, at any revision'
 
 t.test('consecutive pages add up to the whole range', async (t) => {
   const store = await openStore(createMemoryLocation());
-  for (let count = 0; count < 500; count += 1) put(store, `k${count}`, 'v'.repeat(count % 50));
+  for (let count = 0; count < 500; count += 1) applyPut(store, `k${count}`, 'v'.repeat(count % 50));
   const revision = store.revision();
   for (let count = 0; count < 500; count += 3) {
     store.deleteRange(deleteOf(`k${count}`));
@@ -152,11 +143,11 @@ t.test('consecutive pages add up to the whole range', async (t) => {
 
 t.test('changes to other keys add no steps to a page at an old revision', async (t) => {
   const store = await openStore(createMemoryLocation());
-  for (let count = 0; count < 5_000; count += 1) put(store, `leases/${count}`, '');
-  for (const key of ['pods/a', 'pods/b', 'pods/c']) put(store, key, '');
+  for (let count = 0; count < 5_000; count += 1) applyPut(store, `leases/${count}`, '');
+  for (const key of ['pods/a', 'pods/b', 'pods/c']) applyPut(store, key, '');
   const revision = store.revision();
-  for (let count = 0; count < 200; count += 1) put(store, `leases/${count}`, 'again');
-  put(store, 'pods/d', '');
+  for (let count = 0; count < 200; count += 1) applyPut(store, `leases/${count}`, 'again');
+  applyPut(store, 'pods/d', '');
   t.match(store.beginRange(rangeOf('pods/', 'pods0', { revision, limit: 1 })), { count: 3 });
   await store.close();
 });

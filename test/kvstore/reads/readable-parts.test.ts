@@ -16,26 +16,20 @@ import {
 import type { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import { filteredParts } from '../../../src/kvstore/auth/check-access.ts';
-import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { addUser, change, entry, SECRET, userNow } from '../auth/auth-requests.ts';
+import { addUser, change, SECRET, userNow } from '../auth/auth-requests.ts';
+import { entry, STEPPED_LIMITS } from '../entries.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 const KEYS = 200;
-
-/** Low limits, so that reads take many steps. */
-const LIMITS = {
-  ...STORE_LIMITS,
-  ...{ deleteAtOnceKeysMax: 20, deleteStepKeysMax: 7, readVisitsMax: 9 },
-};
 
 const keyOf = (number: number): string => `k${String(number).padStart(3, '0')}`;
 const drawKey = (random: Random): string => keyOf(random.below(KEYS));
 
 /** Creates a store with a random history, and a user who may read some of its keys. */
 async function drawStore(random: Random): Promise<{ store: Store; ann: Identity }> {
-  const store = await openStore(createMemoryLocation(), LIMITS);
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
   for (let count = 0; count < 2 * KEYS; count += 1) {
     const key = drawKey(random);
     const value = `v${random.below(99)}`.repeat(random.below(20));

@@ -1,27 +1,16 @@
 /** HashKV: the hash of the key history at a revision, computed in steps. */
 
 import t from 'tap';
-import type { HashResult, LongRead, Store } from '../../../include/kvstore.ts';
+import type { HashResult, Store } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom } from '../../../src/base/random.ts';
-import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account, applyPut, isLongRead, STEPPED_LIMITS } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
-import { account } from '../watch/watched-store.ts';
 
 t.setTimeout(240_000);
-
-/** Low limits, so that a few hundred revisions take many steps. */
-const LIMITS = {
-  ...STORE_LIMITS,
-  ...{ deleteAtOnceKeysMax: 20, deleteStepKeysMax: 7, readVisitsMax: 9 },
-};
-
-function isLongRead<T>(begun: object | number | LongRead<T>): begun is LongRead<T> {
-  return typeof begun === 'object' && 'step' in begun;
-}
 
 /** Computes a hash, and advances the store's background work between steps. */
 function hash(store: Store, revision = 0, meanwhile = (): void => {}): HashResult | ErrorCode {
@@ -34,11 +23,6 @@ function hash(store: Store, revision = 0, meanwhile = (): void => {}): HashResul
     const result = begun.step();
     if (result !== undefined) return result;
   }
-}
-
-function put(store: Store, key: string, value: string): void {
-  store.put(putOf(key, value));
-  account(store);
 }
 
 function compact(store: Store, revision: number): void {
@@ -63,7 +47,7 @@ for (const { name, create } of HOMES) {
     `equal histories have equal hashes, however far compaction has got (${name})`,
     async (t) => {
       const stores = await Promise.all(
-        [LIMITS, undefined].map(async (limits) => openStore(await create(t), limits)),
+        [STEPPED_LIMITS, undefined].map(async (limits) => openStore(await create(t), limits)),
       );
       for (const [slot, store] of stores.entries()) {
         fill(store, 5);
@@ -73,8 +57,8 @@ for (const { name, create } of HOMES) {
       t.type(one, 'object');
       t.strictSame(one, other);
       const [first, second] = stores;
-      put(first!, 'k1', 'a');
-      put(second!, 'k1', 'b');
+      applyPut(first!, 'k1', 'a');
+      applyPut(second!, 'k1', 'b');
       t.notSame(hash(first!), hash(second!));
       for (const store of stores) await store.close();
     },
@@ -82,13 +66,13 @@ for (const { name, create } of HOMES) {
 }
 
 t.test('concurrent writes do not change the hash at a revision', async (t) => {
-  const store = await openStore(createMemoryLocation(), LIMITS);
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
   fill(store, 7);
   const before = hash(store) as HashResult;
   let number = 0;
   const after = hash(store, before.revision, () => {
     number += 1;
-    put(store, `k${number % 60}`, 'later');
+    applyPut(store, `k${number % 60}`, 'later');
   });
   t.strictSame(after, before);
   t.ok(number > 10, 'it took many steps');
@@ -96,7 +80,7 @@ t.test('concurrent writes do not change the hash at a revision', async (t) => {
 });
 
 t.test('a compaction during hashing restarts the hash', async (t) => {
-  const store = await openStore(createMemoryLocation(), LIMITS);
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
   fill(store, 9);
   const revision = store.revision();
   let turns = 0;
@@ -109,8 +93,8 @@ t.test('a compaction during hashing restarts the hash', async (t) => {
 });
 
 t.test('hashing a compacted or future revision is rejected', async (t) => {
-  const store = await openStore(createMemoryLocation(), LIMITS);
-  for (let number = 0; number < 9; number += 1) put(store, 'a', String(number));
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
+  for (let number = 0; number < 9; number += 1) applyPut(store, 'a', String(number));
   compact(store, 5);
   t.match(hash(store, 5), { revision: 5, compactRevision: 5 }, 'it is still readable');
   t.equal(hash(store, 4), ErrorCode.Compacted);
@@ -125,19 +109,19 @@ t.test('hashing a compacted or future revision is rejected', async (t) => {
 });
 
 t.test('hashing fails if its revision is compacted meanwhile', async (t) => {
-  const store = await openStore(createMemoryLocation(), LIMITS);
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
   fill(store, 11);
   const revision = store.revision();
   const result = hash(store, revision, () => {
-    put(store, 'b', '1');
+    applyPut(store, 'b', '1');
     if (store.compactRevision() <= revision) compact(store, store.revision());
   });
   t.equal(result, ErrorCode.Compacted);
 });
 
 t.test('a hash waits for the sweep, as a physical compaction does', async (t) => {
-  const store = await openStore(createMemoryLocation(), LIMITS);
-  for (let count = 0; count < 30; count += 1) put(store, 'k', `v${count}`);
+  const store = await openStore(createMemoryLocation(), STEPPED_LIMITS);
+  for (let count = 0; count < 30; count += 1) applyPut(store, 'k', `v${count}`);
   compact(store, 10);
   t.notOk(store.isCompactionAwaited());
   store.beginHash(0);

@@ -11,6 +11,7 @@ import {
 import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { snapshotOf } from '../entries.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 const OLD = { voters: [0, 1, 2], outgoing: [], learners: [] };
@@ -33,14 +34,6 @@ async function createSource(): Promise<Store> {
   return store;
 }
 
-async function streamOf(store: Store): Promise<Buffer> {
-  const reader = await store.exportSnapshot();
-  const chunks: Buffer[] = [];
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) chunks.push(chunk);
-  reader.close();
-  return Buffer.concat(chunks);
-}
-
 async function* cut(stream: Buffer, sizeBytes: number): AsyncIterable<Buffer> {
   for (let offset = 0; offset < stream.length; offset += sizeBytes) {
     yield Buffer.from(stream.subarray(offset, offset + sizeBytes));
@@ -61,14 +54,14 @@ function fillOf(stream: Buffer): FillStore {
 
 t.test('a summary matches the store, however the stream is chunked', async (t) => {
   const source = await createSource();
-  const stream = await streamOf(source);
+  const stream = await snapshotOf(source);
   const facts = summarize(stream);
   t.match(facts, { revision: 43, compactRevision: -1, keyCount: 9, applied: { index: 43 } });
   for (const sizeBytes of [1, 7, 100]) t.strictSame(summarize(stream, sizeBytes), facts);
 });
 
 t.test('a stream that is corrupt or truncated at any byte is rejected', async (t) => {
-  const stream = await streamOf(await createSource());
+  const stream = await snapshotOf(await createSource());
   for (let offset = 0; offset < stream.length; offset += 1) {
     const damaged = Buffer.from(stream);
     damaged.writeUInt8(damaged.readUInt8(offset) ^ 1, offset);
@@ -89,7 +82,7 @@ function isRefused(stream: Buffer): boolean {
 
 t.test('a restored store has the same data and the new membership', async (t) => {
   const source = await createSource();
-  const stream = await streamOf(source);
+  const stream = await snapshotOf(source);
   const home = createMemoryLocation();
   const changes = { configuration: NEW, bumpRevision: 0, marksCompacted: false };
   const { hash } = summarize(stream);
@@ -120,12 +113,12 @@ t.test('a restore drops the alarms of the old cluster', async (t) => {
   t.equal(source.alarms().length, 2);
   const home = createMemoryLocation();
   const changes = { configuration: OLD, bumpRevision: 0, marksCompacted: false };
-  await restoreStore(home, fillOf(await streamOf(source)), changes);
+  await restoreStore(home, fillOf(await snapshotOf(source)), changes);
   t.strictSame((await openStore(home)).alarms(), []);
 });
 
 t.test('after a revision bump, writes continue above the bumped revision', async (t) => {
-  const stream = await streamOf(await createSource());
+  const stream = await snapshotOf(await createSource());
   const home = createMemoryLocation();
   const changes = { configuration: NEW, bumpRevision: 1_000, marksCompacted: true };
   t.match(await restoreStore(home, fillOf(stream), changes), { revision: 1_043 });

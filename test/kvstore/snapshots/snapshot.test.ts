@@ -14,7 +14,9 @@ import { SnapshotSummary } from '../../../src/kvstore/snapshots/summary.ts';
 import { loadState, saveState } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { HOMES, temporaryDirectory } from '../map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { chunksOf } from '../entries.ts';
+import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 /** Too long for a two-byte length field. */
@@ -55,14 +57,6 @@ function fill(store: Store): void {
   store.compact({ revision: 900, physical: false });
   account(store);
   store.compactStep();
-}
-
-async function readAll(store: Store): Promise<Buffer[]> {
-  const reader = await store.exportSnapshot();
-  const chunks: Buffer[] = [];
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) chunks.push(chunk);
-  reader.close();
-  return chunks;
 }
 
 for (const home of HOMES) {
@@ -120,7 +114,7 @@ for (const home of HOMES) {
     async (t) => {
       const source = await openStore(await home.create(t));
       fill(source);
-      const chunks = await readAll(source);
+      const chunks = await chunksOf(source);
       const place = await home.create(t);
       let target = await openStore(place);
       const given = await target.importSnapshot();
@@ -152,7 +146,7 @@ t.test('a snapshot may be split into chunks at any byte', async (t) => {
     source.put(putOf(`k${count}`, 'v'.repeat(count * 3)));
     account(source);
   }
-  const bytes = Buffer.concat(await readAll(source));
+  const bytes = Buffer.concat(await chunksOf(source));
   for (let chunkBytes = 1; chunkBytes <= 70; chunkBytes += 1) {
     const target = await openStore(createMemoryLocation());
     const writer = await target.importSnapshot();
@@ -172,7 +166,7 @@ t.test('a corrupt or truncated snapshot is always rejected', async (t) => {
     source.put(putOf(`k${count}`, 'value'));
     account(source);
   }
-  const bytes = Buffer.concat(await readAll(source));
+  const bytes = Buffer.concat(await chunksOf(source));
   const take = async (damaged: Buffer) => {
     const target = await openStore(createMemoryLocation());
     const writer = await target.importSnapshot();
@@ -241,7 +235,7 @@ const LATER: Readonly<Record<string, (map: ByteMap) => void>> = {
 for (const [where, spoil] of Object.entries(LATER)) {
   t.test(`a snapshot whose ${where} are newer than its state is rejected`, async (t) => {
     const source = await behindItself(spoil);
-    const bytes = Buffer.concat(await readAll(source));
+    const bytes = Buffer.concat(await chunksOf(source));
     const target = await openStore(createMemoryLocation());
     const writer = await target.importSnapshot();
     await writer.write(Buffer.from(bytes));
@@ -268,7 +262,7 @@ t.test('the snapshot of an empty store can be installed', async (t) => {
   const source = await openStore(createMemoryLocation());
   const target = await openStore(createMemoryLocation());
   const writer = await target.importSnapshot();
-  for (const chunk of await readAll(source)) await writer.write(chunk);
+  for (const chunk of await chunksOf(source)) await writer.write(chunk);
   t.equal((await writer.finish()).index, 0);
   await target.installSnapshot();
   t.equal(target.revision(), 1);
@@ -277,10 +271,10 @@ t.test('the snapshot of an empty store can be installed', async (t) => {
 t.test('installing a snapshot closes the open snapshot readers', async (t) => {
   const source = await openStore(createMemoryLocation());
   fill(source);
-  const target = await openStore(createLmdbLocation(await temporaryDirectory(t)));
+  const target = await openStore(createLmdbLocation(temporaryDirectory(t)));
   const reader = await target.exportSnapshot();
   const writer = await target.importSnapshot();
-  for (const chunk of await readAll(source)) await writer.write(chunk);
+  for (const chunk of await chunksOf(source)) await writer.write(chunk);
   await writer.finish();
   await target.installSnapshot();
   t.throws(() => reader.next(), /the snapshot is closed/);
@@ -291,10 +285,10 @@ t.test('installing a snapshot closes the open snapshot readers', async (t) => {
 t.test('a store that is closed during a snapshot install keeps the snapshot', async (t) => {
   const source = await openStore(createMemoryLocation());
   fill(source);
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const target = await openStore(createLmdbLocation(directory));
   const writer = await target.importSnapshot();
-  for (const chunk of await readAll(source)) await writer.write(chunk);
+  for (const chunk of await chunksOf(source)) await writer.write(chunk);
   await writer.finish();
   target.put(putOf('unflushed', 'x'));
   const installed = target.installSnapshot();
@@ -307,12 +301,12 @@ t.test('a store that is closed during a snapshot install keeps the snapshot', as
 });
 
 t.test('installing a snapshot removes the incoming directory', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const target = await openStore(createLmdbLocation(directory));
   const writer = await target.importSnapshot();
   const source = await openStore(createMemoryLocation());
   fill(source);
-  for (const chunk of await readAll(source)) await writer.write(chunk);
+  for (const chunk of await chunksOf(source)) await writer.write(chunk);
   await writer.finish();
   t.ok(existsSync(join(directory, 'store.incoming')));
   await target.installSnapshot();

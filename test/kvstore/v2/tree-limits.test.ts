@@ -14,9 +14,9 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account } from '../entries.ts';
 import { timeAt, treeGet, treePut } from './tree-requests.ts';
 
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const MIB = 'm'.repeat(1024 * 1024);
 
 async function open(limits: Partial<StoreLimits> = {}) {
@@ -27,14 +27,6 @@ async function open(limits: Partial<StoreLimits> = {}) {
     return result.v2;
   };
   return { store, write };
-}
-
-function account(store: Store): void {
-  store.setApplied({
-    index: store.applied().index + 1,
-    term: 1,
-    configuration: CONFIGURATION,
-  });
 }
 
 /** Returns the lowest index that a wait can still start from. */

@@ -7,7 +7,7 @@ import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { eventText } from '../../../src/sim/checks/tree-model.ts';
 import { createMemoryLocation, type MemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { account } from '../watch/watched-store.ts';
+import { account, snapshotOf } from '../entries.ts';
 import { timeAt, treeDelete, treePut } from './tree-requests.ts';
 
 const STEPPED = { ...STORE_LIMITS, deleteAtOnceKeysMax: 3, deleteStepKeysMax: 2 };
@@ -34,16 +34,6 @@ async function openFilled(
   }
   account(store);
   return store;
-}
-
-async function snapshotOf(store: Store): Promise<Buffer> {
-  const reader = await store.exportSnapshot();
-  const chunks: Buffer[] = [];
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
-    chunks.push(Buffer.from(chunk));
-  }
-  reader.close();
-  return Buffer.concat(chunks);
 }
 
 /** Waits at several paths, and returns the list that their answers are added to. */

@@ -1,7 +1,6 @@
 /** Test helpers: v2 requests with defaults, and random ones. */
 
 import {
-  type V2ExpireRequest,
   V2Method,
   type V2ReadRequest,
   type V2Time,
@@ -76,9 +75,4 @@ export function randomTreeWrite(random: Random, index: number, time: V2Time): V2
     ttlSeconds: isSeldom() ? random.below(9) : undefined,
     time,
   };
-}
-
-/** A request that expires everything due by `time`. */
-export function treeExpiry(time: V2Time): V2ExpireRequest {
-  return { time };
 }

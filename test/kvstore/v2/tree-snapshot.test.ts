@@ -9,21 +9,9 @@ import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { eventText, nodeText } from '../../../src/sim/checks/tree-model.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { CONFIGURATION, chunksOf, entry } from '../entries.ts';
 import { putOf } from '../store-requests.ts';
 import { timeAt, treeDelete, treeGet, treePut } from './tree-requests.ts';
-
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
-
-/** Runs a function as one log entry. */
-function entry<T>(store: Store, apply: () => T): T {
-  const result = apply();
-  store.setApplied({
-    index: store.applied().index + 1,
-    term: 1,
-    configuration: CONFIGURATION,
-  });
-  return result;
-}
 
 async function createSource(): Promise<Store> {
   const store = await openStore(createMemoryLocation());
@@ -32,16 +20,6 @@ async function createSource(): Promise<Store> {
   entry(store, () => store.v2.write(treePut('/gone', '3', { time: timeAt(200) })));
   entry(store, () => store.v2.write(treeDelete('/gone', { time: timeAt(300) })));
   return store;
-}
-
-async function streamOf(store: Store): Promise<Buffer[]> {
-  const reader = await store.exportSnapshot();
-  const chunks: Buffer[] = [];
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
-    chunks.push(Buffer.from(chunk));
-  }
-  reader.close();
-  return chunks;
 }
 
 /** Returns the whole tree as text. */
@@ -61,7 +39,7 @@ t.test('a snapshot carries the v2 tree, its events and its time', async (t) => {
   store.v2.wait({ ...request, fromIndex: 2 }, { onResponse: (answer) => told.push(answer) });
   store.v2.wait({ ...request, fromIndex: 9 }, { onResponse: (answer) => told.push(answer) });
   const writer = await store.importSnapshot();
-  for (const chunk of await streamOf(source)) await writer.write(chunk);
+  for (const chunk of await chunksOf(source)) await writer.write(chunk);
   await writer.finish();
   await store.installSnapshot();
   t.equal(store.hash(), source.hash());
@@ -83,7 +61,7 @@ t.test('a wait for an event that a snapshot lacks ends with WatcherCleared', asy
   const request = { path: '/a', isRecursive: false, eventsMax: 1, fromIndex: 1 };
   store.v2.wait(request, { onResponse: (answer) => told.push(answer) });
   const writer = await store.importSnapshot();
-  for (const chunk of await streamOf(source)) await writer.write(chunk);
+  for (const chunk of await chunksOf(source)) await writer.write(chunk);
   await writer.finish();
   await store.installSnapshot();
   t.match(told, [{ refusal: { errorCode: V2ErrorCode.WatcherCleared }, events: [] }]);
@@ -91,7 +69,7 @@ t.test('a wait for an event that a snapshot lacks ends with WatcherCleared', asy
 
 t.test('a restored store keeps the v2 tree and its latest time', async (t) => {
   const source = await createSource();
-  const chunks = await streamOf(source);
+  const chunks = await chunksOf(source);
   const home = createMemoryLocation();
   const changes = { configuration: CONFIGURATION, bumpRevision: 0, marksCompacted: true };
   const summary = new SnapshotSummary();
@@ -157,7 +135,7 @@ t.test('members have the same events, whenever they flush and restart', async (t
     );
     t.strictSame(typeof told === 'object' && told.events.map(eventText), made.slice(fromIndex - 1));
   }
-  const stream = Buffer.concat(await streamOf(restless));
-  t.ok(stream.equals(Buffer.concat(await streamOf(calm))), 'their snapshots are the same');
+  const stream = Buffer.concat(await chunksOf(restless));
+  t.ok(stream.equals(Buffer.concat(await chunksOf(calm))), 'their snapshots are the same');
   t.ok(stream.length < 2 * limits.v2HistoryBytesMax, 'blocks are dropped with their events');
 });

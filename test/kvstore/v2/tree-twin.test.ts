@@ -14,11 +14,11 @@ import { openStore } from '../../../src/kvstore/store.ts';
 import { toResponseNode } from '../../../src/kvstore/v2/tree.ts';
 import { eventText, nodeText, TreeModel } from '../../../src/sim/checks/tree-model.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { CONFIGURATION } from '../entries.ts';
 import { randomTreeWrite, timeAt } from './tree-requests.ts';
 
 const SEQUENCES = Number(process.env.SEQUENCES ?? 150);
 const WRITES = 60;
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
 t.test('the v2 tree matches a model of etcd after random writes', async (t) => {
   for (let seed = 1; seed <= SEQUENCES; seed += 1) await runSequence(seed);

@@ -5,9 +5,10 @@ import type { Store, WatchStream } from '../../../include/kvstore.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account } from '../entries.ts';
 import { deleteOf, delOp, putOf, putOp, txnOf } from '../store-requests.ts';
 import { Listener, watchOf } from './watch-requests.ts';
-import { account, catchUp, replace, sweep } from './watched-store.ts';
+import { catchUp, replace, sweep } from './watched-store.ts';
 
 /** Limits so low that deleting four keys takes four steps. */
 const LIMITS = { ...STORE_LIMITS, deleteAtOnceKeysMax: 2, deleteStepKeysMax: 1 };

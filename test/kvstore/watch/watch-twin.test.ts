@@ -17,11 +17,12 @@ import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store
 import { openStore } from '../../../src/kvstore/store.ts';
 import { isBlockedByDeletion } from '../../../src/node/state-machine/apply-command.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 import { HistoryModel, WatchModel } from './watch-model.ts';
 import { watchOf } from './watch-requests.ts';
-import { account, replace } from './watched-store.ts';
+import { replace } from './watched-store.ts';
 
 const LETTERS = ['a', 'b', 'c', '\0', '\xff', 'ab', 'abc', 'b\0', 'c\xff'];
 

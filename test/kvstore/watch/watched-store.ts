@@ -3,15 +3,9 @@
 import type { Store, TxnOp, WatchStream } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account, installSnapshotOf } from '../entries.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 import { Listener } from './watch-requests.ts';
-
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
-
-/** Marks the current entry as applied. */
-export function account(store: Store): void {
-  store.setApplied({ index: store.applied().index + 1, term: 1, configuration: CONFIGURATION });
-}
 
 /**
  * Applies entries such as `put a 1`, `del a b` or `compact 5`, and completes their deletions. Does
@@ -67,13 +61,6 @@ export async function openWatched(...lines: readonly string[]): Promise<{
 
 /** Replaces the content of a store by that of another which is ahead. */
 export async function replace(store: Store, ahead: Store): Promise<void> {
-  const reader = await ahead.exportSnapshot();
-  const writer = await store.importSnapshot();
-  for (let bytes = reader.next(); bytes !== undefined; bytes = reader.next()) {
-    await writer.write(bytes);
-  }
-  reader.close();
-  await writer.finish();
-  await store.installSnapshot();
+  await installSnapshotOf(ahead, store);
   store.watches.storeReplaced();
 }

@@ -15,6 +15,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account } from '../entries.ts';
 import {
   compareOf,
   deleteOf,
@@ -24,7 +25,6 @@ import {
   showRange,
   txnOf,
 } from '../store-requests.ts';
-import { account } from '../watch/watched-store.ts';
 
 /** Limits so low that deleting a few keys takes several steps. */
 const SMALL = {

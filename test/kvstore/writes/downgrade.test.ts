@@ -14,21 +14,14 @@ import { ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { SnapshotPairs } from '../../../src/kvstore/snapshots/pairs.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { entry, installSnapshotOf } from '../entries.ts';
 import { deleteOf, putOf, showAnswer } from '../store-requests.ts';
 import { treeDelete, treePut } from '../v2/tree-requests.ts';
 
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const BEFORE = protocolVersionOf('0.1');
 
-function apply<T>(store: Store, run: () => T): T {
-  const answer = run();
-  const index = store.applied().index + 1;
-  store.setApplied({ index, term: 1, configuration: CONFIGURATION });
-  return answer;
-}
-
 function ask(store: Store, action: DowngradeAction, version = BEFORE) {
-  return apply(store, () => store.downgrade({ action, version }));
+  return entry(store, () => store.downgrade({ action, version }));
 }
 
 /** The pairs of a snapshot: table, key, bytes of the value. */
@@ -47,19 +40,19 @@ async function pairsOf(store: Store): Promise<[Table, string, number][]> {
 
 async function openNewest(): Promise<Store> {
   const store = await openStore(createMemoryLocation());
-  apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
+  entry(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
   return store;
 }
 
 t.test('a downgrade to 0.1 rejects roles and v2 keys, and clears their tables', async (t) => {
   const store = await openNewest();
-  apply(store, () => store.auth.apply({ action: AuthAction.RoleAdd, role: 'r' }));
+  entry(store, () => store.auth.apply({ action: AuthAction.RoleAdd, role: 'r' }));
   t.equal(ask(store, DowngradeAction.Validate), ErrorCode.DowngradeHasUsers);
   t.equal(ask(store, DowngradeAction.Enable), ErrorCode.DowngradeHasUsers);
-  apply(store, () => store.auth.apply({ action: AuthAction.RoleDelete, role: 'r' }));
-  apply(store, () => store.v2.write(treePut('/a', '1')));
+  entry(store, () => store.auth.apply({ action: AuthAction.RoleDelete, role: 'r' }));
+  entry(store, () => store.v2.write(treePut('/a', '1')));
   t.equal(ask(store, DowngradeAction.Enable), ErrorCode.DowngradeHasV2);
-  apply(store, () => store.v2.write(treeDelete('/a')));
+  entry(store, () => store.v2.write(treeDelete('/a')));
   t.equal(ask(store, DowngradeAction.Enable, BEFORE + 1), ErrorCode.DowngradeTargetInvalid);
   t.match(ask(store, DowngradeAction.Validate), { clusterVersion: PROTOCOL_VERSION });
   t.equal(store.clusterVersion(), PROTOCOL_VERSION, 'validation changes nothing');
@@ -81,8 +74,8 @@ t.test('a downgrade to 0.1 rejects roles and v2 keys, and clears their tables', 
 
 t.test('a downgrade to 0.2 keeps users and v2 keys', async (t) => {
   const store = await openNewest();
-  apply(store, () => store.auth.apply({ action: AuthAction.RoleAdd, role: 'r' }));
-  apply(store, () => store.v2.write(treePut('/a', '1')));
+  entry(store, () => store.auth.apply({ action: AuthAction.RoleAdd, role: 'r' }));
+  entry(store, () => store.v2.write(treePut('/a', '1')));
   const before = await pairsOf(store);
   t.equal(ask(store, DowngradeAction.Enable, PROTOCOL_VERSION), ErrorCode.DowngradeTargetInvalid);
   ask(store, DowngradeAction.Enable, protocolVersionOf('0.2'));
@@ -93,7 +86,7 @@ t.test('a downgrade to 0.2 keeps users and v2 keys', async (t) => {
 t.test('a downgrade to 0.3 is remembered until it is cancelled', async (t) => {
   const home = createMemoryLocation();
   const store = await openStore(home);
-  apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
+  entry(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
   const before = await pairsOf(store);
   ask(store, DowngradeAction.Enable, protocolVersionOf('0.3'));
   t.strictSame(await pairsOf(store), before);
@@ -104,17 +97,6 @@ t.test('a downgrade to 0.3 is remembered until it is cancelled', async (t) => {
   await again.close();
   t.notOk((await openStore(home)).isDowngrading());
 });
-
-async function installSnapshotOf(source: Store, target: Store): Promise<void> {
-  const reader = await source.exportSnapshot();
-  const writer = await target.importSnapshot();
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
-    await writer.write(chunk);
-  }
-  reader.close();
-  await writer.finish();
-  await target.installSnapshot();
-}
 
 t.test('a member that catches up from snapshots follows the state of a downgrade', async (t) => {
   const leader = await openNewest();
@@ -127,14 +109,14 @@ t.test('a member that catches up from snapshots follows the state of a downgrade
   await installSnapshotOf(leader, follower);
   t.ok(follower.isDowngrading(), 'the snapshot covers the entry that enabled it');
 
-  apply(leader, () => leader.put(putOf('a', '1')));
+  entry(leader, () => leader.put(putOf('a', '1')));
   await installSnapshotOf(leader, follower);
   t.ok(follower.isDowngrading(), 'after another snapshot');
   await follower.close();
   follower = await openStore(home);
   t.ok(follower.isDowngrading(), 'after a restart');
 
-  apply(leader, () => leader.raiseClusterVersion(PROTOCOL_VERSION));
+  entry(leader, () => leader.raiseClusterVersion(PROTOCOL_VERSION));
   await installSnapshotOf(leader, follower);
   t.notOk(follower.isDowngrading(), 'after the version was raised again');
 });
@@ -142,13 +124,13 @@ t.test('a member that catches up from snapshots follows the state of a downgrade
 t.test('oversized keys and pairs block a downgrade until they are compacted away', async (t) => {
   const home = createMemoryLocation();
   let store = await openStore(home);
-  apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
-  const put = (key: string, value = '') => apply(store, () => store.put(putOf(key, value)));
-  const remove = (key: string) => apply(store, () => store.deleteRange(deleteOf(key)));
+  entry(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
+  const put = (key: string, value = '') => entry(store, () => store.put(putOf(key, value)));
+  const remove = (key: string) => entry(store, () => store.deleteRange(deleteOf(key)));
   const isRefused = () => ask(store, DowngradeAction.Validate) === ErrorCode.DowngradeHasOutsized;
   const compactNewest = () => {
     const revision = store.revision();
-    apply(store, () => store.compact({ revision, physical: false }));
+    entry(store, () => store.compact({ revision, physical: false }));
   };
 
   put('k'.repeat(OLD_KEY_BYTES_MAX), 'v'.repeat(REQUEST_BYTES_MAX - OLD_KEY_BYTES_MAX));
@@ -192,12 +174,12 @@ t.test('oversized keys and pairs block a downgrade until they are compacted away
 t.test('a write that is retried after a downgrade gets its original response', async (t) => {
   const home = createMemoryLocation();
   const store = await openStore(home);
-  apply(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
-  apply(store, () => store.sessionOpen({ ttlSeconds: 60 }));
+  entry(store, () => store.raiseClusterVersion(PROTOCOL_VERSION));
+  entry(store, () => store.sessionOpen({ ttlSeconds: 60 }));
   const session = store.applied().index;
   const write = (from: Store, sequence: number): string => {
     const sessionHeader = { session, sequence, acknowledged: 0 };
-    return showAnswer(apply(from, () => from.once(sessionHeader, () => from.put(putOf('a', '1')))));
+    return showAnswer(entry(from, () => from.once(sessionHeader, () => from.put(putOf('a', '1')))));
   };
   const first = write(store, 1);
   ask(store, DowngradeAction.Enable);
@@ -214,7 +196,7 @@ t.test('a write that is retried after a downgrade gets its original response', a
   const again = await openStore(home);
   t.ok(again.isDowngrading(), 'the downgrade survives a restart');
   t.equal(write(again, 2), second);
-  apply(again, () => again.raiseClusterVersion(PROTOCOL_VERSION));
+  entry(again, () => again.raiseClusterVersion(PROTOCOL_VERSION));
   t.notOk(again.isDowngrading());
   t.equal(write(again, 1), first);
 });

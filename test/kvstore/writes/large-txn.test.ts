@@ -14,6 +14,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account } from '../entries.ts';
 import {
   compareOf,
   deleteOf,
@@ -27,7 +28,6 @@ import {
   txnOf,
   txnOp,
 } from '../store-requests.ts';
-import { account } from '../watch/watched-store.ts';
 
 const STEPPED: StoreLimits = {
   ...STORE_LIMITS,

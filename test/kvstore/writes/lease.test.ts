@@ -6,27 +6,20 @@ import { createRandom } from '../../../src/base/random.ts';
 import { STORE_LIMITS } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { shownEntry } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
-import { deleteOf, LEASES, putOf, rangeOf, showAnswer, showRange } from '../store-requests.ts';
-
-/** Applies an entry and returns its response as text. */
-function apply(store: Store, run: (store: Store) => unknown): string {
-  const answer = showAnswer(run(store));
-  const configuration = { voters: [0], outgoing: [], learners: [] };
-  store.setApplied({ index: store.applied().index + 1, term: 1, configuration });
-  return answer;
-}
+import { deleteOf, LEASES, putOf, rangeOf, showRange } from '../store-requests.ts';
 
 function grant(store: Store, id: bigint, ttlSeconds = 60): string {
-  return apply(store, () => store.leaseGrant({ id, ttlSeconds }));
+  return shownEntry(store, () => store.leaseGrant({ id, ttlSeconds }));
 }
 
 function put(store: Store, key: string, lease: bigint, more: object = {}): string {
-  return apply(store, () => store.put(putOf(key, 'v', { lease, ...more })));
+  return shownEntry(store, () => store.put(putOf(key, 'v', { lease, ...more })));
 }
 
 function revoke(store: Store, id: bigint): string {
-  return apply(store, () => store.leaseRevoke({ id }));
+  return shownEntry(store, () => store.leaseRevoke({ id }));
 }
 
 function keysOf(store: Store, id: bigint): string {
@@ -72,7 +65,7 @@ for (const home of HOMES) {
     t.equal(keysOf(store, 2n), 'a', 'the lease is kept');
     put(store, 'a', 0n);
     t.equal(keysOf(store, 2n), '', 'a put without a lease detaches the key');
-    apply(store, () => store.deleteRange(deleteOf('b')));
+    shownEntry(store, () => store.deleteRange(deleteOf('b')));
     t.equal(keysOf(store, 1n), '', 'so does its deletion');
     await store.close();
   });
@@ -101,7 +94,7 @@ for (const home of HOMES) {
     grant(store, 2n);
     put(store, 'of-2', 2n);
     const leases = [1n, 2n, 3n, 4n, 9n].map((id) => ({ id, grantIndex: Number(id) }));
-    apply(store, () => store.expire({ leases, sessions: [] }));
+    shownEntry(store, () => store.expire({ leases, sessions: [] }));
     t.strictSame(idsOf(store), [2n]);
     t.equal(store.revision(), 8, 'each lease with keys makes a revision');
     t.equal(showRange(store.range(rangeOf('o', 'p'))), '@8 count=1 [of-2=v 6/6/1 lease=2]');
@@ -115,7 +108,7 @@ for (const home of HOMES) {
     grant(store, 1n);
     const left = (remainingSeconds: number) => {
       const checkpoints = [1n, 5n].map((id) => ({ id, remainingSeconds }));
-      apply(store, () => store.leaseCheckpoint({ checkpoints }));
+      shownEntry(store, () => store.leaseCheckpoint({ checkpoints }));
       return store.lease(1n)?.remainingSeconds;
     };
     t.equal(left(40), 40);
@@ -157,7 +150,7 @@ async function openCounted(deleteAtOnceKeysMax = STORE_LIMITS.deleteAtOnceKeysMa
 
 function expire(store: Store, ids: readonly bigint[]): void {
   const leases = ids.map((id) => ({ id, grantIndex: store.lease(id)?.grantIndex ?? 0 }));
-  apply(store, () => store.expire({ leases, sessions: [] }));
+  shownEntry(store, () => store.expire({ leases, sessions: [] }));
 }
 
 /** Describes the leases and keys of a store, and its key count at each revision from `from` on. */

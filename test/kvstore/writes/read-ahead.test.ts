@@ -4,15 +4,11 @@ import t from 'tap';
 import { COMPACT_STEP_REVISIONS_MAX, type Store } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
+import { account } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf } from '../store-requests.ts';
 
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 const REVISIONS = 3_000;
-
-function account(store: Store): void {
-  store.setApplied({ index: store.applied().index + 1, term: 1, configuration: CONFIGURATION });
-}
 
 /** Applies the same writes and compactions to all stores. */
 function writeSome(stores: readonly Store[], seed: number, count: number): void {

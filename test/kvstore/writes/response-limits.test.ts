@@ -7,8 +7,9 @@ import { createRandom } from '../../../src/base/random.ts';
 import { STORE_LIMITS, type StoreLimits } from '../../../src/kvstore/state/store-state.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { installSnapshotOf, shownEntry } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
-import { putOf, showAnswer } from '../store-requests.ts';
+import { putOf } from '../store-requests.ts';
 
 /** The response to a put of a one-byte key is 51 bytes larger than the previous value. */
 const VALUE_BYTES = 49;
@@ -22,19 +23,9 @@ const LIMITS: StoreLimits = {
   responsesMax: 12,
 };
 
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
-
-/** Applies an entry and returns its response as text. */
-function apply(store: Store, run: () => unknown): string {
-  const answer = showAnswer(run());
-  const index = store.applied().index + 1;
-  store.setApplied({ index, term: 1, configuration: CONFIGURATION });
-  return answer;
-}
-
 /** Opens a session; returns its id. */
 function open(store: Store): number {
-  apply(store, () => store.sessionOpen({ ttlSeconds: 60 }));
+  shownEntry(store, () => store.sessionOpen({ ttlSeconds: 60 }));
   return store.applied().index;
 }
 
@@ -42,32 +33,23 @@ function open(store: Store): number {
 function write(store: Store, session: number, sequence: number, acknowledged = 0): string {
   const sessionHeader = { session, sequence, acknowledged };
   const put = () => store.put(putOf('a', 'v'.repeat(VALUE_BYTES), { prevKv: true }));
-  return apply(store, () => store.once(sessionHeader, put));
+  return shownEntry(store, () => store.once(sessionHeader, put));
 }
 
 function raise(store: Store): void {
-  apply(store, () => store.raiseClusterVersion(sinceVersion('response-limits')));
+  shownEntry(store, () => store.raiseClusterVersion(sinceVersion('response-limits')));
 }
 
 /** Creates a store with sessions, and a previous value for puts to return. */
 async function begin(home: StoreLocation, count: number, limits = LIMITS) {
   const store = await openStore(home, limits);
-  apply(store, () => store.put(putOf('a', 'v'.repeat(VALUE_BYTES))));
+  shownEntry(store, () => store.put(putOf('a', 'v'.repeat(VALUE_BYTES))));
   return { store, sessions: Array.from({ length: count }, () => open(store)) };
 }
 
 /** Copies a store through a snapshot. */
 async function copy(store: Store): Promise<Store> {
-  const other = await openStore(createMemoryLocation(), LIMITS);
-  const reader = await store.exportSnapshot();
-  const writer = await other.importSnapshot();
-  for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
-    await writer.write(chunk);
-  }
-  reader.close();
-  await writer.finish();
-  await other.installSnapshot();
-  return other;
+  return installSnapshotOf(store, await openStore(createMemoryLocation(), LIMITS));
 }
 
 for (const home of HOMES) {
@@ -171,7 +153,7 @@ t.test('ending a session drops its cached responses', async (t) => {
   const [a = 0, b = 0] = sessions;
   write(store, a, 1);
   write(store, b, 1);
-  const end = () => apply(store, () => store.sessionEnd({ session: a }));
+  const end = () => shownEntry(store, () => store.sessionEnd({ session: a }));
   t.equal(end(), `{ended:true revision:4 session:${a}}`);
   t.equal(write(store, a, 1), 'SessionExpired');
   t.equal(end(), `{ended:false revision:4 session:${a}}`);

@@ -15,21 +15,14 @@ import { decodeResponse, encodeResponse } from '../../../src/kvstore/records/res
 import { CHANGED_SESSIONS_MAX } from '../../../src/kvstore/state/session-table.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { shownEntry } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { randomTxn } from '../random-commands.ts';
 import { deleteOf, delOp, putOf, putOp, showAnswer, txnOf } from '../store-requests.ts';
 
-/** Applies an entry and returns its response as text. */
-function apply(store: Store, run: (store: Store) => unknown): string {
-  const answer = showAnswer(run(store));
-  const configuration = { voters: [0], outgoing: [], learners: [] };
-  store.setApplied({ index: store.applied().index + 1, term: 1, configuration });
-  return answer;
-}
-
 /** Opens a session; returns its id. */
 function open(store: Store, ttlSeconds = 60): number {
-  apply(store, () => store.sessionOpen({ ttlSeconds }));
+  shownEntry(store, () => store.sessionOpen({ ttlSeconds }));
   return store.applied().index;
 }
 
@@ -43,7 +36,9 @@ function put(
   more: object = {},
 ): string {
   const sessionHeader = { session, sequence, acknowledged };
-  return apply(store, () => store.once(sessionHeader, () => store.put(putOf('a', value, more))));
+  return shownEntry(store, () =>
+    store.once(sessionHeader, () => store.put(putOf('a', value, more))),
+  );
 }
 
 function sessionsOf(store: Store): Session[] {
@@ -111,7 +106,7 @@ for (const home of HOMES) {
       { session: idle, lastIndex: 4 },
       { session: 77, lastIndex: 77 },
     ];
-    apply(store, () => store.expire({ leases: [], sessions }));
+    shownEntry(store, () => store.expire({ leases: [], sessions }));
     t.equal(store.session(idle), undefined);
     t.equal(put(store, idle, 2), 'SessionExpired');
     t.equal(put(store, 12345, 1), 'SessionExpired', 'an unknown session');
@@ -154,7 +149,7 @@ t.test('a retry gets the original response, for every kind of write', async (t) 
       () => store.leaseRevoke({ id: -5n }),
     ];
   const once = (slot: number) =>
-    apply(store, () =>
+    shownEntry(store, () =>
       store.once({ session, sequence: slot + 1, acknowledged: 0 }, () => writes[slot]!(store)),
     );
   const first = writes.map((_, slot) => once(slot));
@@ -175,7 +170,7 @@ t.test('transaction responses round-trip through their encoding', async (t) => {
     for (let count = 0; count < 5; count += 1) {
       const request = randomTxn(random, store.revision());
       const result = store.txn(request);
-      apply(store, () => 0);
+      shownEntry(store, () => 0);
       const bytes = encodeResponse(result);
       const again = bytes === undefined ? 'none' : showAnswer(decodeResponse(bytes));
       if (again === showAnswer(result)) continue;
@@ -236,7 +231,7 @@ t.test('an out-of-range session TTL is clamped', async (t) => {
     [SESSION_TTL_SECONDS_MAX, SESSION_TTL_SECONDS_MAX],
     [SESSION_TTL_SECONDS_MAX + 1, SESSION_TTL_SECONDS_MAX],
   ] as const) {
-    const answer = apply(store, () => store.sessionOpen({ ttlSeconds: asked }));
+    const answer = shownEntry(store, () => store.sessionOpen({ ttlSeconds: asked }));
     const id = store.applied().index;
     t.equal(answer, `{revision:1 session:${id} ttlSeconds:${given}}`);
   }
@@ -250,10 +245,10 @@ t.test('at most SESSIONS_MAX sessions can be open', async (t) => {
     store.sessionOpen({ ttlSeconds: 60 });
     store.setApplied({ index, term: 1, configuration });
   }
-  const refused = () => apply(store, () => store.sessionOpen({ ttlSeconds: 60 }));
+  const refused = () => shownEntry(store, () => store.sessionOpen({ ttlSeconds: 60 }));
   t.equal(refused(), 'TooManySessions');
   const sessions = [{ session: 5, lastIndex: 5 }];
-  apply(store, () => store.expire({ leases: [], sessions }));
+  shownEntry(store, () => store.expire({ leases: [], sessions }));
   t.match(refused(), /session:1000003/);
 });
 
@@ -282,7 +277,7 @@ t.test('changed sessions beyond CHANGED_SESSIONS_MAX are saved before the flush'
     const isSaved = store.unflushedBytes() > unflushed;
     if (isSaved !== count > CHANGED_SESSIONS_MAX) t.fail(`session ${count}`);
   }
-  apply(store, () => store.expire({ leases: [], sessions: ended }));
+  shownEntry(store, () => store.expire({ leases: [], sessions: ended }));
   store.flushIfDue(0);
   const known = sessionsOf(store);
   t.equal(known.length, 10 * CHANGED_SESSIONS_MAX - ended.length);

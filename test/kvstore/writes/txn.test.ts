@@ -11,10 +11,10 @@ import {
 } from '../../../include/kvstore.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account, applyPut } from '../entries.ts';
 import {
   compareOf,
   delOp,
-  putOf,
   putOp,
   rangeOf,
   rangeOp,
@@ -28,11 +28,6 @@ import {
 const { Equal, Greater, Less, NotEqual } = CompareResult;
 const { Version, Create, Mod, Value, Lease } = CompareTarget;
 
-function account(store: Store): void {
-  const configuration = { voters: [0], outgoing: [], learners: [] };
-  store.setApplied({ index: store.applied().index + 1, term: 1, configuration });
-}
-
 /** Applies a transaction and returns its response as text. */
 function apply(store: Store, request: TxnRequest): string {
   const result = store.txn(request);
@@ -40,19 +35,14 @@ function apply(store: Store, request: TxnRequest): string {
   return typeof result === 'number' ? showError(result) : showTxn(result);
 }
 
-function put(store: Store, key: string, value: string, lease = 0n): void {
-  store.put(putOf(key, value, { lease }));
-  account(store);
-}
-
 /** A store with a=1 put twice, b=2 on lease 7, revision 4. */
 async function openFilled(home = createMemoryLocation()): Promise<Store> {
   const store = await openStore(home);
   store.leaseGrant({ id: 7n, ttlSeconds: 60 });
   account(store);
-  put(store, 'a', '0');
-  put(store, 'a', '1');
-  put(store, 'b', '2', 7n);
+  applyPut(store, 'a', '0');
+  applyPut(store, 'a', '1');
+  applyPut(store, 'b', '2', 7n);
   return store;
 }
 
@@ -214,7 +204,7 @@ t.test('a key that one transaction deletes and then puts is recreated', async (t
 
 t.test('a read-only transaction is subject to the response size limit', async (t) => {
   const store = await openFilled();
-  put(store, 'large', 'v'.repeat(1000));
+  applyPut(store, 'large', 'v'.repeat(1000));
   const reads = txnOf([], [rangeOp('large'), txnOp([], [rangeOp('large'), rangeOp('a')])]);
   const ask = (bytesMax: number) => {
     const result = store.readTxn(reads, bytesMax);
@@ -230,7 +220,7 @@ t.test('a read-only transaction is subject to the response size limit', async (t
 t.test('a transaction whose response is too large still takes effect', async (t) => {
   const store = await openStore(createMemoryLocation());
   const value = 'v'.repeat(1024 * 1024);
-  put(store, 'large', value);
+  applyPut(store, 'large', value);
   const reads = Array.from({ length: TXN_RESULT_BYTES_MAX / value.length }, () => rangeOp('large'));
   t.equal(apply(store, txnOf([], [...reads, putOp('done', '1')])), 'AnswerForgotten');
   t.match(store.range(rangeOf('done')), { count: 1 });

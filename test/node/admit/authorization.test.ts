@@ -1,6 +1,8 @@
 /** Authentication and authorization on the native port, over real connections. */
 
-import t from 'tap';
+/** Authentication and authorization on the native port, over real connections. */
+
+import t, { type Test } from 'tap';
 import type { RangeOptions } from '../../../include/client.ts';
 import { AuthAction, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
@@ -65,6 +67,14 @@ async function outcomes(client: Client): Promise<Record<string, string>> {
   return answers;
 }
 
+/** Starts a member with authentication, and a user who may read and write from `key` to `end`. */
+async function startWithAnn(t: Test, key: string, end = '') {
+  const lone = await LoneMember.start(t);
+  const root = await enableAuth(t, [lone.endpoint]);
+  await addUser(root, 'ann', key, end);
+  return { lone, root, ann: clientOf(t, [lone.endpoint], asUser('ann')) };
+}
+
 t.test('CVE-2026-33413: nothing is served without a login', async (t) => {
   const lone = await LoneMember.start(t);
   await enableAuth(t, [lone.endpoint]);
@@ -73,11 +83,8 @@ t.test('CVE-2026-33413: nothing is served without a login', async (t) => {
 });
 
 t.test('a user can do what the roles permit, and no admin operation', async (t) => {
-  const lone = await LoneMember.start(t);
-  const root = await enableAuth(t, [lone.endpoint]);
-  await addUser(root, 'ann', 'a');
+  const { root, ann } = await startWithAnn(t, 'a');
   await root.put('b', '1');
-  const ann = clientOf(t, [lone.endpoint], asUser('ann'));
   const answers = await outcomes(ann);
   const refused = Object.keys(answers).filter((name) => answers[name] !== 'ok');
   t.strictSame(refused, [
@@ -94,10 +101,7 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
 });
 
 t.test('listing leases needs read permission for all their keys', async (t) => {
-  const lone = await LoneMember.start(t);
-  const root = await enableAuth(t, [lone.endpoint]);
-  await addUser(root, 'ann', 'a');
-  const ann = clientOf(t, [lone.endpoint], asUser('ann'));
+  const { root, ann } = await startWithAnn(t, 'a');
   const [own, other] = [await root.grantLease(600), await root.grantLease(600)];
   await root.put('a', '1', { lease: own.id });
   t.equal((await ann.leases()).ids.length, 2, 'a lease without keys needs none');
@@ -109,10 +113,7 @@ t.test('listing leases needs read permission for all their keys', async (t) => {
 });
 
 t.test('GHSA-xg4h-6gfc-h4m8: a watch from one readable key on shows no others', async (t) => {
-  const lone = await LoneMember.start(t);
-  const root = await enableAuth(t, [lone.endpoint]);
-  await addUser(root, 'ann', 'a');
-  const ann = clientOf(t, [lone.endpoint], asUser('ann'));
+  const { ann } = await startWithAnn(t, 'a');
   for (const how of [{ fromKey: true }, { rangeEnd: 'c' }, { prefix: true }]) {
     const watcher = ann.watch('a', how);
     await t.rejects(watcher.progress(), { code: ErrorCode.PermissionDenied });
@@ -121,12 +122,9 @@ t.test('GHSA-xg4h-6gfc-h4m8: a watch from one readable key on shows no others', 
 });
 
 t.test('a range returns only readable keys if a role filters ranges', async (t) => {
-  const lone = await LoneMember.start(t);
-  const root = await enableAuth(t, [lone.endpoint]);
-  await addUser(root, 'ann', 'b', 'd');
+  const { root, ann } = await startWithAnn(t, 'b', 'd');
   await root.changeAuth(grant('ann', 'f'));
   for (const key of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) await root.put(key, key);
-  const ann = clientOf(t, [lone.endpoint], asUser('ann'));
   const read = async (key: string, how: RangeOptions): Promise<string> => {
     const { kvs, more, count } = await ann.range(key, how);
     return `${kvs.map((kv) => kv.key).join('')}${more ? '+' : ''} ${count}`;
@@ -146,11 +144,8 @@ t.test('a range returns only readable keys if a role filters ranges', async (t) 
 });
 
 t.test('a watch is cancelled when its user loses read permission', async (t) => {
-  const lone = await LoneMember.start(t);
-  const root = await enableAuth(t, [lone.endpoint]);
-  await addUser(root, 'ann', 'a');
+  const { root, ann } = await startWithAnn(t, 'a');
   await root.changeAuth(grant('ann', 'b'));
-  const ann = clientOf(t, [lone.endpoint], asUser('ann'));
   const [revoked, kept] = [ann.watch('a'), ann.watch('b')];
   await Promise.all([revoked.progress(), kept.progress()]);
   await root.changeAuth(revoke('ann', 'a'));
@@ -173,10 +168,7 @@ t.test('a watch is cancelled when its user loses read permission', async (t) => 
 });
 
 t.test('after a password change a client logs in again or fails with AuthFailed', async (t) => {
-  const lone = await LoneMember.start(t);
-  const root = await enableAuth(t, [lone.endpoint]);
-  await addUser(root, 'ann', 'a');
-  const ann = clientOf(t, [lone.endpoint], asUser('ann'));
+  const { root, ann } = await startWithAnn(t, 'a');
   await ann.put('a', '1');
   const passwordHash = await root.hashPassword(PASSWORD, 4);
   await root.changeAuth({ action: AuthAction.UserPassword, user: 'ann', passwordHash });
@@ -189,10 +181,7 @@ t.test('after a password change a client logs in again or fails with AuthFailed'
 });
 
 t.test('requests of a deleted user fail with AuthFailed', async (t) => {
-  const lone = await LoneMember.start(t);
-  const root = await enableAuth(t, [lone.endpoint]);
-  await addUser(root, 'ann', 'a');
-  const ann = clientOf(t, [lone.endpoint], asUser('ann'));
+  const { root, ann } = await startWithAnn(t, 'a');
   await ann.put('a', '1');
   await root.changeAuth({ action: AuthAction.UserDelete, user: 'ann' });
   await t.rejects(ann.put('a', '2'), { code: ErrorCode.AuthFailed });

@@ -1,5 +1,4 @@
-import t from 'tap';
-import { NO_RANGE_END } from '../../../include/kvstore.ts';
+import t, { type Test } from 'tap';
 import {
   CLIENT_STALL_MAX_MS,
   ErrorCode,
@@ -12,6 +11,8 @@ import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { decodeReply } from '../../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { decodeWatchEvents } from '../../../src/rpc/codecs/watch.ts';
+import { putOf } from '../../kvstore/store-requests.ts';
+import { watchOf } from '../../kvstore/watch/watch-requests.ts';
 import { RawClient } from '../../rpc/raw-client.ts';
 import { startServer } from '../../rpc/test-server.ts';
 import { LoneMember } from '../lone-member.ts';
@@ -20,24 +21,11 @@ import { addUser, enableAuth } from './auth-fixture.ts';
 const MIB = 1024 * 1024;
 
 function put(key: string, value: Buffer) {
-  const flags = { lease: 0n, prevKv: false, ignoreValue: false, ignoreLease: false };
-  return { type: FrameType.Put, body: { key: Buffer.from(key), value, ...flags } } as const;
+  return { type: FrameType.Put, body: putOf(key, '', { value }) } as const;
 }
 
 function watch(watchId: number, key: string): Request {
-  return {
-    type: FrameType.WatchCreate,
-    body: {
-      watchId,
-      key: Buffer.from(key),
-      rangeEnd: NO_RANGE_END,
-      startRevision: 0,
-      prevKv: false,
-      noPut: false,
-      noDelete: false,
-      progressNotify: false,
-    },
-  };
+  return { type: FrameType.WatchCreate, body: { watchId, ...watchOf(key) } };
 }
 
 function ask(client: RawClient, id: number, request: Request): void {
@@ -94,19 +82,22 @@ t.test('a client cannot send an internal command, even in a session', async (t) 
   }
 });
 
-t.test('a briefly stalled watcher stays connected and misses no event', async (t) => {
+/** Opens a watch whose client stops reading, and writes 24 MiB for it. */
+async function stallWatcher(t: Test) {
   const lone = await LoneMember.start(t);
   const { port, clock, clients } = await startServer(t, {
-    onClient: (each) => {
-      clients.push(each);
-      serveClient(lone.member, each);
-    },
+    onClient: (each) => serveClient(lone.member, each),
   });
   const client = await RawClient.greet(port);
   ask(client, 1, watch(5, 'a'));
   await client.heard(2);
   client.socket.pause();
   for (let i = 0; i < 24; i += 1) await lone.write(put('a', Buffer.alloc(MIB, i)));
+  return { client, clock, clients };
+}
+
+t.test('a briefly stalled watcher stays connected and misses no event', async (t) => {
+  const { client, clock, clients } = await stallWatcher(t);
   const [connection] = clients;
   t.ok((connection?.queuedBytes ?? 0) > 0, 'output is queued');
   t.ok((connection?.queuedBytes ?? 0) < 6 * MIB, 'the rest waits on disk');
@@ -125,21 +116,9 @@ t.test('a briefly stalled watcher stays connected and misses no event', async (t
 });
 
 t.test('a watcher that stalls for too long is disconnected', async (t) => {
-  const lone = await LoneMember.start(t);
-  const { port, clock, clients, signal } = await startServer(t, {
-    onClient: (each) => {
-      clients.push(each);
-      serveClient(lone.member, each);
-    },
-  });
-  const client = await RawClient.greet(port);
-  ask(client, 1, watch(5, 'a'));
-  await client.heard(2);
-  client.socket.pause();
-  for (let i = 0; i < 24; i += 1) await lone.write(put('a', Buffer.alloc(MIB, i)));
+  const { client, clock, clients } = await stallWatcher(t);
   clock.advance(2 * WATCHER_STALL_MAX_MS);
   t.equal(clients[0]?.isClosed, true);
-  signal.fire();
   await client.close();
 });
 

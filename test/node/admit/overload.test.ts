@@ -17,9 +17,10 @@ import { handleRead, handleWrite } from '../../../src/node/admit/handlers.ts';
 import { LongReads } from '../../../src/node/read/long-reads.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { putOf, putOp, rangeOf, txnOf } from '../../kvstore/store-requests.ts';
+import { until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
+import { addRead } from '../responders.ts';
 
 const put = { type: FrameType.Put, body: putOf('key', 'v') } as const;
 const range = { type: FrameType.Range, body: rangeOf('key', '') } as const;
@@ -55,7 +56,7 @@ t.test('a write above the limit is rejected at once, and the others are not', as
   t.ok(proposals.count <= PIPELINE_WORK_MAX / REQUEST_WORK, 'the others are in the pipeline');
   handleWrite(lone.member, responder, count, data, put);
   t.strictSame(told.refused, [ErrorCode.TooManyRequests]);
-  while (told.answered + told.refused.length <= count) await nextTick();
+  await until(() => told.answered + told.refused.length > count);
   t.equal(told.answered, count);
 });
 
@@ -67,11 +68,11 @@ t.test('writes are rejected while the apply backlog is too long', async (t) => {
   // Clients cannot cause such a backlog, but a new leader can inherit one.
   const { proposer } = lone.member.writes;
   for (let id = 0; id < count; id += 1) proposer.proposeFor(responder, id, data, put);
-  while (lone.member.applying.applier.backlog < APPLY_BACKLOG_MAX) await nextTick();
+  await until(() => lone.member.applying.applier.backlog >= APPLY_BACKLOG_MAX);
   await t.rejects(lone.write(put), { code: ErrorCode.TooManyRequests });
-  while (lone.member.applying.applier.backlog >= APPLY_BACKLOG_MAX) await nextTick();
+  await until(() => lone.member.applying.applier.backlog < APPLY_BACKLOG_MAX);
   // On a slow machine, the age of the oldest write is a second reason to reject.
-  while (lone.member.isWriteOverdue) await nextTick();
+  await until(() => !lone.member.isWriteOverdue);
   t.strictSame(told.refused, []);
   t.match(await lone.write(put), { nodeId: 0 }, 'writes are accepted again afterwards');
 });
@@ -85,7 +86,7 @@ t.test('a read above the limit is rejected at once', async (t) => {
   t.strictSame(told.refused, []);
   handleRead(lone.member, responder, READS_WAITING_MAX, range);
   t.strictSame(told.refused, [ErrorCode.TooManyRequests]);
-  while (told.answered < READS_WAITING_MAX) await nextTick();
+  await until(() => told.answered >= READS_WAITING_MAX);
 });
 
 t.test('new writes are rejected while an earlier write has waited too long', async (t) => {
@@ -109,24 +110,21 @@ t.test('a long read above the limit is rejected at once', async (t) => {
   const ends: unknown[] = [];
   const reading = { step: () => undefined };
   for (let count = 0; count < LONG_READS_MAX; count += 1) {
-    longReads.add<object>(
-      NO_FLOW_CONTROL,
-      1,
+    addRead(
+      longReads,
       () => reading,
       (result) => ends.push(result),
     );
   }
   t.strictSame(ends, []);
-  longReads.add<object>(
-    NO_FLOW_CONTROL,
-    1,
+  addRead(
+    longReads,
     () => reading,
     (result) => ends.push(result),
   );
   t.strictSame(ends, [ErrorCode.TooManyRequests]);
-  longReads.add<object>(
-    NO_FLOW_CONTROL,
-    1,
+  addRead(
+    longReads,
     () => ({ answer: 1 }),
     (result) => ends.push(result),
   );

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { AuthAction, ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 import { LoneMember } from '../lone-member.ts';
 import { addUser, clientOf, enableAuth, PASSWORD } from './auth-fixture.ts';
@@ -59,7 +59,7 @@ t.test('an unused token expires', async (t) => {
   };
   const idle = clientOf(t, [lone.endpoint], { token });
   await idle.get('a');
-  while (countTokens() > 0) await nextTick();
+  await until(() => countTokens() <= 0);
   await t.rejects(
     idle.get('a'),
     { code: ErrorCode.InvalidAuthToken },

@@ -30,11 +30,11 @@ import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/respo
 import { isBlockedByDeletion } from '../../../src/node/state-machine/apply-command.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
+import { account, CONFIGURATION } from '../../kvstore/entries.ts';
 import { delOp, putOf, putOp, rangeOp, txnOf, txnOp } from '../../kvstore/store-requests.ts';
-import { account, replace } from '../../kvstore/watch/watched-store.ts';
+import { replace } from '../../kvstore/watch/watched-store.ts';
 
 const TERM = 3;
-const CONFIGURATION = { voters: [0], outgoing: [], learners: [] };
 
 /** Creates an applier on an in-memory store. Each clock read takes `lookMs`. */
 async function createStage(t: Test, lookMs = 0, location = createMemoryLocation()) {
@@ -99,11 +99,7 @@ async function createStage(t: Test, lookMs = 0, location = createMemoryLocation(
 }
 
 function put(key: string, lease = 0n): LoggedCommand {
-  const flags = { lease, prevKv: false, ignoreValue: false, ignoreLease: false };
-  return {
-    type: FrameType.Put,
-    body: { key: Buffer.from(key), value: Buffer.from('v'), ...flags },
-  };
+  return { type: FrameType.Put, body: putOf(key, 'v', { lease }) };
 }
 
 t.test('an entry is applied once its key has been read from disk', async (t) => {

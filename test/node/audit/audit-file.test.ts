@@ -5,7 +5,6 @@ import {
   closeSync,
   constants,
   mkdirSync,
-  mkdtempSync,
   openSync,
   readFileSync,
   readSync,
@@ -14,7 +13,6 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join, matchesGlob } from 'node:path';
 import t from 'tap';
 import type { Log, LogFields } from '../../../include/log.ts';
@@ -22,9 +20,9 @@ import { NO_LOG } from '../../../include/log.ts';
 import { AUDIT_QUEUED_BYTES_MAX, type AuditSettings } from '../../../include/node.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { type AuditFile, openAuditFile } from '../../../src/node/audit/audit-file.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'kvorum-audit-'));
-t.teardown(() => rmSync(directory, { recursive: true }));
+const directory = temporaryDirectory(t);
 const clock = createSystemClock();
 // Its timers keep no process alive.
 const awake = setInterval(() => {}, 1_000);

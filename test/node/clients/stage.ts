@@ -1,8 +1,6 @@
 /** A member with two gateway threads, and clients of each protocol. */
 
-import { once } from 'node:events';
 import { request } from 'node:http';
-import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import type { ClientsOptions, CoreClient } from '../../../include/client.ts';
@@ -14,6 +12,8 @@ import { startGateway } from '../../../src/gateway/gateway.ts';
 import { createThreadSlots } from '../../../src/gateway/threads/shared-counters.ts';
 import type { NodeOptions } from '../../../src/node/node.ts';
 import { createStateVersionMemory } from '../../../src/rpc/connections/state-version.ts';
+import { answerTo } from '../../http-client.ts';
+import { until } from '../../wait.ts';
 import { clientOf } from '../admit/auth-fixture.ts';
 import { LoneMember } from '../lone-member.ts';
 
@@ -44,20 +44,21 @@ export async function http(target: string, body?: object, headers = {}): Promise
     headers,
     agent: false,
   });
-  const [response] = await once(sent.end(JSON.stringify(body)), 'response');
-  return `${response.statusCode} ${await text(response)}`;
+  const { status, text } = await answerTo(sent, JSON.stringify(body));
+  return `${status} ${text}`;
 }
 
 /** Polls until a report satisfies `isDone`. @param cause repeats load, whose samples expire */
-export async function untilReport(
+export function untilReport(
   client: CoreClient,
   isDone: (report: ClientsReply) => boolean,
   options: ClientsOptions = {},
   cause = async (): Promise<unknown> => undefined,
 ): Promise<ClientsReply> {
-  for (; ; await sleep(10)) {
+  const find = async () => {
     await cause();
     const report = await client.clients(options);
-    if (isDone(report)) return report;
-  }
+    return isDone(report) && report;
+  };
+  return until(find, { what: `the report ${isDone}`, pause: () => sleep(10) });
 }

@@ -132,17 +132,21 @@ t.test('more chunks than one system call accepts are all written', async (t) => 
   disk.closeNow(file);
 });
 
+const NEW_WAL = {
+  clusterId: 1n,
+  nodeId: 1,
+  mayCreate: true,
+  initial: INITIAL,
+  randomBelow: () => 5,
+};
+
 t.test('a WAL on the system disk rolls over, is truncated and recovers', async (t) => {
   const directory = t.testdir();
   const open = (onSynced: (ticket: number) => void) =>
     openWal({
       disk: createSystemDisk(),
       directory,
-      clusterId: 1n,
-      nodeId: 1,
-      mayCreate: true,
-      initial: INITIAL,
-      randomBelow: () => 5,
+      ...NEW_WAL,
       onSynced,
       onFatal: (fault) => t.fail(fault.message),
       segmentBytes: 64 * 1024,
@@ -183,16 +187,7 @@ t.test('a full disk is fatal to a bare WAL, which recovers once there is space',
       });
     },
   };
-  const options = {
-    disk,
-    directory,
-    clusterId: 1n,
-    nodeId: 1,
-    mayCreate: true,
-    initial: INITIAL,
-    randomBelow: () => 5,
-    onSynced: () => {},
-  };
+  const options = { disk, directory, ...NEW_WAL, onSynced: () => {} };
   const fault = await new Promise<Error>((onFatal) => {
     openWal({ ...options, onFatal }).wal.append(hardState(1), entries(1, 3, 1, 3_000), true);
   });

@@ -4,8 +4,8 @@ import t, { type Test } from 'tap';
 import { UNFLUSHED_BYTES_MAX } from '../../../include/kvstore.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { putOf } from '../../kvstore/store-requests.ts';
+import { until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
 const TTL_SECONDS = 2;
@@ -35,7 +35,7 @@ async function start(t: Test) {
       lone.member.schedulePump();
     },
     committed: async (count: number) => {
-      while (applier.backlog < count) await nextTick();
+      await until(() => applier.backlog >= count);
     },
     /** Lets time pass in steps that are too short to look like a paused process. */
     pass: (durationMs: number) => {
@@ -73,11 +73,11 @@ t.test('a stall does not count against leases and sessions, but later time does'
   pass(1_500 * TTL_SECONDS);
   resume();
   await stalled;
-  while (lone.member.isWriteOverdue) await nextTick();
+  await until(() => !lone.member.isWriteOverdue);
   await lone.write(PUT);
   t.ok(store.lease(1n));
   t.ok(store.session(session));
 
   pass(1_000 * TTL_SECONDS);
-  while (store.lease(1n) !== undefined || store.session(session) !== undefined) await nextTick();
+  await until(() => store.lease(1n) === undefined && store.session(session) === undefined);
 });

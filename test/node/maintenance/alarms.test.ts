@@ -10,7 +10,7 @@ import {
   type TxnOp,
 } from '../../../include/kvstore.ts';
 import { type Command, ErrorCode, FrameType } from '../../../include/rpc.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { nextTick, until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
 t.setTimeout(240_000);
@@ -45,7 +45,7 @@ const alarms = (lone: LoneMember) =>
 
 /** Waits until there are `count` alarms. */
 async function alarmed(lone: LoneMember, count: number): Promise<void> {
-  while (lone.member.store.alarms().length !== count) await nextTick();
+  await until(() => lone.member.store.alarms().length === count);
 }
 
 t.test('a store that exceeds its quota rejects puts until the alarm is disarmed', async (t) => {

@@ -1,10 +1,10 @@
 /** The hash of a check leaves time for requests, unless it might then never finish. */
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { BackgroundHash } from '../../../src/node/maintenance/background-hash.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { until } from '../../wait.ts';
 
 const HASH = { revision: 9, compactRevision: 1, hash: 7 };
 
@@ -39,7 +39,7 @@ function createHash() {
     const ends: unknown[] = [];
     hash.begin((result, busyMs) => ends.push({ result, busyMs }));
     meanwhile();
-    while (hash.isRunning) await nextTurn();
+    await until(() => !hash.isRunning);
     return { ends, pauses };
   };
   return { hash, state, run };

@@ -13,11 +13,11 @@ import { storeFileOf } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { createSystemDisk } from '../../../src/node/disk/disk.ts';
 import type { NodeOptions } from '../../../src/node/node.ts';
 import { BACKUP_LIMITS } from '../../../src/node/snapshots/snapshot-views.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { runCommand } from '../../commands/fake-terminal.ts';
 import { openGateway } from '../../gateway/ask-gateway.ts';
 import { interceptFileCalls } from '../../kvstore/lmdb/file-calls.ts';
-import { temporaryDirectory } from '../../kvstore/map/map-homes.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { until } from '../../wait.ts';
 import { alarmsOf, GrowingCluster } from '../growing-cluster.ts';
 import { LoneMember } from '../lone-member.ts';
 
@@ -41,7 +41,7 @@ async function discard(client: Client, prefix: string): Promise<void> {
 
 /** Starts a member on a disk whose free space the test sets, and records its log events. */
 async function startLone(t: Test, more: Partial<NodeOptions> = {}) {
-  const dataDir = join(await temporaryDirectory(t), 'data');
+  const dataDir = join(temporaryDirectory(t), 'data');
   const space = { freeBytes: 100_000 * MIB };
   const measureSpace = async () => ({ ...space, totalBytes: 200_000 * MIB, storeFileBytes: 0 });
   const events: string[] = [];
@@ -53,16 +53,14 @@ async function startLone(t: Test, more: Partial<NodeOptions> = {}) {
   const client = connect({ endpoints: [lone.endpoint], requestTimeoutMs: 60_000 });
   t.teardown(() => client.close());
   const logged = async (pattern: RegExp): Promise<void> => {
-    while (!events.some((event) => pattern.test(event))) await nextTick();
+    await until(() => events.some((event) => pattern.test(event)));
   };
   return { lone, client, dataDir, space, logged };
 }
 
 t.test('every member shrinks while clients write and read and a backup is open', async (t) => {
   const cluster = await GrowingCluster.start(t, PATIENT);
-  const client = cluster.client();
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
+  const client = await cluster.growToThree();
   const keys = Array.from({ length: 1_500 }, (_, number) => `kept/${number}`);
   await Promise.all(keys.map((key) => client.put(key, key)));
   await putMebibytes(client, 'old/', 12);
@@ -119,7 +117,7 @@ t.test('after NOSPACE and a cleanup, the file shrinks by itself', async (t) => {
   t.equal(alarm?.kind, AlarmKind.NoSpace);
   await client.delete('old/0');
   await client.compact((await client.delete('old/', { prefix: true })).revision);
-  while ((await client.status()).dbSizeBytes > 4 * MIB) await nextTick();
+  await until(async () => (await client.status()).dbSizeBytes <= 4 * MIB);
   await client.disarmAlarm(alarm!);
   await client.put('a', '1');
 });
@@ -135,7 +133,7 @@ t.test('too little disk space is an error that gives the sizes', async (t) => {
   t.match(await defragment(), { status: 400, text: message });
 
   space.freeBytes = 30 * MIB;
-  while (!lone.member.options.space.isLow) await nextTick();
+  await until(() => lone.member.options.space.isLow);
   t.match(await defragment(), { status: 200 }, 'a request may use the reserve');
   const { text } = await page('/metrics');
   t.match(text, /\netcd_disk_backend_defrag_duration_seconds_count 1\n/);

@@ -3,7 +3,7 @@
 import t from 'tap';
 import { AlarmKind } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { garble, PRECIOUS } from '../garble.ts';
 import { alarmsOf, GrowingCluster } from '../growing-cluster.ts';
 
@@ -22,16 +22,11 @@ const PATIENT = {
 
 async function startThree(t: Parameters<typeof GrowingCluster.start>[0]): Promise<GrowingCluster> {
   const cluster = await GrowingCluster.start(t, PATIENT);
-  const client = cluster.client();
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
+  const client = await cluster.growToThree();
   await client.put('precious', PRECIOUS);
   const numbers = Array.from({ length: 100 }, (_, number) => number);
   await Promise.all(numbers.map((number) => client.put(`k${number}`, String(number))));
-  for (const { member } of cluster.nodes.values()) {
-    while (member.store.revision() < 102) await nextTick();
-    await member.store.flush();
-  }
+  await cluster.flushAt(102);
   return cluster;
 }
 
@@ -50,7 +45,7 @@ t.test('a member with a corrupted value is detected and stops serving', async (t
   const others = [0, 1, 2].filter((id) => id !== odd);
   t.strictSame(await alarmsOf(cluster, others), [{ nodeId: odd, kind: AlarmKind.Corrupt }]);
   const { member } = cluster.nodes.get(odd)!;
-  while (!member.isCorrupt) await nextTick();
+  await until(() => member.isCorrupt);
 
   const own = cluster.client([odd]);
   const refusal = { code: ErrorCode.CorruptCluster, message: 'etcdserver: corrupt cluster' };
@@ -100,17 +95,10 @@ t.test('if the only two members differ, neither serves', async (t) => {
   const client = cluster.client();
   await cluster.addVoter(client);
   await client.put('precious', PRECIOUS);
-  for (const { member } of cluster.nodes.values()) {
-    while (member.store.revision() < 2) await nextTick();
-    await member.store.flush();
-  }
+  await cluster.flushAt(2);
   await corrupt(cluster, 1);
   const both = [0, 1].map((nodeId) => ({ nodeId, kind: AlarmKind.Corrupt }));
-  for (;;) {
-    const { alarms } = await cluster.client().alarms();
-    if (alarms.length === 2) break;
-    await nextTick();
-  }
+  await until(async () => (await cluster.client().alarms()).alarms.length === 2);
   t.strictSame((await cluster.client().alarms()).alarms, both);
   for (const id of [0, 1]) {
     await t.rejects(cluster.client([id]).get('precious'), { code: ErrorCode.CorruptCluster });
@@ -142,7 +130,7 @@ t.test('healthy members raise no alarm across compactions, joins and restarts', 
   const { revision } = await client.put('last', '1');
   for (const id of cluster.nodes.keys()) {
     const { member } = cluster.nodes.get(id)!;
-    while (member.store.revision() < revision) await nextTick();
+    await until(() => member.store.revision() >= revision);
     checked += 1;
   }
   t.equal(checked, 3);

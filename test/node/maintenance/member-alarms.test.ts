@@ -6,7 +6,7 @@ import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { handleWrite } from '../../../src/node/admit/handlers.ts';
 import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
 t.setTimeout(240_000);
@@ -20,7 +20,7 @@ t.test('a follower over its quota stops growth on the whole cluster', async (t) 
   await cluster.addVoter(client);
   await cluster.stopNode(1);
   await cluster.startNode(1, { maintenance: { quotaBytes: 1 } });
-  while ((await client.alarms()).alarms.length === 0) await nextTick();
+  await until(async () => (await client.alarms()).alarms.length !== 0);
   t.strictSame((await client.alarms()).alarms, NODE_ONE_FULL);
   const alarmIndex = cluster.nodes.get(0)!.member.store.applied().index;
   await t.rejects(client.put('a', '1'), { code: ErrorCode.NoSpace });
@@ -28,7 +28,7 @@ t.test('a follower over its quota stops growth on the whole cluster', async (t) 
 
   await t.test('a member that joins by snapshot has the alarm too', async (t) => {
     const { raft } = cluster.nodes.get(await cluster.leader())!.member;
-    while (raft.log.startIndex < alarmIndex) await nextTick();
+    await until(() => raft.log.startIndex >= alarmIndex);
     const id = await cluster.addVoter(client);
     const joined = cluster.nodes.get(id)!.member;
     t.strictSame(joined.store.alarms(), NODE_ONE_FULL);
@@ -53,7 +53,7 @@ t.test('a member that joins by replaying the log has its alarms', async (t) => {
   const id = await cluster.addVoter(client);
   const [joined, first] = [id, 0].map((each) => cluster.nodes.get(each)!.member.store);
   t.strictSame(joined!.alarms(), [full]);
-  while (joined!.applied().index !== first!.applied().index) await nextTick();
+  await until(() => joined!.applied().index === first!.applied().index);
   t.equal(joined!.hash(), first!.hash());
 });
 
@@ -65,7 +65,7 @@ t.test('the alarms of a removed member are disarmed', async (t) => {
   await raise(cluster, full);
   await t.rejects(client.put('a', '1'), { code: ErrorCode.NoSpace });
   await client.removeMember(id);
-  while ((await client.alarms()).alarms.length > 0) await nextTick();
+  await until(async () => (await client.alarms()).alarms.length <= 0);
   await t.resolves(client.put('a', '1'));
 });
 

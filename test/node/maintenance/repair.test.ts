@@ -2,7 +2,7 @@
 
 import t, { type Test } from 'tap';
 import type { LogFields } from '../../../include/log.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { garble, PRECIOUS } from '../garble.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
@@ -22,21 +22,16 @@ async function startThree(t: Test): Promise<Watched> {
     electionMs: 1_000,
     log: { debug: note, info: note, warn: note, error: note },
   });
-  const client = cluster.client();
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
+  const client = await cluster.growToThree();
   await client.put('precious', PRECIOUS);
   for (let count = 0; count < 20; count += 1) await client.put(`k${count}`, 'v');
-  for (const { member } of cluster.nodes.values()) {
-    while (member.store.revision() < 22) await nextTick();
-    await member.store.flush();
-  }
+  await cluster.flushAt(22);
   return { cluster, told };
 }
 
 async function untilHealed(cluster: GrowingCluster, id: number): Promise<void> {
   const { member } = cluster.nodes.get(id)!;
-  while (member.metrics.statesReplaced === 0 || member.isCorrupt) await nextTick();
+  await until(() => member.metrics.statesReplaced !== 0 && !member.isCorrupt);
 }
 
 for (const who of ['follower', 'leader'] as const) {

@@ -1,6 +1,5 @@
 /** Log trimming during a downgrade and with little memory. */
 
-import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { DowngradeAction } from '../../../include/kvstore.ts';
 import { MEMORY_SHARE_BYTES_MIN } from '../../../include/memory.ts';
@@ -9,6 +8,7 @@ import { protocolVersionOf } from '../../../include/release.ts';
 import { FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { LogTrim } from '../../../src/node/member/log-trim.ts';
 import { putOf } from '../../kvstore/store-requests.ts';
+import { until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
 t.test('older members are refused until compacted data is physically removed', async (t) => {
@@ -20,9 +20,9 @@ t.test('older members are refused until compacted data is physically removed', a
   });
   const { options, store, raft } = lone.member;
   // Recorded incarnations also keep older members out, and a later entry removes them.
-  while (raft.configuration.incarnations ?? store.applied().configuration.incarnations) {
-    await setImmediate();
-  }
+  await until(
+    () => !(raft.configuration.incarnations ?? store.applied().configuration.incarnations),
+  );
   let isSwept = false;
   let nowMs = 0;
   const trim = new LogTrim({

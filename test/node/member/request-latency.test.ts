@@ -15,15 +15,10 @@ import { NodeMetrics } from '../../../src/node/metrics/node-metrics.ts';
 import type { Proposal } from '../../../src/node/propose/proposals.ts';
 import type { Read, ReadRequest } from '../../../src/node/read/read-index-queue.ts';
 import { UNTIMED } from '../../../src/node/read/read-index-queue.ts';
-import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { drawPut, drawRange } from '../../rpc/codecs/generate-requests.ts';
+import { SILENT_RESPONDER } from '../responders.ts';
 
-const responder: Responder = {
-  ...NO_FLOW_CONTROL,
-  respond: () => {},
-  reject: () => {},
-  redirect: () => {},
-};
+const responder = SILENT_RESPONDER;
 const body = { ...drawPut(createRandom(1)), key: Buffer.from('key') };
 const point: ReadRequest = {
   type: FrameType.Range,

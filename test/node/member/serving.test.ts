@@ -6,11 +6,7 @@ import {
   NO_RANGE_END,
   OpKind,
   type PutRequest,
-  type RangeRequest,
-  SortOrder,
-  SortTarget,
   type TxnRequest,
-  type WatchRequest,
 } from '../../../include/kvstore.ts';
 import { EntryType } from '../../../include/node.ts';
 import { type Command, ErrorCode, FrameType } from '../../../include/rpc.ts';
@@ -18,39 +14,17 @@ import { createSystemClock } from '../../../src/base/clock.ts';
 import { propose } from '../../../src/node/raft/raft.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
 import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
+import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
+import { watchOf } from '../../kvstore/watch/watch-requests.ts';
+import { until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
-const RANGE: RangeRequest = {
-  key: Buffer.from('a'),
-  rangeEnd: NO_RANGE_END,
-  limit: 0,
-  revision: 0,
-  sortOrder: SortOrder.None,
-  sortTarget: SortTarget.Key,
-  serializable: false,
-  keysOnly: false,
-  countOnly: false,
-  minModRevision: 0,
-  maxModRevision: 0,
-  minCreateRevision: 0,
-  maxCreateRevision: 0,
-  pageBytes: 0,
-  uncounted: false,
-};
+const RANGE = rangeOf('a');
 
-const WATCH: WatchRequest = {
-  key: Buffer.from('a'),
-  rangeEnd: NO_RANGE_END,
-  startRevision: 0,
-  prevKv: false,
-  noPut: false,
-  noDelete: false,
-  progressNotify: false,
-};
+const WATCH = watchOf('a');
 
 function putBody(key: string, value: string, lease = 0n): PutRequest {
-  const flags = { prevKv: true, ignoreValue: false, ignoreLease: false };
-  return { key: Buffer.from(key), value: Buffer.from(value), lease, ...flags };
+  return putOf(key, value, { lease, prevKv: true });
 }
 
 function put(key: string, value: string, lease = 0n) {
@@ -339,7 +313,7 @@ t.test('an idle watch with progressNotify receives the current revision', async 
   const body = { ...WATCH, watchId: 5, progressNotify: true };
   watcher.request(1, { type: FrameType.WatchCreate, body });
   await lone.write(put('b', '1'));
-  while (!watcher.told.includes('5 progress @2')) await watcher.heard(watcher.told.length + 1);
+  await until(() => watcher.told.includes('5 progress @2'));
   t.pass();
 });
 

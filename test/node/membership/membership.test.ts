@@ -4,6 +4,7 @@ import t from 'tap';
 import { type Log, NO_LOG } from '../../../include/log.ts';
 import { MemberGoal } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
+import { nextPoll, until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
 t.test('a new cluster has the members that nodes.conf lists', async (t) => {
@@ -44,7 +45,7 @@ t.test('a node joins by snapshot when the log is compacted', async (t) => {
   const client = cluster.client();
   for (let i = 0; i < 200; i += 1) await client.put(`k${i}`, 'v'.repeat(100));
   const raft = cluster.nodes.get(0)!.member.raft;
-  while (raft.log.startIndex === 0) await new Promise((done) => setTimeout(done, 50));
+  await until(() => raft.log.startIndex !== 0, { pause: nextPoll });
   const id = await cluster.addVoter(client);
   const own = cluster.client([id]);
   const { count } = await own.range('k', { prefix: true, countOnly: true, serializable: true });
@@ -97,9 +98,7 @@ t.test('a removed node stops with a member-removed fault', async (t) => {
 
 t.test('a leader that is removed transfers leadership first', async (t) => {
   const cluster = await GrowingCluster.start(t);
-  const client = cluster.client();
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
+  await cluster.growToThree();
   const leader = await cluster.leader();
   const all = cluster.client();
   const { members } = await all.removeMember(leader);
@@ -111,9 +110,7 @@ t.test('a leader that is removed transfers leadership first', async (t) => {
 
 t.test('a node is replaced in one step', async (t) => {
   const cluster = await GrowingCluster.start(t);
-  const client = cluster.client();
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
+  const client = await cluster.growToThree();
   await client.put('a', '1');
   const all = cluster.client();
   const port = await cluster.choosePort();
@@ -168,7 +165,7 @@ t.test('a member moves to another port', async (t) => {
   const own = cluster.client([id]);
   const isKnown = (): Promise<boolean> =>
     own.members({ serializable: true }).then(({ members }) => members.some((m) => m.port === port));
-  while (!(await isKnown()));
+  await until(isKnown);
   await cluster.stopNode(id);
   cluster.ports.set(id, port);
   await cluster.startNode(id);
@@ -217,9 +214,7 @@ t.test('unsafe and invalid membership changes are rejected', async (t) => {
 
 t.test('a restarted node follows a leader that joined while it was down', async (t) => {
   const cluster = await GrowingCluster.start(t);
-  const client = cluster.client();
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
+  await cluster.growToThree();
   await cluster.stopNode(2);
   const running = cluster.client([0, 1]);
   const id = await cluster.addVoter(running);
@@ -248,11 +243,11 @@ t.test('a learner stays a learner until it is promoted', async (t) => {
   const id = await cluster.add(client, true);
   await client.put('a', '1');
   const own = cluster.client([id]);
-  while ((await own.get('a', { serializable: true })) === undefined);
+  await until(() => own.get('a', { serializable: true }));
   t.equal((await own.status()).isLearner, true);
   // Retry until the leader has connected to the member too.
   const isReady = (): Promise<boolean> => client.promoteMember(id).then(Boolean, () => false);
-  while (!(await isReady()));
+  await until(isReady);
   const { members } = await client.members();
   t.equal(members.find((member) => member.id === id)?.isLearner, false);
 });

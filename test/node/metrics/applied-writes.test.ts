@@ -6,7 +6,7 @@ import { openStore } from '../../../src/kvstore/store.ts';
 import { AppliedWrites } from '../../../src/node/metrics/applied-writes.ts';
 import { applyCommand } from '../../../src/node/state-machine/apply-command.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { entry } from '../../kvstore/auth/auth-requests.ts';
+import { entry } from '../../kvstore/entries.ts';
 import { delOp, putOf, putOp, rangeOp, txnOf, txnOp } from '../../kvstore/store-requests.ts';
 
 t.test('operations of the branch taken count, even nested; rejections do not', async (t) => {

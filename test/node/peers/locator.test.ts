@@ -3,16 +3,16 @@
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../../include/log.ts';
-import { createSystemClock } from '../../../src/base/clock.ts';
 import { type Node, type NodeOptions, startNode } from '../../../src/node/node.ts';
 import { DETOUR_CHECK_MS, PeerLocator } from '../../../src/node/peers/locator.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
 import { PeerRoute } from '../../../src/node/peers/peer-route.ts';
 import { openTcp } from '../../../src/rpc/connections/dial.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { freePorts } from '../../free-ports.ts';
 import { openGateway } from '../../gateway/ask-gateway.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { nextTick, until } from '../../wait.ts';
+import { nodeOptionsOf } from '../growing-cluster.ts';
 
 /** Starts three members, whose names always resolve to 127.0.0.1. */
 async function startPods(t: Test, more: Partial<NodeOptions> = {}) {
@@ -26,15 +26,8 @@ async function startPods(t: Test, more: Partial<NodeOptions> = {}) {
   const restart = async (id: number, address: string) => {
     await nodes[id]?.stop();
     const options = {
-      id,
-      cluster,
+      ...nodeOptionsOf(t, id, cluster, join(directory, `${id}`)),
       listeners: [{ address, port: ports[id]!, isSecure: false }],
-      dataDir: join(directory, `${id}`),
-      version: 'test',
-      clock: createSystemClock(),
-      log: NO_LOG,
-      foundingWaitMs: 0,
-      onFatal: (cause: unknown) => t.fail(`${cause}`),
       ...more,
     };
     nodes[id] = await startNode(options, {
@@ -46,7 +39,7 @@ async function startPods(t: Test, more: Partial<NodeOptions> = {}) {
     const isConnected = ({ member }: Node) =>
       member.store.clusterVersion() === member.options.protocolVersion &&
       member.options.transport.peers().every(({ isOnline }) => isOnline);
-    while (!nodes.every(isConnected)) await nextTick();
+    await until(() => nodes.every(isConnected));
   };
   for (const id of [0, 1, 2]) await restart(id, '127.0.0.1');
   await untilConnected();
@@ -61,7 +54,7 @@ t.test('two members that have both moved find each other through the third', asy
   }
   await nodes[0]!.stop();
   const [one, two] = [nodes[1]!.member.raft, nodes[2]!.member.raft];
-  while (one.leader < 1 || two.leader !== one.leader) await nextTick();
+  await until(() => one.leader >= 1 && two.leader === one.leader);
   t.equal(one.term, two.term, 'they have a leader without the third');
 });
 
@@ -71,7 +64,7 @@ t.test(
     const { nodes, ports, restart, untilConnected } = await startPods(t, { protocolVersion: 6 });
     const { clusterId, transport } = nodes[0]!.member.options;
     await nodes[2]!.stop();
-    while (transport.peers().every(({ isOnline }) => isOnline)) await nextTick();
+    await until(() => !transport.peers().every(({ isOnline }) => isOnline));
     const page = await openGateway(t, `127.0.0.1:${ports[0]}`, clusterId);
     t.match(await page('/readyz/peers_reached'), { status: 503, text: /pod-2.test has not been/ });
     await restart(2, '127.0.0.1');

@@ -22,7 +22,6 @@ import {
 } from '../../../include/rpc.ts';
 import { versionOfCommand } from '../../../src/node/peers/versions.ts';
 import { startLoad } from '../../cluster/load.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import {
   deleteOf,
   delOp,
@@ -32,7 +31,8 @@ import {
   txnOf,
   txnOp,
 } from '../../kvstore/store-requests.ts';
-import { createTestLog, type LogLine, Signal } from '../../rpc/test-server.ts';
+import { createTestLog, type LogLine } from '../../rpc/test-server.ts';
+import { until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
 /** The last version without v2 keys and long keys. */
@@ -43,7 +43,7 @@ t.setTimeout(240_000);
 /** Waits until every running node has applied a cluster version. */
 async function untilVersion(cluster: GrowingCluster, version: number): Promise<void> {
   for (const { member } of cluster.nodes.values()) {
-    while (member.store.clusterVersion() !== version) await nextTick();
+    await until(() => member.store.clusterVersion() === version);
   }
 }
 
@@ -88,9 +88,8 @@ function isTooOld(fields: LogFields | undefined): boolean {
 }
 
 t.test('a member older than its cluster is refused, and does not start', async (t) => {
-  const atLeader = new Signal();
   const leaderLines: LogLine[] = [];
-  const log = createTestLog(leaderLines, atLeader);
+  const log = createTestLog(leaderLines);
   const cluster = await GrowingCluster.start(t, { log });
   const client = cluster.client();
   await untilVersion(cluster, PROTOCOL_VERSION);
@@ -100,13 +99,13 @@ t.test('a member older than its cluster is refused, and does not start', async (
   cluster.ports.set(id, port);
   const older = await cluster.startNode(id, { protocolVersion: OLDER });
   // The leader dials the older member, and logs why it does not connect.
-  await atLeader.until(() => leaderLines.some(({ fields }) => isTooOld(fields)));
+  await until(() => leaderLines.some(({ fields }) => isTooOld(fields)));
   await client.put('a', '1');
   t.equal(older.member.raft.log.entries.length, 0, 'it receives no entries');
   t.equal(older.member.store.applied().index, 0);
   await cluster.stopNode(id);
   const upgraded = await cluster.startNode(id);
-  while (upgraded.member.store.clusterVersion() !== PROTOCOL_VERSION) await nextTick();
+  await until(() => upgraded.member.store.clusterVersion() === PROTOCOL_VERSION);
 
   await cluster.stopNode(id);
   await t.rejects(cluster.startNode(id, { protocolVersion: OLDER }), {
@@ -136,7 +135,7 @@ t.test('a newer command is rejected after a downgrade entry, applied or not', as
   // All earlier entries are trimmed from the log, so that older members can join.
   const { member } = cluster.nodes.get(0)!;
   t.equal(member.background.logTrim.versionMin, PROTOCOL_VERSION);
-  while (member.background.logTrim.versionMin !== version) await nextTick();
+  await until(() => member.background.logTrim.versionMin === version);
   t.ok(member.raft.log.startIndex > 0);
   t.equal(member.store.clusterVersion(), version, 'the version is not raised automatically');
 
@@ -158,7 +157,7 @@ t.test('a member that missed the start of a downgrade does not end it as leader'
   // Once the others have trimmed their logs, the stopped member can only get a snapshot.
   await untilVersion(cluster, version);
   for (const { member } of cluster.nodes.values()) {
-    while (member.background.logTrim.versionMin !== version) await nextTick();
+    await until(() => member.background.logTrim.versionMin === version);
   }
   const { member } = await cluster.startNode(late);
   await untilVersion(cluster, version);

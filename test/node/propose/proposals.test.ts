@@ -2,14 +2,9 @@ import t from 'tap';
 import { MEMBER_TIMEOUT_MS } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { type Proposal, Proposals } from '../../../src/node/propose/proposals.ts';
-import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
+import { SILENT_RESPONDER } from '../responders.ts';
 
-const responder: Responder = {
-  ...NO_FLOW_CONTROL,
-  respond: () => {},
-  reject: () => {},
-  redirect: () => {},
-};
+const responder = SILENT_RESPONDER;
 const command = { type: FrameType.Compact, body: { revision: 1, physical: false } } as const;
 
 function proposal(index: number, term: number, receivedMs = 0): Proposal {

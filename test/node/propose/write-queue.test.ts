@@ -8,8 +8,8 @@ import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { WriteQueue } from '../../../src/node/propose/write-queue.ts';
 import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
+import { until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
 const PUT = { type: FrameType.Put, body: putOf('a', 'v') } as const;
@@ -95,7 +95,7 @@ t.test('reads and keep-alives are served while a slow flush holds writes back', 
   frozenMs = system.nowMs();
   Object.assign(store, { flushIfDue: () => next.pop(), unflushedBytes: () => 0 });
   lone.member.schedulePump();
-  while (next.length > 0) await nextTick();
+  await until(() => next.length <= 0);
 
   const { revision } = await lone.write(PUT);
   Object.assign(store, { unflushedBytes: () => 1 });

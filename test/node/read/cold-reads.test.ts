@@ -5,8 +5,8 @@ import { Table } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
+import { nextTick } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
 const GET = { type: FrameType.Range, body: { ...rangeOf('a'), serializable: true } };

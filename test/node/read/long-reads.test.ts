@@ -4,6 +4,7 @@ import t from 'tap';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { LongReads } from '../../../src/node/read/long-reads.ts';
 import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
+import { addRead } from '../responders.ts';
 
 /** Creates a read that needs `steps` steps, and counts those taken. */
 function readOf(steps: number) {
@@ -20,15 +21,13 @@ function readOf(steps: number) {
 t.test('a read that completes at once returns its result synchronously', async (t) => {
   const longReads = new LongReads();
   const told: unknown[] = [];
-  longReads.add<object>(
-    NO_FLOW_CONTROL,
-    1,
+  addRead(
+    longReads,
     () => ({ answer: 1 }),
     (result) => told.push(result),
   );
-  longReads.add<object>(
-    NO_FLOW_CONTROL,
-    1,
+  addRead(
+    longReads,
     () => ErrorCode.Compacted,
     (result) => told.push(result),
   );
@@ -41,17 +40,15 @@ t.test('a long read blocks no short one and gets every second step', async (t) =
   const longReads = new LongReads();
   const ended: string[] = [];
   const long = readOf(1_000);
-  longReads.add<object>(
-    NO_FLOW_CONTROL,
-    1,
+  addRead(
+    longReads,
     () => long,
     () => ended.push('long'),
   );
   for (let count = 0; count < 5; count += 1) {
     const read = readOf(3);
-    longReads.add<object>(
-      NO_FLOW_CONTROL,
-      1,
+    addRead(
+      longReads,
       () => read,
       () => ended.push(`short ${count}`),
     );
@@ -109,9 +106,8 @@ t.test('a cancelled read ends at the next step', async (t) => {
   const { state, reader } = createReader();
   const left = readOf(1_000);
   const told: unknown[] = [];
-  longReads.add<object>(
-    NO_FLOW_CONTROL,
-    1,
+  addRead(
+    longReads,
     () => readOf(1_000),
     () => t.fail('the read ended early'),
   );

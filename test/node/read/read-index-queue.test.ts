@@ -8,14 +8,9 @@ import {
   type ReadStage,
   type Round,
 } from '../../../src/node/read/read-index-queue.ts';
-import { NO_FLOW_CONTROL, type Responder } from '../../../src/node/respond/responder.ts';
+import { SILENT_RESPONDER } from '../responders.ts';
 
-const responder: Responder = {
-  ...NO_FLOW_CONTROL,
-  respond: () => {},
-  reject: () => {},
-  redirect: () => {},
-};
+const responder = SILENT_RESPONDER;
 const request: ReadRequest = { type: FrameType.LeaseKeepAlive, body: { id: 7n } };
 
 function read(id: number, receivedMs = 90): Read {

@@ -14,11 +14,11 @@ import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import {
   addUser,
   change,
-  entry,
   permissionOf,
   SECRET,
   userNow,
 } from '../../kvstore/auth/auth-requests.ts';
+import { entry } from '../../kvstore/entries.ts';
 import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
 
 /** A store whose reads take many steps, with keys `a00` to `c99`. Ann may read all of them. */

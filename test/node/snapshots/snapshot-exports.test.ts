@@ -17,11 +17,11 @@ import {
   SnapshotViews,
 } from '../../../src/node/snapshots/snapshot-views.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { account } from '../../kvstore/entries.ts';
 import { delOp, putOf, putOp, txnOf } from '../../kvstore/store-requests.ts';
 import { treeDelete, treePut } from '../../kvstore/v2/tree-requests.ts';
-import { account } from '../../kvstore/watch/watched-store.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { nextTick } from '../../wait.ts';
 import { clientOf } from '../admit/auth-fixture.ts';
 import { LoneMember } from '../lone-member.ts';
 
@@ -29,7 +29,8 @@ const QUOTA_BYTES = 1_000_000_000;
 const APPLIED = { index: 1, term: 1, configuration: { voters: [], outgoing: [], learners: [] } };
 
 /** A store with one endless snapshot after the other; reading a chunk takes a while. */
-function createExports(clock: ManualClock, chunkMs = 0, sizeBytes = 1_000) {
+function createExports(chunkMs = 0, sizeBytes = 1_000) {
+  const clock = new ManualClock();
   const open: SnapshotReader[] = [];
   const state = { isOpen: true, closedCount: 0, isFlushFailing: false };
   const fatal: unknown[] = [];
@@ -65,7 +66,7 @@ function createExports(clock: ManualClock, chunkMs = 0, sizeBytes = 1_000) {
     isOpen: () => state.isOpen,
     onFatal: (cause) => fatal.push(cause),
   });
-  return { exports, open, state, fatal, file };
+  return { clock, exports, open, state, fatal, file };
 }
 
 function createSink() {
@@ -88,7 +89,7 @@ async function settle(): Promise<void> {
 }
 
 t.test('at most SNAPSHOT_STREAMS_MAX backups are sent at once', async (t) => {
-  const { exports, state } = createExports(new ManualClock());
+  const { exports, state } = createExports();
   const { sink, told } = createSink();
   const running = Array.from({ length: SNAPSHOT_STREAMS_MAX }, () => exports.stream(sink));
   await t.rejects(exports.stream(createSink().sink), { code: ErrorCode.TooManyRequests });
@@ -98,8 +99,7 @@ t.test('at most SNAPSHOT_STREAMS_MAX backups are sent at once', async (t) => {
 });
 
 t.test('on a busy member a backup pauses 25 times as long as a chunk takes', async (t) => {
-  const clock = new ManualClock();
-  const { exports } = createExports(clock, 3);
+  const { clock, exports } = createExports(3);
   const { sink, told } = createSink();
   void exports.stream(sink);
   await settle();
@@ -113,8 +113,7 @@ t.test('on a busy member a backup pauses 25 times as long as a chunk takes', asy
 });
 
 t.test('a large backup pauses less, to finish in five minutes', async (t) => {
-  const clock = new ManualClock();
-  const { exports } = createExports(clock, 30, 1_000_000);
+  const { clock, exports } = createExports(30, 1_000_000);
   const { sink, told } = createSink();
   void exports.stream(sink);
   for (let chunkCount = 1; chunkCount < 5; chunkCount += 1) {
@@ -128,8 +127,7 @@ t.test('a large backup pauses less, to finish in five minutes', async (t) => {
 });
 
 t.test('a backup of any size leaves half of the time to other work', async (t) => {
-  const clock = new ManualClock();
-  const { exports } = createExports(clock, 30, 1_000_000_000);
+  const { clock, exports } = createExports(30, 1_000_000_000);
   const { sink, told } = createSink();
   void exports.stream(sink);
   await settle();
@@ -142,8 +140,7 @@ t.test('a backup of any size leaves half of the time to other work', async (t) =
 });
 
 t.test('a backup waits for a client that does not read', async (t) => {
-  const clock = new ManualClock();
-  const { exports } = createExports(clock);
+  const { clock, exports } = createExports();
   const { sink, told } = createSink();
   told.queuedBytes = SNAPSHOT_QUEUED_BYTES;
   void exports.stream(sink);
@@ -159,8 +156,7 @@ t.test('a backup waits for a client that does not read', async (t) => {
 });
 
 t.test('a backup ends when the client disconnects or the store closes', async (t) => {
-  const clock = new ManualClock();
-  const { exports, state } = createExports(clock);
+  const { clock, exports, state } = createExports();
   const gone = createSink();
   const left = exports.stream(gone.sink);
   await settle();
@@ -178,15 +174,14 @@ t.test('a backup ends when the client disconnects or the store closes', async (t
 });
 
 t.test('a failed flush for a snapshot is fatal', async (t) => {
-  const { exports, state, fatal } = createExports(new ManualClock());
+  const { exports, state, fatal } = createExports();
   state.isFlushFailing = true;
   await t.rejects(exports.stream(createSink().sink), { message: 'disk full' });
   t.match(fatal, [{ message: 'disk full' }]);
 });
 
 t.test('a stalled backup is aborted only when the file grows beyond the quota', async (t) => {
-  const clock = new ManualClock();
-  const { exports, state, file } = createExports(clock);
+  const { clock, exports, state, file } = createExports();
   const { sink, told } = createSink();
   told.queuedBytes = SNAPSHOT_QUEUED_BYTES;
   const failed = t.rejects(exports.stream(sink), {
@@ -209,8 +204,7 @@ t.test('a stalled backup is aborted only when the file grows beyond the quota', 
 });
 
 t.test('a file that is beyond the quota but does not grow aborts nothing', async (t) => {
-  const clock = new ManualClock();
-  const { exports, state, file } = createExports(clock);
+  const { clock, exports, state, file } = createExports();
   file.dbSizeBytes = 5 * QUOTA_BYTES;
   await exports.open(BACKUP_LIMITS);
   exports.tick();
@@ -220,8 +214,7 @@ t.test('a file that is beyond the quota but does not grow aborts nothing', async
 });
 
 t.test('unused space above the quota aborts a backup but not a peer snapshot', async (t) => {
-  const clock = new ManualClock();
-  const { exports, state, file } = createExports(clock);
+  const { clock, exports, state, file } = createExports();
   const backup = await exports.open(BACKUP_LIMITS);
   const peer = await exports.open(PEER_SNAPSHOT_LIMITS);
   for (let step = 0; step < 10; step += 1) {
@@ -245,8 +238,7 @@ t.test('unused space above the quota aborts a backup but not a peer snapshot', a
 });
 
 t.test('a backup pauses minimally while the file grows beyond the quota', async (t) => {
-  const clock = new ManualClock();
-  const { exports, file } = createExports(clock, 3);
+  const { clock, exports, file } = createExports(3);
   const { sink, told } = createSink();
   void exports.stream(sink);
   await settle();

@@ -4,8 +4,8 @@ import { renameSync, rmSync } from 'node:fs';
 import t from 'tap';
 import { ConflictKind } from '../../../include/node.ts';
 import { ClientCertificates } from '../../../include/tls.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { createAuthority } from '../../tls/authority.ts';
+import { until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
 t.setTimeout(280_000);
@@ -22,7 +22,7 @@ function tlsFor(address) {
 const standingOf = (cluster, id) => cluster.nodes.get(id).member.cluster.standing;
 
 async function conflictOf(cluster, id) {
-  while (standingOf(cluster, id).conflict === undefined) await nextTick();
+  await until(() => standingOf(cluster, id).conflict !== undefined);
   return standingOf(cluster, id).conflict;
 }
 
@@ -30,7 +30,7 @@ async function conflictOf(cluster, id) {
 async function addAt(cluster, place, more = {}) {
   const { added } = await cluster.client([0]).addMember({ ...place, isLearner: true });
   const { member } = await cluster.startNode(added[0], { place, ...more });
-  while (member.cluster.standing.isBehind) await nextTick();
+  await until(() => !member.cluster.standing.isBehind);
 }
 
 /** Stops all members and founds a second history. Returns the old directory of one member. */

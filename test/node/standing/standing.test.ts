@@ -27,7 +27,7 @@ import { createLmdbLocation, storeFileOf } from '../../../src/kvstore/lmdb/store
 import { openStore } from '../../../src/kvstore/store.ts';
 import { handleRead } from '../../../src/node/admit/handlers.ts';
 import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
 t.setTimeout(280_000);
@@ -40,10 +40,6 @@ const THIS_RELEASE = { protocolVersion: PROTOCOL_VERSION };
 const memberOf = (cluster, id) => cluster.nodes.get(id).member;
 const wipe = (cluster, id) => rmSync(cluster.directoryOf(id), { recursive: true });
 const read = async (cluster, id, key) => (await cluster.client([id]).get(key))?.value.toString();
-
-async function until(holds) {
-  while (!holds()) await nextTick();
-}
 
 async function stop(cluster, ...ids) {
   for (const id of ids) await cluster.stopNode(id);
@@ -72,9 +68,7 @@ function untilAdmitted(cluster, ids) {
 
 /** Grows a cluster to three members that all hold k=old. */
 async function grow(cluster) {
-  const client = cluster.client([0]);
-  await cluster.addVoter(client);
-  await cluster.addVoter(client);
+  const client = await cluster.growToThree();
   await client.put('k', 'old');
   for (const id of ALL) await read(cluster, id, 'k');
   await untilAdmitted(cluster, ALL);

@@ -11,7 +11,7 @@ import { readForceNewCluster } from '../../../src/commands/server/serve-config.t
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 import { openStore, type Store } from '../../../src/kvstore/store.ts';
 import { type NodeOptions, startNode } from '../../../src/node/node.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
 const BUMP = 1_000_000;
@@ -66,7 +66,7 @@ t.test('the bump follows the whole log, happens once, and reaches new members', 
   t.equal((await client.put('after', '')).revision, bumped + 1);
   const [own, joined] = [0, id].map((each) => cluster.nodes.get(each)!.member);
   const { index } = own!.store.applied();
-  while (joined!.isInstalling || joined!.store.applied().index < index) await nextTick();
+  await until(() => !joined!.isInstalling && joined!.store.applied().index >= index);
   t.equal(joined!.store.revision(), bumped + 1);
   t.equal(joined!.store.hash(), own!.store.hash());
 });

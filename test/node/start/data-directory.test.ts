@@ -4,13 +4,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { FaultKind, NodeFault, PROMISE_MS_MAX } from '../../../include/node.ts';
 import { type DataDirectory, openDataDirectory } from '../../../src/node/start/data-directory.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 const MODULE = pathToFileURL(
   resolve(import.meta.dirname, '../../../src/node/start/data-directory.ts'),
@@ -225,8 +225,7 @@ t.test('a lock held by another process holds until kill -9', async (t) => {
 
 t.test('a holder in another network namespace is detected by its socket file', async (t) => {
   // In a short path, since the other namespace binds it as such.
-  const path = fs.mkdtempSync(join(tmpdir(), 'kvorum-'));
-  t.teardown(() => fs.rmSync(path, { recursive: true }));
+  const path = temporaryDirectory(t);
   const server = createServer().listen(join(path, 'lock'));
   await once(server, 'listening');
   t.match(await refusal(path), { kind: FaultKind.DirectoryLocked });

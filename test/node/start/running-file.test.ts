@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import type { NodeOptions } from '../../../src/node/node.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { until } from '../../wait.ts';
 import { GrowingCluster } from '../growing-cluster.ts';
 
 /** Like kubeadm, this fails on anything but directories and regular files. */
@@ -47,7 +47,7 @@ t.test("a running member's copy has no vote until the others readmit it", async 
   const { member } = await putBack(saved);
   t.equal(member.raft.claim?.isRejoining, true, 'before it has met a peer');
   for (const id of [1, 2]) await cluster.startNode(id);
-  while (member.raft.claim?.isRejoining) await nextTick();
+  await until(() => !member.raft.claim?.isRejoining);
   t.equal(member.store.revision(), 3);
 });
 

@@ -16,12 +16,12 @@ import { applyCommand } from '../../../src/node/state-machine/apply-command.ts';
 import {
   addUser,
   change,
-  entry,
   guardedStore,
   nameOf,
   permissionOf,
   userNow,
 } from '../../kvstore/auth/auth-requests.ts';
+import { entry } from '../../kvstore/entries.ts';
 import { putOf } from '../../kvstore/store-requests.ts';
 import { treeDelete, treePut } from '../../kvstore/v2/tree-requests.ts';
 

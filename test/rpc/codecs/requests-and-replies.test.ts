@@ -1,7 +1,6 @@
 import t from 'tap';
 import { type CoreMessage, EntryType, MessageType } from '../../../include/node.ts';
 import {
-  ConnectionRole,
   ERROR_TEXT_BYTES_MAX,
   ErrorCode,
   FrameType,
@@ -20,6 +19,7 @@ import { decodeMessage, writeMessage } from '../../../src/rpc/codecs/raft.ts';
 import { decodeSnapshotBegin } from '../../../src/rpc/codecs/snapshot.ts';
 import { frameOf } from '../../../src/sim/faults/frames.ts';
 import { drawMessage } from '../generate.ts';
+import { CLIENT_HELLO } from '../raw-client.ts';
 import { SAMPLES } from '../samples.ts';
 
 const ROUND_TRIPS = 200;
@@ -72,13 +72,7 @@ for (const { name, type, draw, write, decode, isCutRefused } of SAMPLES) {
 }
 
 t.test('the magic and version of a HELLO are checked before its other fields', async (t) => {
-  const hello = {
-    version: PROTOCOL_VERSION,
-    role: ConnectionRole.Client,
-    clusterId: 0n,
-    nodeId: -1,
-    targetId: -1,
-  };
+  const hello = CLIENT_HELLO;
   const { body } = frameOf((writer) => writeHello(writer, hello));
   const foreign = Buffer.from(body);
   foreign[0] = 0;

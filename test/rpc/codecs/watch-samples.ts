@@ -25,7 +25,6 @@ export const WATCH_SAMPLES: readonly Sample<unknown>[] = [
     draw: drawBatch,
     write: writeWatchEvents,
     decode: decodeWatchEvents,
-    isCutRefused: true,
   }),
   sample<undefined>({
     name: 'WATCH_REPEAT',
@@ -35,7 +34,6 @@ export const WATCH_SAMPLES: readonly Sample<unknown>[] = [
     decode: (buffer, start, end) => {
       decodeWatchAgain(buffer, start, end, { revision: 1, events: [], isFragment: false });
     },
-    isCutRefused: true,
   }),
   sample({
     name: 'WATCH_NOTE',
@@ -43,7 +41,6 @@ export const WATCH_SAMPLES: readonly Sample<unknown>[] = [
     draw: drawCounter,
     write: writeWatchNote,
     decode: decodeWatchNote,
-    isCutRefused: true,
   }),
   sample({
     name: 'WATCH_CANCELLED',
@@ -51,7 +48,6 @@ export const WATCH_SAMPLES: readonly Sample<unknown>[] = [
     draw: drawCancellation,
     write: writeWatchCancelled,
     decode: decodeWatchCancelled,
-    isCutRefused: true,
   }),
   sample({
     name: 'V2_WAIT_RESULT',
@@ -59,6 +55,5 @@ export const WATCH_SAMPLES: readonly Sample<unknown>[] = [
     draw: drawV2Answer,
     write: writeV2WaitResult,
     decode: decodeV2WaitResult,
-    isCutRefused: true,
   }),
 ];

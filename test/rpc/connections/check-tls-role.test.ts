@@ -2,8 +2,7 @@
 
 import type { Duplex } from 'node:stream';
 import t from 'tap';
-import { NO_NODE } from '../../../include/node.ts';
-import { ConnectionRole, ERRORS, type Hello, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { ConnectionRole, ERRORS, type Hello } from '../../../include/rpc.ts';
 import { ClientCertificates, type TlsNodeSettings } from '../../../include/tls.ts';
 import { dial, openTcp } from '../../../src/rpc/connections/dial.ts';
 import { NODE_LIMITS } from '../../../src/rpc/connections/limits.ts';
@@ -12,6 +11,8 @@ import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
 import { openPortTls, PeerDialer } from '../../../src/tls/member-tls.ts';
 import { createAuthority } from '../../tls/authority.ts';
 import { KeptLog, openWay, Today } from '../../tls/port.ts';
+import { until } from '../../wait.ts';
+import { CLIENT_HELLO } from '../raw-client.ts';
 import { CLUSTER_ID, startServer } from '../test-server.ts';
 
 const authority = createAuthority(t.testdir({}));
@@ -23,13 +24,7 @@ const client = { ...server, ...trust, clientCertificates: ClientCertificates.Dem
 const peer = { ...server, ...trust };
 const machine = { clock: new Today(), log: new KeptLog() };
 
-const asClient: Hello = {
-  version: PROTOCOL_VERSION,
-  role: ConnectionRole.Client,
-  clusterId: CLUSTER_ID,
-  nodeId: NO_NODE,
-  targetId: NO_NODE,
-};
+const asClient: Hello = { ...CLIENT_HELLO, clusterId: CLUSTER_ID };
 const asPeer: Hello = { ...asClient, role: ConnectionRole.Peer, nodeId: 2, targetId: 1 };
 
 /** Sends HELLO. Resolves with `welcome` or the error name. */
@@ -140,8 +135,8 @@ t.test('a client certificate cannot pass as a member that is not known yet', asy
 });
 
 t.test('TLS to a plaintext port fails, and the server logs the reason', async (t) => {
-  const { port, lines, signal } = await startServer(t);
+  const { port, lines } = await startServer(t);
   t.equal(await greet(port, asClient, ways.nobody), 'Unreachable');
-  await signal.until(() => lines.length > 0);
+  await until(() => lines.length > 0);
   t.match(lines[0], { fields: { reason: /^this port does not use TLS/ } });
 });

@@ -13,6 +13,7 @@ import { Connection } from '../../../src/rpc/connections/connection.ts';
 import { CLIENT_LIMITS, type ConnectionLimits } from '../../../src/rpc/connections/limits.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
 import { bytesOf, writeStatus } from '../../../src/sim/faults/frames.ts';
+import { until } from '../../wait.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO, RawClient } from '../raw-client.ts';
 
@@ -127,7 +128,7 @@ t.test('no more than inflightMax requests are delivered at a time', async (t) =>
   };
   client.socket.write(requests(101));
   for (let answered = 0; answered < 101; ) {
-    while (open.length === 0) await turn();
+    await until(() => open.length !== 0);
     t.ok(open.length <= 4);
     answer(connection, open.shift()!);
     answered += 1;
@@ -161,7 +162,7 @@ t.test('a client with too much unread data is disconnected with SlowReader', asy
   connection.onFrame = (_connection, _type, id) => answer(connection, id, 6_000_000);
   client.socket.pause();
   client.socket.write(requests(1));
-  while (connection.queuedBytes === 0) await turn();
+  await until(() => connection.queuedBytes !== 0, { pause: turn });
   t.equal(connection.isClosed, false);
   client.socket.write(requests(1));
   connection.onFrame = (_connection, _type, id) => answer(connection, id, 9_000_000);
@@ -185,7 +186,7 @@ t.test('a stalled client is disconnected, but one that reads slowly is not', asy
   connection.tick();
   const queuedBytes = connection.queuedBytes;
   client.socket.resume();
-  while (connection.queuedBytes === queuedBytes) await turn();
+  await until(() => connection.queuedBytes !== queuedBytes, { pause: turn });
   client.socket.pause();
   for (let turns = 0; turns < 50; turns += 1) await turn();
   connection.tick();
@@ -204,12 +205,12 @@ t.test('a paused connection delivers no frames until it is resumed', async (t) =
     if (id === 2) connection.pause();
   };
   client.socket.write(requests(5));
-  while (handed.length < 2) await turn();
+  await until(() => handed.length >= 2);
   for (let turns = 0; turns < 20; turns += 1) await turn();
   t.strictSame(handed, [1, 2]);
   connection.resume();
   t.strictSame(handed, [1, 2], 'not from within the call');
-  while (handed.length < 5) await turn();
+  await until(() => handed.length >= 5);
 });
 
 t.test('a rejected request gets an ERROR, and the connection stays open', async (t) => {

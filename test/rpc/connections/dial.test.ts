@@ -9,6 +9,7 @@ import { dial } from '../../../src/rpc/connections/dial.ts';
 import { NODE_LIMITS } from '../../../src/rpc/connections/limits.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
 import { bytesOf, writeStatus } from '../../../src/sim/faults/frames.ts';
+import { listenOnLoopback } from '../../free-ports.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO } from '../raw-client.ts';
 import { startServer } from '../test-server.ts';
@@ -171,10 +172,8 @@ t.test('a server that disconnects after a line of input is reported as etcd', as
     socket.on('error', () => undefined);
     socket.on('data', (chunk: Buffer) => chunk.includes('\r\n') && socket.end());
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  t.teardown(() => server.close());
+  const port = await listenOnLoopback(t, server);
   const clock = createSystemClock();
-  const { port } = server.address() as { port: number };
   const options = { address: '127.0.0.1', port, hello: CLIENT_HELLO, limits: NODE_LIMITS, clock };
   const error = await new Promise((resolve) => {
     dial(

@@ -2,16 +2,11 @@ import t from 'tap';
 import { NO_NODE } from '../../../include/node.ts';
 import { ConnectionRole, ErrorCode, type Hello, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { checkHelloResponse, checkIncomingHello } from '../../../src/rpc/connections/handshake.ts';
+import { CLIENT_HELLO } from '../raw-client.ts';
 
 const CLUSTER = 0xfeed_0000_0000_0001n;
 const SELF = 1;
-const client: Hello = {
-  version: PROTOCOL_VERSION,
-  role: ConnectionRole.Client,
-  clusterId: 0n,
-  nodeId: NO_NODE,
-  targetId: NO_NODE,
-};
+const client = CLIENT_HELLO;
 const peer: Hello = {
   version: PROTOCOL_VERSION,
   role: ConnectionRole.Peer,

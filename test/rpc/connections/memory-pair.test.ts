@@ -15,7 +15,7 @@ import {
   ThreadConnections,
 } from '../../../src/rpc/connections/memory-pair.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
-import { nextTick } from '../../cluster/processes.ts';
+import { nextTick } from '../../wait.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO } from '../raw-client.ts';
 import { startServer } from '../test-server.ts';

@@ -18,7 +18,8 @@ import { writeHello } from '../../../src/rpc/codecs/connection.ts';
 import { CONNECTION_TICK_MS } from '../../../src/rpc/connections/limits.ts';
 import { PeerLink, type PeerLinkOptions } from '../../../src/rpc/connections/peer-link.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
-import { freePorts } from '../../free-ports.ts';
+import { freePorts, listenOnLoopback } from '../../free-ports.ts';
+import { until } from '../../wait.ts';
 import { drawMessage } from '../generate.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { RawClient } from '../raw-client.ts';
@@ -26,7 +27,6 @@ import {
   CLUSTER_ID,
   createTestLog,
   type LogLine,
-  Signal,
   startServer,
   type TestServer,
 } from '../test-server.ts';
@@ -36,7 +36,6 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 type TestLink = {
   readonly link: PeerLink;
   readonly clock: ManualClock;
-  readonly signal: Signal;
   /** 'online', or the reason for going offline. */
   readonly transitions: ('online' | CloseReason)[];
   readonly lines: LogLine[];
@@ -45,7 +44,6 @@ type TestLink = {
 /** Creates a link from node 2 to node 1. */
 function createLink(t: Test, port: number, options: Partial<PeerLinkOptions> = {}): TestLink {
   const clock = new ManualClock();
-  const signal = new Signal();
   const transitions: ('online' | CloseReason)[] = [];
   const lines: LogLine[] = [];
   const link = new PeerLink({
@@ -57,31 +55,32 @@ function createLink(t: Test, port: number, options: Partial<PeerLinkOptions> = {
     clock,
     random: createRandom(1),
     flushQueue: new FlushQueue(clock),
-    log: createTestLog(lines, signal),
+    log: createTestLog(lines),
     onMessage: () => {},
     onRejected: () => {},
     onOnline: () => {
       transitions.push('online');
-      signal.fire();
     },
     onOffline: (_peerId, reason) => {
       transitions.push(reason);
-      signal.fire();
     },
     ...options,
   });
   t.teardown(() => link.close());
-  return { link, clock, signal, transitions, lines };
+  return { link, clock, transitions, lines };
 }
+
+/** Resolves in the iteration in which a link goes online, before its first PING is answered. */
+const untilOnline = (link: PeerLink) => until(() => link.isOnline, { pause: turn });
 
 /** Creates a link and brings it online, with a round trip of 3 ms. */
 async function openLink(t: Test, port: number): Promise<TestLink> {
   const made = createLink(t, port);
-  const { link, clock, signal } = made;
+  const { link, clock } = made;
   link.start();
-  await signal.until(() => link.isOnline);
+  await untilOnline(link);
   clock.advance(3);
-  while (link.roundTripMicros === 0) await turn();
+  await until(() => link.roundTripMicros !== 0);
   return made;
 }
 
@@ -89,15 +88,15 @@ const vote = { ...drawMessage(createRandom(1), MessageType.Vote), from: 2, to: 1
 
 t.test('a link goes online, and its messages arrive in order', async (t) => {
   const server = await startServer(t);
-  const { link, signal, transitions } = createLink(t, server.port);
+  const { link, transitions } = createLink(t, server.port);
   t.equal(link.send(vote), false, 'dropped before it is online');
   t.equal(link.droppedCount, 1);
   link.start();
-  await signal.until(() => link.isOnline);
+  await untilOnline(link);
   t.strictSame(transitions, ['online']);
   t.strictSame(server.peers, [2]);
   for (let context = 0; context < 100; context += 1) t.ok(link.send({ ...vote, context }));
-  await server.signal.until(() => server.messages.length === 100);
+  await until(() => server.messages.length === 100);
   t.strictSame(
     server.messages.map(({ context }) => context),
     Array.from({ length: 100 }, (_, slot) => slot),
@@ -111,7 +110,7 @@ t.test('the round trip is measured on the clock of the sender, and smoothed', as
   t.equal(link.roundTripSmoothedMicros, 3_000);
   clock.advance(CONNECTION_TICK_MS - 3);
   clock.advance(11);
-  while (link.roundTripMicros === 3_000) await turn();
+  await until(() => link.roundTripMicros !== 3_000);
   t.equal(link.roundTripMicros, 11_000);
   t.equal(link.roundTripSmoothedMicros, 4_000);
 });
@@ -125,13 +124,13 @@ t.test('a busy link delays its PING until the next message, one tick at most', a
   clock.advance(5);
   link.send(vote);
   clock.advance(7);
-  while (link.roundTripMicros === 3_000) await turn();
+  await until(() => link.roundTripMicros !== 3_000);
   t.equal(link.roundTripMicros, 7_000, 'the PING is sent with the message');
 
   clock.advance(CONNECTION_TICK_MS);
   clock.advance(CONNECTION_TICK_MS - 12);
   clock.advance(2);
-  while (link.roundTripMicros === 7_000) await turn();
+  await until(() => link.roundTripMicros !== 7_000);
   t.equal(link.roundTripMicros, 2_000, 'no message came');
 });
 
@@ -139,15 +138,15 @@ t.test(
   'an absent peer is redialed with exponential backoff, and causes one warning when overdue',
   async (t) => {
     const [port = 0] = await freePorts(1);
-    const { link, clock, signal, lines, transitions } = createLink(t, port);
+    const { link, clock, lines, transitions } = createLink(t, port);
     link.start();
-    await signal.until(() => lines.length === 1);
+    await until(() => lines.length === 1);
     t.match(lines, [{ level: 'info', event: 'peer not there yet', fields: { peer: 1 } }]);
     t.match(lines[0]?.fields?.reason, 'connection refused');
     let pauseMs = RECONNECT_MIN_MS;
     for (let attempt = 0; attempt < 9; attempt += 1) {
       // During a dial, its timeout is the only one-shot timer.
-      while (clock.nextOnceMs - clock.nowMs() >= PEER_SILENCE_MAX_MS) await turn();
+      await until(() => clock.nextOnceMs - clock.nowMs() < PEER_SILENCE_MAX_MS);
       const waitMs = clock.nextOnceMs - clock.nowMs();
       t.ok(waitMs >= pauseMs / 2 && waitMs <= pauseMs + 1, `${waitMs} of ${pauseMs} ms`);
       clock.advance(waitMs);
@@ -155,10 +154,10 @@ t.test(
     }
     t.equal(lines.length, 1);
     clock.advance(PEER_ARRIVAL_MAX_MS);
-    await signal.until(() => lines.length > 1);
+    await until(() => lines.length > 1);
     t.match(lines[1], { level: 'warn', event: 'peer cannot be reached', fields: { peer: 1 } });
     for (let attempt = 0; attempt < 3; attempt += 1) {
-      while (clock.nextOnceMs - clock.nowMs() >= PEER_SILENCE_MAX_MS) await turn();
+      await until(() => clock.nextOnceMs - clock.nowMs() < PEER_SILENCE_MAX_MS);
       clock.advance(clock.nextOnceMs - clock.nowMs());
     }
     t.equal(lines.length, 2);
@@ -168,11 +167,11 @@ t.test(
 
 t.test('a lost peer is reported once, and reconnected when it returns', async (t) => {
   const server = await startServer(t);
-  const { link, clock, signal, transitions, lines } = createLink(t, server.port);
+  const { link, clock, transitions, lines } = createLink(t, server.port);
   link.start();
-  await signal.until(() => link.isOnline);
+  await untilOnline(link);
   const closed = server.server.close();
-  await signal.until(() => transitions.length === 2);
+  await until(() => transitions.length === 2);
   t.strictSame(transitions, ['online', CloseReason.Refused]);
   t.equal(link.isOnline, false);
   t.equal(link.send(vote), false);
@@ -191,21 +190,21 @@ t.test('a lost peer is reported once, and reconnected when it returns', async (t
     'the loss is logged once',
   );
   t.ok(link.send(vote));
-  await again.signal.until(() => again.messages.length === 1);
+  await until(() => again.messages.length === 1);
 });
 
 t.test('wake() dials a long-absent peer immediately', async (t) => {
   const [port = 0] = await freePorts(1);
-  const { link, clock, signal, lines } = createLink(t, port);
+  const { link, clock, lines } = createLink(t, port);
   link.start();
-  await signal.until(() => lines.length === 1);
+  await until(() => lines.length === 1);
   for (let round = 0; round < 30; round += 1) {
     clock.advance(RECONNECT_MAX_MS);
     await turn();
   }
   await startServer(t, { port });
   link.wake();
-  await signal.until(() => link.isOnline);
+  await untilOnline(link);
   t.pass('without any time passing');
 });
 
@@ -216,32 +215,29 @@ t.test('wake() replaces a hanging dial, but not a fresh one', async (t) => {
     socket.on('error', () => {});
     t.teardown(() => socket.destroy());
   });
-  await new Promise<void>((resolve) => hanging.listen(0, '127.0.0.1', resolve));
-  t.teardown(() => hanging.close());
-  const address = hanging.address();
-  const port = address !== null && typeof address === 'object' ? address.port : 0;
+  const port = await listenOnLoopback(t, hanging);
   const { link, clock } = createLink(t, port);
   link.start();
-  while (accepted < 1) await turn();
+  await until(() => accepted >= 1);
   link.wake();
   for (let turns = 0; turns < 20; turns += 1) await turn();
   t.equal(accepted, 1, 'a fresh attempt is left alone');
   clock.advance(RECONNECT_MIN_MS);
   link.wake();
-  while (accepted < 2) await turn();
+  await until(() => accepted >= 2);
   t.equal(clock.alarmCount, 2, 'the ticker and the timeout of the new attempt');
 });
 
 t.test('wake() pings the peer of a link that is online', async (t) => {
   const server = await startServer(t);
-  const { link, clock, signal } = createLink(t, server.port);
+  const { link, clock } = createLink(t, server.port);
   link.start();
-  await signal.until(() => link.isOnline);
+  await untilOnline(link);
   clock.advance(1);
-  while (link.roundTripMicros === 0) await turn();
+  await until(() => link.roundTripMicros !== 0);
   link.wake();
   clock.advance(2);
-  while (link.roundTripMicros === 1_000) await turn();
+  await until(() => link.roundTripMicros !== 1_000);
   t.equal(link.roundTripMicros, 2_000);
 });
 
@@ -255,15 +251,12 @@ t.test('a link skips its backoff when its restarted peer dials in', async (t) =>
   const there = createLink(t, port, { clock, random, selfId: 1, peerId: 2 });
   links.push(there.link);
   there.link.start();
-  await there.signal.until(() => there.lines.length === 1);
+  await until(() => there.lines.length === 1);
 
   await startServer(t, { port, nodeId: 2 });
   const back = createLink(t, first.port, { clock });
   back.link.start();
-  await Promise.all([
-    back.signal.until(() => back.link.isOnline),
-    there.signal.until(() => there.link.isOnline),
-  ]);
+  await Promise.all([until(() => back.link.isOnline), until(() => there.link.isOnline)]);
   t.ok(there.link.isOnline);
 });
 
@@ -288,9 +281,9 @@ async function startMute(t: Test): Promise<{ port: number; clients: RawClient[] 
 
 t.test('a peer that ignores PINGs is disconnected at the silence limit', async (t) => {
   const { port } = await startMute(t);
-  const { link, clock, signal, transitions } = createLink(t, port);
+  const { link, clock, transitions } = createLink(t, port);
   link.start();
-  await signal.until(() => link.isOnline);
+  await untilOnline(link);
   // The first tick only clears the activity of the HELLO.
   clock.advance(PEER_SILENCE_MAX_MS);
   t.strictSame(transitions, ['online']);
@@ -301,11 +294,11 @@ t.test('a peer that ignores PINGs is disconnected at the silence limit', async (
 t.test('peerReadMs and peerWriteMs set when a peer is disconnected', async (t) => {
   const { port, clients } = await startMute(t);
   const cutAfter = async (limits: Partial<Limits>, isFilled: boolean): Promise<number> => {
-    const { link, clock, signal, transitions } = createLink(t, port, {
+    const { link, clock, transitions } = createLink(t, port, {
       limits: { ...LIMITS, ...limits },
     });
     link.start();
-    await signal.until(() => link.isOnline);
+    await untilOnline(link);
     clients.at(-1)?.socket.pause();
     const data = Buffer.alloc(8 * 1024 * 1024);
     const entries = [{ index: 1, term: 1, type: 1 as const, data }];
@@ -328,9 +321,9 @@ t.test('peerReadMs and peerWriteMs set when a peer is disconnected', async (t) =
 
 t.test('a peer that does not read is disconnected at the queue limit', async (t) => {
   const { port, clients } = await startMute(t);
-  const { link, signal, transitions } = createLink(t, port);
+  const { link, transitions } = createLink(t, port);
   link.start();
-  await signal.until(() => link.isOnline);
+  await untilOnline(link);
   clients[0]?.socket.pause();
   const data = Buffer.alloc(1024 * 1024);
   const entries = [{ index: 1, term: 1, type: 1 as const, data }];
@@ -356,11 +349,11 @@ const refusals: readonly (readonly [string, Partial<PeerLinkOptions>, ErrorCode]
 for (const [name, options, code] of refusals) {
   t.test(`a peer ${name} never goes online, and the log says why`, async (t) => {
     const server: TestServer = await startServer(t);
-    const { link, signal, lines, transitions } = createLink(t, server.port, options);
+    const { link, lines, transitions } = createLink(t, server.port, options);
     link.start();
-    await signal.until(() => lines.length > 0);
+    await until(() => lines.length > 0);
     t.match(lines, [{ event: 'peer cannot be reached' }]);
-    await server.signal.until(() => server.lines.length > 0);
+    await until(() => server.lines.length > 0);
     t.match(server.lines[0]?.fields?.reason, lines[0]?.fields?.reason as string);
     t.strictSame(transitions, []);
     t.equal(server.lines[0]?.fields?.cause, ERRORS.get(code)?.name);
@@ -369,14 +362,14 @@ for (const [name, options, code] of refusals) {
 
 t.test('a closed link calls no callbacks and stops dialing', async (t) => {
   const server = await startServer(t);
-  const { link, clock, signal, transitions } = createLink(t, server.port);
+  const { link, clock, transitions } = createLink(t, server.port);
   link.start();
-  await signal.until(() => link.isOnline);
+  await untilOnline(link);
   link.close();
   link.wake();
   link.flush();
   t.equal(link.send(vote), false);
-  await server.signal.until(() => server.losses.length === 1);
+  await until(() => server.losses.length === 1);
   t.strictSame(transitions, ['online']);
   t.equal(clock.alarmCount, 0);
 });

@@ -3,31 +3,17 @@ import { connect, createServer } from 'node:net';
 import { PassThrough } from 'node:stream';
 import t from 'tap';
 import { isDirect, readSocket } from '../../../src/rpc/connections/read-socket.ts';
+import { until } from '../../wait.ts';
 import { openPair } from './socket-pair.ts';
 
 /** Collects the chunks read, and lets a test wait for a number of bytes. */
-function gather(): {
-  readonly chunks: Buffer[];
-  readonly take: (chunk: Buffer) => void;
-  readonly until: (byteCount: number) => Promise<Buffer>;
-} {
+function gather() {
   const chunks: Buffer[] = [];
-  let wake = (): void => {};
-  return {
-    chunks,
-    take: (chunk) => {
-      chunks.push(chunk);
-      wake();
-    },
-    until: async (byteCount) => {
-      while (Buffer.concat(chunks).length < byteCount) {
-        await new Promise<void>((resolve) => {
-          wake = resolve;
-        });
-      }
-      return Buffer.concat(chunks);
-    },
+  const gathered = async (byteCount: number): Promise<Buffer> => {
+    await until(() => Buffer.concat(chunks).length >= byteCount);
+    return Buffer.concat(chunks);
   };
+  return { chunks, take: (chunk: Buffer) => void chunks.push(chunk), gathered };
 }
 
 const CHANGED = "Node's socket internals have changed: update src/rpc/connections/read-socket.ts";
@@ -35,25 +21,25 @@ const CHANGED = "Node's socket internals have changed: update src/rpc/connection
 t.test('this Node version supports reading into the shared buffer', async (t) => {
   t.ok(isDirect, CHANGED);
   const [near, far] = await openPair(t);
-  const { take, until } = gather();
+  const { take, gathered } = gather();
   readSocket(far, take);
   t.equal(far.listenerCount('data'), 0, CHANGED);
   const emitted = once(far, 'data').then(() => 'a data event');
   near.write('direct');
-  t.equal(String(await Promise.race([until(6), emitted])), 'direct', CHANGED);
+  t.equal(String(await Promise.race([gathered(6), emitted])), 'direct', CHANGED);
 });
 
 t.test('both ends read all bytes, and later reads leave earlier chunks intact', async (t) => {
   const sent = Buffer.alloc(300_000);
   for (let at = 0; at < sent.length; at += 4) sent.writeUInt32BE(at, at);
   for (const [reader, writer] of [await openPair(t), (await openPair(t)).toReversed()]) {
-    const { take, chunks, until } = gather();
+    const { take, chunks, gathered } = gather();
     readSocket(reader!, take);
     const ended = once(reader!, 'end');
     writer!.write(sent.subarray(0, 100));
-    await until(100);
+    await gathered(100);
     writer!.end(sent.subarray(100));
-    t.ok((await until(sent.length)).equals(sent));
+    t.ok((await gathered(sent.length)).equals(sent));
     t.ok(chunks[0]!.equals(sent.subarray(0, 100)), 'later reads do not change it');
     await ended;
     t.equal(reader!.bytesRead, sent.length);
@@ -65,15 +51,15 @@ t.test('reading can start while a socket is still connecting', async (t) => {
   t.teardown(() => server.close());
   await once(server, 'listening');
   const address = server.address();
-  const { take, until } = gather();
+  const { take, gathered } = gather();
   const port = typeof address === 'object' ? (address?.port ?? 0) : 0;
   readSocket(connect(port, 'localhost'), take);
-  t.equal(String(await until(5)), 'hello');
+  t.equal(String(await gathered(5)), 'hello');
 });
 
 t.test('a paused socket reads nothing until it is resumed', async (t) => {
   const [near, far] = await openPair(t);
-  const { chunks, take, until } = gather();
+  const { chunks, take, gathered } = gather();
   readSocket(far, take);
   far.pause();
   const other = gather();
@@ -81,18 +67,18 @@ t.test('a paused socket reads nothing until it is resumed', async (t) => {
   near.write('first');
   // The response is sent after the other end's data, and is therefore read later.
   far.write('answer');
-  await other.until(6);
+  await other.gathered(6);
   t.same(chunks, []);
   far.resume();
-  t.equal(String(await until(5)), 'first');
+  t.equal(String(await gathered(5)), 'first');
 });
 
 t.test('after direct reading stops, chunks arrive as data events', async (t) => {
   const [near, far] = await openPair(t);
-  const { chunks, take, until } = gather();
+  const { chunks, take, gathered } = gather();
   const giveBack = readSocket(far, take);
   near.write('one');
-  await until(3);
+  await gathered(3);
   giveBack();
   const data = once(far, 'data');
   near.write('two');
@@ -106,16 +92,16 @@ t.test('an existing data listener still receives chunks', async (t) => {
   far.on('data', first.take);
   readSocket(far, second.take);
   near.write('both');
-  t.equal(String(await first.until(4)), 'both');
-  t.equal(String(await second.until(4)), 'both');
+  t.equal(String(await first.gathered(4)), 'both');
+  t.equal(String(await second.gathered(4)), 'both');
 });
 
 t.test('a stream that is not a socket is read through data events', async (t) => {
   const stream = new PassThrough();
-  const { chunks, take, until } = gather();
+  const { chunks, take, gathered } = gather();
   const giveBack = readSocket(stream, take);
   stream.write('one');
-  t.equal(String(await until(3)), 'one');
+  t.equal(String(await gathered(3)), 'one');
   giveBack();
   t.equal(stream.listenerCount('data'), 0);
   t.equal(chunks.length, 1);

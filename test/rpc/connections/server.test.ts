@@ -27,6 +27,7 @@ import { REJECTIONS_LOG_MS } from '../../../src/rpc/connections/rejection-log.ts
 import { listen } from '../../../src/rpc/connections/server.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
 import { bytesOf, writeStatus } from '../../../src/sim/faults/frames.ts';
+import { until } from '../../wait.ts';
 import { drawMessage } from '../generate.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { CLIENT_HELLO, RawClient } from '../raw-client.ts';
@@ -90,14 +91,14 @@ const badOpenings: readonly (readonly [string, Buffer, ErrorCode])[] = [
 ];
 for (const [name, bytes, code] of badOpenings) {
   t.test(`only a connection that ${name} is closed, with the reason`, async (t) => {
-    const { port, clock, signal, lines, clients } = await startServer(t);
+    const { port, clock, lines, clients } = await startServer(t);
     const beside = await RawClient.greet(port);
     const badClient = await RawClient.connect(port);
     badClient.socket.write(bytes);
     await badClient.closed;
     t.equal(badClient.lastError?.code, code);
     t.equal(badClient.frames.length, 1);
-    await signal.until(() => lines.length > 0);
+    await until(() => lines.length > 0);
     t.match(lines, [{ event: 'connection refused', fields: { count: 1 } }]);
 
     clients[0]!.onFrame = (connection, _type, id) => {
@@ -115,7 +116,7 @@ for (const [name, bytes, code] of badOpenings) {
 t.test('a connection without HELLO is closed at the timeout, not before', async (t) => {
   const { port, clock, server } = await startServer(t);
   const silent = await RawClient.connect(port);
-  while (server.connectionCount === 0) await new Promise(setImmediate);
+  await until(() => server.connectionCount !== 0);
   clock.advance(HELLO_TIMEOUT_MS - 1);
   await new Promise(setImmediate);
   t.equal(silent.frames.length, 0);
@@ -134,16 +135,16 @@ t.test('an idle client stays connected after its HELLO', async (t) => {
 
 t.test('a client above the limit is rejected until another one leaves', async (t) => {
   const connectionsMax = { inAll: 2, perAddress: 9 };
-  const { port, server, signal, lines } = await startServer(t, { connectionsMax });
+  const { port, server, lines } = await startServer(t, { connectionsMax });
   const first = await RawClient.greet(port);
   const second = await RawClient.greet(port);
   const third = await RawClient.greet(port);
   await third.closed;
   t.equal(third.lastError?.code, ErrorCode.TooManyConnections);
-  await signal.until(() => lines.length > 0);
+  await until(() => lines.length > 0);
   t.match(lines[0]?.fields, { cause: 'TooManyConnections' });
   await first.close();
-  while (server.connectionCount > 1) await new Promise(setImmediate);
+  await until(() => server.connectionCount <= 1);
   const fourth = await RawClient.greet(port);
   await Promise.all([second.close(), fourth.close()]);
 });
@@ -161,32 +162,32 @@ t.test('the per-address limit applies even below the total limit', async (t) => 
 
 t.test('a peer is accepted when the client limit is reached', async (t) => {
   const connectionsMax = { inAll: 1, perAddress: 1 };
-  const { port, peers, signal } = await startServer(t, { connectionsMax });
+  const { port, peers } = await startServer(t, { connectionsMax });
   const client = await RawClient.greet(port);
   const peer = await RawClient.greet(port, PEER_HELLO);
-  await signal.until(() => peers.length === 1);
+  await until(() => peers.length === 1);
   await Promise.all([client.close(), peer.close()]);
 });
 
 t.test('rejections are logged once per cause and period, with their count', async (t) => {
-  const { port, clock, signal, lines, server } = await startServer(t);
+  const { port, clock, lines, server } = await startServer(t);
   const refuse = async (): Promise<void> => {
     const badClient = await RawClient.connect(port);
     badClient.socket.write(http);
     await badClient.closed;
-    while (server.connectionCount > 0) await new Promise(setImmediate);
+    await until(() => server.connectionCount <= 0);
   };
   for (let count = 0; count < 4; count += 1) await refuse();
-  await signal.until(() => lines.length > 0);
+  await until(() => lines.length > 0);
   t.equal(lines.length, 1);
   clock.advance(REJECTIONS_LOG_MS);
   await refuse();
-  await signal.until(() => lines.length > 1);
+  await until(() => lines.length > 1);
   t.match(lines[1]?.fields, { cause: 'FrameTooLong', count: 4 });
 });
 
 t.test('messages of a peer arrive in order', async (t) => {
-  const { port, signal, peers, messages } = await startServer(t);
+  const { port, peers, messages } = await startServer(t);
   const peer = await RawClient.greet(port, PEER_HELLO);
   t.strictSame(peers, [2]);
   const random = createRandom(1);
@@ -195,7 +196,7 @@ t.test('messages of a peer arrive in order', async (t) => {
   peer.write((writer) => {
     for (const message of sent) writeMessage(writer, message);
   });
-  await signal.until(() => messages.length === sent.length);
+  await until(() => messages.length === sent.length);
   t.strictSame(messages, sent);
   await peer.close();
 });
@@ -214,7 +215,7 @@ t.test('a message can be sent over the connection that the peer opened', async (
 
 t.test('only the removed peer is disconnected, with MemberRemoved', async (t) => {
   const removed = new Set<number>();
-  const { port, server, signal, losses } = await startServer(t, {
+  const { port, server, losses } = await startServer(t, {
     wasRemoved: (id) => removed.has(id),
   });
   const stays = await RawClient.greet(port, PEER_HELLO);
@@ -223,9 +224,9 @@ t.test('only the removed peer is disconnected, with MemberRemoved', async (t) =>
   server.dropRemoved();
   await goes.closed;
   t.equal(goes.lastError?.code, ErrorCode.MemberRemoved);
-  await signal.until(() => losses.length > 0);
+  await until(() => losses.length > 0);
   t.match(losses, [{ nodeId: 3 }]);
-  while (server.connectionCount > 1) await new Promise(setImmediate);
+  await until(() => server.connectionCount <= 1);
   t.equal(stays.socket.closed, false);
   await stays.close();
 });
@@ -236,33 +237,33 @@ const impostors = [
 ] as const;
 for (const [name, ends] of impostors) {
   t.test(`a peer that sends a message ${name} is disconnected`, async (t) => {
-    const { port, signal, messages, losses } = await startServer(t);
+    const { port, messages, losses } = await startServer(t);
     const peer = await RawClient.greet(port, PEER_HELLO);
     const message = { ...drawMessage(createRandom(2), MessageType.Vote), ...ends };
     peer.write((writer) => writeMessage(writer, message));
     await peer.closed;
     t.equal(peer.lastError?.code, ErrorCode.FrameMalformed);
-    await signal.until(() => losses.length > 0);
+    await until(() => losses.length > 0);
     t.match(losses, [{ nodeId: 2, reason: CloseReason.Protocol }]);
     t.equal(messages.length, 0);
   });
 }
 
 t.test('a peer that closes or resets its connection is reported as lost', async (t) => {
-  const { port, signal, losses } = await startServer(t);
+  const { port, losses } = await startServer(t);
   const polite = await RawClient.greet(port, PEER_HELLO);
   polite.socket.end();
-  await signal.until(() => losses.length === 1);
+  await until(() => losses.length === 1);
   t.match(losses[0], { nodeId: 2, reason: CloseReason.Remote });
   const killed = await RawClient.greet(port, { ...PEER_HELLO, nodeId: 3 });
   killed.socket.resetAndDestroy();
-  await signal.until(() => losses.length === 2);
+  await until(() => losses.length === 2);
   t.match(losses[1], { nodeId: 3, reason: CloseReason.Lost, error: KvorumError });
 });
 
 for (const role of [ConnectionRole.Peer, ConnectionRole.Snapshot]) {
   t.test(`a duplicate peer connection is rejected (role ${role})`, async (t) => {
-    const { port, signal, losses, peers, server } = await startServer(t);
+    const { port, losses, peers, server } = await startServer(t);
     const hello = { ...PEER_HELLO, role };
     const older = await RawClient.greet(port, hello);
     const claim = await RawClient.greet(port, hello);
@@ -273,11 +274,11 @@ for (const role of [ConnectionRole.Peer, ConnectionRole.Snapshot]) {
     older.write((writer) => writePong(writer, 0, 0));
     t.strictSame(losses, []);
     await older.close();
-    while (server.connectionCount > 0) await new Promise(setImmediate);
+    await until(() => server.connectionCount <= 0);
     const newer = await RawClient.greet(port, hello);
     t.equal(newer.lastError, undefined, 'accepted once the older connection has closed');
     if (role === ConnectionRole.Peer) {
-      await signal.until(() => peers.length === 2);
+      await until(() => peers.length === 2);
       t.equal(losses.length, 1);
     }
     await newer.close();
@@ -285,12 +286,12 @@ for (const role of [ConnectionRole.Peer, ConnectionRole.Snapshot]) {
 }
 
 t.test('a PONG from a peer is not delivered as a message', async (t) => {
-  const { port, signal, messages } = await startServer(t);
+  const { port, messages } = await startServer(t);
   const peer = await RawClient.greet(port, PEER_HELLO);
   peer.write((writer) => writePong(writer, 0, 0));
   const message = { ...drawMessage(createRandom(3), MessageType.Vote), from: 2, to: 1 };
   peer.write((writer) => writeMessage(writer, message));
-  await signal.until(() => messages.length > 0);
+  await until(() => messages.length > 0);
   t.strictSame(messages, [message]);
   await peer.close();
 });
@@ -312,7 +313,7 @@ t.test('non-member peers are limited, and do not lock out members', async (t) =>
 });
 
 t.test('a silent peer is disconnected at the limit, but an active one is not', async (t) => {
-  const { port, clock, signal, losses } = await startServer(t);
+  const { port, clock, losses } = await startServer(t);
   const silent = await RawClient.greet(port, PEER_HELLO);
   const talking = await RawClient.greet(port, { ...PEER_HELLO, nodeId: 3 });
   const ticks = PEER_SILENCE_MAX_MS / CONNECTION_TICK_MS;
@@ -324,7 +325,7 @@ t.test('a silent peer is disconnected at the limit, but an active one is not', a
   }
   // The first tick only clears the activity of the HELLO.
   clock.advance(CONNECTION_TICK_MS);
-  await signal.until(() => losses.length > 0);
+  await until(() => losses.length > 0);
   t.match(losses, [{ nodeId: 2, reason: CloseReason.Silence }]);
   await silent.closed;
   await talking.close();
@@ -388,5 +389,5 @@ t.test('connections that send random bytes are closed without a crash', async (t
     badClient.socket.end(noise.subarray(cut));
     if (!badClient.socket.destroyed) await once(badClient.socket, 'close');
   }
-  while (server.connectionCount > 0) await new Promise(setImmediate);
+  await until(() => server.connectionCount <= 0);
 });

@@ -23,9 +23,10 @@ import { createMemoryPair } from '../../../src/rpc/connections/memory-pair.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
 import { receiveSnapshot, type SnapshotReceiver } from '../../../src/rpc/snapshots/receiver.ts';
 import { sendSnapshot } from '../../../src/rpc/snapshots/sender.ts';
+import { until } from '../../wait.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { RawClient } from '../raw-client.ts';
-import { CLUSTER_ID, Signal, startServer, type TestServer } from '../test-server.ts';
+import { CLUSTER_ID, startServer, type TestServer } from '../test-server.ts';
 
 const META: SnapshotMeta = {
   index: 1_234_567,
@@ -54,23 +55,21 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 async function startReceiver(
   t: Test,
   overrides: Partial<SnapshotReceiver> = {},
-): Promise<{ server: TestServer; received: Received; signal: Signal }> {
+): Promise<{ server: TestServer; received: Received }> {
   const received: Received = { metas: [], chunks: [], totals: [], failures: [] };
-  const signal = new Signal();
   const receiver: SnapshotReceiver = {
     onBegin: (meta) => void received.metas.push(meta),
     onChunk: (chunk) => void received.chunks.push(chunk),
     onEnd: (totals) => void received.totals.push(totals),
     onFailed: (error) => {
       received.failures.push(error);
-      signal.fire();
     },
     ...overrides,
   };
   const server = await startServer(t, {
     onSnapshot: (connection) => receiveSnapshot(connection, receiver),
   });
-  return { server, received, signal };
+  return { server, received };
 }
 
 /** Sends chunks to a server, and counts how many the sender requested. */
@@ -174,7 +173,7 @@ t.test('the sender gets its reply only after the receiver has finished', async (
   const sent = send(server.port, () => undefined).then(() => {
     isAnswered = true;
   });
-  while (!isEnding) await turn();
+  await until(() => isEnding);
   for (let turns = 0; turns < 30; turns += 1) await turn();
   t.equal(isAnswered, false);
   release();
@@ -203,7 +202,7 @@ for (const [name, overrides] of refusals) {
 }
 
 t.test('a failing source aborts the stream on both sides', async (t) => {
-  const { server, received, signal } = await startReceiver(t);
+  const { server, received } = await startReceiver(t);
   const source = new Error('the store is gone');
   let asked = 0;
   const sent = send(server.port, async () => {
@@ -213,13 +212,13 @@ t.test('a failing source aborts the stream on both sides', async (t) => {
     return Buffer.from('chunk');
   });
   await t.rejects(sent, source);
-  await signal.until(() => received.failures.length > 0);
+  await until(() => received.failures.length > 0);
   t.match(received.failures, [{ code: ErrorCode.ConnectionLost }]);
   t.equal(received.totals.length, 0);
 });
 
 t.test('the abort signal fails the stream on both sides', async (t) => {
-  const { server, received, signal } = await startReceiver(t);
+  const { server, received } = await startReceiver(t);
   const abort = new AbortController();
   const sent = send(
     server.port,
@@ -231,7 +230,7 @@ t.test('the abort signal fails the stream on both sides', async (t) => {
     { signal: abort.signal },
   );
   await t.rejects(sent, { code: ErrorCode.SnapshotFailed });
-  await signal.until(() => received.failures.length > 0);
+  await until(() => received.failures.length > 0);
 });
 
 t.test('a stream that is already aborted never begins', async (t) => {
@@ -260,7 +259,7 @@ t.test('a sender that falls silent fails the stream', async (t) => {
   const { server, received } = await startReceiver(t);
   const sender = await RawClient.greet(server.port, HELLO);
   sender.write((writer) => writeSnapshotBegin(writer, 1, META));
-  while (received.metas.length === 0) await turn();
+  await until(() => received.metas.length !== 0);
   server.clock.advance(SNAPSHOT_SILENCE_MAX_MS);
   t.equal(received.failures.length, 0);
   server.clock.advance(CONNECTION_TICK_MS);
@@ -278,7 +277,7 @@ t.test('a receiver that never replies fails the stream', async (t) => {
   });
   const clock = new ManualClock();
   const sent = send(server.port, () => undefined, { clock });
-  while (!isEnding) await turn();
+  await until(() => isEnding);
   clock.advance(SNAPSHOT_SILENCE_MAX_MS);
   await t.rejects(sent, { code: ErrorCode.SnapshotFailed });
 });
@@ -290,7 +289,6 @@ t.test('the sender pings the receiver while it waits for the final reply', async
     },
   });
   const types: number[] = [];
-  const signal = new Signal();
   const clock = new ManualClock();
   const abort = new AbortController();
   const sent = send(server.port, () => undefined, {
@@ -301,15 +299,14 @@ t.test('the sender pings the receiver while it waits for the final reply', async
       server.server.adopt(far, 'within');
       far.on('data', (bytes: Buffer) => {
         types.push(bytes.readUInt8(FRAME_LENGTH_BYTES));
-        signal.fire();
       });
       return near;
     },
   });
-  await signal.until(() => types.includes(FrameType.SnapshotBegin));
+  await until(() => types.includes(FrameType.SnapshotBegin));
   for (const count of [1, 2, 3]) {
     clock.advance(CONNECTION_TICK_MS);
-    await signal.until(() => types.filter((type) => type === FrameType.Ping).length === count);
+    await until(() => types.filter((type) => type === FrameType.Ping).length === count);
   }
   abort.abort();
   await t.rejects(sent, { code: ErrorCode.SnapshotFailed });
@@ -366,11 +363,11 @@ for (const [name, code, write] of wrongStreams) {
 }
 
 t.test('a connection reset fails the stream with ConnectionLost', async (t) => {
-  const { server, received, signal } = await startReceiver(t);
+  const { server, received } = await startReceiver(t);
   const sender = await RawClient.greet(server.port, HELLO);
   sender.write((writer) => writeSnapshotBegin(writer, 1, META));
-  while (received.metas.length === 0) await turn();
+  await until(() => received.metas.length !== 0);
   sender.socket.resetAndDestroy();
-  await signal.until(() => received.failures.length > 0);
+  await until(() => received.failures.length > 0);
   t.match(received.failures, [{ code: ErrorCode.ConnectionLost }]);
 });

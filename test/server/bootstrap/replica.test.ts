@@ -1,7 +1,6 @@
 /** Servers with `--replicas` or `--root-password-file`, in this process and in plaintext. */
 
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import t, { type Test } from 'tap';
@@ -17,8 +16,9 @@ import { openVacantPort } from '../../../src/server/bootstrap/await-peer.ts';
 import { writeReplicaState } from '../../../src/server/bootstrap/replica-state.ts';
 import { probeResponse } from '../../../src/server/bootstrap/vacancy.ts';
 import { type Server, startServer } from '../../../src/server/server.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { freePorts } from '../../free-ports.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { until } from '../../wait.ts';
 
 const HOST = '127.0.0.1';
 const ROOT = { user: 'root', password: 'secret' };
@@ -29,13 +29,9 @@ function configOf(flags: Readonly<Record<string, string>>): ServerConfig {
   return readServeConfig(settings, createTerminal(streams, {}));
 }
 
-async function until(isMet: () => unknown): Promise<void> {
-  while (!(await isMet())) await nextTick();
-}
-
 /** Three replicas that differ in their ports, because tests have no host names. */
 async function createSet(t: Test, hasAuth: boolean) {
-  const directory = mkdtempSync(join(tmpdir(), 'kvorum-replicas-'));
+  const directory = temporaryDirectory(t);
   const passwordFile = join(directory, 'password');
   writeFileSync(passwordFile, `${ROOT.password}\n`);
   const replicas = (await freePorts(3)).map((port) => ({ host: HOST, port }));
@@ -72,7 +68,7 @@ async function createSet(t: Test, hasAuth: boolean) {
     await servers[ordinal]!.stop();
     rmSync(dataDir(ordinal), { recursive: true });
   };
-  const voting = (...ordinals: number[]): Promise<void> =>
+  const voting = (...ordinals: number[]): Promise<unknown> =>
     until(() =>
       ordinals.every((ordinal) => {
         const { raft } = servers[ordinal]!.node().member;
@@ -82,10 +78,7 @@ async function createSet(t: Test, hasAuth: boolean) {
         return voters.includes(raft.id) && isSettled;
       }),
     );
-  t.teardown(async () => {
-    await Promise.all(servers.map((server) => server.stop()));
-    rmSync(directory, { recursive: true });
-  });
+  t.teardown(() => Promise.all(servers.map((server) => server.stop())));
   return { replicas, servers, notices, failures, dataDir, start, open, wipe, voting };
 }
 

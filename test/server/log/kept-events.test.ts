@@ -2,27 +2,22 @@
 
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { LogTail } from '../../../src/node/member/log-tail.ts';
 import { EVENTS_FILE_BYTES_MAX, KeptEvents } from '../../../src/server/log/kept-events.ts';
-import { nextTick, startCluster } from '../../cluster/processes.ts';
+import { startCluster } from '../../cluster/processes.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { nextTick, until } from '../../wait.ts';
 
 t.setTimeout(60_000);
-
-async function makeDirectory(t: Test): Promise<string> {
-  const path = await mkdtemp(join(tmpdir(), 'kvorum-events-'));
-  t.teardown(() => rm(path, { recursive: true, force: true }));
-  return path;
-}
 
 const namesOf = (tail: LogTail): readonly string[] => tail.events().map(({ event }) => event);
 
 t.test('logged events are restored after a restart', async (t) => {
-  const path = await makeDirectory(t);
+  const path = temporaryDirectory(t);
   const clock = new ManualClock();
   const before = new LogTail(() => 1);
   before.record('info', 'node started', { port: 7 });
@@ -34,7 +29,7 @@ t.test('logged events are restored after a restart', async (t) => {
   const file = join(path, 'events');
   const isThere = async (text: string): Promise<boolean> =>
     (await readFile(file, 'utf8').catch(() => '')).includes(text);
-  while (!(await isThere('backup sent'))) await nextTick();
+  await until(() => isThere('backup sent'));
   while (!(await isThere('peer offline'))) {
     clock.advance(1_000);
     await nextTick();
@@ -60,7 +55,7 @@ t.test('logged events are restored after a restart', async (t) => {
 });
 
 t.test('the error with which a process exits is kept', async (t) => {
-  const path = await makeDirectory(t);
+  const path = temporaryDirectory(t);
   const urlOf = (file: string): string => new URL(`../../../src/${file}`, import.meta.url).href;
   const program = `
     import { KeptEvents } from '${urlOf('server/log/kept-events.ts')}';
@@ -76,7 +71,7 @@ t.test('the error with which a process exits is kept', async (t) => {
 });
 
 t.test('corrupt lines in the events file are skipped and the rest is loaded', async (t) => {
-  const path = await makeDirectory(t);
+  const path = temporaryDirectory(t);
   const event = JSON.stringify({ atMs: 1, level: 'info', event: 'backup sent', fields: '{}' });
   const lines = ['{"atMs":', '\0\0\0', '7', 'null', event, event.replace('info', 'loud')];
   await writeFile(join(path, 'events'), lines.join('\n'));
@@ -86,7 +81,7 @@ t.test('corrupt lines in the events file are skipped and the rest is loaded', as
 });
 
 t.test('the events file stays within its size limit and keeps the newest events', async (t) => {
-  const path = await makeDirectory(t);
+  const path = temporaryDirectory(t);
   let atMs = 0;
   const tail = new LogTail(() => atMs);
   const kept = await KeptEvents.open(path, tail, new ManualClock());
@@ -103,8 +98,7 @@ t.test('the events file stays within its size limit and keeps the newest events'
 t.test('the log tail of a restarted node includes its first start', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
   const node = cluster.node(0);
-  node.kill('SIGTERM');
-  await node.ended;
+  await node.stop('SIGTERM');
   await cluster.start(0);
   const client = cluster.client();
   const told = (await client.logTail()).events.map(({ event }) => event);

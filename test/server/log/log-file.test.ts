@@ -1,21 +1,15 @@
 /** Log file rotation and retention. */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { LogFile } from '../../../src/server/log/log-file.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
 
 const LINE = `${'x'.repeat(99)}\n`;
 
-function directoryOf(t: { teardown: (clean: () => void) => void }): string {
-  const directory = mkdtempSync(join(tmpdir(), 'kvorum-log-file-'));
-  t.teardown(() => rmSync(directory, { recursive: true }));
-  return directory;
-}
-
 t.test('a full log file is rotated without losing a line', async (t) => {
-  const directory = directoryOf(t);
+  const directory = temporaryDirectory(t);
   const path = join(directory, 'node.log');
   writeFileSync(path, LINE);
   const log = new LogFile(path, { bytesMax: 250, daysMax: 0, filesMax: 0 });
@@ -30,7 +24,7 @@ t.test('a full log file is rotated without losing a line', async (t) => {
 });
 
 t.test('rotated files are deleted by count or age, and other files are kept', async (t) => {
-  const directory = directoryOf(t);
+  const directory = temporaryDirectory(t);
   const path = join(directory, 'node.log');
   const day = new Date(Date.now() - 2 * 24 * 3_600_000).toISOString().slice(0, 10);
   const names = ['T01-00-00.000', 'T02-00-00.000'].map((time) => `node-${day}${time}.log`);

@@ -1,11 +1,11 @@
 /** The check for busy ports at the start of a server. */
 
-import { once } from 'node:events';
 import { createServer, Server } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
 import { freePorts } from '../../../src/server/free-ports.ts';
 import { checkPortsFree } from '../../../src/server/threads/busy-ports.ts';
+import { listenOnLoopback } from '../../free-ports.ts';
 
 t.test('free ports are checked without listening, and stay free', async (t) => {
   const [port = 0] = await freePorts(1);
@@ -19,16 +19,14 @@ t.test('free ports are checked without listening, and stay free', async (t) => {
     { host: `unix:${join(t.testdir(), 's')}`, port: 0 },
   ]);
   t.equal(listens().length, 0);
-  const server = createServer().listen(port, '127.0.0.1');
-  t.teardown(() => server.close());
-  await once(server, 'listening');
+  const server = createServer();
+  await listenOnLoopback(t, server, port);
 });
 
 t.test('an address that cannot be opened is reported with the cause', async (t) => {
   const [port = 0] = await freePorts(1);
-  const server = createServer().listen(port, '127.0.0.1');
-  t.teardown(() => server.close());
-  await once(server, 'listening');
+  const server = createServer();
+  await listenOnLoopback(t, server, port);
   const busy = /^cannot listen for clients on .*: listen EADDRINUSE/;
   await t.rejects(checkPortsFree([{ host: '127.0.0.1', port }]), { message: busy });
   await t.rejects(checkPortsFree([{ host: '0.0.0.0', port, isDualStack: true }]), {

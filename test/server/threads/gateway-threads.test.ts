@@ -7,6 +7,7 @@ import { startThread } from '../../../src/base/thread.ts';
 import { startGatewayThreads, threadsFor } from '../../../src/server/threads/gateway-threads.ts';
 import type { GatewayWorkerData, StartWorker } from '../../../src/server/threads/messages.ts';
 import { freePorts } from '../../free-ports.ts';
+import { until } from '../../wait.ts';
 import { tuningOf } from '../given-settings.ts';
 
 const BODY = new URL('../../../src/server/threads/gateway-thread.ts', import.meta.url);
@@ -14,22 +15,16 @@ const BODY = new URL('../../../src/server/threads/gateway-thread.ts', import.met
 /** A log that can be waited for. */
 class Lines {
   readonly all: (LogFields & { readonly event: string })[] = [];
-  #onLine = (): void => undefined;
 
   get log(): Log {
     const tell = (event: string, fields: LogFields = {}): void => {
       this.all.push({ ...fields, event });
-      this.#onLine();
     };
     return { debug: tell, info: tell, warn: tell, error: tell };
   }
 
   async until(event: string, count: number): Promise<void> {
-    while (this.all.filter((line) => line.event === event).length < count) {
-      await new Promise<void>((resolve) => {
-        this.#onLine = resolve;
-      });
-    }
+    await until(() => this.all.filter((line) => line.event === event).length >= count);
   }
 }
 

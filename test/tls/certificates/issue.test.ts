@@ -2,7 +2,6 @@
 
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import t, { type Test } from 'tap';
 import type { CertificatePair, CertificateRequest } from '../../../include/certificates.ts';
@@ -17,6 +16,7 @@ import {
   issueCertificate,
   renewCertificate,
 } from '../../../src/tls/certificates/issue.ts';
+import { listenOnLoopback } from '../../free-ports.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 const nowMs = Date.now();
@@ -42,10 +42,7 @@ async function shakeHands(
     ...{ cert: server.certificate, key: server.key, ca },
     requestCert: true,
   });
-  listener.listen(0, '127.0.0.1');
-  await once(listener, 'listening');
-  t.teardown(() => listener.close());
-  const { port } = listener.address() as AddressInfo;
+  const port = await listenOnLoopback(t, listener);
   const socket = connect({
     port,
     host: '127.0.0.1',

@@ -4,8 +4,8 @@ import type { Page } from 'playwright-core';
 import t, { type Test } from 'tap';
 import { createLock } from '../../../src/client/recipes/lock.ts';
 import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
-import { nextTick } from '../../cluster/processes.ts';
 import { startGateways } from '../../conformance/servers.ts';
+import { until } from '../../wait.ts';
 
 t.setTimeout(420_000);
 
@@ -233,7 +233,7 @@ t.test('the key browser reads and edits keys', needsBrowser(), async (t) => {
     await button('Save').click();
     const read = async (): Promise<{ value: string; modifiedIndex: number }> =>
       ((await (await fetch(place)).json()) as { node: never }).node;
-    while ((await read()).value !== 'new') await nextTick();
+    await until(async () => (await read()).value === 'new');
     await page.getByText(`index ${(await read()).modifiedIndex}, created at`).waitFor();
     await button('Delete').click();
     await button('Delete').click();

@@ -2,8 +2,9 @@
 
 import t from 'tap';
 import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
-import { NodeProcess, nextTick, runCommand } from '../../cluster/processes.ts';
+import { NodeProcess, runCommand } from '../../cluster/processes.ts';
 import { startGateways } from '../../conformance/servers.ts';
+import { until } from '../../wait.ts';
 
 t.setTimeout(420_000);
 
@@ -49,7 +50,7 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
       const tails = nodes.cluster.endpoints.map((endpoint) => client.logTail({ endpoint }));
       return (await Promise.all(tails)).map(({ level }) => level);
     };
-    while ((await levels()).join() !== 'debug,debug,debug') await nextTick();
+    await until(async () => (await levels()).join() === 'debug,debug,debug');
   });
 
   await t.test('load sampling attributes writes to their prefix', async () => {
@@ -89,9 +90,8 @@ t.test('each operation describes its effect and runs once confirmed', needsBrows
 
     // Run the command that the page shows.
     const args = command.replace('DIRECTORY', 'new').split(' ').slice(1);
-    const started = new NodeProcess(id, place, args, cluster.directory);
-    t.teardown(() => started.kill('SIGKILL'));
-    await started.waitFor(({ event }) => event === 'node started');
+    const started = new NodeProcess(args, cluster.directory).endWith(t);
+    await started.logged('node started');
     await row(`node-${id}`).getByText('voter', { exact: true }).waitFor();
     await raft
       .getByTitle(/^\(joint\): term/)

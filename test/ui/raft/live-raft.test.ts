@@ -108,7 +108,6 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   await t.test('a cluster with a frozen member shuts down cleanly', async (t) => {
     await page.getByRole('button', { name: 'Freeze' }).click();
     await page.getByRole('button', { name: 'Resume' }).waitFor();
-    process.kill('SIGTERM');
-    t.strictSame(await process.ended, { code: 0, signal: null });
+    t.strictSame(await process.stop('SIGTERM'), { code: 0, signal: null });
   });
 });

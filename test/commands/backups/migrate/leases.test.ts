@@ -3,16 +3,12 @@
 import t from 'tap';
 import { LeaseMirror } from '../../../../src/commands/backups/migrate/leases.ts';
 import type { Side, SideLease } from '../../../../src/commands/backups/migrate/side.ts';
+import { until } from '../../../wait.ts';
 
 /** Leases that are there until they are revoked, and what was done with them. */
 function leaseHome(leases: Record<string, SideLease>) {
   const there = new Map(Object.entries(leases).map(([id, lease]) => [BigInt(id), lease]));
   const done: string[] = [];
-  let waiting: (() => void)[] = [];
-  const act = (text: string): void => {
-    done.push(text);
-    for (const look of waiting) look();
-  };
   const unused = () => Promise.reject(new Error('not asked for here'));
   const side: Side = {
     ...{
@@ -29,28 +25,22 @@ function leaseHome(leases: Record<string, SideLease>) {
     findLease: async (id) => there.get(id),
     grantLease: async (id, ttlSeconds) => {
       there.set(id, { ttlSeconds, hasKeys: false });
-      act(`grant ${id} ${ttlSeconds}`);
+      done.push(`grant ${id} ${ttlSeconds}`);
     },
     renewLease: async (id) => {
       const { ttlSeconds = 0 } = there.get(id) ?? {};
-      if (ttlSeconds > 0) act(`renew ${id}`);
+      if (ttlSeconds > 0) done.push(`renew ${id}`);
       return ttlSeconds;
     },
     revokeLease: async (id) => {
       there.delete(id);
-      act(`revoke ${id}`);
+      done.push(`revoke ${id}`);
     },
   };
   /** Resolves when something was done so often. */
-  const until = (text: string, count: number): Promise<void> =>
-    new Promise((resolve) => {
-      const look = (): void => {
-        if (done.filter((each) => each === text).length >= count) resolve();
-      };
-      waiting = [...waiting, look];
-      look();
-    });
-  return { side, there, done, until };
+  const untilDone = (text: string, count: number) =>
+    until(() => done.filter((each) => each === text).length >= count);
+  return { side, there, done, untilDone };
 }
 
 t.test('the leases of the source are granted at the destination with their TTL', async (t) => {
@@ -91,7 +81,7 @@ t.test('leases are renewed while the source does not respond', async (t) => {
   const mirror = new LeaseMirror({ ...source.side, leases }, destination.side);
   const over = new AbortController();
   const keeping = mirror.maintain(over.signal, () => 1);
-  await destination.until('renew 2', 3);
+  await destination.untilDone('renew 2', 3);
   over.abort();
   answer([]);
   await keeping;

@@ -1,27 +1,20 @@
 /** `snapshot save --backup-recipients`, and the commands that read its file. */
 
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Decrypter, generateIdentity, identityToRecipient } from 'age-encryption';
 import t from 'tap';
 import { withDecryptedFile } from '../../../../src/commands/backups/snapshot/decrypted-file.ts';
 import type { CommandContext } from '../../../../src/commands/line/context.ts';
 import { createInterrupts } from '../../../../src/commands/line/interrupts.ts';
-import { createNode } from '../../../../src/kvorum.ts';
 import { Operator } from '../../../backup/fixture.ts';
-import { freePorts } from '../../../free-ports.ts';
+import { temporaryDirectory } from '../../../temporary-directory.ts';
+import { clusterFor } from '../../../test-cluster.ts';
 
-const home = fs.mkdtempSync(join(tmpdir(), 'kvorum-encrypted-'));
+const home = temporaryDirectory(t);
 process.env.TMPDIR = home;
-const [port = 0] = await freePorts(1);
-const cluster = [{ id: 0, address: '127.0.0.1', port }];
-const node = await createNode({ dataDir: join(home, 'data'), cluster, id: 0 });
-t.teardown(async () => {
-  await node.stop();
-  fs.rmSync(home, { recursive: true });
-});
-const environment = { KVORUM_ENDPOINTS: `127.0.0.1:${port}`, KVORUM_COMMAND_TIMEOUT: '60s' };
+const { endpoints } = await clusterFor(t, 1);
+const environment = { KVORUM_ENDPOINTS: endpoints.join(), KVORUM_COMMAND_TIMEOUT: '60s' };
 const operator = new Operator(home, environment);
 await operator.succeed(`put a ${'secret'.repeat(50_000)}`);
 
@@ -32,7 +25,7 @@ const [key, secondKey, wrongKey] = identities.map((identity, slot) => {
 });
 const recipients = (await Promise.all(identities.slice(0, 2).map(identityToRecipient))).join();
 const save = `snapshot save --backup-recipients ${recipients}`;
-fs.writeFileSync(`${home}/nodes.conf`, `0 127.0.0.1 ${port}\n`);
+fs.writeFileSync(`${home}/nodes.conf`, `0 ${endpoints[0]!.replace(':', ' ')}\n`);
 const restore = `snapshot restore --id 0 --conf ${home}/nodes.conf --data-dir`;
 
 for (const format of ['kvorum', 'etcd']) {

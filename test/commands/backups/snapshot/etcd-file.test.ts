@@ -1,16 +1,15 @@
 /** Snapshots in etcd's format: save, status, restore, and rejection of corrupt files. */
 
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { temporaryDirectory } from '../../../temporary-directory.ts';
 import { runCommand } from '../../fake-terminal.ts';
 import { startOneNode } from '../../one-node.ts';
 
 async function startSaved(t: Test) {
   const node = await startOneNode(t);
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   for (const value of ['one', 'two']) await node.client.put('a', value);
   await node.client.put('b', 'x'.repeat(600_000));
   await node.client.delete('b');

@@ -1,18 +1,17 @@
 /** Files that hold keys and values are accessible only to their owner, whatever the umask. */
 
-import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import { createNode } from '../../../../src/kvorum.ts';
 import { freePorts } from '../../../free-ports.ts';
+import { temporaryDirectory } from '../../../temporary-directory.ts';
 import { runCommand } from '../../fake-terminal.ts';
 
 process.umask(0);
 
 t.test('data directories have mode 0700 and all files 0600', async (t) => {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-modes-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory(t);
   const [port = 0] = await freePorts(1);
   const cluster = [{ id: 0, address: '127.0.0.1', port }];
   const conf = join(directory, 'nodes.conf');

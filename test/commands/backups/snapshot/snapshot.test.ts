@@ -1,26 +1,21 @@
 /** `kvorum snapshot save`, `status` and `restore`, and their errors. */
 
 import { readdirSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { SNAPSHOT_HEADER_BYTES } from '../../../../src/client/operations/snapshot-file.ts';
 import { createNode } from '../../../../src/kvorum.ts';
+import { temporaryDirectory } from '../../../temporary-directory.ts';
+import { until } from '../../../wait.ts';
 import { runCommand } from '../../fake-terminal.ts';
 import { startOneNode } from '../../one-node.ts';
-
-async function temporaryDirectory(t: Test): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
-  t.teardown(() => rm(directory, { recursive: true, force: true }));
-  return directory;
-}
 
 /** A node with some history, and a snapshot of it. */
 async function startSaved(t: Test) {
   const node = await startOneNode(t);
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   for (const value of ['one', 'two']) await node.client.put('a', value);
   await node.client.put('b', 'x'.repeat(600_000));
   await node.client.delete('b');
@@ -173,7 +168,7 @@ for (const [line, message, exitCode] of refused) {
 }
 
 t.test('a failed save leaves no file', async (t) => {
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const file = join(directory, 'backup');
   const nobody = { KVORUM_ENDPOINTS: '127.0.0.1:1', KVORUM_COMMAND_TIMEOUT: '200ms' };
   const lost = await runCommand(['snapshot', 'save', file], { environment: nobody });
@@ -188,12 +183,12 @@ t.test('a failed save leaves no file', async (t) => {
 
 t.test('an interrupted snapshot leaves no file', async (t) => {
   const node = await startOneNode(t);
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   for (let count = 0; count < 20; count += 1) {
     await node.client.put(`k${count}`, 'v'.repeat(1_000_000));
   }
   const running = node.start(['snapshot', 'save', join(directory, 'backup')]);
-  while ((await readdir(directory)).length === 0) await new Promise((done) => setTimeout(done, 1));
+  await until(async () => (await readdir(directory)).length !== 0);
   running.interrupt();
   t.equal((await running.ended).exitCode, 130);
   t.strictSame(await readdir(directory), []);
@@ -202,7 +197,7 @@ t.test('an interrupted snapshot leaves no file', async (t) => {
 
 t.test('save handles interrupts before it creates its file', async (t) => {
   const node = await startOneNode(t);
-  const directory = await temporaryDirectory(t);
+  const directory = temporaryDirectory(t);
   const running = node.start(['snapshot', 'save', join(directory, 'backup')]);
   while (running.listenedTimes() === 0) await nextIteration();
   t.strictSame(readdirSync(directory), []);
@@ -212,7 +207,7 @@ t.test('save handles interrupts before it creates its file', async (t) => {
 });
 
 t.test('an embedded client can save a snapshot', async (t) => {
-  const dataDir = await temporaryDirectory(t);
+  const dataDir = temporaryDirectory(t);
   const node = await createNode({ dataDir });
   const client = node.client();
   await client.put('a', '1');

@@ -1,12 +1,13 @@
 /** Paged `get`, `history`, `export`, `import` and `make-mirror`. */
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
 import type { Client } from '../../../../include/client.ts';
 import { ROOT } from '../../../../include/kvstore.ts';
 import { enableAuth, PASSWORD } from '../../../node/admit/auth-fixture.ts';
+import { temporaryDirectory } from '../../../temporary-directory.ts';
+import { until } from '../../../wait.ts';
 import { startOneNode } from '../../one-node.ts';
 
 /** Every pair there is, as text. */
@@ -17,10 +18,9 @@ async function pairsOf(client: Client, prefix = ''): Promise<string[]> {
 
 /** Waits until a cluster has these pairs. */
 async function untilPairs(client: Client, prefix: string, expected: readonly string[]) {
-  const watch = client.watch(prefix, { prefix: true, startRevision: 1 });
-  for await (const _told of watch) {
-    if (JSON.stringify(await pairsOf(client, prefix)) === JSON.stringify(expected)) break;
-  }
+  await until(
+    async () => JSON.stringify(await pairsOf(client, prefix)) === JSON.stringify(expected),
+  );
 }
 
 t.test('a range larger than a page is printed whole, in order', async (t) => {
@@ -106,8 +106,7 @@ t.test('import', async (t) => {
   });
 
   await t.test('a file is read even without a final line feed; a missing one fails', async (t) => {
-    const directory = await mkdtemp(join(tmpdir(), 'kvorum-'));
-    t.teardown(() => rm(directory, { recursive: true }));
+    const directory = temporaryDirectory(t);
     const path = join(directory, 'pairs');
     await writeFile(path, '{"key":"file","value":"1"}');
     t.match(await run(['import', path]), {
