@@ -6,6 +6,7 @@ import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { CPU_TIME_FD } from './cpu-time.ts';
+import { readTap } from './read-tap.ts';
 import { nodeFlagsOf } from './suites.ts';
 
 const START_FILE = join(import.meta.dirname, 'start-file.ts');
@@ -22,6 +23,7 @@ const TAIL_LINES = 30;
 /** What happened in one test file. */
 export type FileResult = {
   readonly path: string;
+  /** Counts tests, not assertions. */
   readonly passed: number;
   /** At least 1 if the process failed or ran no test. */
   readonly failed: number;
@@ -83,14 +85,12 @@ export async function runFile(
   const seconds = (performance.now() - startedMs) / 1000;
   const [tap = '', stderr = '', cpuTime = ''] = outputs.map((pieces) => pieces.join(''));
 
-  const summary = tap.match(/^# \{ total: .*$/gm)?.at(-1) ?? '';
-  const count = (name: string): number => Number(summary.match(`${name}: (\\d+)`)?.[1] ?? 0);
-  const skips = [...tap.matchAll(/^ *ok \d+ - (.* # skip\b.*)$/gim)].map((line) => line[1]!);
-  const passed = count('pass');
+  const { passed, skips, failures, ...counts } = readTap(tap);
   const isComplete = code === 0 && passed + skips.length > 0;
-  const failed = Math.max(count('fail'), isComplete ? 0 : 1);
-  const ending = `ended with ${signal ?? `exit code ${code}`} after ${passed} passed assertions`;
-  const report = failed === 0 ? '' : [failuresIn(tap), tail(stderr), ending].join('\n');
+  const failed = Math.max(counts.failed, isComplete ? 0 : 1);
+  const ending = `ended with ${signal ?? `exit code ${code}`} after ${passed} passed tests`;
+  const parts = failures.length > 0 ? [...failures, tail(stderr)] : [tail(stderr), tail(tap)];
+  const report = failed === 0 ? '' : [...parts.filter((part) => part !== ''), ending].join('\n');
   const cpuSeconds = cpuTime === '' ? undefined : Number(cpuTime);
   return { path, passed, failed, skips, report, seconds, cpuSeconds };
 }
@@ -107,16 +107,6 @@ function collect(stream: Readable): string[] {
   const pieces: string[] = [];
   stream.setEncoding('utf8').on('data', (text: string) => pieces.push(text));
   return pieces;
-}
-
-/** Returns each `not ok` line, the diagnostics of assertions, and comments, which name seeds. */
-function failuresIn(tap: string): string {
-  if (!/^ *not ok /m.test(tap)) return tail(tap);
-  const failedTest = / *not ok .* # time=.*/;
-  const failedAssertion = / *not ok .*(?:\n( *)---\n[\s\S]*?(?=\n\1(?:source:|\.\.\.$)))?/;
-  const comment = / *# (?!Subtest|\{|time=).*/;
-  const parts = [failedTest, failedAssertion, comment].map(({ source }) => `^${source}`);
-  return tap.match(new RegExp(parts.join('|'), 'gm'))!.join('\n');
 }
 
 function tail(text: string): string {

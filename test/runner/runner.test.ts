@@ -11,19 +11,37 @@ import { EXTENDED, listTestFiles, QUICK, ROOT, SUITES, selectFiles } from './sui
 const HEAD = `
   import t from '${import.meta.resolve('tap')}';
   import { needs, skipFileWithout } from '${import.meta.resolve('../requirements.ts')}';
+  import { inTime, until } from '${import.meta.resolve('../wait.ts')}';
 `;
+const NESTED = `t.test('fine', async (t) => { t.pass(); t.pass(); });
+  t.test('outer', (t) => t.test('inner', async (t) => t.equal(1, 2, 'sum')));`;
+const HANGING = `t.setTimeout(50);
+  setTimeout(() => {}, 200);
+  t.test('hangs', () => inTime(new Promise(() => {}), 'Godot'));`;
 const MISSING = `t.test('with a tool', needs('no-such-tool'), async (t) => t.fail());`;
 const WHOLE_FILE = `skipFileWithout('no-such-tool'); throw new Error('not reached');`;
 const NAMED = [/ # SKIP missing: no-such-tool$/];
 
 const cases: readonly (readonly [name: string, code: string, ci: string, expected: object])[] = [
-  ['a passing file passes', `t.pass(); t.pass();`, 'true', { passed: 2, failed: 0, report: /^$/ }],
-  ['a failure is reported', `t.equal(1, 2, 'sum');`, '', { failed: 1, report: /not ok 1 - sum/ }],
+  ['a passing file passes', `t.pass(); t.pass();`, 'true', { passed: 1, failed: 0, report: /^$/ }],
+  ['tests are counted, not assertions', NESTED, '', { passed: 1, failed: 2 }],
   [
-    'a failure names its line',
-    `t.same(1, 2);`,
+    'a report starts with the tests, the message and the line',
+    NESTED,
     '',
-    { report: /at:\n.*sample\.mjs\n.*lineNumber: 4/ },
+    { report: /^not ok: outer > inner > sum\n {2}at .*sample\.mjs:6\n/ },
+  ],
+  [
+    'a timeout names the test and its wait, and no handles',
+    HANGING,
+    '',
+    { failed: 1, report: /^not ok: hangs > timeout!\n(?!.*handles).*waiting for Godot/s },
+  ],
+  [
+    'a wait that is too long names its condition',
+    `await until(() => 1 > 2, { timeoutMs: 1 });`,
+    '',
+    { report: /waited 0.001 s for \(\) => 1 > 2/ },
   ],
   ['a rejection is a failure', `t.test('', () => Promise.reject(1));`, '', { report: /not ok/ }],
   ['a crash is a failure', `t.pass(); process.kill(process.pid, 9);`, '', { failed: 1 }],

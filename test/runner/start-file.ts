@@ -10,6 +10,7 @@
 import { registerHooks } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { reportPendingWaits } from '../wait.ts';
 import { reportCpuTime } from './cpu-time.ts';
 
 const PROGRAM = pathToFileURL(process.env.TEST_PROGRAM!);
@@ -35,8 +36,11 @@ registerHooks({
 });
 
 process.once('exit', reportCpuTime);
+process.once('exit', reportPendingWaits);
 
 // tap names a file's fixture directories after the main script.
 const path = resolve(process.argv[2]!);
 process.argv.splice(1, 2, path);
+// At the timeout of a file, tap may end the process with a signal.
+(await import('tap')).default.once('timeout', reportPendingWaits);
 await import(pathToFileURL(path).href);
