@@ -15,8 +15,8 @@ export const WINDOW_PROBE: Buffer = Buffer.of(2, 4, 16, 16, 9, 14, 7, 7);
 /** DATA bytes since the last answer that end the wait. A window grows from about 43,000. */
 export const PROBE_WAIT_BYTES = 16 * 1024;
 
-/** The longest wait in milliseconds. */
-export const PROBE_WAIT_MS = 1_000;
+/** The longest wait in milliseconds. It delays the next keepalive of the client by as much. */
+export const PROBE_WAIT_MS = 500;
 
 /** The unanswered probe of one connection. */
 export class WindowProbe {
