@@ -19,20 +19,16 @@ import {
   type ForwardedPrincipal,
   FrameType,
   KvorumError,
-  REQUEST_TIMEOUT_MS,
   type ReplyHeader,
-  Retry,
   type WatchCancellation,
 } from '../../../include/rpc.ts';
-import { CallState, requiresLogin } from '../routing/call.ts';
+import { CallState } from '../routing/call.ts';
 import { internalRequest, withPrincipal } from '../routing/credentials.ts';
 import type { Endpoint } from '../routing/endpoint.ts';
 import type { Link, LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
-
-/** No-op callback for a cancellation whose acknowledgement is not needed. */
-const NO_OP = (): void => {};
+import { cancelAtNode, NO_OP, prepareRetry } from './watch-cancel.ts';
 
 /** Callbacks that receive a watch's events. They must not throw. */
 export type WatchSink = {
@@ -145,7 +141,7 @@ export class ResumableWatch implements WatchListener<Link> {
     const link = this.#link;
     if (link === undefined || this.#isPausing) return;
     this.#isPausing = true;
-    this.#sendCancel(link, this.#watchId, () => {
+    cancelAtNode(this.#options.router, link, this.#watchId, () => {
       if (this.#link !== link || !this.#isPausing) return;
       const isResumed = this.#isResumed;
       this.#detach();
@@ -221,10 +217,7 @@ export class ResumableWatch implements WatchListener<Link> {
       return;
     }
     const error = new KvorumError(code);
-    const { router } = this.#options;
-    if (requiresLogin(code) && router.credentials?.isGateway === false) link.logIn();
-    else if (error.retry === Retry.Never) return this.#fail(error);
-    else router.failOverFrom(link, error.message);
+    if (!prepareRetry(this.#options.router, link, error)) return this.#fail(error);
     this.#failedCount += 1;
     if (!isHeld) this.#create();
   }
@@ -318,29 +311,11 @@ export class ResumableWatch implements WatchListener<Link> {
     this.#options.sink.onFailed(error);
   }
 
-  /** Stops listening and cancels the watch at the node. See `#sendCancel` for `onDone`. */
+  /** Stops listening and cancels the watch at the node. See `cancelAtNode` for `onDone`. */
   #cancel(onDone: (revision: number) => void = NO_OP): void {
     const link = this.#link;
-    const watchId = this.#watchId;
     this.#detach();
-    if (link === undefined) onDone(0);
-    else this.#sendCancel(link, watchId, onDone);
-  }
-
-  /** Cancels the watch at the node. `onDone` receives the node's revision, or 0 on failure. */
-  #sendCancel(link: Link, watchId: number, onDone: (revision: number) => void): void {
-    if (!link.isConnected) {
-      onDone(0);
-      return;
-    }
-    const cancel = { type: FrameType.WatchCancel, body: { watchId } } as const;
-    this.#options.router.start(
-      internalRequest(this.#options.router.credentials, cancel),
-      link.endpoint,
-      REQUEST_TIMEOUT_MS,
-      ({ body }) => onDone(body.revision),
-      () => onDone(0),
-    );
+    cancelAtNode(this.#options.router, link, this.#watchId, onDone);
   }
 
   /** Detaches from the link. An incomplete revision is dropped and requested again later. */

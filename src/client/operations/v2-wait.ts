@@ -16,17 +16,16 @@ import {
   type ForwardedPrincipal,
   FrameType,
   KvorumError,
-  REQUEST_TIMEOUT_MS,
-  Retry,
   type V2Reply,
   type WatchCancellation,
 } from '../../../include/rpc.ts';
 import { onAbort } from '../../base/abort.ts';
-import { CallState, requiresLogin } from '../routing/call.ts';
-import { internalRequest, withPrincipal } from '../routing/credentials.ts';
+import { CallState } from '../routing/call.ts';
+import { withPrincipal } from '../routing/credentials.ts';
 import type { Link, LinkCall } from '../routing/link.ts';
 import type { Router } from '../routing/router.ts';
 import type { WatchListener } from '../routing/watch-listeners.ts';
+import { cancelAtNode, prepareRetry } from './watch-cancel.ts';
 
 /**
  * Callbacks of a v2 wait. Exactly one of `onResponse` and `onFailed` is called, once. They must not
@@ -107,10 +106,7 @@ export class V2Wait implements WatchListener<Link> {
   onCancelled(link: Link, { code }: WatchCancellation): void {
     this.#link = undefined;
     const error = new KvorumError(code);
-    const { router } = this.#options;
-    if (requiresLogin(code) && router.credentials?.isGateway === false) link.logIn();
-    else if (error.retry === Retry.Never) return this.#fail(error);
-    else router.failOverFrom(link, error.message);
+    if (!prepareRetry(this.#options.router, link, error)) return this.#fail(error);
     this.#failedCount += 1;
     this.start();
   }
@@ -158,12 +154,7 @@ export class V2Wait implements WatchListener<Link> {
     const link = this.#link;
     this.#link = undefined;
     link?.unlisten(this.#watchId);
-    if (link?.isConnected !== true) return;
-    const { router } = this.#options;
-    const cancel = { type: FrameType.WatchCancel, body: { watchId: this.#watchId } } as const;
-    const ignore = (): void => {};
-    const request = internalRequest(router.credentials, cancel);
-    router.start(request, link.endpoint, REQUEST_TIMEOUT_MS, ignore, ignore);
+    cancelAtNode(this.#options.router, link, this.#watchId);
   }
 }
 
