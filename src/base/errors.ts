@@ -26,3 +26,10 @@ export function hasCode(cause: unknown, code: ErrorCode): boolean {
 export function ignoreRequestError(cause: unknown): undefined {
   if (!(cause instanceof KvorumError)) throw cause;
 }
+
+/** Returns a `catch` handler that rethrows all but a KvorumError with this code. */
+export function ignoreCode(code: ErrorCode): (cause: unknown) => undefined {
+  return (cause) => {
+    if (!hasCode(cause, code)) throw cause;
+  };
+}

@@ -1,6 +1,7 @@
 /**
- * Parses counts, sizes, durations and times as people type them, and as kvorum prints them. Flags,
- * variables, settings and the web UI all use these parsers. Each returns undefined for other text.
+ * Parses counts, sizes, durations, times and lists as people type them, and as kvorum prints them.
+ * Flags, variables, settings and the web UI all use these parsers. Each returns undefined for text
+ * that it cannot parse.
  */
 
 import { SIZE_PREFIXES } from './byte-size.ts';
@@ -87,4 +88,9 @@ export function parseTime(text: string, nowMs: number): number | undefined {
 
 function ungroup(text: string): string {
   return text.replace(GROUPED, (number) => number.replaceAll(',', ''));
+}
+
+/** Splits a comma-separated list. Spaces around an item are dropped, and so are empty items. */
+export function splitList(text: string): string[] {
+  return text.split(',').flatMap((item) => item.trim() || []);
 }

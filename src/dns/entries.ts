@@ -13,6 +13,7 @@ import {
   SKYDNS_TTL_SECONDS,
 } from '../../include/dns.ts';
 import { SERVICES_PREFIX } from '../../include/recipes.ts';
+import { type Fields, isFields, parseFields } from '../base/fields.ts';
 import { parseMemberUrls, shownUrls } from '../base/member-urls.ts';
 
 /** Default SRV priority and weight, as in CoreDNS. */
@@ -185,23 +186,15 @@ function parseHostPort(
   return port <= U16_MAX && isHost(host) ? { host, port } : undefined;
 }
 
-function parseObject(text: string): Readonly<Record<string, unknown>> | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return isObject(value) ? objectOf(value) : undefined;
-  } catch {
-    return undefined;
-  }
+function parseObject(text: string): Fields | undefined {
+  const fields = parseFields(text);
+  return fields && objectOf(fields);
 }
 
 /** Returns an object's fields under lower-case names, or no fields for any other value. */
-function objectOf(value: unknown): Readonly<Record<string, unknown>> {
-  const fields = isObject(value) ? Object.entries(value) : [];
+function objectOf(value: unknown): Fields {
+  const fields = isFields(value) ? Object.entries(value) : [];
   return Object.fromEntries(fields.map(([name, field]) => [name.toLowerCase(), field]));
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function stringOf(value: unknown): string {

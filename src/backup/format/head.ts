@@ -4,6 +4,7 @@
  */
 
 import { BackupError, type TimeMark, type TimeSpan } from '../../../include/backup.ts';
+import { parseFields } from '../../base/fields.ts';
 import { bodyOf, readAll, type Target } from '../target/target.ts';
 import { newerFormat } from './changes.ts';
 
@@ -78,7 +79,7 @@ export async function readHead(target: Target, timeline: string): Promise<Head> 
   const name = `${timeline}/timeline.json`;
   const url = `${target.url}/${name}`;
   const bytes = await readAll(target.get(name), HEAD_BYTES_MAX, url);
-  const { version, extensionVersion, ...fields } = parse(bytes);
+  const { version, extensionVersion, ...fields } = parseFields(bytes.toString()) ?? {};
   if (typeof version === 'number' && version > VERSION) {
     throw new BackupError(newerFormat(url, version));
   }
@@ -106,12 +107,4 @@ function hasShape(value: unknown, example: unknown): boolean {
   if (typeof value !== typeof example || value === null) return false;
   const fields = typeof example === 'object' ? Object.entries(example!) : [];
   return fields.every(([key, field]) => hasShape((value as Record<string, unknown>)[key], field));
-}
-
-function parse(bytes: Buffer): Record<string, unknown> {
-  try {
-    return { ...JSON.parse(bytes.toString()) };
-  } catch {
-    return {};
-  }
 }

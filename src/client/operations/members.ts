@@ -6,6 +6,7 @@ import type {
   MemberChange,
   MemberRequests,
   MembersReply,
+  MemberUpdate,
 } from '../../../include/client.ts';
 import {
   type Configuration,
@@ -30,16 +31,6 @@ import { invalidArgument } from '../requests/argument-checks.ts';
 import type { SendRequest } from '../routing/send-request.ts';
 
 const PORT_MAX = 0xffff;
-
-/** Default field values of a membership change step. */
-const STEP_DEFAULTS = {
-  id: NO_NODE,
-  name: '',
-  address: '',
-  port: 0,
-  clientPort: 0,
-  isLearner: false,
-};
 
 /** Creates the client's membership methods. */
 export function memberRequests(send: SendRequest): MemberRequests {
@@ -79,40 +70,19 @@ export function changeRequest(
 }
 
 function stepOf(change: MemberChange): MemberStep {
-  if ('promote' in change) {
-    return { ...STEP_DEFAULTS, kind: MemberStepKind.Promote, id: checkedId(change.promote) };
-  }
-  if ('remove' in change) {
-    return { ...STEP_DEFAULTS, kind: MemberStepKind.Remove, id: checkedId(change.remove) };
-  }
-  if ('update' in change) {
-    const { update, address = '', port = 0, name = '', clientPort = 0 } = change;
-    const kind = MemberStepKind.Update;
-    return checkStep({
-      ...STEP_DEFAULTS,
-      kind,
-      id: checkedId(update),
-      address,
-      port,
-      name,
-      clientPort,
-      ...urlsOf(change),
-      ...placementOf(change),
-    });
-  }
-  const { address, port, name = '', clientPort = 0, isLearner = false } = change.add;
-  const kind = MemberStepKind.Add;
-  return checkStep({
-    ...STEP_DEFAULTS,
-    kind,
-    address,
-    port,
-    name,
-    clientPort,
-    isLearner,
-    ...urlsOf(change.add),
-    ...placementOf(change.add),
-  });
+  if ('promote' in change) return buildStep(MemberStepKind.Promote, checkedId(change.promote), {});
+  if ('remove' in change) return buildStep(MemberStepKind.Remove, checkedId(change.remove), {});
+  if ('update' in change) return buildStep(MemberStepKind.Update, checkedId(change.update), change);
+  const { add } = change;
+  // Only an update may omit the port.
+  if (add.port === undefined) throw new KvorumError(ErrorCode.InvalidPeerUrl);
+  return { ...buildStep(MemberStepKind.Add, NO_NODE, add), isLearner: add.isLearner ?? false };
+}
+
+function buildStep(kind: MemberStep['kind'], id: number, fields: MemberUpdate): MemberStep {
+  const { name = '', address = '', port = 0, clientPort = 0 } = fields;
+  const record = { name, address, port, clientPort, ...urlsOf(fields), ...placementOf(fields) };
+  return checkStep({ kind, id, ...record, isLearner: false });
 }
 
 function checkedId(id: number): number {
@@ -121,7 +91,7 @@ function checkedId(id: number): number {
 }
 
 /** Checks that a step can be encoded. @throws KvorumError InvalidPeerUrl, FrameMalformed */
-export function checkStep(step: MemberStep): MemberStep {
+function checkStep(step: MemberStep): MemberStep {
   const problem = placementProblem(step);
   if (problem !== false) throw invalidArgument(problem);
   for (const urls of [step.peerUrls ?? [], step.clientUrls ?? []]) {

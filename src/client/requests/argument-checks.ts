@@ -4,6 +4,7 @@
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { isFields } from '../../base/fields.ts';
 import { closestMatch } from '../../base/suggestions.ts';
 
 /** A test for a value, and how error messages describe the values that pass it. */
@@ -19,9 +20,6 @@ export type Fields<Options = Record<string, unknown>> = {
 
 /** Maximum distinct warnings, in case a program passes data as options. */
 const WARNINGS_MAX = 100;
-
-const isObject = (value: unknown): value is object =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 const typed = (name: string, expected = `a ${name}`): FieldType => ({
   expected,
@@ -48,7 +46,7 @@ export const TYPES = {
     accepts: (value) => typeof value === 'string' || ArrayBuffer.isView(value),
   },
   array: { expected: 'an array', accepts: Array.isArray },
-  object: { expected: 'an object', accepts: isObject },
+  object: { expected: 'an object', accepts: isFields },
   signal: having('throwIfAborted', 'an AbortSignal'),
   heldLease: having('lost', 'a lease from holdLease'),
   schema: having('~standard', 'a validator that implements Standard Schema'),
@@ -148,7 +146,7 @@ export function warn(message: string, code: string): void {
 
 /** Checks the types of the known fields, and returns the names of the others. */
 function checkFields(path: string, object: unknown, fields: Fields): string[] {
-  if (!isObject(object)) throw wrongType(path, TYPES.object.expected, object);
+  if (!isFields(object)) throw wrongType(path, TYPES.object.expected, object);
   const unknown: string[] = [];
   for (const name of Object.keys(object)) {
     const value: unknown = Reflect.get(object, name);

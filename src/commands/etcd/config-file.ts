@@ -6,11 +6,12 @@
  * Source: the JSON tags of etcd's embed.Config, 3.4 to 3.7.
  */
 
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { type Fields, isFields } from '../../base/fields.ts';
 import { ETCD_FLAGS, type FlagKind } from './flags.ts';
 import { checkValue, type GivenFlags } from './go-flags.ts';
+import { startupError } from './options.ts';
 import { checkUnknownSetting, type UnknownSetting } from './security-settings.ts';
-import { isMap, readYamlFile, type YamlMap } from './yaml-file.ts';
+import { readYamlFile } from './yaml-file.ts';
 
 /** Sections whose keys are flags with a prefix, unless RENAMED_KEYS lists them. */
 const SECTIONS: ReadonlyMap<string, string> = new Map([
@@ -96,9 +97,9 @@ export async function readConfigFile(
 }
 
 /** Yields each value that is not a map, with the dotted path of its key. */
-function* flatten(map: YamlMap, path: readonly string[] = []): Generator<[string, unknown]> {
+function* flatten(map: Fields, path: readonly string[] = []): Generator<[string, unknown]> {
   for (const [key, value] of Object.entries(map)) {
-    if (isMap(value) && path.length < DEPTH_MAX) yield* flatten(value, [...path, key]);
+    if (isFields(value) && path.length < DEPTH_MAX) yield* flatten(value, [...path, key]);
     else yield [[...path, key].join('.'), value];
   }
 }
@@ -116,7 +117,7 @@ function flagOf(key: string): string {
 function flagValueOf(value: unknown, kind: FlagKind, where: string): string {
   const items: readonly unknown[] = Array.isArray(value) ? value : [value];
   if (items.some((item) => typeof item !== 'string'))
-    throw fileError(`invalid value for ${where}: expected a value or a list of values`);
+    throw startupError(`invalid value for ${where}: expected a value or a list of values`);
   const text = items.join(',');
   if (kind === 'boolean' && /^(?:y|yes|on)$/i.test(text)) return 'true';
   if (kind === 'boolean' && /^(?:n|no|off)$/i.test(text)) return 'false';
@@ -136,14 +137,10 @@ function checkNames(where: string, value: unknown): void {
   for (const name of names) {
     if (typeof name === 'string' && /^(?!\s)[^,]+(?<!\s)$/.test(name)) continue;
     const expected = 'expected a list of non-empty names without commas or surrounding spaces';
-    throw fileError(`invalid name ${JSON.stringify(name)} for ${where}: ${expected}`);
+    throw startupError(`invalid name ${JSON.stringify(name)} for ${where}: ${expected}`);
   }
 }
 
 function isUnset(value: unknown): boolean {
   return value === null || value === '' || (Array.isArray(value) && value.length === 0);
-}
-
-function fileError(text: string): CommandError {
-  return new CommandError(ExitCode.Error, text);
 }

@@ -2,6 +2,7 @@
 
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
 import type { LogConfig, LogOutput, LogRotation } from '../../../include/server.ts';
+import { tryParseJson } from '../../base/fields.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import type { GivenFlags } from './go-flags.ts';
@@ -86,14 +87,10 @@ function readRotation(given: GivenFlags, fileCount: number): LogRotation | undef
 }
 
 function parseRotation(text: string): Readonly<Record<string, unknown>> {
-  try {
-    const parsed: unknown = JSON.parse(text);
-    if (typeof parsed === 'object' && parsed !== null) {
-      const fields = Object.entries(parsed).map(([name, value]) => [name.toLowerCase(), value]);
-      return Object.fromEntries(fields);
-    }
-  } catch {
-    // Reported below.
+  const parsed = tryParseJson(text);
+  if (typeof parsed === 'object' && parsed !== null) {
+    const fields = Object.entries(parsed).map(([name, value]) => [name.toLowerCase(), value]);
+    return Object.fromEntries(fields);
   }
   const example = '{"maxsize": 100, "maxage": 0, "maxbackups": 0}';
   throw invalidFlagsError(

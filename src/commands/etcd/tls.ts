@@ -10,6 +10,7 @@ import {
   type TlsServerSettings,
   type TlsVersion,
 } from '../../../include/tls.ts';
+import { splitList } from '../../base/quantities.ts';
 import { formatUrl } from '../../server/urls.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { startupError } from './options.ts';
@@ -36,7 +37,7 @@ export function readEtcdTls(
   const protocol: TlsProtocol = {
     minVersion: readVersion(option, 'tls-min-version'),
     maxVersion: readVersion(option, 'tls-max-version'),
-    cipherSuites: listOf(option('cipher-suites')),
+    cipherSuites: splitList(option('cipher-suites')),
   };
   const warnings: string[] = [];
   const sides: ('client' | 'peer')[] = [];
@@ -121,8 +122,8 @@ function clientSide(option: Option, protocol: TlsProtocol): TlsServerSettings {
     ...sideFiles(option, ''),
     crlFile: fileOf(option('client-crl-file')),
     clientCertificates: isRequired ? ClientCertificates.Demanded : ClientCertificates.Ignored,
-    allowedCommonNames: listOf(option('client-cert-allowed-cn')),
-    allowedHostnames: listOf(option('client-cert-allowed-hostname')),
+    allowedCommonNames: splitList(option('client-cert-allowed-cn')),
+    allowedHostnames: splitList(option('client-cert-allowed-hostname')),
   };
 }
 
@@ -140,8 +141,8 @@ function peerSide(
     ...protocol,
     ...sideFiles(option, 'peer-'),
     crlFile: fileOf(option('peer-crl-file')),
-    allowedCommonNames: listOf(option('peer-cert-allowed-cn')),
-    allowedHostnames: listOf(option('peer-cert-allowed-hostname')),
+    allowedCommonNames: splitList(option('peer-cert-allowed-cn')),
+    allowedHostnames: splitList(option('peer-cert-allowed-hostname')),
     clientCertificates: isRequired ? ClientCertificates.Demanded : ClientCertificates.Ignored,
     isOutgoingOnly: !listens.some(({ isSecure }) => isSecure),
     skipNameCheck: isSkipped,
@@ -161,11 +162,4 @@ function sideFiles(option: Option, prefix: string) {
 
 function fileOf(path: string): string | undefined {
   return path === '' ? undefined : path;
-}
-
-function listOf(text: string): string[] {
-  return text
-    .split(',')
-    .map((each) => each.trim())
-    .filter((each) => each !== '');
 }

@@ -8,16 +8,14 @@
 
 import type { ScalarTag } from 'yaml';
 import { messageOf } from '../../base/errors.ts';
+import { type Fields, isFields } from '../../base/fields.ts';
 import { readUserFile, YAML_COMMENT } from '../../base/user-file.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { parseGoInteger } from './go-flags.ts';
 
-/** A parsed map. Its values are text, null, lists and maps. */
-export type YamlMap = Readonly<Record<string, unknown>>;
-
 /** The content of a file. */
 export type YamlFile = {
-  readonly map: YamlMap;
+  readonly map: Fields;
   /** Keys that a map has more than once. */
   readonly repeatedKeys: readonly string[];
 };
@@ -61,13 +59,8 @@ export async function readYamlFile(path: string): Promise<YamlFile> {
     const reason = messageOf(cause);
     throw invalidFile(`cannot read ${path}: ${reason}`);
   }
-  if (isMap(content)) return { map: content, repeatedKeys: [...new Set(repeatedKeys)] };
+  if (isFields(content)) return { map: content, repeatedKeys: [...new Set(repeatedKeys)] };
   throw invalidFile(`${path} is not a map of flags: expected lines "name: value"`);
-}
-
-/** Returns true if a parsed value is a map. */
-export function isMap(value: unknown): value is YamlMap {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function invalidFile(text: string): CommandError {

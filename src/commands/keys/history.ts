@@ -4,7 +4,7 @@ import type { HistoryEntry, OperatorClient } from '../../../include/client.ts';
 import { NO_TIME, TIMES_REVISIONS_MAX } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { textToBytes } from '../../base/byte-text.ts';
-import { hasCode } from '../../base/errors.ts';
+import { ignoreCode } from '../../base/errors.ts';
 import { onlyArgument } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -70,9 +70,8 @@ async function* withTimes(
 
 async function addTimes(client: OperatorClient, batch: HistoryEntry[]): Promise<TimedEntry[]> {
   const revisions = batch.map(({ revision }) => revision);
-  const reply = await client.times({ revisions, atMs: NO_TIME }).catch((cause: unknown) => {
-    if (hasCode(cause, ErrorCode.ClusterTooOld)) return undefined;
-    throw cause;
-  });
+  const reply = await client
+    .times({ revisions, atMs: NO_TIME })
+    .catch(ignoreCode(ErrorCode.ClusterTooOld));
   return batch.map((entry, slot) => ({ ...entry, timeMs: reply?.timesMs[slot] ?? NO_TIME }));
 }

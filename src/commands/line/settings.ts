@@ -9,6 +9,7 @@ import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../include/rpc.ts';
 import type { TlsClientSettings } from '../../../include/tls.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
+import { splitList } from '../../base/quantities.ts';
 import { CommandError, ExitCode } from './errors.ts';
 import { byteSizeFlag, ownFlag, TAKES, timeoutFlag } from './flag-values.ts';
 import { readTls, TLS_FLAGS } from './tls-flags.ts';
@@ -231,10 +232,7 @@ export function loginVariables(login: Login | undefined): Readonly<Record<string
 }
 
 function readEndpoints(text: string): string[] {
-  const endpoints = text
-    .split(',')
-    .map((endpoint) => endpoint.trim())
-    .filter((endpoint) => endpoint !== '');
+  const endpoints = splitList(text);
   if (endpoints.length === 0) {
     throw new CommandError(ExitCode.BadConnection, 'no endpoints are given: set --endpoints');
   }

@@ -3,7 +3,7 @@
 import { ALARM_KIND_NAMES } from '../../../include/kvstore.ts';
 import { MemberGoal } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { hasCode } from '../../base/errors.ts';
+import { ignoreCode } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import {
@@ -145,10 +145,7 @@ export async function checkHealth(
     const { settings, scheme } = invocation;
     const tls = scheme === 'https' ? (settings.tls ?? {}) : undefined;
     const client = openClient(context, { ...settings, tls }, [endpoint]);
-    await client.get(HEALTH_KEY).catch((failure: unknown) => {
-      const isDenied = hasCode(failure, ErrorCode.PermissionDenied);
-      if (!isDenied) throw failure;
-    });
+    await client.get(HEALTH_KEY).catch(ignoreCode(ErrorCode.PermissionDenied));
     const tookMs = performance.now() - startedMs;
     const alarms = checksAlarms ? (await client.alarms()).alarms : [];
     const names = alarms.map(({ kind }) => `${ALARM_KIND_NAMES[kind]} `).join('');

@@ -3,7 +3,7 @@
 import type { Client } from '../../../include/client.ts';
 import { ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, ignoreCode } from '../../base/errors.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -27,9 +27,7 @@ async function enable(client: Client): Promise<void> {
     await client.enableAuth();
   } catch (error) {
     if (!hasCode(error, ErrorCode.RootRoleMissing)) throw error;
-    await client.addRole(ROOT).catch((failure: unknown) => {
-      if (!hasCode(failure, ErrorCode.RoleExists)) throw failure;
-    });
+    await client.addRole(ROOT).catch(ignoreCode(ErrorCode.RoleExists));
     await client.grantRole(ROOT, ROOT);
     await client.enableAuth();
   }

@@ -21,6 +21,16 @@ export type ExchangeListener = {
   readonly mayBodyPause?: () => boolean;
 };
 
+const ignore = (): void => {};
+
+/** Ignores every event. A handler overrides the callbacks that it needs. */
+export const IDLE_LISTENER: ExchangeListener = {
+  onBody: ignore,
+  onEnd: ignore,
+  onClosed: ignore,
+  onDrain: ignore,
+};
+
 /** Response headers, with lower-case names. */
 export type HttpHeaders = Readonly<Record<string, string>>;
 

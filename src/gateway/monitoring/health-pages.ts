@@ -25,7 +25,7 @@ import { LEAVING_SUFFIX } from '../../base/replica-names.ts';
 import { isHostName } from '../../rpc/connections/remote-name.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Exchange, respondText, respondWith, TEXT_TYPE } from '../http/exchange.ts';
-import { rosterOf } from '../v3/cluster.ts';
+import { KNOWN_MEMBERS, rosterOf } from '../v3/cluster.ts';
 import { isStalled, probeRead } from '../v3/probe.ts';
 import type { HealthCounts } from './health-counts.ts';
 
@@ -69,8 +69,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   // A load balancer that drops a member keeps its connections. Each probe closes them, because
   // clients may return here until the load balancer has reacted.
   not_leaving: async (node, _, drain) => {
-    const request = { type: FrameType.MemberList, body: { serializable: true } } as const;
-    const { members } = rosterOf(await node.requestLocal(request, LIVE_TIMEOUT_MS));
+    const { members } = rosterOf(await node.requestLocal(KNOWN_MEMBERS, LIVE_TIMEOUT_MS));
     if (!members.some(({ id, name }) => id === node.nodeId && name.endsWith(LEAVING_SUFFIX)))
       return;
     drain();

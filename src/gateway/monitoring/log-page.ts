@@ -1,12 +1,13 @@
 /** `PUT /config/local/log` with `{"Level":"DEBUG"}` sets the node's log level, as in etcd 3.4. */
 
 import { GATEWAY_TIMEOUT_MS, HTTP_STATUS } from '../../../include/gateway.ts';
-import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
+import { LOG_LEVELS } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { parseFields } from '../../base/fields.ts';
 import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { principalFromToken } from '../calls/principal.ts';
-import { type Exchange, respondText, respondWith } from '../http/exchange.ts';
+import { type Exchange, IDLE_LISTENER, respondText, respondWith } from '../http/exchange.ts';
 
 /** Maximum size of the request body. */
 const BODY_BYTES_MAX = 1_024;
@@ -16,25 +17,20 @@ export function handleLogLevel(node: NodeClient, exchange: Exchange): void {
   const parts: Buffer[] = [];
   let sizeBytes = 0;
   exchange.listener = {
+    ...IDLE_LISTENER,
     onBody: (chunk) => {
       sizeBytes += chunk.length;
       if (sizeBytes <= BODY_BYTES_MAX) parts.push(chunk);
     },
     onEnd: () => void setLevel(node, exchange, Buffer.concat(parts).toString()),
-    onClosed: () => {},
-    onDrain: () => {},
   };
 }
 
 async function setLevel(node: NodeClient, exchange: Exchange, text: string): Promise<void> {
-  const named = readLevel(text);
-  if (named === undefined) return respondBadRequest(exchange, 'Invalid json body');
+  const named = parseFields(text)?.Level;
+  if (typeof named !== 'string') return respondBadRequest(exchange, 'Invalid json body');
   const level = LOG_LEVELS.find((each) => each === named.toLowerCase());
   if (level === undefined) return respondBadRequest(exchange, `Invalid log level ${named}`);
-  await applyLevel(node, exchange, level);
-}
-
-async function applyLevel(node: NodeClient, exchange: Exchange, level: LogLevel): Promise<void> {
   try {
     const principal = principalFromToken(undefined, exchange.header('authorization'));
     await node.requestLocal({ type: FrameType.LogLevel, body: { level } }, GATEWAY_TIMEOUT_MS, {
@@ -45,16 +41,6 @@ async function applyLevel(node: NodeClient, exchange: Exchange, level: LogLevel)
   } catch (error) {
     const { code, message } = statusOfError(error);
     respondText(exchange, HTTP_STATUS[code] ?? 500, `${message}\n`);
-  }
-}
-
-function readLevel(text: string): string | undefined {
-  try {
-    const body: unknown = JSON.parse(text);
-    if (typeof body !== 'object' || body === null || !('Level' in body)) return undefined;
-    return typeof body.Level === 'string' ? body.Level : undefined;
-  } catch {
-    return undefined;
   }
 }
 

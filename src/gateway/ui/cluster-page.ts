@@ -19,7 +19,7 @@ import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts'
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
-import { rosterOf } from '../v3/cluster.ts';
+import { KNOWN_MEMBERS, rosterOf } from '../v3/cluster.ts';
 import { ActivityHistory, HISTORY_SECONDS_MAX, type Readings } from './activity-history.ts';
 import { respondJson } from './respond-json.ts';
 
@@ -112,8 +112,9 @@ export class ClusterPage {
 
   /** Returns the members that the local node knows of, or the last known ones if it fails. */
   async #readRoster(): Promise<readonly MemberRecord[]> {
-    const request = { type: FrameType.MemberList, body: { serializable: true } } as const;
-    const reply = await this.#node.requestLocal(request, REQUEST_TIMEOUT_MS).catch(() => undefined);
+    const reply = await this.#node
+      .requestLocal(KNOWN_MEMBERS, REQUEST_TIMEOUT_MS)
+      .catch(() => undefined);
     if (reply !== undefined) {
       this.#roster = rosterOf(reply).members;
       this.#voters = voterRecords(reply.configuration);

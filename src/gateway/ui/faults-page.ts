@@ -6,6 +6,7 @@
 import { GrpcCode } from '../../../include/gateway.ts';
 import { KEY_BYTES_MAX } from '../../../include/kvstore.ts';
 import { FAULTS_MAX, type Fault, type FaultsView } from '../../../include/raft-view.ts';
+import { isFields, tryParseJson } from '../../base/fields.ts';
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
@@ -43,19 +44,14 @@ export function handleFaults(
 
 /** Parses a JSON list of faults. Returns undefined if it is invalid. */
 export function readFaults(text: string): readonly Fault[] | undefined {
-  let list: unknown;
-  try {
-    list = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  const list = tryParseJson(text);
   if (!Array.isArray(list) || list.length > FAULTS_MAX) return undefined;
   return list.every(isFault) ? list : undefined;
 }
 
 function isFault(value: unknown): value is Fault {
-  if (typeof value !== 'object' || value === null || !('kind' in value)) return false;
-  const { kind, member, between, key } = value as Readonly<Record<string, unknown>>;
+  if (!isFields(value)) return false;
+  const { kind, member, between, key } = value;
   switch (kind) {
     case 'freeze':
     case 'thaw':

@@ -15,7 +15,7 @@ import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Caller } from '../calls/principal.ts';
 import { cookiePrincipal } from '../http/cookie.ts';
-import { CORS_HEADERS, type Exchange } from '../http/exchange.ts';
+import { CORS_HEADERS, type Exchange, IDLE_LISTENER } from '../http/exchange.ts';
 import { checkObservePermission, isDenial } from './observe-permission.ts';
 import { type MemberObservation, RaftViews } from './raft-views.ts';
 import { respondJsonError } from './respond-json.ts';
@@ -77,8 +77,7 @@ export class LivePage {
       isGone = true;
       this.#removeViewer(exchange);
     };
-    const ignore = (): void => undefined;
-    exchange.listener = { onBody: ignore, onEnd: ignore, onDrain: ignore, onClosed };
+    exchange.listener = { ...IDLE_LISTENER, onClosed };
     const rejection = await checkObservePermission(this.#node, caller);
     if (isGone) return;
     if (rejection !== undefined && isDenial(rejection))

@@ -7,17 +7,18 @@
  * - `PUT /ui/log?level=LEVEL`: sets the log level of all members.
  */
 
+import type { MemberChange } from '../../../include/client.ts';
 import { GATEWAY_TIMEOUT_MS, GrpcCode } from '../../../include/gateway.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
-import { FrameType, type MemberStep, MemberStepKind } from '../../../include/rpc.ts';
+import { FrameType } from '../../../include/rpc.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { RpcError } from '../calls/call.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
-import { type Caller, senderOf } from '../calls/principal.ts';
+import type { Caller } from '../calls/principal.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { checkRoot } from '../v3/check-root.ts';
-import { NO_STEP, nodeIdOf } from '../v3/cluster.ts';
+import { changeMembers, KNOWN_MEMBERS, nodeIdOf } from '../v3/cluster.ts';
 import { respondJson } from './respond-json.ts';
 
 /** Transfers leadership, and responds once the target is the leader. */
@@ -31,8 +32,7 @@ export function moveLeader(node: NodeClient, exchange: Exchange): Promise<void> 
 /** Responds with the members that do not vote. etcd's API shows a future voter as a voter. */
 export function listLearners(node: NodeClient, exchange: Exchange): Promise<void> {
   return respondJson(exchange, async (caller) => {
-    const body = { serializable: true };
-    const { configuration } = await node.request({ type: FrameType.MemberList, body }, caller);
+    const { configuration } = await node.request(KNOWN_MEMBERS, caller);
     return { learners: configuration.learners.map((id) => String(memberIdOf(node.clusterId, id))) };
   });
 }
@@ -44,16 +44,10 @@ export function listLearners(node: NodeClient, exchange: Exchange): Promise<void
 export function addMember(node: NodeClient, exchange: Exchange): Promise<void> {
   return handleAsRoot(node, exchange, async (parameters, caller) => {
     const { host: address, port } = parseEndpoint(parameters.get('at') ?? '');
-    const steps: MemberStep[] = [{ ...NO_STEP, kind: MemberStepKind.Add, address, port }];
-    if (parameters.has('replace')) {
-      const id = await memberIn(node, parameters, 'replace');
-      steps.push({ ...NO_STEP, kind: MemberStepKind.Remove, id });
-    }
-    // The change continues even if the client disconnects.
-    await node.request(
-      { type: FrameType.MemberChange, body: { steps, force: false } },
-      senderOf(caller),
-    );
+    const changes: MemberChange[] = [{ add: { address, port } }];
+    if (parameters.has('replace'))
+      changes.push({ remove: await memberIn(node, parameters, 'replace') });
+    await changeMembers(node, caller, ...changes);
   });
 }
 

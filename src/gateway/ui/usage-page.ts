@@ -16,7 +16,7 @@ import { scanUsage } from '../../client/operations/usage.ts';
 import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { cookiePrincipal } from '../http/cookie.ts';
-import { CORS_HEADERS, type Exchange } from '../http/exchange.ts';
+import { CORS_HEADERS, type Exchange, IDLE_LISTENER } from '../http/exchange.ts';
 import { readCount } from './query-count.ts';
 import { respondJsonError } from './respond-json.ts';
 
@@ -33,13 +33,7 @@ const HEADERS = {
 export async function handleUsage(node: NodeClient, exchange: Exchange): Promise<void> {
   const query = new URLSearchParams(exchange.search);
   const closing = new AbortController();
-  const ignore = (): void => {};
-  exchange.listener = {
-    onBody: ignore,
-    onEnd: ignore,
-    onDrain: ignore,
-    onClosed: () => closing.abort(),
-  };
+  exchange.listener = { ...IDLE_LISTENER, onClosed: () => closing.abort() };
   const readPage = async (body: UsageRequest): Promise<UsagePage> => {
     const caller = { principal: cookiePrincipal(exchange), origin: exchange.origin };
     const page = await node.request({ type: FrameType.Usage, body }, caller);

@@ -1,20 +1,31 @@
 /** Parses the JSON body of a v2 user or role request. Fields of the wrong type are ignored. */
 
-import type { RoleChange, UserChange } from './auth.ts';
+import { type Fields, isFields, parseFields } from '../../base/fields.ts';
 import type { V2Permissions } from './auth-permissions.ts';
 import { MessageError } from './messages.ts';
 
-type Fields = Readonly<Record<string, unknown>>;
+/** A requested change to a user. */
+export type UserChange = {
+  readonly password: string;
+  readonly roles: readonly string[];
+  readonly grant: readonly string[];
+  readonly revoke: readonly string[];
+};
+
+/** A requested change to a role. */
+export type RoleChange = {
+  readonly permissions: V2Permissions;
+  readonly grant: V2Permissions;
+  readonly revoke: V2Permissions;
+};
 
 /** Parses a change to a user. @param name the user name from the path */
 export function userChangeIn(body: string, name: string): UserChange {
   const fields = fieldsIn(body);
-  const user = textOf(fields, 'user');
-  if (user !== name) {
+  if (textOf(fields, 'user') !== name) {
     throw new MessageError(400, 'User JSON name does not match the name in the URL');
   }
   return {
-    user,
     password: textOf(fields, 'password'),
     roles: listOf(fields, 'roles'),
     grant: listOf(fields, 'grant'),
@@ -25,12 +36,10 @@ export function userChangeIn(body: string, name: string): UserChange {
 /** Parses a change to a role. @param name the role name from the path */
 export function roleChangeIn(body: string, name: string): RoleChange {
   const fields = fieldsIn(body);
-  const role = textOf(fields, 'role');
-  if (role !== name) {
+  if (textOf(fields, 'role') !== name) {
     throw new MessageError(400, 'Role JSON name does not match the name in the URL');
   }
   return {
-    role,
     permissions: permissionsOf(fields.permissions),
     grant: permissionsOf(fields.grant),
     revoke: permissionsOf(fields.revoke),
@@ -38,12 +47,8 @@ export function roleChangeIn(body: string, name: string): RoleChange {
 }
 
 function fieldsIn(body: string): Fields {
-  try {
-    const parsed: unknown = JSON.parse(Buffer.from(body, 'latin1').toString());
-    if (isFields(parsed)) return parsed;
-  } catch {
-    // Reported below.
-  }
+  const fields = parseFields(Buffer.from(body, 'latin1').toString());
+  if (fields !== undefined) return fields;
   throw new MessageError(400, 'Invalid JSON in request body.');
 }
 
@@ -60,8 +65,4 @@ function textOf(fields: Fields, name: string): string {
 function listOf(fields: Fields, name: string): string[] {
   const value = fields[name];
   return Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
-}
-
-function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -14,12 +14,19 @@ import {
   ROOT,
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
-import { quote } from '../../base/go-json.ts';
+import type { Json } from '../../base/go-json.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Caller } from '../calls/principal.ts';
-import { queryAuth } from '../v3/auth.ts';
-import { MessageError, missing } from './messages.ts';
+import { type HashPassword, queryAuth } from '../v3/auth.ts';
+import { MessageError, translate } from './messages.ts';
+
+/** The context of an auth request: the node, the caller and the password hasher. */
+export type AuthCall = {
+  readonly node: NodeClient;
+  readonly caller: Caller;
+  readonly hash: HashPassword;
+};
 
 /** The key patterns that a role may read and write. */
 export type V2Permissions = { readonly read: readonly string[]; readonly write: readonly string[] };
@@ -27,11 +34,10 @@ export type V2Permissions = { readonly read: readonly string[]; readonly write: 
 /** The root role has every permission. */
 const ALL: V2Permissions = { read: ['/*'], write: ['/*'] };
 
-/** Returns a role and its permissions as JSON. */
-export async function showRole(node: NodeClient, caller: Caller, name: string): Promise<string> {
-  const { read, write } = name === ROOT ? ALL : await permissionsOf(node, caller, name);
-  const kv = `{"read":${showList(read)},"write":${showList(write)}}`;
-  return `{"role":${quote(name)},"permissions":{"kv":${kv}}}`;
+/** Returns a role and its permissions. */
+export async function getRole(call: AuthCall, role: string): Promise<Json> {
+  const kv = role === ROOT ? ALL : await permissionsOf(call, role);
+  return { role, permissions: { kv } };
 }
 
 /**
@@ -39,13 +45,12 @@ export async function showRole(node: NodeClient, caller: Caller, name: string): 
  * reading and writing.
  */
 export async function changePermissions(
-  node: NodeClient,
-  caller: Caller,
+  call: AuthCall,
   role: string,
   grant: V2Permissions,
   revoke: V2Permissions,
 ): Promise<AuthRequest[]> {
-  const held = await permissionsOf(node, caller, role);
+  const held = await permissionsOf(call, role);
   checkGrant('read', held.read, grant.read);
   checkGrant('write', held.write, grant.write);
   const read = apply(held.read, grant.read, revoke.read);
@@ -62,13 +67,9 @@ export async function changePermissions(
   });
 }
 
-async function permissionsOf(
-  node: NodeClient,
-  caller: Caller,
-  name: string,
-): Promise<V2Permissions> {
+async function permissionsOf({ node, caller }: AuthCall, name: string): Promise<V2Permissions> {
   const { permissions } = await queryAuth(node, AuthQueryKind.RoleGet, name, caller).catch(
-    missing(ErrorCode.RoleNotFound, `Role ${name} does not exist.`),
+    translate(ErrorCode.RoleNotFound, 404, `auth: Role ${name} does not exist.`),
   );
   const patterns = (other: PermissionType): string[] =>
     permissions
@@ -111,8 +112,4 @@ function patternOf({ key, rangeEnd }: Permission): string {
   if (rangeEnd.length === 0) return key.toString();
   if (key.equals(FROM_KEY) && rangeEnd.equals(FROM_KEY)) return '*';
   return prefixEnd(key).equals(rangeEnd) ? `${key}*` : `[${key},${rangeEnd})`;
-}
-
-function showList(patterns: readonly string[]): string {
-  return `[${patterns.map(quote).join(',')}]`;
 }

@@ -12,97 +12,90 @@ import {
   CLUSTER_SECRET_BYTES,
   ROOT,
 } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
-import { quote } from '../../base/go-json.ts';
-import type { NodeClient } from '../calls/node-client.ts';
-import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
-import { type HashPassword, queryAuth } from '../v3/auth.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { ignoreCode } from '../../base/errors.ts';
+import { type Json, omitEmpty } from '../../base/go-json.ts';
+import { GATEWAY_CALLER } from '../calls/principal.ts';
+import { queryAuth } from '../v3/auth.ts';
 import { checkRoot } from '../v3/check-root.ts';
-import { changePermissions, showRole, type V2Permissions } from './auth-permissions.ts';
-import { MessageError, missing } from './messages.ts';
+import { roleChangeIn, userChangeIn } from './auth-changes.ts';
+import {
+  type AuthCall,
+  changePermissions,
+  getRole,
+  type V2Permissions,
+} from './auth-permissions.ts';
+import { MessageError, translate } from './messages.ts';
 
-/** The context of an auth request: the node, the caller and the password hasher. */
-export type AuthCall = {
-  readonly node: NodeClient;
-  readonly caller: Caller;
-  readonly hash: HashPassword;
+/** The operations on users, or on roles. */
+export type Collection = {
+  readonly list: (call: AuthCall) => Promise<Json>;
+  readonly get: (call: AuthCall, name: string) => Promise<Json>;
+  /** Creates or updates one. `isNew` selects the status 201 Created. */
+  readonly put: (call: AuthCall, name: string, body: string) => Promise<[isNew: boolean, Json]>;
+  readonly delete: (call: AuthCall, name: string) => Promise<void>;
 };
 
-/** A requested change to a user. */
-export type UserChange = {
-  readonly user: string;
-  readonly password: string;
-  readonly roles: readonly string[];
-  readonly grant: readonly string[];
-  readonly revoke: readonly string[];
-};
-
-/** A requested change to a role. */
-export type RoleChange = {
-  readonly role: string;
-  readonly permissions: V2Permissions;
-  readonly grant: V2Permissions;
-  readonly revoke: V2Permissions;
-};
-
-/** Returns JSON that reports whether authentication is enabled. */
-export async function getEnabled({ node }: AuthCall): Promise<string> {
-  const { status } = await queryAuth(node, AuthQueryKind.Status, '', GATEWAY_CALLER);
-  return `{"enabled":${status.isEnabled}}\n`;
+/** Returns whether authentication is enabled. */
+export async function isEnabled({ node }: AuthCall): Promise<boolean> {
+  return (await queryAuth(node, AuthQueryKind.Status, '', GATEWAY_CALLER)).status.isEnabled;
 }
 
 /** Enables or disables authentication. */
 export async function enable(call: AuthCall, isWanted: boolean): Promise<void> {
-  const { status } = await queryAuth(call.node, AuthQueryKind.Status, '', GATEWAY_CALLER);
-  if (status.isEnabled) await checkRoot(call.node, call.caller);
-  if (status.isEnabled === isWanted) {
+  const wasEnabled = await isEnabled(call);
+  if (wasEnabled) await checkRoot(call.node, call.caller);
+  if (wasEnabled === isWanted) {
     throw new MessageError(409, `auth: already ${isWanted ? 'enabled' : 'disabled'}`);
   }
   const secret = randomBytes(CLUSTER_SECRET_BYTES);
   const request: AuthRequest = isWanted
     ? { action: AuthAction.Enable, secret }
     : { action: AuthAction.Disable };
-  await change(call, request).catch((error: unknown) => {
-    const codes: readonly ErrorCode[] = [ErrorCode.RootUserMissing, ErrorCode.RootRoleMissing];
-    const isRootMissing = error instanceof KvorumError && codes.includes(error.code);
-    if (!isRootMissing) throw error;
-    throw new MessageError(409, 'auth: No root user available, please create one');
-  });
+  const noRoot = 'auth: No root user available, please create one';
+  await change(call, request)
+    .catch(translate(ErrorCode.RootUserMissing, 409, noRoot))
+    .catch(translate(ErrorCode.RootRoleMissing, 409, noRoot));
 }
 
-/** Returns all users as JSON, with their roles and permissions. */
-export async function listUsers(call: AuthCall): Promise<string> {
+/** `/v2/auth/users`. A user is shown with roles and permissions. */
+export const USERS: Collection = {
+  list: listUsers,
+  get: getUser,
+  put: putUser,
+  delete: deleteUser,
+};
+
+/** `/v2/auth/roles`. The list always includes `root`. */
+export const ROLES: Collection = {
+  list: listRoles,
+  get: getRole,
+  put: putRole,
+  delete: deleteRole,
+};
+
+async function listUsers(call: AuthCall): Promise<Json> {
   const { names } = await queryAuth(call.node, AuthQueryKind.UserList, '', call.caller);
-  const users: string[] = [];
-  for (const name of names) users.push(await showUser(call, name));
-  return `{"users":${users.length === 0 ? 'null' : `[${users.join(',')}]`}}\n`;
+  const users: Json[] = [];
+  for (const name of names) users.push(await getUser(call, name));
+  return { users: users.length === 0 ? null : users };
 }
 
-/** Returns one user as JSON, with roles and permissions. */
-export async function getUser(call: AuthCall, name: string): Promise<string> {
-  return `${await showUser(call, name)}\n`;
-}
-
-async function showUser(call: AuthCall, name: string): Promise<string> {
-  const roles: string[] = [];
-  for (const role of await rolesOf(call, name))
-    roles.push(await showRole(call.node, call.caller, role));
-  const list = roles.length === 0 ? '' : `,"roles":[${roles.join(',')}]`;
-  return `{"user":${quote(name)}${list}}`;
+async function getUser(call: AuthCall, user: string): Promise<Json> {
+  const roles: Json[] = [];
+  for (const role of await rolesOf(call, user)) roles.push(await getRole(call, role));
+  return { user, roles: omitEmpty(roles) };
 }
 
 async function rolesOf({ node, caller }: AuthCall, name: string): Promise<readonly string[]> {
   const reply = await queryAuth(node, AuthQueryKind.UserGet, name, caller).catch(
-    missing(ErrorCode.UserNotFound, `User ${name} does not exist.`),
+    translate(ErrorCode.UserNotFound, 404, `auth: User ${name} does not exist.`),
   );
   return reply.names;
 }
 
-/** Creates or updates a user. @returns whether to respond 201 Created, and the user as JSON */
-export async function putUser(
-  call: AuthCall,
-  { user, password, roles, grant, revoke }: UserChange,
-): Promise<[isNew: boolean, text: string]> {
+async function putUser(call: AuthCall, user: string, body: string): ReturnType<Collection['put']> {
+  const { password, roles, grant, revoke } = userChangeIn(body, user);
   const isUpdate = grant.length > 0 || revoke.length > 0;
   if (isUpdate && roles.length > 0) {
     throw new MessageError(400, 'User JSON contains both roles and grant/revoke');
@@ -115,8 +108,7 @@ export async function putUser(
   }
   if (!exists) await createUser(call, user, password, roles);
   else await updateUser(call, user, password, grant, revoke);
-  const held = (await rolesOf(call, user)).map(quote).join(',');
-  return [!exists && roles.length === 0, `{"user":${quote(user)},"roles":[${held}]}\n`];
+  return [!exists && roles.length === 0, { user, roles: await rolesOf(call, user) }];
 }
 
 async function createUser(
@@ -130,9 +122,9 @@ async function createUser(
   }
   await change(call, { action: AuthAction.UserAdd, user, passwordHash: await call.hash(password) });
   if (user === ROOT) {
-    await change(call, { action: AuthAction.RoleAdd, role: ROOT }).catch((error: unknown) => {
-      if (!(error instanceof KvorumError) || error.code !== ErrorCode.RoleExists) throw error;
-    });
+    await change(call, { action: AuthAction.RoleAdd, role: ROOT }).catch(
+      ignoreCode(ErrorCode.RoleExists),
+    );
   }
   const granted = user === ROOT ? new Set([ROOT, ...roles]) : roles;
   for (const role of granted) await grantRole(call, user, role);
@@ -168,36 +160,25 @@ async function updateUser(
 
 function grantRole(call: AuthCall, user: string, role: string): Promise<void> {
   return change(call, { action: AuthAction.UserGrantRole, user, role }).catch(
-    missing(ErrorCode.RoleNotFound, `Role ${role} does not exist.`),
+    translate(ErrorCode.RoleNotFound, 404, `auth: Role ${role} does not exist.`),
   );
 }
 
-/** Deletes a user. */
-export async function deleteUser(call: AuthCall, user: string): Promise<void> {
+async function deleteUser(call: AuthCall, user: string): Promise<void> {
   await change(call, { action: AuthAction.UserDelete, user }).catch(
-    missing(ErrorCode.UserNotFound, `User ${user} does not exist`),
+    translate(ErrorCode.UserNotFound, 404, `auth: User ${user} does not exist`),
   );
 }
 
-/** Returns all roles as JSON. The list always includes `root`. */
-export async function listRoles(call: AuthCall): Promise<string> {
+async function listRoles(call: AuthCall): Promise<Json> {
   const { names } = await queryAuth(call.node, AuthQueryKind.RoleList, '', call.caller);
-  const roles: string[] = [];
-  for (const name of new Set([...names, ROOT]))
-    roles.push(await showRole(call.node, call.caller, name));
-  return `{"roles":[${roles.join(',')}]}\n`;
+  const roles: Json[] = [];
+  for (const name of new Set([...names, ROOT])) roles.push(await getRole(call, name));
+  return { roles };
 }
 
-/** Returns one role as JSON. */
-export async function getRole(call: AuthCall, name: string): Promise<string> {
-  return `${await showRole(call.node, call.caller, name)}\n`;
-}
-
-/** Creates a role or changes its permissions. @returns whether it is new, and the role as JSON */
-export async function putRole(
-  call: AuthCall,
-  { role, permissions, grant, revoke }: RoleChange,
-): Promise<[isNew: boolean, text: string]> {
+async function putRole(call: AuthCall, role: string, body: string): ReturnType<Collection['put']> {
+  const { permissions, grant, revoke } = roleChangeIn(body, role);
   const isEmpty = ({ read, write }: V2Permissions): boolean => read.length + write.length === 0;
   const isNew = isEmpty(grant) && isEmpty(revoke);
   if (!isNew && !isEmpty(permissions)) {
@@ -205,31 +186,23 @@ export async function putRole(
   }
   checkModifiable(role);
   if (isNew) {
-    await change(call, { action: AuthAction.RoleAdd, role }).catch((error: unknown) => {
-      const exists = error instanceof KvorumError && error.code === ErrorCode.RoleExists;
-      throw exists ? new MessageError(409, `auth: Role ${role} already exists.`) : error;
-    });
+    await change(call, { action: AuthAction.RoleAdd, role }).catch(
+      translate(ErrorCode.RoleExists, 409, `auth: Role ${role} already exists.`),
+    );
   }
-  const requests = await changePermissions(
-    call.node,
-    call.caller,
-    role,
-    isNew ? permissions : grant,
-    revoke,
-  );
+  const requests = await changePermissions(call, role, isNew ? permissions : grant, revoke);
   if (!isNew && requests.length === 0) {
     const reason = 'Use grant/revoke to update the role.';
     throw new MessageError(400, `auth: Role not updated. ${reason}`);
   }
   for (const request of requests) await change(call, request);
-  return [isNew, `${await showRole(call.node, call.caller, role)}\n`];
+  return [isNew, await getRole(call, role)];
 }
 
-/** Deletes a role. */
-export async function deleteRole(call: AuthCall, role: string): Promise<void> {
+async function deleteRole(call: AuthCall, role: string): Promise<void> {
   checkModifiable(role);
   await change(call, { action: AuthAction.RoleDelete, role }).catch(
-    missing(ErrorCode.RoleNotFound, `Role ${role} doesn't exist.`),
+    translate(ErrorCode.RoleNotFound, 404, `auth: Role ${role} doesn't exist.`),
   );
 }
 

@@ -13,7 +13,13 @@ import {
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { PendingRequests } from '../calls/pending-requests.ts';
-import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
+import {
+  type Exchange,
+  type HttpHeaders,
+  IDLE_LISTENER,
+  respondText,
+  respondWith,
+} from '../http/exchange.ts';
 import type { OnCacheHit } from '../http/response-cache.ts';
 import { authenticate } from './basic-auth.ts';
 import { readBody } from './body.ts';
@@ -99,12 +105,7 @@ export class Keys {
       return;
     }
     const pendingRequests = new PendingRequests();
-    exchange.listener = {
-      onBody: () => {},
-      onEnd: () => {},
-      onClosed: () => pendingRequests.end(),
-      onDrain: () => {},
-    };
+    exchange.listener = { ...IDLE_LISTENER, onClosed: () => pendingRequests.end() };
     authenticate(
       this.#node,
       exchange,

@@ -2,33 +2,27 @@
 
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { NodeId } from '../../../include/node.ts';
-import {
-  ErrorCode,
-  FrameType,
-  KvorumError,
-  MemberStepKind,
-  type MembersReport,
-} from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, type MembersReport } from '../../../include/rpc.ts';
 import { messageOf } from '../../base/errors.ts';
-import { quote } from '../../base/go-json.ts';
+import { isFields } from '../../base/fields.ts';
+import type { Json } from '../../base/go-json.ts';
 import type { Member } from '../../etcd/schema/cluster.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
 import { checkRoot } from '../v3/check-root.ts';
-import { changeMembers, membersOf, NO_STEP, peerAddressOf, rosterOf } from '../v3/cluster.ts';
-import { MessageError } from './messages.ts';
+import { changeMembers, KNOWN_MEMBERS, membersOf, peerAddressOf, rosterOf } from '../v3/cluster.ts';
+import { MessageError, translate } from './messages.ts';
 
-/** Formats a member as v2 JSON. */
-export function showMember({ ID: id, name, peerURLs, clientURLs }: Member): string {
-  const urls = `"peerURLs":${showList(peerURLs)},"clientURLs":${showList(clientURLs)}`;
-  return `{"id":"${id.toString(16)}","name":${quote(name)},${urls}}`;
+const rethrowUrlExists = translate(ErrorCode.PeerUrlExists, 409, 'membership: peerURL exists');
+
+function showMember({ ID: id, name, peerURLs, clientURLs }: Member): Json {
+  return { id: id.toString(16), name, peerURLs, clientURLs };
 }
 
-/** Returns all members as JSON. */
-export async function listMembers(node: NodeClient): Promise<string> {
-  const members = membersOf(node, await report(node));
-  return `{"members":[${members.map(showMember).join(',')}]}\n`;
+/** Returns all members. */
+export async function listMembers(node: NodeClient): Promise<Json> {
+  return { members: membersOf(node, await report(node)).map(showMember) };
 }
 
 /** Returns the client URLs of all members, sorted and comma-separated. */
@@ -38,25 +32,24 @@ export async function listMachines(node: NodeClient): Promise<string> {
   return urls.sort().join(', ');
 }
 
-/** Returns the leader as JSON. */
-export async function getLeader(node: NodeClient): Promise<string> {
+/** Returns the leader. */
+export async function getLeader(node: NodeClient): Promise<Json> {
   const { leader } = await node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS);
   const id = memberIdOf(node.clusterId, leader);
   const members = id === 0n ? [] : membersOf(node, await report(node));
   const found = members.find((each) => each.ID === id);
   if (found === undefined) throw new MessageError(503, 'During election');
-  return `${showMember(found)}\n`;
+  return showMember(found);
 }
 
-/** Adds a member and returns it as JSON. */
-export async function addMember(node: NodeClient, caller: Caller, body: string): Promise<string> {
-  const place = peerAddressIn(body);
-  const step = { ...NO_STEP, kind: MemberStepKind.Add, ...place };
-  const reply = await changeMembers(node, caller, step).catch(rethrowUrlExists);
+/** Adds a member and returns it. */
+export async function addMember(node: NodeClient, caller: Caller, body: string): Promise<Json> {
+  const add = peerAddressIn(body);
+  const reply = await changeMembers(node, caller, { add }).catch(rethrowUrlExists);
   const id = memberIdOf(node.clusterId, reply.added[0] ?? -1);
   const member = membersOf(node, reply).find((each) => each.ID === id);
   if (member === undefined) throw new MessageError(500, 'Internal Server Error');
-  return `${showMember(member)}\n`;
+  return showMember(member);
 }
 
 /** Updates a member's peer URL. */
@@ -68,24 +61,18 @@ export async function updateMember(
 ): Promise<void> {
   const place = peerAddressIn(body);
   await checkRoot(node, caller);
-  const step = { ...NO_STEP, kind: MemberStepKind.Update, id: await find(node, name), ...place };
-  await changeMembers(node, caller, step).catch(rethrowUrlExists);
+  const update = await find(node, name);
+  await changeMembers(node, caller, { update, ...place }).catch(rethrowUrlExists);
 }
 
 /** Removes a member permanently. */
 export async function removeMember(node: NodeClient, caller: Caller, name: string): Promise<void> {
   await checkRoot(node, caller);
-  const id = await find(node, name);
-  await changeMembers(node, caller, { ...NO_STEP, kind: MemberStepKind.Remove, id });
+  await changeMembers(node, caller, { remove: await find(node, name) });
 }
 
 function report(node: NodeClient): Promise<MembersReport> {
-  const body = { serializable: true };
-  return node.requestLocal(
-    { type: FrameType.MemberList, body },
-    GATEWAY_TIMEOUT_MS,
-    GATEWAY_CALLER,
-  );
+  return node.requestLocal(KNOWN_MEMBERS, GATEWAY_TIMEOUT_MS, GATEWAY_CALLER);
 }
 
 /** Returns the node ID for a hexadecimal member ID. */
@@ -102,11 +89,6 @@ async function find(node: NodeClient, name: string): Promise<NodeId> {
     if (isMatch(id)) throw new MessageError(410, `Member permanently removed: ${name}`);
   }
   throw unknown;
-}
-
-function rethrowUrlExists(error: unknown): never {
-  const isKnown = error instanceof KvorumError && error.code === ErrorCode.PeerUrlExists;
-  throw isKnown ? new MessageError(409, 'membership: peerURL exists') : error;
 }
 
 /** Returns the peer address from the `peerURLs` of a request body. */
@@ -135,11 +117,6 @@ function urlsIn(body: string): string[] {
   } catch (error) {
     throw new MessageError(400, messageOf(error));
   }
-  if (typeof parsed !== 'object' || parsed === null || !('peerURLs' in parsed)) return [];
-  const { peerURLs } = parsed;
+  const peerURLs = isFields(parsed) && parsed.peerURLs;
   return Array.isArray(peerURLs) ? peerURLs.filter((url) => typeof url === 'string') : [];
-}
-
-function showList(texts: readonly string[]): string {
-  return `[${texts.map(quote).join(',')}]`;
 }

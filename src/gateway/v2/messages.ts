@@ -5,6 +5,7 @@
 
 import { HTTP_STATUS } from '../../../include/gateway.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { quote } from '../../base/go-json.ts';
 import { statusOfError } from '../calls/call.ts';
 import { type Exchange, type HttpHeaders, respondText, respondWith } from '../http/exchange.ts';
@@ -54,10 +55,13 @@ function statusAndMessage(error: unknown): [status: number, message: string] {
   return [HTTP_STATUS[code] ?? 500, message];
 }
 
-/** Returns a catch handler that converts the error `code` to a v2 404 with `text`. */
-export function missing(code: ErrorCode, text: string): (error: unknown) => never {
+/** Returns a `catch` handler that converts the node's error `code` to a v2 error. */
+export function translate(
+  code: ErrorCode,
+  status: number,
+  message: string,
+): (error: unknown) => never {
   return (error) => {
-    const isMatch = error instanceof KvorumError && error.code === code;
-    throw isMatch ? new MessageError(404, `auth: ${text}`) : error;
+    throw hasCode(error, code) ? new MessageError(status, message) : error;
   };
 }

@@ -13,7 +13,7 @@ import { showTime } from '../../base/go-json.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { GATEWAY_CALLER } from '../calls/principal.ts';
-import { rosterOf } from '../v3/cluster.ts';
+import { KNOWN_MEMBERS, rosterOf } from '../v3/cluster.ts';
 import { MessageError } from './messages.ts';
 
 /** etcd's names for the operation counters, in etcd's order. */
@@ -80,10 +80,9 @@ export function countedAs(action: V2Action): Counted {
 
 /** Returns `/v2/stats/self` as JSON. @param startedMs the member's wall-clock start time */
 export async function getSelfStats(node: NodeClient, startedMs: number): Promise<string> {
-  const body = { serializable: true };
   const [status, report] = await Promise.all([
     node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS),
-    node.requestLocal({ type: FrameType.MemberList, body }, GATEWAY_TIMEOUT_MS),
+    node.requestLocal(KNOWN_MEMBERS, GATEWAY_TIMEOUT_MS),
   ]);
   const own = rosterOf(report).members.find(({ id }) => id === node.nodeId);
   const uptime = formatGoDuration(node.clock.wallMs() - startedMs);

@@ -3,6 +3,7 @@
  * rarely called, so they use promises.
  */
 
+import { type Json, printJson } from '../../base/go-json.ts';
 import type { Budget } from '../calls/budget.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Caller } from '../calls/principal.ts';
@@ -11,7 +12,7 @@ import type { Siblings } from '../threads/siblings.ts';
 import type { HashPassword } from '../v3/auth.ts';
 import { checkRoot } from '../v3/check-root.ts';
 import * as auth from './auth.ts';
-import { roleChangeIn, userChangeIn } from './auth-changes.ts';
+import type { AuthCall } from './auth-permissions.ts';
 import { authenticate } from './basic-auth.ts';
 import { readBody } from './body.ts';
 import { createDiscoveryToken, keyOfToken } from './discovery.ts';
@@ -134,8 +135,8 @@ export class V2Api {
     this.#respond(exchange, rest, this.#clusterHeader, async ({ caller, body }) => {
       const node = this.#node;
       if (method === 'GET') {
-        if (rest === '') return { text: await members.listMembers(node) };
-        if (rest === 'leader') return { text: await members.getLeader(node) };
+        if (rest === '') return jsonResult(await members.listMembers(node));
+        if (rest === 'leader') return jsonResult(await members.getLeader(node));
         throw new MessageError(404, 'Not found');
       }
       if (method === 'DELETE') {
@@ -143,9 +144,7 @@ export class V2Api {
         return { status: 204, text: '' };
       }
       checkJson(exchange);
-      if (method === 'POST') {
-        return { status: 201, text: await members.addMember(node, caller, body) };
-      }
+      if (method === 'POST') return jsonResult(await members.addMember(node, caller, body), 201);
       await members.updateMember(node, caller, rest, body);
       return { status: 204, text: '' };
     });
@@ -161,7 +160,7 @@ export class V2Api {
       const call = { node: this.#node, caller: request.caller, hash: this.#hash };
       if (page === 'enable') return handleEnable(call, request);
       await checkRoot(this.#node, request.caller);
-      return page === 'users' ? handleUsers(call, request) : handleRoles(call, request);
+      return handleCollection(page === 'users' ? auth.USERS : auth.ROLES, call, request);
     });
     return true;
   }
@@ -205,36 +204,28 @@ function checkJson(exchange: Exchange): void {
   throw new MessageError(415, `Bad Content-Type ${type}, accept application/json`);
 }
 
-async function handleEnable(call: auth.AuthCall, { method }: V2Request): Promise<HandlerResult> {
-  if (method === 'GET') return { text: await auth.getEnabled(call) };
+/** Returns a value as one line of JSON. */
+function jsonResult(value: Json, status = 200): HandlerResult {
+  return { status, text: `${printJson(value)}\n` };
+}
+
+async function handleEnable(call: AuthCall, { method }: V2Request): Promise<HandlerResult> {
+  if (method === 'GET') return jsonResult({ enabled: await auth.isEnabled(call) });
   await auth.enable(call, method === 'PUT');
   return { text: '' };
 }
 
-async function handleUsers(
-  call: auth.AuthCall,
-  { method, rest, body }: V2Request,
+async function handleCollection(
+  collection: auth.Collection,
+  call: AuthCall,
+  { method, rest: name, body }: V2Request,
 ): Promise<HandlerResult> {
-  if (rest === '') return { text: await auth.listUsers(call) };
-  if (method === 'GET') return { text: await auth.getUser(call, rest) };
+  if (name === '') return jsonResult(await collection.list(call));
+  if (method === 'GET') return jsonResult(await collection.get(call, name));
   if (method === 'PUT') {
-    const [isNew, text] = await auth.putUser(call, userChangeIn(body, rest));
-    return { status: isNew ? 201 : 200, text };
+    const [isNew, value] = await collection.put(call, name, body);
+    return jsonResult(value, isNew ? 201 : 200);
   }
-  await auth.deleteUser(call, rest);
-  return { text: '' };
-}
-
-async function handleRoles(
-  call: auth.AuthCall,
-  { method, rest, body }: V2Request,
-): Promise<HandlerResult> {
-  if (rest === '') return { text: await auth.listRoles(call) };
-  if (method === 'GET') return { text: await auth.getRole(call, rest) };
-  if (method === 'PUT') {
-    const [isNew, text] = await auth.putRole(call, roleChangeIn(body, rest));
-    return { status: isNew ? 201 : 200, text };
-  }
-  await auth.deleteRole(call, rest);
+  await collection.delete(call, name);
   return { text: '' };
 }

@@ -2,7 +2,8 @@
 
 import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { AuthQueryKind, ROOT } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, type KvorumError } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { ignoreCode } from '../../base/errors.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Caller } from '../calls/principal.ts';
 
@@ -13,7 +14,7 @@ import type { Caller } from '../calls/principal.ts';
 export async function checkRoot(node: NodeClient, caller: Caller): Promise<void> {
   const body = { question: AuthQueryKind.UserGet, name: ROOT };
   const question = { type: FrameType.AuthQuery, body } as const;
-  await node.requestLocal(question, GATEWAY_TIMEOUT_MS, caller).catch((error: KvorumError) => {
-    if (error.code !== ErrorCode.UserNotFound) throw error;
-  });
+  await node
+    .requestLocal(question, GATEWAY_TIMEOUT_MS, caller)
+    .catch(ignoreCode(ErrorCode.UserNotFound));
 }

@@ -5,6 +5,7 @@
  * the role that they requested, so this API reports only permanent learners as learners.
  */
 
+import type { MemberChange } from '../../../include/client.ts';
 import {
   MemberGoal,
   type MemberRecord,
@@ -17,14 +18,13 @@ import {
   FrameType,
   KvorumError,
   type MemberStep,
-  MemberStepKind,
   type MembersReport,
   type ReplyHeader,
 } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { parseMemberUrl, shownUrls, urlsOf } from '../../base/member-urls.ts';
-import { checkStep } from '../../client/operations/members.ts';
+import { changeRequest } from '../../client/operations/members.ts';
 import { ClusterService, type Member } from '../../etcd/schema/cluster.ts';
-import type { ResponseHeader } from '../../etcd/schema/header.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -34,57 +34,41 @@ import { checkRoot } from './check-root.ts';
 /** Status must respond without a leader, so it waits only this long for a member list. */
 const OWN_RECORD_TIMEOUT_MS = 1_000;
 
-/** Default values for the fields of a membership change step. */
-export const NO_STEP: Omit<MemberStep, 'kind'> = {
-  id: NO_NODE,
-  name: '',
-  address: '',
-  port: 0,
-  clientPort: 0,
-  isLearner: false,
-};
+/** Asks a node for the members that it knows of, without consulting the leader. */
+export const KNOWN_MEMBERS = { type: FrameType.MemberList, body: { serializable: true } } as const;
 
 /** Registers the Cluster service. */
 export function addCluster(methods: Methods, node: NodeClient): void {
+  const responseOf = (reply: MembersReport & ReplyHeader) => ({
+    // A Cluster response carries no revision.
+    header: { ...node.header(reply), revision: 0 },
+    members: membersOf(node, reply),
+  });
   methods.unaryAsync(ClusterService.MemberList, async ({ linearizable }, call) => {
     const body = { serializable: !linearizable };
-    const reply = await node.request({ type: FrameType.MemberList, body }, call);
-    return { header: headerOf(node, reply), members: membersOf(node, reply) };
+    return responseOf(await node.request({ type: FrameType.MemberList, body }, call));
   });
   methods.unaryAsync(ClusterService.MemberAdd, async ({ peerURLs, isLearner }, call) => {
-    const step = { ...NO_STEP, kind: MemberStepKind.Add, ...peerAddressOf(peerURLs), isLearner };
-    const reply = await changeMembers(node, call, step);
-    const members = membersOf(node, reply);
+    const reply = await changeMembers(node, call, {
+      add: { ...peerAddressOf(peerURLs), isLearner },
+    });
+    const { header, members } = responseOf(reply);
     const id = memberIdOf(node.clusterId, reply.added[0] ?? NO_NODE);
-    const member = members.find((each) => each.ID === id);
-    return { header: headerOf(node, reply), member, members };
+    return { header, member: members.find((each) => each.ID === id), members };
   });
   methods.unaryAsync(ClusterService.MemberRemove, async ({ ID: id }, call) => {
     await checkRoot(node, senderOf(call));
-    const kind = MemberStepKind.Remove;
-    const reply = await changeMembers(node, call, {
-      ...NO_STEP,
-      kind,
-      id: await nodeIdOf(node, id),
-    }).catch((error: unknown) => rejectRemoval(node, id, error));
-    return { header: headerOf(node, reply), members: membersOf(node, reply) };
+    const removal = changeMembers(node, call, { remove: await nodeIdOf(node, id) });
+    return responseOf(await removal.catch((error: unknown) => rejectRemoval(node, id, error)));
   });
   methods.unaryAsync(ClusterService.MemberUpdate, async ({ ID: id, peerURLs }, call) => {
     await checkRoot(node, senderOf(call));
-    const kind = MemberStepKind.Update;
-    const named = { ...NO_STEP, kind, id: await nodeIdOf(node, id) };
-    const reply = await changeMembers(node, call, { ...named, ...peerAddressOf(peerURLs) });
-    return { header: headerOf(node, reply), members: membersOf(node, reply) };
+    const update = await nodeIdOf(node, id);
+    return responseOf(await changeMembers(node, call, { update, ...peerAddressOf(peerURLs) }));
   });
   methods.unaryAsync(ClusterService.MemberPromote, async ({ ID: id }, call) => {
     await checkRoot(node, senderOf(call));
-    const kind = MemberStepKind.Promote;
-    const reply = await changeMembers(node, call, {
-      ...NO_STEP,
-      kind,
-      id: await nodeIdOf(node, id),
-    });
-    return { header: headerOf(node, reply), members: membersOf(node, reply) };
+    return responseOf(await changeMembers(node, call, { promote: await nodeIdOf(node, id) }));
   });
 }
 
@@ -93,9 +77,8 @@ export function addCluster(methods: Methods, node: NodeClient): void {
  * started even while it is down, and a majority that is only down makes the cluster unhealthy.
  */
 async function rejectRemoval(node: NodeClient, memberId: bigint, error: unknown): Promise<never> {
-  if (!(error instanceof KvorumError) || error.code !== ErrorCode.NotEnoughStarted) throw error;
-  const body = { serializable: true };
-  const reply = await node.request({ type: FrameType.MemberList, body }, GATEWAY_CALLER);
+  if (!hasCode(error, ErrorCode.NotEnoughStarted)) throw error;
+  const reply = await node.request(KNOWN_MEMBERS, GATEWAY_CALLER);
   const voters = membersOf(node, reply).filter(
     ({ ID, isLearner }) => !isLearner && ID !== memberId,
   );
@@ -105,8 +88,7 @@ async function rejectRemoval(node: NodeClient, memberId: bigint, error: unknown)
 
 /** Returns the node ID for an etcd member ID. @throws KvorumError MemberNotFound */
 export async function nodeIdOf(node: NodeClient, memberId: bigint): Promise<NodeId> {
-  const body = { serializable: true };
-  const reply = await node.request({ type: FrameType.MemberList, body }, GATEWAY_CALLER);
+  const reply = await node.request(KNOWN_MEMBERS, GATEWAY_CALLER);
   const isMatch = ({ id }: MemberRecord): boolean => memberIdOf(node.clusterId, id) === memberId;
   const found = rosterOf(reply).members.find(isMatch);
   if (found === undefined) throw new KvorumError(ErrorCode.MemberNotFound);
@@ -127,16 +109,11 @@ export async function isMeantToVote(node: NodeClient): Promise<boolean> {
   return false;
 }
 
-/** Requests a membership change of one step. */
-export function changeMembers(node: NodeClient, caller: Caller, step: MemberStep) {
-  const body = { steps: [checkStep(step)], force: false };
+/** Requests a membership change. */
+export function changeMembers(node: NodeClient, caller: Caller, ...changes: MemberChange[]) {
+  const body = changeRequest(changes, {});
   // The change continues even if the client disconnects.
   return node.request({ type: FrameType.MemberChange, body }, senderOf(caller));
-}
-
-/** Builds the header of a Cluster response, which carries no revision. */
-function headerOf(node: NodeClient, reply: ReplyHeader): ResponseHeader {
-  return { ...node.header(reply), revision: 0 };
 }
 
 /** Returns the members in etcd's format, sorted by ID. */

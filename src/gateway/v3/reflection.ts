@@ -10,7 +10,7 @@ import {
   ServerReflectionService as ServiceV1,
 } from '../../etcd/schema/reflection-v1.ts';
 import { ServerReflectionService as ServiceV1Alpha } from '../../etcd/schema/reflection-v1alpha.ts';
-import { type Call, OK, type Receiver } from '../calls/call.ts';
+import { OK } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 
 /** The fields of google.protobuf.FileDescriptorProto that list a file's contents. */
@@ -71,41 +71,18 @@ const File: MessageType<File> = new MessageType(
 
 type Known = { readonly bytes: Buffer; readonly file: File };
 
-/** An index of the file descriptors by file name and by symbol. Built on first use. */
-class Index {
-  readonly #byName: Map<string, Known> = new Map();
-  readonly #bySymbol: Map<string, Known> = new Map();
+/** The file descriptors by file name and by symbol. */
+type Index = { readonly byName: Map<string, Known>; readonly bySymbol: Map<string, Known> };
 
-  constructor() {
-    for (const base64 of FILE_DESCRIPTORS) {
-      const bytes = Buffer.from(base64, 'base64');
-      const known = { bytes, file: decode(File, bytes, 0, bytes.length) };
-      this.#byName.set(known.file.name, known);
-      for (const symbol of symbolsOf(known.file)) this.#bySymbol.set(symbol, known);
-    }
+function buildIndex(): Index {
+  const index: Index = { byName: new Map(), bySymbol: new Map() };
+  for (const base64 of FILE_DESCRIPTORS) {
+    const bytes = Buffer.from(base64, 'base64');
+    const known = { bytes, file: decode(File, bytes, 0, bytes.length) };
+    index.byName.set(known.file.name, known);
+    for (const symbol of symbolsOf(known.file)) index.bySymbol.set(symbol, known);
   }
-
-  /** Returns a file's descriptor, followed by those of its transitive imports. */
-  byName(name: string): readonly Buffer[] | undefined {
-    const first = this.#byName.get(name);
-    return first === undefined ? undefined : this.#withImports(first);
-  }
-
-  bySymbol(symbol: string): readonly Buffer[] | undefined {
-    const first = this.#bySymbol.get(symbol);
-    return first === undefined ? undefined : this.#withImports(first);
-  }
-
-  #withImports(first: Known): readonly Buffer[] {
-    const found = new Set<Known>([first]);
-    for (const { file } of found) {
-      for (const name of file.dependency) {
-        const known = this.#byName.get(name);
-        if (known !== undefined) found.add(known);
-      }
-    }
-    return [...found].map(({ bytes }) => bytes);
-  }
+  return index;
 }
 
 function symbolsOf(file: File): string[] {
@@ -122,12 +99,26 @@ function symbolsOf(file: File): string[] {
 /** Registers the reflection service, both v1 and v1alpha. */
 export function addReflection(methods: Methods): void {
   let index: Index | undefined;
-  const find = (): Index => {
-    index ??= new Index();
-    return index;
+  const answer = (request: ServerReflectionRequest): Partial<ServerReflectionResponse> => {
+    if (request.list_services !== undefined) {
+      const service = methods.services.toSorted().map((name) => ({ name }));
+      return { list_services_response: { service } };
+    }
+    index ??= buildIndex();
+    const { file_by_filename: name, file_containing_symbol: symbol } = request;
+    if (name !== undefined) return filesOf(index, 'byName', name);
+    if (symbol !== undefined) return filesOf(index, 'bySymbol', symbol);
+    const error_message = 'protobuf extensions are not supported';
+    return { error_response: { error_code: GrpcCode.Unimplemented, error_message } };
   };
   const add = (method: Method<ServerReflectionRequest, ServerReflectionResponse>): void => {
-    methods.stream(method, (call) => new Reflection(methods, find, call));
+    methods.stream(method, (call) => ({
+      onMessage: (request) => {
+        const echo = { valid_host: request.host, original_request: request };
+        call.send({ ...ServerReflectionResponse.create(), ...echo, ...answer(request) });
+      },
+      onHalfClose: () => call.end(OK),
+    }));
   };
   add(ServiceV1.ServerReflectionInfo);
   // The versions differ only in their package names.
@@ -138,54 +129,21 @@ export function addReflection(methods: Methods): void {
   });
 }
 
-/** Serves one reflection stream. */
-class Reflection implements Receiver<ServerReflectionRequest> {
-  readonly #methods: Methods;
-  readonly #index: () => Index;
-  readonly #call: Call<ServerReflectionResponse>;
-
-  constructor(methods: Methods, index: () => Index, call: Call<ServerReflectionResponse>) {
-    this.#methods = methods;
-    this.#index = index;
-    this.#call = call;
-  }
-
-  onMessage(request: ServerReflectionRequest): void {
-    const answer = ServerReflectionResponse.create();
-    answer.valid_host = request.host;
-    answer.original_request = request;
-    this.#call.send({ ...answer, ...this.#answer(request) });
-  }
-
-  onHalfClose(): void {
-    this.#call.end(OK);
-  }
-
-  #answer(request: ServerReflectionRequest): Partial<ServerReflectionResponse> {
-    if (request.list_services !== undefined) {
-      const service = this.#methods.services.map((name) => ({ name })).sort(byName);
-      return { list_services_response: { service } };
-    }
-    const { file_by_filename: name, file_containing_symbol: symbol } = request;
-    if (name !== undefined) return filesOf(this.#index().byName(name), name);
-    if (symbol !== undefined) return filesOf(this.#index().bySymbol(symbol), symbol);
-    const code = GrpcCode.Unimplemented;
+/** Returns a file's descriptor, followed by those of its transitive imports. */
+function filesOf(index: Index, by: keyof Index, what: string): Partial<ServerReflectionResponse> {
+  const first = index[by].get(what);
+  if (first === undefined) {
     return {
-      error_response: { error_code: code, error_message: 'protobuf extensions are not supported' },
+      error_response: { error_code: GrpcCode.NotFound, error_message: `not found: ${what}` },
     };
   }
-}
-
-function filesOf(
-  files: readonly Buffer[] | undefined,
-  what: string,
-): Partial<ServerReflectionResponse> {
-  if (files !== undefined)
-    return { file_descriptor_response: { file_descriptor_proto: [...files] } };
-  const error_message = `not found: ${what}`;
-  return { error_response: { error_code: GrpcCode.NotFound, error_message } };
-}
-
-function byName(a: { readonly name: string }, b: { readonly name: string }): number {
-  return a.name < b.name ? -1 : 1;
+  const found = new Set([first]);
+  for (const { file } of found) {
+    for (const name of file.dependency) {
+      const known = index.byName.get(name);
+      if (known !== undefined) found.add(known);
+    }
+  }
+  const file_descriptor_proto = [...found].map(({ bytes }) => bytes);
+  return { file_descriptor_response: { file_descriptor_proto } };
 }

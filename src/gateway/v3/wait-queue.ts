@@ -5,6 +5,7 @@
  * correctly with clients that use the server's Lock and Election services.
  */
 
+import type { RangeOptions } from '../../../include/client.ts';
 import { GrpcCode } from '../../../include/gateway.ts';
 import {
   type Compare,
@@ -20,15 +21,19 @@ import {
   type TxnOp,
 } from '../../../include/kvstore.ts';
 import {
-  ErrorCode,
   FrameType,
-  KvorumError,
   type RangeReply,
   type ReplyHeader,
   type TxnReply,
 } from '../../../include/rpc.ts';
 import { IterableWatch } from '../../client/operations/watcher.ts';
-import { prefixEnd } from '../../client/requests/key-requests.ts';
+import {
+  deleteRequest,
+  prefixEnd,
+  putRequest,
+  rangeRequest,
+  watchRequest,
+} from '../../client/requests/key-requests.ts';
 import type { Sender } from '../../client/routing/member-client.ts';
 import { type Call, RpcError, statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -197,19 +202,17 @@ function createdAt(key: Buffer, revision: number): Compare {
 
 /** Builds an operation that puts a key with a lease. */
 export function putOp(key: Buffer, value: Buffer, lease: bigint): TxnOp {
-  const flags = { prevKv: false, ignoreValue: false, ignoreLease: false };
-  return { kind: OpKind.Put, request: { key, value, lease, ...flags } };
+  return { kind: OpKind.Put, request: putRequest(key, value, { lease }) };
 }
 
 /** Builds an operation that reads a key. */
 function getOp(key: Buffer): TxnOp {
-  return { kind: OpKind.Range, request: rangeOf(key, NO_RANGE_END, {}) };
+  return { kind: OpKind.Range, request: rangeRequest(key, {}) };
 }
 
 /** Builds an operation that deletes a key. */
 export function deleteOp(key: Buffer): TxnOp {
-  const request = { key, rangeEnd: NO_RANGE_END, prevKv: false };
-  return { kind: OpKind.DeleteRange, request };
+  return { kind: OpKind.DeleteRange, request: deleteRequest(key, {}) };
 }
 
 /**
@@ -223,7 +226,6 @@ export function watchFrom(
   startRevision: number,
   isResumed: boolean,
 ): IterableWatch {
-  const kinds = { prevKv: false, noPut: false, noDelete: false, progressNotify: false };
   const { principal, node } = contender;
   return new IterableWatch({
     router: node.router,
@@ -231,7 +233,7 @@ export function watchFrom(
     connectionId: contender.outbox?.connectionId,
     isResumed,
     only: node.endpoint,
-    request: { key, rangeEnd, startRevision, ...kinds },
+    request: watchRequest(key, { rangeEnd, startRevision }),
   });
 }
 
@@ -257,28 +259,6 @@ async function waitForDeletion(watch: IterableWatch, call: Call<never>): Promise
 }
 
 /** Builds a request for the first pair under a prefix, sorted by create revision. */
-function firstByCreation(prefix: Buffer, how: Partial<RangeRequest>): RangeRequest {
-  return rangeOf(prefix, prefixEnd(prefix), { limit: 1, sortTarget: SortTarget.Create, ...how });
-}
-
-function rangeOf(key: Buffer, rangeEnd: Buffer, how: Partial<RangeRequest>): RangeRequest {
-  if (key.length === 0) throw new KvorumError(ErrorCode.KeyEmpty);
-  return {
-    key,
-    rangeEnd,
-    limit: 0,
-    revision: 0,
-    sortOrder: SortOrder.None,
-    sortTarget: SortTarget.Key,
-    serializable: false,
-    keysOnly: false,
-    countOnly: false,
-    minModRevision: 0,
-    maxModRevision: 0,
-    minCreateRevision: 0,
-    maxCreateRevision: 0,
-    pageBytes: 0,
-    uncounted: false,
-    ...how,
-  };
+function firstByCreation(prefix: Buffer, how: RangeOptions): RangeRequest {
+  return rangeRequest(prefix, { prefix: true, limit: 1, sortTarget: SortTarget.Create, ...how });
 }

@@ -1,8 +1,9 @@
 /** Enables authentication on behalf of a server that has `--root-password-file`. */
 
 import { AuthAction, ROOT } from '../../../include/kvstore.ts';
-import { ErrorCode, KvorumError, PASSWORD_BYTES_MAX } from '../../../include/rpc.ts';
+import { ErrorCode, PASSWORD_BYTES_MAX } from '../../../include/rpc.ts';
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
+import { ignoreCode } from '../../base/errors.ts';
 import { readUserFile } from '../../base/user-file.ts';
 import type { MembershipClient } from './member-client.ts';
 import { type RunningMember, repeatUntilDone } from './running-member.ts';
@@ -44,18 +45,12 @@ export async function enableAuth(client: MembershipClient, login: RootLogin): Pr
   if ((await client.authStatus()).isEnabled) return false;
   const passwordHash = await client.hashPassword(login.password, login.bcryptCost);
   // A user that was created without a password cannot be given one, so root is created again.
-  await client.deleteUser(ROOT).catch(ignore(ErrorCode.UserNotFound));
+  await client.deleteUser(ROOT).catch(ignoreCode(ErrorCode.UserNotFound));
   await client
     .changeAuth({ action: AuthAction.UserAdd, user: ROOT, passwordHash })
-    .catch(ignore(ErrorCode.UserExists));
-  await client.addRole(ROOT).catch(ignore(ErrorCode.RoleExists));
+    .catch(ignoreCode(ErrorCode.UserExists));
+  await client.addRole(ROOT).catch(ignoreCode(ErrorCode.RoleExists));
   await client.grantRole(ROOT, ROOT);
   await client.enableAuth();
   return true;
-}
-
-function ignore(code: ErrorCode): (cause: unknown) => void {
-  return (cause) => {
-    if (!(cause instanceof KvorumError) || cause.code !== code) throw cause;
-  };
 }

@@ -13,7 +13,7 @@ import type { MembersReply } from '../../../include/client.ts';
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import { ErrorCode, supports } from '../../../include/rpc.ts';
 import { ServerError } from '../../../include/server.ts';
-import { hasCode } from '../../base/errors.ts';
+import { hasCode, ignoreCode } from '../../base/errors.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
 import type { PeerListener } from '../../node/network.ts';
 import type { MemberAddress } from '../../node/node.ts';
@@ -92,10 +92,7 @@ async function listAsJoiner(
 ): Promise<MembersReply | undefined> {
   const client = connectAsJoiner(endpoints, place, { ...credentials, clusterId });
   try {
-    return await client.members();
-  } catch (cause) {
-    if (!hasCode(cause, ErrorCode.MemberNotFound)) throw cause;
-    return undefined;
+    return await client.members().catch(ignoreCode(ErrorCode.MemberNotFound));
   } finally {
     await client.close();
   }

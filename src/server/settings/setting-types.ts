@@ -7,7 +7,13 @@ import { formatExactByteSize } from '../../base/byte-size.ts';
 import { parseGoBoolean } from '../../base/go-boolean.ts';
 import { DURATION_MS_MAX, formatGoDuration } from '../../base/go-duration.ts';
 import { isZone, ZONE_FORM } from '../../base/placement.ts';
-import { parseByteSize, parseCount, parseDuration, parseTimeIn } from '../../base/quantities.ts';
+import {
+  parseByteSize,
+  parseCount,
+  parseDuration,
+  parseTimeIn,
+  splitList,
+} from '../../base/quantities.ts';
 import { formatEndpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { formatUrl, secureIf } from '../urls.ts';
 
@@ -119,8 +125,7 @@ export function listOf<T>(item: SettingType<T>, expected: string): SettingType<r
     kind: 'list',
     expected,
     parse: (given) => {
-      const words = given.split(',').map((word) => word.trim());
-      const items = words.filter((word) => word !== '').map((word) => item.parse(word));
+      const items = splitList(given).map((word) => item.parse(word));
       return items.every((each) => each !== undefined) ? items : undefined;
     },
     format: (items) => items.map((each) => item.format(each)).join(','),

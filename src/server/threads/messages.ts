@@ -1,19 +1,14 @@
 /** The start-up data of a server's front-end threads, and the messages that threads exchange. */
 
 import type { Worker } from 'node:worker_threads';
-import type { AccessRules, EtcdRelease } from '../../../include/gateway.ts';
-import type { Limits } from '../../../include/limits.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { RelayedClient } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
 import type { Tracing } from '../../../include/tracing.ts';
-import type { DnsAddress } from '../../dns/listener.ts';
-import type { Advertised } from '../../gateway/calls/node-client.ts';
-import type { ListenAddress } from '../../gateway/connections/listen.ts';
-import type { ThreadSlot } from '../../gateway/threads/shared-counters.ts';
+import type { MemberTransportOptions } from '../../client/routing/member-transport.ts';
+import type { DnsOptions } from '../../dns/dns.ts';
+import type { GatewayOptions } from '../../gateway/gateway.ts';
 import type { PairMemory } from '../../rpc/connections/memory-pair.ts';
-import type { ConnectionsMax } from '../../rpc/connections/quota.ts';
-import type { StateVersionMemory } from '../../rpc/connections/state-version.ts';
 
 /** What every front-end thread knows about its node. */
 export type FrontendData = {
@@ -29,47 +24,23 @@ export type FrontendData = {
   readonly isEmbedded?: boolean;
 };
 
+/** The options that a thread creates itself or takes from FrontendData. */
+type OwnOptions = keyof MemberTransportOptions | 'random' | 'tracer' | 'faults';
+
 /** Start-up data for a worker thread that runs a gateway. */
-export type GatewayWorkerData = FrontendData & {
-  readonly kind: 'gateway';
-  readonly listens: readonly ListenAddress[];
-  readonly advertised?: Advertised | undefined;
-  /** Number of gateway threads. Defaults to a number based on the core count. */
-  readonly threadCount?: number | undefined;
-  /** This thread's position among the gateway threads. Omitted if it is the only one. */
-  readonly place?: ThreadSlot;
-  /** Shared memory in which the node signals state changes, if available. */
-  readonly stateVersion?: StateVersionMemory | undefined;
-  /** Connection limits. The defaults apply if omitted. */
-  readonly connectionsMax?: ConnectionsMax;
-  readonly electionMs?: number;
-  readonly limits?: Limits | undefined;
-  /** HTTP access rules. All requests are allowed if omitted. */
-  readonly access?: AccessRules | undefined;
-  /** Tracing settings. Tracing is off if omitted. */
-  readonly tracing?: Tracing | undefined;
-  readonly bcryptCost?: number | undefined;
-  /** Whether to serve the web UI at /ui/. Defaults to false. */
-  readonly hasUi?: boolean | undefined;
-  /** Whether to also serve etcd's v2 API. Defaults to false. */
-  readonly hasV2?: boolean | undefined;
-  /** The etcd version to report. Defaults to ETCD_VERSION. */
-  readonly release?: EtcdRelease | undefined;
-  /** Whether to forward client addresses to the node, for the audit log. */
-  readonly forwardsOrigins?: boolean;
-  /** Whether the web UI can inject faults into the cluster, as under `kvorum dev`. */
-  readonly canBreak?: boolean;
-};
+export type GatewayWorkerData = FrontendData &
+  Omit<GatewayOptions, OwnOptions> & {
+    readonly kind: 'gateway';
+    /** Number of gateway threads. Defaults to a number based on the core count. */
+    readonly threadCount?: number | undefined;
+    /** Tracing settings. Tracing is off if omitted. */
+    readonly tracing?: Tracing | undefined;
+    /** Whether the web UI can inject faults into the cluster, as under `kvorum dev`. */
+    readonly canBreak?: boolean;
+  };
 
 /** Start-up data for a worker thread that serves DNS. */
-export type DnsWorkerData = FrontendData & {
-  readonly kind: 'dns';
-  readonly place: DnsAddress;
-  /** Zones served from keys in SkyDNS format. If empty, all zones are served. */
-  readonly zones: readonly string[];
-  /** How long stale records are served without a quorum, in milliseconds. */
-  readonly staleMs: number;
-};
+export type DnsWorkerData = FrontendData & Omit<DnsOptions, OwnOptions> & { readonly kind: 'dns' };
 
 /** Start-up data for a front-end thread of a node: a gateway or the DNS server. */
 export type FrontendWorkerData = GatewayWorkerData | DnsWorkerData;

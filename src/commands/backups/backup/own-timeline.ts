@@ -7,7 +7,7 @@ import { timelinesOf } from '../../../backup/lineage.ts';
 import { timelineNeeded } from '../../../backup/restore/choose-timeline.ts';
 import type { Target } from '../../../backup/target/target.ts';
 import { createSystemClock } from '../../../base/clock.ts';
-import { hasCode } from '../../../base/errors.ts';
+import { ignoreCode } from '../../../base/errors.ts';
 import { backupViewOf } from '../../../client/operations/backup-view.ts';
 import { ClusterMonitor } from '../../../client/operations/cluster-monitor.ts';
 
@@ -35,10 +35,5 @@ export async function findOwnTimeline(
 
 /** Returns undefined for a member of release 0.3, which does not report its history. */
 async function readHistory(client: OperatorClient): Promise<number | undefined> {
-  try {
-    return (await client.standing()).history;
-  } catch (cause) {
-    if (hasCode(cause, ErrorCode.ClusterTooOld)) return undefined;
-    throw cause;
-  }
+  return (await client.standing().catch(ignoreCode(ErrorCode.ClusterTooOld)))?.history;
 }

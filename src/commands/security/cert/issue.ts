@@ -8,6 +8,7 @@ import {
   COMMON_NAME_CHARACTERS_MAX,
   type Validity,
 } from '../../../../include/certificates.ts';
+import { splitList } from '../../../base/quantities.ts';
 import { isAddress, nodeOf } from '../../../node/peers/nodes-conf.ts';
 import { daysLeft, describeCertificate, isSignedBy } from '../../../tls/certificates/describe.ts';
 import { createAuthority, issueCertificate } from '../../../tls/certificates/issue.ts';
@@ -108,7 +109,7 @@ function readRequests(terminal: Terminal, options: IssueOptions): CertificateReq
     }
     return [{ commonName: fileName('client', client), hosts: [], usages: ['client'] }];
   }
-  const others = hosts.split(',').flatMap((host) => host.trim() || []);
+  const others = splitList(hosts);
   const wrong = others.find((host) => !isAddress(host));
   if (wrong !== undefined) {
     rejectArguments(`--hosts "${wrong}": expected host names and IP addresses, comma-separated`);

@@ -1,0 +1,24 @@
+/** Reads objects of unknown shape, such as JSON that a user or another program wrote. */
+
+/** An object whose fields have not been checked. */
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns whether a value is an object other than an array. */
+export function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** Parses JSON. Returns undefined if it is invalid. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Parses a JSON object. Returns undefined for any other text. */
+export function parseFields(text: string): Fields | undefined {
+  const value = tryParseJson(text);
+  return isFields(value) ? value : undefined;
+}
