@@ -53,10 +53,12 @@ export async function runInForeground(
     (cause: unknown) => {
       // Scripts look for the removal in the log, which may be a file.
       if (config.log?.hasEtcdMessages === true && exitCodeOf(cause) === ServerExitCode.Removed) {
-        startLog?.error('node stopped for good', { reason: textOf(cause) });
+        startLog?.error('node stopped for good', { reason: messageOf(cause) });
       }
       // A failure to reach the cluster keeps its own code. A failure of the node has a server's.
-      throw stopRequested === undefined ? cause : new ServerError(textOf(cause), exitCodeOf(cause));
+      throw stopRequested === undefined
+        ? cause
+        : new ServerError(messageOf(cause), exitCodeOf(cause));
     },
   );
   tuneV8(Ballast.Node);
@@ -69,7 +71,7 @@ export async function runInForeground(
 /** Logs a fatal error and ends the process or, in a worker, the thread. */
 export function exitOnFatal(cause: unknown, log: Log): void {
   const code = exitCodeOf(cause);
-  const reason = textOf(cause);
+  const reason = messageOf(cause);
   if (code === ServerExitCode.Removed) log.error('node stopped for good', { reason });
   else
     log.error('node failed', { reason, stack: cause instanceof Error ? cause.stack : undefined });
@@ -79,8 +81,4 @@ export function exitOnFatal(cause: unknown, log: Log): void {
 function exitCodeOf(cause: unknown): ServerExitCode {
   const isRemoved = cause instanceof NodeFault && cause.kind === FaultKind.MemberRemoved;
   return isRemoved ? ServerExitCode.Removed : ServerExitCode.Failed;
-}
-
-function textOf(cause: unknown): string {
-  return messageOf(cause);
 }

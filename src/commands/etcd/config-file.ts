@@ -7,9 +7,9 @@
  */
 
 import { type Fields, isFields } from '../../base/fields.ts';
+import { startupError } from '../line/errors.ts';
 import { ETCD_FLAGS, type FlagKind } from './flags.ts';
 import { checkValue, type GivenFlags } from './go-flags.ts';
-import { startupError } from './options.ts';
 import { checkUnknownSetting, type UnknownSetting } from './security-settings.ts';
 import { readYamlFile } from './yaml-file.ts';
 

@@ -3,9 +3,10 @@
  * accepted, so that existing scripts work, but only two have an effect in kvorum.
  */
 
+import { startupError } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import type { GivenFlags } from './go-flags.ts';
-import { optionOf, startupError } from './options.ts';
+import { optionOf } from './options.ts';
 
 /** A gate's maturity, and its pre-3.6 flag if it has an effect in kvorum. */
 type Gate = { readonly stage: 'Alpha' | 'Beta'; readonly flag?: string };

@@ -4,7 +4,7 @@
  */
 
 import { parseSignedGoDuration } from '../../base/go-duration.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { startupError } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { adjustValues } from './adjust-values.ts';
 import { readConfigFile } from './config-file.ts';
@@ -143,9 +143,4 @@ function isSame(kind: string, value: string, initial: string): boolean {
   if (kind === 'integer') return Number(value) === Number(initial);
   if (kind === 'duration') return parseSignedGoDuration(value) === parseSignedGoDuration(initial);
   return value === initial;
-}
-
-/** Builds the error that stops the start-up. */
-export function startupError(text: string): CommandError {
-  return new CommandError(ExitCode.Error, text);
 }

@@ -14,12 +14,12 @@ import { type Endpoint, parseEndpoint } from '../../client/routing/endpoint.ts';
 import { listen as openPort } from '../../gateway/connections/listen.ts';
 import { openTcp } from '../../rpc/connections/dial.ts';
 import type { CommandContext } from '../line/context.ts';
+import { startupError } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { whenAborted, withInterruptCleanup } from '../line/interrupts.ts';
 import { CHECK_CONFIG_FLAG, CONFIG_VALID } from '../server/flags.ts';
 import type { EtcdFlag } from './flags.ts';
 import { parseGoFlags } from './go-flags.ts';
-import { startupError } from './options.ts';
 
 /** The gateway's flags, with etcd's defaults. */
 const FLAGS: ReadonlyMap<string, EtcdFlag> = new Map([

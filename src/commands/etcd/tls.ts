@@ -12,8 +12,8 @@ import {
 } from '../../../include/tls.ts';
 import { splitList } from '../../base/quantities.ts';
 import { formatUrl } from '../../server/urls.ts';
+import { startupError } from '../line/errors.ts';
 import { parseBoolean } from '../line/flag-values.ts';
-import { startupError } from './options.ts';
 import { invalidFlagsError } from './urls.ts';
 
 /** Reads a flag, or its default. */

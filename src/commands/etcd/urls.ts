@@ -9,7 +9,7 @@ import type { ServerUrl } from '../../../include/server.ts';
 import { isAddress } from '../../node/peers/nodes-conf.ts';
 import { unixAddress } from '../../rpc/connections/unix-path.ts';
 import { formatUrl, secureIf } from '../../server/urls.ts';
-import { startupError } from './options.ts';
+import { startupError } from '../line/errors.ts';
 
 /** A Unix socket URL. As in etcd, everything after the slashes is the path. */
 const UNIX_URL = /^unix(s?):(?:\/\/|(?=\/))(.+)$/;

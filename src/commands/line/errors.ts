@@ -103,3 +103,8 @@ export class HelpRequest extends Error {
     this.words = words;
   }
 }
+
+/** Builds the error that stops a server's start-up. */
+export function startupError(text: string): CommandError {
+  return new CommandError(ExitCode.Error, text);
+}

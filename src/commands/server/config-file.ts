@@ -23,7 +23,7 @@ import {
   type SettingName,
   settingOf,
 } from '../../server/settings/table.ts';
-import { CommandError, ExitCode } from '../line/errors.ts';
+import { type CommandError, startupError } from '../line/errors.ts';
 import type { FileSettings } from './flags.ts';
 
 /** The booleans of YAML 1.1, which many people and tools still write. */
@@ -48,30 +48,32 @@ export function readConfigFile(path: string): FileSettings {
   // YAML would take this space, which comes with text copied from a web page, as part of the key.
   const pasted = text.search(/^[\w-]+:\u00a0/m);
   if (pasted >= 0) {
-    throw fileError(`${lineAt(pasted)}: a no-break space follows the colon; type a normal space`);
+    throw startupError(
+      `${lineAt(pasted)}: a no-break space follows the colon; type a normal space`,
+    );
   }
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined) {
     const isSecond = problem.code === 'MULTIPLE_DOCS';
     const reason = isSecond ? 'a second document starts here; remove the ---' : problem.message;
     const hint = problem.code === 'BAD_ALIAS' ? "; write '*' in quotes" : '';
-    throw fileError(`${lineAt(problem.pos[0])}: invalid YAML: ${reason}${hint}`);
+    throw startupError(`${lineAt(problem.pos[0])}: invalid YAML: ${reason}${hint}`);
   }
   const { contents } = document;
   const settings = new Map<SettingName, GivenSetting>();
   if (contents === null || isEmpty(contents)) return settings;
   if (!isMap(contents)) {
     const expected = 'expected lines such as "data-dir: /var/lib/kvorum"';
-    throw fileError(`${lineAt(contents.range[0])}: ${expected}; a nodes.conf goes with --conf`);
+    throw startupError(`${lineAt(contents.range[0])}: ${expected}; a nodes.conf goes with --conf`);
   }
   const seen = new Map<SettingName, string>();
   for (const { key, value } of contents.items) {
     const line = lineAt(isNode(key) ? key.range[0] : undefined);
     const name = String(key);
-    if (!isSettingName(name)) throw fileError(`${line}: ${describeUnknown(name)}`);
+    if (!isSettingName(name)) throw startupError(`${line}: ${describeUnknown(name)}`);
     const first = seen.get(name);
     if (first !== undefined)
-      throw fileError(`${line}: ${name} is already set at ${first}; keep one`);
+      throw startupError(`${line}: ${name} is already set at ${first}; keep one`);
     seen.set(name, line);
     const origin = `${line}: ${name}`;
     const given = { text: textOf(name, resolve(value, document), origin, document), origin };
@@ -86,13 +88,13 @@ export function readConfigFile(path: string): FileSettings {
 function textOf(name: SettingName, value: unknown, origin: string, document: Document): string {
   const { type, default: initial } = settingOf(name);
   const wrongType = (found: string): CommandError =>
-    fileError(`${origin} is ${found}: expected ${type.expected}`);
+    startupError(`${origin} is ${found}: expected ${type.expected}`);
   const scalarText = (node: unknown): string => {
     if (node === undefined) throw wrongType('an alias without an anchor (quote a leading *)');
     if (!isScalar(node)) throw wrongType(isSeq(node) ? 'a list' : 'a map');
     if (typeof node.value === 'boolean' && type.kind !== 'boolean') throw wrongType('a boolean');
     const text = sourceOf(node);
-    if (!text.isWellFormed()) throw fileError(`${origin} is not valid UTF-8: save it as UTF-8`);
+    if (!text.isWellFormed()) throw startupError(`${origin} is not valid UTF-8: save it as UTF-8`);
     return type.kind === 'boolean' ? (OLDER_BOOLEANS.get(text.toLowerCase()) ?? text) : text;
   };
   if (value === null || isEmpty(value)) return '';
@@ -129,8 +131,4 @@ function describeUnknown(key: string): string {
     SETTING_NAMES.find((name) => name.startsWith(`${plain}-`));
   const hint = near === undefined ? "see 'kvorum serve --help'" : `did you mean ${near}?`;
   return `unknown setting ${JSON.stringify(key)}; ${hint}`;
-}
-
-function fileError(text: string): CommandError {
-  return new CommandError(ExitCode.Error, text);
 }

@@ -27,65 +27,46 @@ export function streamSnapshot(
   log: Log,
 ): void {
   // The response carries the storage version, which has no patch number.
-  new SnapshotCall(node, isBefore36 ? '' : clusterVersion, call).run(log).then(
+  sendDatabase(node, isBefore36 ? '' : clusterVersion, call, log).then(
     () => call.end(OK),
     (error) => failCall(call, error),
   );
 }
 
-class SnapshotCall {
-  readonly #node: NodeClient;
-  readonly #version: string;
-  readonly #call: Call<SnapshotResponse>;
-  readonly #abort = new AbortController();
-  /** Resumes sending once the call's queue has drained. */
-  #onDrained: (() => void) | undefined = undefined;
-  #sentBytes = 0;
-
-  constructor(node: NodeClient, version: string, call: Call<SnapshotResponse>) {
-    this.#node = node;
-    this.#version = version;
-    this.#call = call;
-    call.onDrain = () => this.#onDrained?.();
-    call.onEnded = () => {
-      this.#abort.abort(new KvorumError(ErrorCode.Stopped, 'kvorum: the snapshot was cancelled'));
-      this.#onDrained?.();
-    };
-  }
-
-  async run(log: Log): Promise<void> {
-    // Imported lazily, since most gateways never send a snapshot.
-    const { saveDatabase } = await import('../../etcd/store/export.ts');
-    const { endpoint, clock, openStream, router } = this.#node;
-    const { principal } = this.#call;
-    const dialOptions = { endpoint, clock, openStream, dialTimeoutMs: DIAL_TIMEOUT_MS };
-    const from = { ...dialOptions, credentials: router.credentials, principal };
-    const { signal } = this.#abort;
-    await saveDatabase(clock, memberIdOf, async (format) => {
-      await downloadSnapshot(from, (piece) => this.#take(piece, format.databaseBytes), {
-        signal,
-        format,
-      });
-      if (format.dropsQuotas) log.warn("a snapshot in etcd's format drops quotas and rate limits");
-    });
-  }
-
-  async #take(piece: Buffer, databaseBytes: number): Promise<void> {
-    for (let offset = 0; offset < piece.length; offset += BLOB_BYTES_MAX) {
+async function sendDatabase(
+  { endpoint, clock, openStream, router }: NodeClient,
+  version: string,
+  call: Call<SnapshotResponse>,
+  log: Log,
+): Promise<void> {
+  const ended = new AbortController();
+  let resume = (): void => {};
+  call.onDrain = () => resume();
+  call.onEnded = () => {
+    ended.abort(new KvorumError(ErrorCode.Stopped, 'kvorum: the snapshot was cancelled'));
+    resume();
+  };
+  let sentBytes = 0;
+  const send = async (piece: Buffer, databaseBytes: number): Promise<void> => {
+    for (let offset = 0; offset < piece.length && !call.isEnded; offset += BLOB_BYTES_MAX) {
       const blob = piece.subarray(offset, offset + BLOB_BYTES_MAX);
-      this.#sentBytes += blob.length;
-      this.#send(blob, Math.max(0, databaseBytes - this.#sentBytes));
+      sentBytes += blob.length;
+      const remaining_bytes = Math.max(0, databaseBytes - sentBytes);
+      call.send({ header: undefined, remaining_bytes, blob, version });
     }
-    while (!this.#call.isEnded && this.#call.queuedBytes >= STREAM_QUEUED_BYTES_MAX) {
+    while (!call.isEnded && call.queuedBytes >= STREAM_QUEUED_BYTES_MAX) {
       await new Promise<void>((resolve) => {
-        this.#onDrained = resolve;
+        resume = resolve;
       });
     }
-  }
-
-  #send(blob: Buffer, remaining: number): void {
-    if (this.#call.isEnded) return;
-    const version = this.#version;
-    this.#call.send({ header: undefined, remaining_bytes: remaining, blob, version });
-  }
+  };
+  // Imported lazily, since most gateways never send a snapshot.
+  const { saveDatabase } = await import('../../etcd/store/export.ts');
+  const dialOptions = { endpoint, clock, openStream, dialTimeoutMs: DIAL_TIMEOUT_MS };
+  const from = { ...dialOptions, credentials: router.credentials, principal: call.principal };
+  await saveDatabase(clock, memberIdOf, async (format) => {
+    const options = { signal: ended.signal, format };
+    await downloadSnapshot(from, (piece) => send(piece, format.databaseBytes), options);
+    if (format.dropsQuotas) log.warn("a snapshot in etcd's format drops quotas and rate limits");
+  });
 }

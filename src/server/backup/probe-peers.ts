@@ -7,15 +7,13 @@
  */
 
 import { NO_LOG } from '../../../include/log.ts';
-import { NO_NODE, type NodeConfig, type NodeId } from '../../../include/node.ts';
-import { ConnectionRole, ErrorCode, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import type { NodeConfig, NodeId } from '../../../include/node.ts';
+import { ConnectionRole, ErrorCode } from '../../../include/rpc.ts';
 import type { ServerConfig } from '../../../include/server.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import { openMemberTransport } from '../../client/routing/member-transport.ts';
-import { dial } from '../../rpc/connections/dial.ts';
-import { clientSideLimits } from '../../rpc/connections/limits.ts';
-import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import { probePorts } from '../bootstrap/probe-ports.ts';
 import { ownEndpoint } from '../urls.ts';
 
 /** Long, because a member that takes its busy peers for stopped restores as another cluster. */
@@ -73,29 +71,12 @@ export function createProbe(config: ServerConfig): ProbePeers {
       clock,
       log: NO_LOG,
     });
-    const caller = { version: PROTOCOL_VERSION, role: ConnectionRole.Client, nodeId: NO_NODE };
-    const options = {
-      hello: { ...caller, clusterId, targetId: NO_NODE },
-      clock,
-      flushQueue: new FlushQueue(clock),
-      limits: clientSideLimits(),
-      timeoutMs: PROBE_TIMEOUT_MS,
-      openStream: dialer.open,
-    };
-    const probe = ({ address, port }: NodeConfig): Promise<PeerResponse> =>
-      new Promise((resolve) => {
-        dial(
-          { ...options, address, port },
-          {
-            onReady: (connection) => {
-              resolve(connection.hello?.nodeId);
-              connection.close();
-            },
-            onFailed: (_, { code }) =>
-              resolve(code === ErrorCode.ClusterMismatch ? 'other cluster' : undefined),
-          },
-        );
-      });
-    return Promise.all(peers.map(probe)).finally(() => dialer.close());
+    const caller = { role: ConnectionRole.Client, clusterId };
+    const options = { clock, timeoutMs: PROBE_TIMEOUT_MS, openStream: dialer.open };
+    const results = await probePorts(peers, caller, options).finally(() => dialer.close());
+    return results.map((result) => {
+      if (typeof result === 'number') return result;
+      return result.code === ErrorCode.ClusterMismatch ? 'other cluster' : undefined;
+    });
   };
 }

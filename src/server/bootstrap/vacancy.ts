@@ -6,18 +6,16 @@
  */
 
 import { NO_LOG } from '../../../include/log.ts';
-import { NO_NODE } from '../../../include/node.ts';
-import { ConnectionRole, ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { ConnectionRole, ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { ServerConfig, ServerUrl } from '../../../include/server.ts';
 import { FOUNDING_WAIT_MS } from '../../../include/standing.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
-import { dial, openTcp } from '../../rpc/connections/dial.ts';
-import { clientSideLimits } from '../../rpc/connections/limits.ts';
-import { FlushQueue } from '../../rpc/frames/flush-queue.ts';
+import { openTcp } from '../../rpc/connections/dial.ts';
 import { PeerDialer } from '../../tls/member-tls.ts';
 import { memberAddress } from '../urls.ts';
 import type { PortObservations } from './await-peer.ts';
+import { probePorts } from './probe-ports.ts';
 import type { ReplicaState } from './replica-state.ts';
 
 /** Milliseconds that another replica has to respond to a probe. */
@@ -61,36 +59,23 @@ export function readProbeResponse(url: ServerUrl, { code, message }: KvorumError
   return { state: 'unknown', reason: `another server responds at ${endpoint} (${message})` };
 }
 
-/** Dials each replica as a member without an id, which needs no login and no quorum. */
+/** Dials each replica as a member without an id. */
 export async function probeReplicas(
   replicas: readonly ServerUrl[],
   tls: ServerConfig['tls'],
 ): Promise<Probed[]> {
   const clock = createSystemClock();
   const dialer = new PeerDialer(tls, openTcp, { clock, log: NO_LOG });
-  const caller = { version: PROTOCOL_VERSION, role: ConnectionRole.Member, nodeId: NO_NODE };
-  const options = {
-    hello: { ...caller, clusterId: 0n, targetId: NO_NODE },
-    limits: clientSideLimits(),
-    timeoutMs: PROBE_TIMEOUT_MS,
-    clock,
-    flushQueue: new FlushQueue(clock),
-    openStream: (host: string, port: number) => dialer.open(host, port),
-  };
-  const probe = (url: ServerUrl): Promise<Probed> =>
-    new Promise((resolve) => {
-      dial(
-        { ...options, ...memberAddress(url) },
-        {
-          onReady: (connection) => {
-            resolve({ state: 'running', endpoint: endpointOf(url) });
-            connection.close();
-          },
-          onFailed: (_, error) => resolve(readProbeResponse(url, error)),
-        },
-      );
-    });
-  return Promise.all(replicas.map(probe)).finally(() => dialer.close());
+  const results = await probePorts(
+    replicas.map(memberAddress),
+    { role: ConnectionRole.Member, clusterId: 0n },
+    { clock, timeoutMs: PROBE_TIMEOUT_MS, openStream: (host, port) => dialer.open(host, port) },
+  ).finally(() => dialer.close());
+  return replicas.map((url, slot) => {
+    const result = results[slot]!;
+    if (typeof result !== 'number') return readProbeResponse(url, result);
+    return { state: 'running', endpoint: endpointOf(url) };
+  });
 }
 
 function endpointOf({ host, port }: ServerUrl): string {

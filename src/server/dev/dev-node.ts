@@ -8,6 +8,7 @@ import { parentPort } from 'node:worker_threads';
 import { CLUSTER } from '../../../include/kvstore.ts';
 import type { NodeConfig, NodeId } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { putRequest } from '../../client/requests/key-requests.ts';
 import { handleWrite } from '../../node/admit/handlers.ts';
 import type { Node } from '../../node/node.ts';
 import { NO_FLOW_CONTROL, type Responder } from '../../node/respond/responder.ts';
@@ -63,15 +64,7 @@ function write({ member }: Node, key: string): void {
     reject: ignore,
     redirect: ignore,
   };
-  const body = {
-    key: Buffer.from(key),
-    value: Buffer.from(key),
-    lease: 0n,
-    prevKv: false,
-    ignoreValue: false,
-    ignoreLease: false,
-  };
-  const command = { type: FrameType.Put, body } as const;
+  const command = { type: FrameType.Put, body: putRequest(key, key, {}) } as const;
   handleWrite(member, responder, 0, encodeCommand(command), command);
 }
 
