@@ -13,8 +13,8 @@ import {
   SKYDNS_TTL_SECONDS,
 } from '../../include/dns.ts';
 import { SERVICES_PREFIX } from '../../include/recipes.ts';
-import { type Fields, isFields, parseFields } from '../base/fields.ts';
 import { parseMemberUrls, shownUrls } from '../base/member-urls.ts';
+import { isObject, parseJsonObject, type UncheckedObject } from '../base/objects.ts';
 
 /** Default SRV priority and weight, as in CoreDNS. */
 const PRIORITY = 10;
@@ -186,14 +186,14 @@ function parseHostPort(
   return port <= U16_MAX && isHost(host) ? { host, port } : undefined;
 }
 
-function parseObject(text: string): Fields | undefined {
-  const fields = parseFields(text);
+function parseObject(text: string): UncheckedObject | undefined {
+  const fields = parseJsonObject(text);
   return fields && objectOf(fields);
 }
 
 /** Returns an object's fields under lower-case names, or no fields for any other value. */
-function objectOf(value: unknown): Fields {
-  const fields = isFields(value) ? Object.entries(value) : [];
+function objectOf(value: unknown): UncheckedObject {
+  const fields = isObject(value) ? Object.entries(value) : [];
   return Object.fromEntries(fields.map(([name, field]) => [name.toLowerCase(), field]));
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { BackupError, type TimeMark, type TimeSpan } from '../../../include/backup.ts';
-import { parseFields } from '../../base/fields.ts';
+import { parseJsonObject } from '../../base/objects.ts';
 import { bodyOf, readAll, type Target } from '../target/target.ts';
 import { newerFormat } from './changes.ts';
 
@@ -79,7 +79,7 @@ export async function readHead(target: Target, timeline: string): Promise<Head> 
   const name = `${timeline}/timeline.json`;
   const url = `${target.url}/${name}`;
   const bytes = await readAll(target.get(name), HEAD_BYTES_MAX, url);
-  const { version, extensionVersion, ...fields } = parseFields(bytes.toString()) ?? {};
+  const { version, extensionVersion, ...fields } = parseJsonObject(bytes.toString()) ?? {};
   if (typeof version === 'number' && version > VERSION) {
     throw new BackupError(newerFormat(url, version));
   }

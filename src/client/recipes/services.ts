@@ -15,7 +15,7 @@ import type {
 } from '../../../include/recipes.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { hasCode } from '../../base/errors.ts';
-import { parseFields } from '../../base/fields.ts';
+import { parseJsonObject } from '../../base/objects.ts';
 import { pause } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkOptions } from '../requests/argument-checks.ts';
@@ -183,5 +183,5 @@ function textOf({ address, metadata }: ServiceEndpoint): string {
  * format. The key still gives the address.
  */
 function fieldOf(value: Buffer, name: 'Addr' | 'Metadata'): unknown {
-  return parseFields(value.toString())?.[name];
+  return parseJsonObject(value.toString())?.[name];
 }

@@ -4,7 +4,7 @@
  */
 
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
-import { isFields } from '../../base/fields.ts';
+import { isObject } from '../../base/objects.ts';
 import { closestMatch } from '../../base/suggestions.ts';
 
 /** A test for a value, and how error messages describe the values that pass it. */
@@ -46,7 +46,7 @@ export const TYPES = {
     accepts: (value) => typeof value === 'string' || ArrayBuffer.isView(value),
   },
   array: { expected: 'an array', accepts: Array.isArray },
-  object: { expected: 'an object', accepts: isFields },
+  object: { expected: 'an object', accepts: isObject },
   signal: having('throwIfAborted', 'an AbortSignal'),
   heldLease: having('lost', 'a lease from holdLease'),
   schema: having('~standard', 'a validator that implements Standard Schema'),
@@ -146,7 +146,7 @@ export function warn(message: string, code: string): void {
 
 /** Checks the types of the known fields, and returns the names of the others. */
 function checkFields(path: string, object: unknown, fields: Fields): string[] {
-  if (!isFields(object)) throw wrongType(path, TYPES.object.expected, object);
+  if (!isObject(object)) throw wrongType(path, TYPES.object.expected, object);
   const unknown: string[] = [];
   for (const name of Object.keys(object)) {
     const value: unknown = Reflect.get(object, name);

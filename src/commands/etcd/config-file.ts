@@ -6,7 +6,7 @@
  * Source: the JSON tags of etcd's embed.Config, 3.4 to 3.7.
  */
 
-import { type Fields, isFields } from '../../base/fields.ts';
+import { isObject, type UncheckedObject } from '../../base/objects.ts';
 import { startupError } from '../line/errors.ts';
 import { ETCD_FLAGS, type FlagKind } from './flags.ts';
 import { checkValue, type GivenFlags } from './go-flags.ts';
@@ -97,9 +97,12 @@ export async function readConfigFile(
 }
 
 /** Yields each value that is not a map, with the dotted path of its key. */
-function* flatten(map: Fields, path: readonly string[] = []): Generator<[string, unknown]> {
+function* flatten(
+  map: UncheckedObject,
+  path: readonly string[] = [],
+): Generator<[string, unknown]> {
   for (const [key, value] of Object.entries(map)) {
-    if (isFields(value) && path.length < DEPTH_MAX) yield* flatten(value, [...path, key]);
+    if (isObject(value) && path.length < DEPTH_MAX) yield* flatten(value, [...path, key]);
     else yield [[...path, key].join('.'), value];
   }
 }

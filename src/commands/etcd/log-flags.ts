@@ -2,7 +2,7 @@
 
 import { LOG_LEVELS, type LogLevel } from '../../../include/log.ts';
 import type { LogConfig, LogOutput, LogRotation } from '../../../include/server.ts';
-import { tryParseJson } from '../../base/fields.ts';
+import { tryParseJson } from '../../base/objects.ts';
 import { parseBoolean } from '../line/flag-values.ts';
 import { logStyleOf, type Terminal } from '../terminal/terminal.ts';
 import type { GivenFlags } from './go-flags.ts';

@@ -8,14 +8,14 @@
 
 import type { ScalarTag } from 'yaml';
 import { messageOf } from '../../base/errors.ts';
-import { type Fields, isFields } from '../../base/fields.ts';
+import { isObject, type UncheckedObject } from '../../base/objects.ts';
 import { readUserFile, YAML_COMMENT } from '../../base/user-file.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 import { parseGoInteger } from './go-flags.ts';
 
 /** The content of a file. */
 export type YamlFile = {
-  readonly map: Fields;
+  readonly map: UncheckedObject;
   /** Keys that a map has more than once. */
   readonly repeatedKeys: readonly string[];
 };
@@ -59,7 +59,7 @@ export async function readYamlFile(path: string): Promise<YamlFile> {
     const reason = messageOf(cause);
     throw invalidFile(`cannot read ${path}: ${reason}`);
   }
-  if (isFields(content)) return { map: content, repeatedKeys: [...new Set(repeatedKeys)] };
+  if (isObject(content)) return { map: content, repeatedKeys: [...new Set(repeatedKeys)] };
   throw invalidFile(`${path} is not a map of flags: expected lines "name: value"`);
 }
 

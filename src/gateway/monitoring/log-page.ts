@@ -3,7 +3,7 @@
 import { GATEWAY_TIMEOUT_MS, HTTP_STATUS } from '../../../include/gateway.ts';
 import { LOG_LEVELS } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { parseFields } from '../../base/fields.ts';
+import { parseJsonObject } from '../../base/objects.ts';
 import { statusOfError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { principalFromToken } from '../calls/principal.ts';
@@ -27,7 +27,7 @@ export function handleLogLevel(node: NodeClient, exchange: Exchange): void {
 }
 
 async function setLevel(node: NodeClient, exchange: Exchange, text: string): Promise<void> {
-  const named = parseFields(text)?.Level;
+  const named = parseJsonObject(text)?.Level;
   if (typeof named !== 'string') return respondBadRequest(exchange, 'Invalid json body');
   const level = LOG_LEVELS.find((each) => each === named.toLowerCase());
   if (level === undefined) return respondBadRequest(exchange, `Invalid log level ${named}`);

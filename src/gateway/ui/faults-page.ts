@@ -6,7 +6,7 @@
 import { GrpcCode } from '../../../include/gateway.ts';
 import { KEY_BYTES_MAX } from '../../../include/kvstore.ts';
 import { FAULTS_MAX, type Fault, type FaultsView } from '../../../include/raft-view.ts';
-import { isFields, tryParseJson } from '../../base/fields.ts';
+import { isObject, tryParseJson } from '../../base/objects.ts';
 import { RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import type { Exchange } from '../http/exchange.ts';
@@ -50,7 +50,7 @@ export function readFaults(text: string): readonly Fault[] | undefined {
 }
 
 function isFault(value: unknown): value is Fault {
-  if (!isFields(value)) return false;
+  if (!isObject(value)) return false;
   const { kind, member, between, key } = value;
   switch (kind) {
     case 'freeze':

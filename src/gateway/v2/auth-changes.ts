@@ -1,6 +1,6 @@
 /** Parses the JSON body of a v2 user or role request. Fields of the wrong type are ignored. */
 
-import { type Fields, isFields, parseFields } from '../../base/fields.ts';
+import { isObject, parseJsonObject, type UncheckedObject } from '../../base/objects.ts';
 import type { V2Permissions } from './auth-permissions.ts';
 import { MessageError } from './messages.ts';
 
@@ -46,23 +46,23 @@ export function roleChangeIn(body: string, name: string): RoleChange {
   };
 }
 
-function fieldsIn(body: string): Fields {
-  const fields = parseFields(Buffer.from(body, 'latin1').toString());
+function fieldsIn(body: string): UncheckedObject {
+  const fields = parseJsonObject(Buffer.from(body, 'latin1').toString());
   if (fields !== undefined) return fields;
   throw new MessageError(400, 'Invalid JSON in request body.');
 }
 
 function permissionsOf(value: unknown): V2Permissions {
-  const kv = isFields(value) && isFields(value.kv) ? value.kv : {};
+  const kv = isObject(value) && isObject(value.kv) ? value.kv : {};
   return { read: listOf(kv, 'read'), write: listOf(kv, 'write') };
 }
 
-function textOf(fields: Fields, name: string): string {
+function textOf(fields: UncheckedObject, name: string): string {
   const value = fields[name];
   return typeof value === 'string' ? value : '';
 }
 
-function listOf(fields: Fields, name: string): string[] {
+function listOf(fields: UncheckedObject, name: string): string[] {
   const value = fields[name];
   return Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
 }

@@ -30,11 +30,11 @@ export const KeysErrorCode = {
   WatcherCleared: 400,
   EventCleared: 401,
 } as const;
-/** One of the values of Refused. */
+/** One of the values of KeysErrorCode. */
 export type KeysErrorCode = (typeof KeysErrorCode)[keyof typeof KeysErrorCode];
 
 /** The message and HTTP status of each error code. */
-const TABLE: ReadonlyMap<number, readonly [message: string, status: number]> = new Map([
+export const V2_ERRORS: ReadonlyMap<number, readonly [message: string, status: number]> = new Map([
   [KeysErrorCode.KeyNotFound, ['Key not found', 404]],
   [KeysErrorCode.CompareFailed, ['Compare failed', 412]],
   [KeysErrorCode.NotAFile, ['Not a file', 403]],
@@ -82,7 +82,7 @@ export function formatKeysError({
   cause,
   index,
 }: KeysError): [status: number, text: string] {
-  const [message, status] = TABLE.get(errorCode) ?? ['', 400];
+  const [message, status] = V2_ERRORS.get(errorCode) ?? ['', 400];
   const reason = cause === '' ? '' : `,"cause":${quote(cause)}`;
   const text = `{"errorCode":${errorCode},"message":${quote(message)}${reason},"index":${index}}\n`;
   return [status, text];

@@ -4,8 +4,8 @@ import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import type { NodeId } from '../../../include/node.ts';
 import { ErrorCode, FrameType, type MembersReport } from '../../../include/rpc.ts';
 import { messageOf } from '../../base/errors.ts';
-import { isFields } from '../../base/fields.ts';
 import type { Json } from '../../base/go-json.ts';
+import { isObject } from '../../base/objects.ts';
 import type { Member } from '../../etcd/schema/cluster.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -117,6 +117,6 @@ function urlsIn(body: string): string[] {
   } catch (error) {
     throw new MessageError(400, messageOf(error));
   }
-  const peerURLs = isFields(parsed) && parsed.peerURLs;
+  const peerURLs = isObject(parsed) && parsed.peerURLs;
   return Array.isArray(peerURLs) ? peerURLs.filter((url) => typeof url === 'string') : [];
 }

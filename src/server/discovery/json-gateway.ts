@@ -4,8 +4,7 @@
  */
 
 import type { Agent, IncomingMessage } from 'node:http';
-import type { TlsFiles } from '../../../include/server.ts';
-import { ServerError } from '../../../include/server.ts';
+import { ServerError, type TlsFiles } from '../../../include/server.ts';
 import {
   type HttpRequest,
   type HttpResponse,
@@ -96,16 +95,13 @@ export class JsonGateway {
   }
 
   #buildRequest(path: string, body: object): HttpRequest {
-    const { origins, files = {}, timeoutMs, agent, serverName } = this.#options;
+    const { origins, login: _, ...connection } = this.#options;
     return {
+      ...connection,
       method: 'POST',
       url: `${origins[this.#originIndex % origins.length]}${path}`,
       headers: this.#bearer === undefined ? {} : { authorization: this.#bearer },
       body: JSON.stringify(body),
-      files,
-      agent,
-      ...(timeoutMs === undefined ? {} : { timeoutMs }),
-      ...(serverName === undefined ? {} : { serverName }),
     };
   }
 

@@ -44,12 +44,10 @@ export function openJsonRegistry(options: JsonRegistryOptions): Registry {
       // '0' is the character after '/', so it ends the prefix range.
       const kvs = [...(await range('members/', 'members0'))];
       kvs.sort((a, b) => Number(a.create_revision) - Number(b.create_revision));
-      return kvs.map(({ key, value = '' }) => {
-        return {
-          id: decodeBase64(key).slice(`${root}members/`.length),
-          value: decodeBase64(value),
-        };
-      });
+      return kvs.map(({ key, value = '' }) => ({
+        id: decodeBase64(key).slice(`${root}members/`.length),
+        value: decodeBase64(value),
+      }));
     },
     register: async ({ id, value }) => {
       const key = base64(`${root}members/${id}`);

@@ -3,6 +3,7 @@
 import type { V2Event, V2Node } from '../../../../include/kvstore.ts';
 import type { V2Reply } from '../../../../include/rpc.ts';
 import { type Json, omitEmpty, printJson, showTime } from '../../../base/go-json.ts';
+import { V2_ERRORS } from '../../../gateway/v2/errors.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { printLine } from '../../printers/printer.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
@@ -17,19 +18,6 @@ export type V2Result = V2Event & { readonly index: number };
 
 /** Exit code for a request that the cluster rejected, as in etcdctl v2. */
 export const EXIT_REJECTED = 4;
-
-/** etcd's messages for the v2 error codes. */
-const ERROR_MESSAGES: ReadonlyMap<number, string> = new Map([
-  [100, 'Key not found'],
-  [101, 'Compare failed'],
-  [102, 'Not a file'],
-  [104, 'Not a directory'],
-  [105, 'Key already exists'],
-  [107, 'Root is read only'],
-  [108, 'Directory not empty'],
-  [400, 'watcher is cleared due to etcd recovery'],
-  [401, 'The event in requested index is outdated and cleared'],
-]);
 
 /** Parses the output format. @throws CommandError */
 export function readFormat(text: string): V2Format {
@@ -48,7 +36,7 @@ export function eventOf({ refusal, index, events }: V2Reply): V2Result {
   if (refusal !== undefined) {
     const { errorCode, cause } = refusal;
     throw v2Error(
-      `${errorCode}: ${ERROR_MESSAGES.get(errorCode)} (${cause}) [${index}]`,
+      `${errorCode}: ${V2_ERRORS.get(errorCode)?.[0]} (${cause}) [${index}]`,
       EXIT_REJECTED,
     );
   }

@@ -1,10 +1,10 @@
 /** Reads objects of unknown shape, such as JSON that a user or another program wrote. */
 
 /** An object whose fields have not been checked. */
-export type Fields = Readonly<Record<string, unknown>>;
+export type UncheckedObject = Readonly<Record<string, unknown>>;
 
 /** Returns whether a value is an object other than an array. */
-export function isFields(value: unknown): value is Fields {
+export function isObject(value: unknown): value is UncheckedObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
@@ -18,7 +18,7 @@ export function tryParseJson(text: string): unknown {
 }
 
 /** Parses a JSON object. Returns undefined for any other text. */
-export function parseFields(text: string): Fields | undefined {
+export function parseJsonObject(text: string): UncheckedObject | undefined {
   const value = tryParseJson(text);
-  return isFields(value) ? value : undefined;
+  return isObject(value) ? value : undefined;
 }
