@@ -11,8 +11,6 @@ import {
   NO_RANGE_END,
   OpKind,
   type RangeRequest,
-  SortOrder,
-  SortTarget,
 } from '../../include/kvstore.ts';
 import {
   FRAME_HEADER_BYTES,
@@ -29,6 +27,7 @@ import {
 } from '../../src/rpc/codecs/connection.ts';
 import { writeReply } from '../../src/rpc/codecs/reply.ts';
 import { writeRequest } from '../../src/rpc/codecs/request.ts';
+import { rangeOf } from '../kvstore/store-requests.ts';
 import { framesOf, helloFrame } from './kvorum-frames.ts';
 import {
   keyOf,
@@ -187,23 +186,7 @@ function counterOffset(zero: Buffer, one: Buffer): number {
 
 /** Returns a linearizable read of one key. */
 export function plainRange(key: Buffer): RangeRequest {
-  return {
-    key,
-    rangeEnd: Buffer.alloc(0),
-    limit: 0,
-    revision: 0,
-    sortOrder: SortOrder.None,
-    sortTarget: SortTarget.Key,
-    serializable: false,
-    keysOnly: false,
-    countOnly: false,
-    minModRevision: 0,
-    maxModRevision: 0,
-    minCreateRevision: 0,
-    maxCreateRevision: 0,
-    pageBytes: 0,
-    uncounted: false,
-  };
+  return rangeOf('', '', { key });
 }
 
 function failureOf(type: number | undefined, bytes: Buffer, start: number, end: number): string {

@@ -8,31 +8,30 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { type Backup, measureBackup } from './backup.ts';
+import { measureBackup } from './backup.ts';
 import { type Bench, type Extra, progress } from './bench.ts';
 import { type Certificates, makeCertificates } from './certificates.ts';
 import { Cluster } from './cluster.ts';
 import { measureBackupCost, measureBackupMemory } from './continuous-backup.ts';
-import { type Defragmentation, measureDefragment } from './defragment.ts';
-import type { Effect } from './effect.ts';
+import { measureDefragment } from './defragment.ts';
 import { createEtcd } from './etcd.ts';
-import { type Failover, measureFailover } from './failover.ts';
+import { measureFailover } from './failover.ts';
 import { measureGateways } from './gateways.ts';
 import { Generator } from './generate.ts';
 import { measureGoClient } from './go-client.ts';
 import { measureJoin } from './join.ts';
 import { leasesWorkload, measureKubernetes, NODES_WORKLOAD } from './kubernetes.ts';
 import { createKvorum } from './kvorum.ts';
-import { type Large, measureLarge } from './large.ts';
+import { measureLarge } from './large.ts';
 import { measureManyLeases } from './many-leases.ts';
-import { type ManyWatches, measureManyWatches } from './many-watches.ts';
+import { measureManyWatches } from './many-watches.ts';
 import { measureNoisy } from './noisy.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
-import { measureRemoval, type Removal } from './removal.ts';
-import { measureRestart, type Restart } from './restart.ts';
-import { measureRolling, type Rolling } from './rolling.ts';
+import { measureRemoval } from './removal.ts';
+import { measureRestart } from './restart.ts';
+import { measureRolling } from './rolling.ts';
 import { crowdTable, largeTable } from './scale-table.ts';
-import { measureScattered, type Scattered, scatteredTable } from './scattered.ts';
+import { measureScattered, scatteredTable } from './scattered.ts';
 import { measureSecured } from './secured.ts';
 import { measureShapes } from './shapes.ts';
 import type { System } from './system.ts';
@@ -179,30 +178,17 @@ async function measureLines(bench: Bench): Promise<void> {
 
 async function measureEvents(bench: Bench): Promise<void> {
   const { options } = bench;
-  const failovers = new Map<SystemName, Failover>();
-  const restarts = new Map<SystemName, Restart>();
-  const rollings = new Map<SystemName, Rolling>();
-  const joins = new Map<SystemName, Effect>();
-  const backups = new Map<SystemName, Backup>();
-  const removals = new Map<SystemName, Removal>();
-  const watches = new Map<SystemName, ManyWatches>();
-  const leases = new Map<SystemName, Effect>();
-  const larges = new Map<SystemName, Large>();
-  const scattered = new Map<SystemName, Scattered>();
-  const defragmentations = new Map<SystemName, Defragmentation>();
-  for (const system of options.systems) {
-    await measureEvent(bench, 'failover', system, measureFailover, failovers);
-    await measureEvent(bench, 'restart', system, measureRestart, restarts);
-    await measureEvent(bench, 'rolling', system, measureRolling, rollings);
-    await measureEvent(bench, 'join', system, measureJoin, joins);
-    await measureEvent(bench, 'backup', system, measureBackup, backups);
-    await measureEvent(bench, 'removal', system, measureRemoval, removals);
-    await measureEvent(bench, 'many-watches', system, measureManyWatches, watches);
-    await measureEvent(bench, 'many-leases', system, measureManyLeases, leases);
-    await measureEvent(bench, 'large', system, measureLarge, larges);
-    await measureEvent(bench, 'scattered', system, measureScattered, scattered);
-    await measureEvent(bench, 'defragment', system, measureDefragment, defragmentations);
-  }
+  const failovers = await measureEvent(bench, 'failover', measureFailover);
+  const restarts = await measureEvent(bench, 'restart', measureRestart);
+  const rollings = await measureEvent(bench, 'rolling', measureRolling);
+  const joins = await measureEvent(bench, 'join', measureJoin);
+  const backups = await measureEvent(bench, 'backup', measureBackup);
+  const removals = await measureEvent(bench, 'removal', measureRemoval);
+  const watches = await measureEvent(bench, 'many-watches', measureManyWatches);
+  const leases = await measureEvent(bench, 'many-leases', measureManyLeases);
+  const larges = await measureEvent(bench, 'large', measureLarge);
+  const scattered = await measureEvent(bench, 'scattered', measureScattered);
+  const defragmentations = await measureEvent(bench, 'defragment', measureDefragment);
   if (failovers.size + restarts.size > 0) {
     console.log(eventsTable(failovers, restarts, options.restartKeyCount));
   }
@@ -216,25 +202,26 @@ async function measureEvents(bench: Bench): Promise<void> {
   if (defragmentations.size > 0) console.log(defragmentTable(defragmentations));
 }
 
-/** Measures an event on a fresh cluster, if its part is selected. */
+/** Measures an event on a fresh cluster of each system, if its part is selected. */
 async function measureEvent<T>(
   bench: Bench,
   part: Part,
-  system: SystemName,
   measure: (bench: Bench, cluster: Cluster) => Promise<T>,
-  results: Map<SystemName, T>,
-): Promise<void> {
-  if (!bench.options.parts.has(part)) return;
-  const cluster = await bench.startCluster(system, EXTRAS[part]);
-  try {
-    results.set(system, await measure(bench, cluster));
-  } catch (error) {
-    // A failure of another system is a result, so report it and continue.
-    if (system === 'kvorum') throw error;
-    progress(`${part} has no column for ${system}: ${error}`);
+): Promise<Map<SystemName, T>> {
+  const results = new Map<SystemName, T>();
+  for (const system of bench.options.parts.has(part) ? bench.options.systems : []) {
+    const cluster = await bench.startCluster(system, EXTRAS[part]);
+    try {
+      results.set(system, await measure(bench, cluster));
+    } catch (error) {
+      // A failure of another system is a result, so report it and continue.
+      if (system === 'kvorum') throw error;
+      progress(`${part} has no column for ${system}: ${error}`);
+    }
+    await cluster.stopAll();
+    bench.destroyCluster(cluster);
   }
-  await cluster.stopAll();
-  bench.destroyCluster(cluster);
+  return results;
 }
 
 function machine(options: Options): string {

@@ -24,6 +24,14 @@ export function envelope(message: Buffer, isCompressed = 0): Buffer {
   return Buffer.concat([head, message]);
 }
 
+/** Returns the headers of a call of a method, or of a path. */
+export function grpcHeaders(
+  method: string | Pick<Method, 'service' | 'name'>,
+): OutgoingHttpHeaders {
+  const path = typeof method === 'string' ? method : `/${method.service}/${method.name}`;
+  return { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' };
+}
+
 /** A connection to a server. */
 export class GrpcClient {
   readonly #session;
@@ -35,13 +43,7 @@ export class GrpcClient {
 
   /** Sends bytes to a path; resolves when the stream has ended. */
   ask(path: string, body: Buffer, headers: OutgoingHttpHeaders = {}): Promise<Told> {
-    const request = this.#session.request({
-      ':method': 'POST',
-      ':path': path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-      ...headers,
-    });
+    const request = this.#session.request({ ...grpcHeaders(path), ...headers });
     let head: IncomingHttpHeaders = {};
     let trailers: IncomingHttpHeaders = {};
     const parts: Buffer[] = [];

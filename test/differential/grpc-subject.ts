@@ -11,6 +11,7 @@ import type { Method } from '../../src/etcd/protobuf/schema.ts';
 import { KVService } from '../../src/etcd/schema/kv.ts';
 import { LeaseService } from '../../src/etcd/schema/lease.ts';
 import { WatchService } from '../../src/etcd/schema/watch.ts';
+import { envelope, grpcHeaders } from '../conformance/grpc-client.ts';
 import { answerOf, isJson, type Json, refusalOf, requestOf, watchBody } from './etcd-json.ts';
 import type { Refusal, Subject, Watching } from './side.ts';
 import type { Answer, Step, WatchStep } from './steps.ts';
@@ -66,14 +67,7 @@ export class GrpcSubject implements Subject {
     const method = METHODS.get(path);
     if (method === undefined) throw new Error(`no method is at ${path}`);
     const request = encode(method.request, fromJson(method.request, JSON.stringify(body)));
-    const prefix = Buffer.alloc(PREFIX_BYTES);
-    prefix.writeUInt32BE(request.length, 1);
-    const stream = this.#connected().request({
-      ':method': 'POST',
-      ':path': `/${method.service}/${method.name}`,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    });
+    const stream = this.#connected().request(grpcHeaders(method));
     let chunks: Buffer[] = [];
     let sizeBytes = 0;
     // Wait for the whole message, so that its chunks are concatenated only once.
@@ -95,7 +89,7 @@ export class GrpcSubject implements Subject {
       chunks = [bytes];
       sizeBytes = bytes.length;
     });
-    stream.write(Buffer.concat([prefix, request]));
+    stream.write(envelope(request));
     return { method, stream };
   }
 

@@ -5,12 +5,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { NO_LOG } from '../../include/log.ts';
 import { createSystemClock } from '../../src/base/clock.ts';
-import { createRandom } from '../../src/base/random.ts';
-import { startGateway } from '../../src/gateway/gateway.ts';
 import { openAuditFile } from '../../src/node/audit/audit-file.ts';
 import { addUser, clientOf, enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
 import { LoneMember } from '../node/lone-member.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
+import { gatewayFor } from './test-gateway.ts';
 
 /** Starts a node that audits writes, and its gateway. */
 async function startAudited(t: Test) {
@@ -25,20 +24,13 @@ async function startAudited(t: Test) {
     secret,
   });
   const { endpoint, member } = lone;
-  const gateway = await startGateway({
-    ...{
-      endpoint,
-      clusterId: member.options.clusterId,
-      nodeId: 0,
-      secret,
-      forwardsOrigins: true,
-      hasV2: true,
-      hasUi: true,
-    },
-    ...{ clock, random: createRandom(1), log: NO_LOG },
-    listens: [{ host: '127.0.0.1', port: 0 }],
+  const gateway = await gatewayFor(t, endpoint, member.options.clusterId, {
+    secret,
+    forwardsOrigins: true,
+    hasV2: true,
+    hasUi: true,
+    clock,
   });
-  t.teardown(() => gateway.stop());
   return { lone, gateway, path };
 }
 

@@ -3,16 +3,14 @@
 import type { Duplex } from 'node:stream';
 import type { Test } from 'tap';
 import type { Client } from '../../include/client.ts';
-import { NO_LOG } from '../../include/log.ts';
-import { createSystemClock } from '../../src/base/clock.ts';
-import { createRandom } from '../../src/base/random.ts';
-import { type GatewayOptions, startGateway } from '../../src/gateway/gateway.ts';
+import type { GatewayOptions } from '../../src/gateway/gateway.ts';
 import type { Member } from '../../src/node/member/member.ts';
 import type { NodeOptions } from '../../src/node/node.ts';
 import { openTcp } from '../../src/rpc/connections/dial.ts';
 import { createStateVersionMemory } from '../../src/rpc/connections/state-version.ts';
 import { clientOf } from '../node/admit/auth-fixture.ts';
 import { LoneMember } from '../node/lone-member.ts';
+import { gatewayFor } from './test-gateway.ts';
 
 /** A gateway and its node. */
 export type InProcess = {
@@ -51,20 +49,11 @@ export async function startInProcess(
     });
     return stream;
   };
-  const gateway = await startGateway({
-    ...{
-      endpoint,
-      clusterId,
-      nodeId: 0,
-      openStream,
-      stateVersion: stateVersionMemory,
-      log: NO_LOG,
-    },
-    ...{ clock: createSystemClock(), random: createRandom(1) },
-    listens: [{ host: '127.0.0.1', port: 0 }],
+  const gateway = await gatewayFor(t, endpoint, clusterId, {
+    openStream,
+    stateVersion: stateVersionMemory,
     ...limits,
   });
-  t.teardown(() => gateway.stop());
   const [port = 0] = gateway.ports;
   return { port, endpoint, client, member, toldBytes: () => toldBytes, stop: gateway.stop };
 }

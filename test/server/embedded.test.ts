@@ -5,7 +5,7 @@ import { mkdtempSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { createNode, NO_LOG } from '../../src/kvorum.ts';
 import { freePorts, listenOnLoopback } from '../free-ports.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
@@ -21,11 +21,6 @@ async function loneMember() {
   return { options: { ...options, heartbeatMs: 20 }, port, clientPort };
 }
 
-async function occupy(t: Test, port: number): Promise<void> {
-  const server = createServer();
-  await listenOnLoopback(t, server, port);
-}
-
 t.test("an embedded node serves etcd's API on its client port until it stops", async (t) => {
   const { options, clientPort } = await loneMember();
   const node = await createNode(options);
@@ -39,19 +34,19 @@ t.test("an embedded node serves etcd's API on its client port until it stops", a
   });
   t.match(await response.json(), { kvs: [{ value: btoa('10') }] });
   await node.stop();
-  await t.resolves(occupy(t, clientPort));
+  await t.resolves(listenOnLoopback(t, createServer(), clientPort));
 });
 
 t.test('servesClientPort: false leaves the port to the application', async (t) => {
   const { options, clientPort } = await loneMember();
   const node = await createNode({ ...options, servesClientPort: false });
-  await t.resolves(occupy(t, clientPort));
+  await t.resolves(listenOnLoopback(t, createServer(), clientPort));
   await node.stop();
 });
 
 t.test('a busy client port fails the start only if the port is required', async (t) => {
   const { options, clientPort } = await loneMember();
-  await occupy(t, clientPort);
+  await listenOnLoopback(t, createServer(), clientPort);
   await t.rejects(createNode({ ...options, servesClientPort: true }), /EADDRINUSE/);
   const warnings: string[] = [];
   const log = { ...NO_LOG, warn: (event: string) => void warnings.push(event) };

@@ -12,6 +12,7 @@ import { keepTemporaryFilesInMemory } from '../../memory-directory.ts';
 import { needs } from '../../requirements.ts';
 import type { Json } from '../etcd-json.ts';
 import { Servers } from '../servers.ts';
+import { shrink } from '../shrink.ts';
 import { show } from '../steps.ts';
 import { grpcCaller, jsonCaller } from './caller.ts';
 import { FIXED } from './fixed.ts';
@@ -48,15 +49,12 @@ function errorsOf(difference: Difference | undefined): readonly unknown[] | unde
  * Removes steps as long as the same errors result. Removing the steps that enable authentication
  * would otherwise expose unrelated differences.
  */
-async function shrink(sides: readonly AuthSide[], whole: readonly AuthStep[]) {
+async function shrinkAlike(sides: readonly AuthSide[], whole: readonly AuthStep[]) {
   const errors = errorsOf(await findDifference(sides, whole));
-  let smallest = whole;
-  for (let slot = whole.length - 1; slot >= 0; slot -= 1) {
-    const smaller = smallest.toSpliced(slot, 1);
+  return shrink(whole, async (smaller) => {
     const found = errorsOf(await findDifference(sides, smaller));
-    if (found !== undefined && isDeepStrictEqual(found, errors)) smallest = smaller;
-  }
-  return smallest;
+    return found !== undefined && isDeepStrictEqual(found, errors);
+  });
 }
 
 /** @param name the name of the sequence, or the seed that generates it */
@@ -66,7 +64,7 @@ async function report(
   name: string,
   whole: readonly AuthStep[],
 ): Promise<void> {
-  const smallest = await shrink(sides, whole);
+  const smallest = await shrinkAlike(sides, whole);
   for (const step of smallest) t.comment(show(step));
   const [ours, theirs] = (await findDifference(sides, smallest))?.answers ?? [];
   t.comment(`kvorum: ${ours && show(ours)}`);

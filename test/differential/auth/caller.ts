@@ -14,7 +14,7 @@ import { MaintenanceService } from '../../../src/etcd/schema/maintenance.ts';
 import { ElectionService } from '../../../src/etcd/schema/v3election.ts';
 import { LockService } from '../../../src/etcd/schema/v3lock.ts';
 import { WatchService } from '../../../src/etcd/schema/watch.ts';
-import { envelope } from '../../conformance/grpc-client.ts';
+import { envelope, grpcHeaders } from '../../conformance/grpc-client.ts';
 import { responseTo } from '../../http-client.ts';
 import { isJson, type Json } from '../etcd-json.ts';
 
@@ -72,10 +72,7 @@ export function grpcCaller(port: number, tls?: SecureClientSessionOptions): Call
       session.on('error', () => undefined);
     }
     const stream = session.request({
-      ':method': 'POST',
-      ':path': `/${method.service}/${method.name}`,
-      'content-type': 'application/grpc',
-      te: 'trailers',
+      ...grpcHeaders(method),
       ...(token === undefined ? {} : { token }),
     });
     const request = encode(method.request, fromJson(method.request, JSON.stringify(body)));

@@ -2,24 +2,17 @@
 
 import { request } from 'node:http';
 import t from 'tap';
-import { NO_LOG } from '../../../include/log.ts';
-import { createSystemClock } from '../../../src/base/clock.ts';
-import { createRandom } from '../../../src/base/random.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
 import { answerTo } from '../../http-client.ts';
 import { LoneMember } from '../../node/lone-member.ts';
 import { tuningOf } from '../../server/given-settings.ts';
+import { gatewayFor } from '../test-gateway.ts';
 
 t.test('a gateway allows only the configured origins and host names', async (t) => {
   const lone = await LoneMember.start(t);
   const open = async (flags: Readonly<Record<string, string>>, hasJson = true) => {
-    const gateway = await startGateway({
-      ...{ listens: [{ host: '127.0.0.1', port: 0 }], endpoint: lone.endpoint, nodeId: 0 },
-      ...{ clusterId: lone.member.options.clusterId, random: createRandom(1), log: NO_LOG },
-      clock: createSystemClock(),
+    const gateway = await gatewayFor(t, lone.endpoint, lone.member.options.clusterId, {
       access: { ...tuningOf(flags).gateway.access, hasJson },
     });
-    t.teardown(() => gateway.stop());
     return async (path: string, headers: Readonly<Record<string, string>>) => {
       const method = path.startsWith('/v3') ? 'POST' : 'GET';
       const [port] = gateway.ports;

@@ -21,7 +21,7 @@ function answer(after: string, onHit = (): void => {}) {
   return { before: 'before ', after, onHit: onHit };
 }
 
-t.test('a cached response is served with the current date until the state changes', (t) => {
+t.test('a cached response is served with the current date until the state changes', async (t) => {
   const { kept, stateVersion } = create();
   let againCount = 0;
   const count = (): void => {
@@ -34,10 +34,9 @@ t.test('a cached response is served with the current date until the state change
   t.equal(againCount, 2);
   stateVersion.increment();
   t.equal(kept.find('a', 'Tuesday'), undefined);
-  t.end();
 });
 
-t.test('a response requested before a state change is not cached', (t) => {
+t.test('a response requested before a state change is not cached', async (t) => {
   const { kept, stateVersion } = create();
   const asOf = stateVersion.current;
   stateVersion.increment();
@@ -46,10 +45,9 @@ t.test('a response requested before a state change is not cached', (t) => {
   kept.add('a', stateVersion.current, answer(''));
   kept.add('a', stateVersion.current, answer('again'));
   t.equal(kept.find('a', ''), 'before ');
-  t.end();
 });
 
-t.test('an overflow evicts all entries, and an oversized response is not cached', (t) => {
+t.test('an overflow evicts all entries, and an oversized response is not cached', async (t) => {
   const { kept, stateVersion } = create();
   const third = answer('x'.repeat(RESPONSE_CACHE_BYTES_MAX / 6));
   for (const head of ['a', 'b']) kept.add(head, stateVersion.current, third);
@@ -59,5 +57,4 @@ t.test('an overflow evicts all entries, and an oversized response is not cached'
   t.ok(kept.find('c', ''));
   kept.add('d', stateVersion.current, answer('x'.repeat(RESPONSE_CACHE_BYTES_MAX)));
   t.equal(kept.find('d', ''), undefined);
-  t.end();
 });

@@ -12,7 +12,10 @@ import { H2Flag, H2Frame, PREFACE } from '../../../src/gateway/http2/frames.ts';
 import { type Header, writeHeaderBlock } from '../../../src/gateway/http2/hpack.ts';
 import type { Http2Stream } from '../../../src/gateway/http2/stream.ts';
 import { FlushQueue } from '../../../src/rpc/frames/flush-queue.ts';
+import { h2Frame as frame } from '../../bench/http2-frames.ts';
 import { until } from '../../wait.ts';
+
+export { frame };
 
 /** A received frame. */
 export type Frame = {
@@ -29,16 +32,6 @@ export const REQUEST: readonly Header[] = [
   [':path', '/'],
   [':authority', 'x'],
 ];
-
-/** A frame as bytes. */
-export function frame(type: number, flags: number, streamId: number, payload: Buffer): Buffer {
-  const head = Buffer.alloc(9);
-  head.writeUIntBE(payload.length, 0, 3);
-  head[3] = type;
-  head[4] = flags;
-  head.writeUInt32BE(streamId, 5);
-  return Buffer.concat([head, payload]);
-}
 
 /** A request's HEADERS. */
 export function headersFrame(

@@ -5,12 +5,9 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { AlarmAction, AlarmKind } from '../../../include/kvstore.ts';
-import { type LogFields, NO_LOG } from '../../../include/log.ts';
+import type { LogFields } from '../../../include/log.ts';
 import { FrameType } from '../../../include/rpc.ts';
-import { createSystemClock } from '../../../src/base/clock.ts';
-import { createRandom } from '../../../src/base/random.ts';
 import { LEAVING_SUFFIX } from '../../../src/base/replica-names.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
 import { TEXT_TYPE } from '../../../src/gateway/http/exchange.ts';
 import { METRICS_TEXT_TYPE } from '../../../src/gateway/monitoring/metrics-text.ts';
 import type { NodeOptions } from '../../../src/node/node.ts';
@@ -20,6 +17,7 @@ import { ManualClock } from '../../rpc/manual-clock.ts';
 import { until } from '../../wait.ts';
 import { during, openGateway, startHung } from '../ask-gateway.ts';
 import { startInProcess } from '../in-process.ts';
+import { gatewayFor } from '../test-gateway.ts';
 
 async function openLone(t: Test, options: Partial<NodeOptions> = {}) {
   const lone = await LoneMember.start(t, options);
@@ -215,16 +213,11 @@ t.test("another member's alarm fails no probe", async (t) => {
 
 t.test('a leaving member is not ready, and has its gRPC clients reconnect', async (t) => {
   const cluster = await GrowingCluster.start(t);
-  const gateway = await startGateway({
-    listens: [{ host: '127.0.0.1', port: 0 }],
-    endpoint: `127.0.0.1:${cluster.ports.get(0)}`,
-    clusterId: cluster.nodes.get(0)!.member.options.clusterId,
-    nodeId: 0,
-    clock: createSystemClock(),
-    random: createRandom(1),
-    log: NO_LOG,
-  });
-  t.teardown(gateway.stop);
+  const gateway = await gatewayFor(
+    t,
+    `127.0.0.1:${cluster.ports.get(0)}`,
+    cluster.nodes.get(0)!.member.options.clusterId,
+  );
   const origin = `http://127.0.0.1:${gateway.ports[0]}`;
   const session = connectHttp2(origin);
   await once(session, 'remoteSettings');
@@ -252,17 +245,9 @@ t.test('health and metrics endpoints time out with 503 if the node hangs', async
 
 t.test('one connection above the limit is closed at once, and counted', async (t) => {
   const lone = await LoneMember.start(t);
-  const gateway = await startGateway({
-    listens: [{ host: '127.0.0.1', port: 0 }],
-    endpoint: lone.endpoint,
-    clusterId: lone.member.options.clusterId,
-    nodeId: 0,
-    clock: createSystemClock(),
-    random: createRandom(1),
-    log: NO_LOG,
+  const gateway = await gatewayFor(t, lone.endpoint, lone.member.options.clusterId, {
     connectionsMax: { inAll: 9, perAddress: 1 },
   });
-  t.teardown(() => gateway.stop());
   const first = connect(gateway.ports[0]!, '127.0.0.1');
   await once(first, 'connect');
   first.write('GET /metrics HTTP/1.1\r\nhost: a\r\n\r\n');

@@ -2,12 +2,10 @@
 
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import { NO_LOG } from '../../../include/log.ts';
-import { createSystemClock } from '../../../src/base/clock.ts';
-import { createRandom } from '../../../src/base/random.ts';
-import { type GatewayOptions, startGateway } from '../../../src/gateway/gateway.ts';
+import type { GatewayOptions } from '../../../src/gateway/gateway.ts';
 import { createThreadSlots } from '../../../src/gateway/threads/shared-counters.ts';
 import { startOneNode } from '../../commands/one-node.ts';
+import { gatewayFor } from '../test-gateway.ts';
 import { create, WatchClient } from '../watch-client.ts';
 
 /** Starts the gateways of two threads on separate ports, so that a test can pick either. */
@@ -20,12 +18,7 @@ async function startTwo(
   const { clusterId } = await client.status();
   const [one, other] = await Promise.all(
     createThreadSlots(2, `test ${endpoint}`).map(async (place) => {
-      const gateway = await startGateway({
-        ...{ endpoint, clusterId, nodeId: 0, place, log: NO_LOG, ...limits },
-        ...{ clock: createSystemClock(), random: createRandom(place.number) },
-        listens: [{ host: '127.0.0.1', port: 0 }],
-      });
-      t.teardown(() => gateway.stop());
+      const gateway = await gatewayFor(t, endpoint, clusterId, { place, ...limits });
       return `127.0.0.1:${gateway.ports[0]}`;
     }),
   );

@@ -4,20 +4,9 @@ import t from 'tap';
 import { NO_V2_TIME, V2Method } from '../../../include/kvstore.ts';
 import { type KeysErrorCode, RequestError } from '../../../src/gateway/v2/errors.ts';
 import { type KeysMethod, readKeysRequest } from '../../../src/gateway/v2/keys-request.ts';
+import { treePut } from '../../kvstore/v2/tree-requests.ts';
 
-const PUT = {
-  method: V2Method.Put,
-  path: '/a',
-  value: Buffer.alloc(0),
-  isDirectory: false,
-  isRecursive: false,
-  isRefresh: false,
-  prevExist: undefined,
-  prevValue: Buffer.alloc(0),
-  prevIndex: 0,
-  ttlSeconds: undefined,
-  time: NO_V2_TIME,
-};
+const PUT = treePut('/a', '', { time: NO_V2_TIME });
 
 t.test('omitted parameters have their default values', async (t) => {
   const path = '/a';

@@ -1,16 +1,14 @@
 /** Compares a gateway that caches v2 responses with one that does not. */
 
 import t from 'tap';
-import { NO_LOG } from '../../../include/log.ts';
-import { createSystemClock } from '../../../src/base/clock.ts';
 import { createRandom, generateSeed } from '../../../src/base/random.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
 import {
   createStateVersionMemory,
   type StateVersionMemory,
 } from '../../../src/rpc/connections/state-version.ts';
 import { clientOf, enableAuth } from '../../node/admit/auth-fixture.ts';
 import { LoneMember } from '../../node/lone-member.ts';
+import { gatewayFor } from '../test-gateway.ts';
 import { type V2Answer, type V2Gateway, v2At } from './ask.ts';
 
 const STEPS = 300;
@@ -38,12 +36,10 @@ t.test('cached responses equal uncached ones after any change', async (t) => {
   const stateVersion = createStateVersionMemory();
   const { endpoint, member } = await LoneMember.start(t, { stateVersion });
   const open = async (more: { readonly stateVersion?: StateVersionMemory }): Promise<V2Gateway> => {
-    const gateway = await startGateway({
-      ...{ endpoint, clusterId: member.options.clusterId, nodeId: 0, log: NO_LOG, hasV2: true },
-      ...{ clock: createSystemClock(), random: createRandom(1), ...more },
-      listens: [{ host: '127.0.0.1', port: 0 }],
+    const gateway = await gatewayFor(t, endpoint, member.options.clusterId, {
+      hasV2: true,
+      ...more,
     });
-    t.teardown(() => gateway.stop());
     return v2At(t, gateway.ports[0]!);
   };
   const [keeping, asking] = [await open({ stateVersion }), await open({})];

@@ -10,13 +10,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
-import { NO_LOG } from '../../../include/log.ts';
 import { NO_NODE } from '../../../include/node.ts';
 import { parseProtos } from '../../../scripts/schema-parser.ts';
-import { createSystemClock } from '../../../src/base/clock.ts';
-import { createRandom } from '../../../src/base/random.ts';
 import { AuthService } from '../../../src/etcd/schema/auth.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
 import { startNode } from '../../../src/node/node.ts';
 import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
 import { freePorts } from '../../free-ports.ts';
@@ -24,6 +20,7 @@ import { nodeOptionsOf } from '../../node/growing-cluster.ts';
 import { temporaryDirectory } from '../../temporary-directory.ts';
 import { until } from '../../wait.ts';
 import { startInProcess } from '../in-process.ts';
+import { gatewayFor } from '../test-gateway.ts';
 import { AUTH_CASES, ROOT_PASSWORD } from './fields/auth-cases.ts';
 import { KV_CASES } from './fields/kv-cases.ts';
 import { OPERATOR_CASES } from './fields/operator-cases.ts';
@@ -74,21 +71,14 @@ async function startLeaderless(t: Test): Promise<number> {
   const dataDir = temporaryDirectory(t);
   const ports = await freePorts(2);
   const conf = ports.map((port, id) => `${id} 127.0.0.1 ${port}`).join('\n');
-  const shared = { clock: createSystemClock(), log: NO_LOG };
   const start = (id: number) =>
     startNode(nodeOptionsOf(t, id, parseNodesConf('nodes.conf', conf), join(dataDir, `${id}`)));
   const [node, other] = await Promise.all([start(0), start(1)]);
   await until(() => !node.member.cluster.standing.isBehind);
+  t.teardown(() => node.stop());
   await other.stop({ handsOver: false });
   await until(() => node.member.raft.leader === NO_NODE);
-  const gateway = await startGateway({
-    ...{ endpoint: `127.0.0.1:${ports[0]}`, clusterId: node.member.options.clusterId, nodeId: 0 },
-    ...{ listens: [{ host: '127.0.0.1', port: 0 }], random: createRandom(1), ...shared },
-  });
-  t.teardown(async () => {
-    await gateway.stop();
-    await node.stop();
-  });
+  const gateway = await gatewayFor(t, `127.0.0.1:${ports[0]}`, node.member.options.clusterId);
   return gateway.ports[0]!;
 }
 

@@ -20,7 +20,7 @@ const longest = 'k'.repeat(KEY_BYTES_MAX);
 // As etcd counts: 18 bytes of envelope, 3 for a key of one byte, 4 before the value.
 const largest = 'v'.repeat(REQUEST_BYTES_MAX - 18 - 3 - 4);
 
-t.test('a put with an invalid key, flags or size is rejected', (t) => {
+t.test('a put with an invalid key, flags or size is rejected', async (t) => {
   const table: readonly [string, PutRequest, string][] = [
     ['a key and no value', putOf('k', ''), 'fine'],
     ['no key', putOf('', 'v'), 'KeyEmpty'],
@@ -45,10 +45,9 @@ t.test('a put with an invalid key, flags or size is rejected', (t) => {
   for (const [title, body, expected] of table) {
     t.equal(show(checkRequest({ type: FrameType.Put, body })), expected, title);
   }
-  t.end();
 });
 
-t.test('a range or deletion with invalid bounds is rejected', (t) => {
+t.test('a range or deletion with invalid bounds is rejected', async (t) => {
   const table: readonly [string, string, string, string][] = [
     ['one key', 'k', '', 'fine'],
     ['no key', '', '', 'KeyEmpty'],
@@ -67,10 +66,9 @@ t.test('a range or deletion with invalid bounds is rejected', (t) => {
   t.equal(show(checkRequest({ type: FrameType.Range, body: range })), 'fine');
   t.equal(show(checkRequest({ type: FrameType.DeleteRange, body })), 'RequestTooLarge');
   t.match(ERRORS.get(ErrorCode.KeyTooLong)?.text, `${KEY_BYTES_MAX} bytes`);
-  t.end();
 });
 
-t.test('a range with an unknown sort order or target is rejected', (t) => {
+t.test('a range with an unknown sort order or target is rejected', async (t) => {
   // A decoder passes enums through as unchecked numbers.
   const ask = (more: object) => {
     const body: RangeRequest = { ...rangeOf('k'), ...more };
@@ -79,18 +77,15 @@ t.test('a range with an unknown sort order or target is rejected', (t) => {
   t.equal(ask({ sortOrder: 2, sortTarget: 4 }), 'fine');
   t.equal(ask({ sortOrder: 3 }), 'InvalidSort');
   t.equal(ask({ sortTarget: 5 }), 'InvalidSort');
-  t.end();
 });
 
-t.test('requests that have no stateless checks are accepted', (t) => {
+t.test('requests that have no stateless checks are accepted', async (t) => {
   const body = { revision: -5, physical: true };
   t.equal(checkRequest({ type: FrameType.Compact, body }), 0);
   t.equal(checkRequest({ type: FrameType.Status }), 0);
   t.equal(checkRequest({ type: FrameType.MoveLeader, body: { target: 1 } }), 0);
-  t.end();
 });
 
-t.test('a rejection is returned as an ErrorCode value', (t) => {
+t.test('a rejection is returned as an ErrorCode value', async (t) => {
   t.equal(checkRequest({ type: FrameType.Put, body: putOf('', '') }), ErrorCode.KeyEmpty);
-  t.end();
 });

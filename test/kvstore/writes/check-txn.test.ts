@@ -48,7 +48,7 @@ function gets(count: number): TxnOp[] {
   return repeat(count, () => rangeOp('k'));
 }
 
-t.test('the operations of a transaction are validated like standalone requests', (t) => {
+t.test('the operations of a transaction are validated like standalone requests', async (t) => {
   const table: readonly [string, TxnOp, string][] = [
     ['a put without key', putOp('', 'v'), 'KeyEmpty'],
     ['a put with a value to ignore', putOp('k', 'v', { ignoreValue: true }), 'ValueProvided'],
@@ -73,10 +73,9 @@ t.test('the operations of a transaction are validated like standalone requests',
     request: Object.assign(rangeOf('k'), { sortOrder: 3 }),
   };
   t.equal(check([unsorted]), 'InvalidSort');
-  t.end();
 });
 
-t.test('compares are checked before operations', (t) => {
+t.test('compares are checked before operations', async (t) => {
   const one = (compare: Compare): string =>
     show({ type: FrameType.Txn, body: txnOf([compare], [putOp('', '')]) });
   const good = compareOf('k', CompareTarget.Version, CompareResult.Equal, 0);
@@ -85,10 +84,9 @@ t.test('compares are checked before operations', (t) => {
   t.equal(one(Object.assign({ ...good }, { target: 5 })), 'InvalidCompare');
   t.equal(one(Object.assign({ ...good }, { result: 4 })), 'InvalidCompare');
   t.equal(one(Object.assign({ ...good }, { target: 5, key: Buffer.alloc(0) })), 'KeyEmpty');
-  t.end();
 });
 
-t.test('operations are limited, and a nested transaction gets the rest of the limit', (t) => {
+t.test('operations are limited, and a nested transaction gets the rest of the limit', async (t) => {
   t.equal(check(gets(TXN_OPS_MAX)), 'fine');
   t.equal(check(gets(TXN_OPS_MAX + 1)), 'TooManyOperations');
   t.equal(check([], gets(TXN_OPS_MAX + 1)), 'TooManyOperations');
@@ -103,10 +101,9 @@ t.test('operations are limited, and a nested transaction gets the rest of the li
   t.equal(check([...gets(100), txnOp([], gets(28))]), 'TooManyOperations');
   t.equal(check([txnOp([], gets(27))], gets(101)), 'fine', 'the longest list counts');
   t.equal(check([txnOp([], gets(28))], gets(101)), 'TooManyOperations');
-  t.end();
 });
 
-t.test('the nesting depth and the total number of parts are limited', (t) => {
+t.test('the nesting depth and the total number of parts are limited', async (t) => {
   const nest = (depth: number): TxnRequest =>
     depth === 1 ? txnOf([], gets(1)) : txnOf([], [{ kind: OpKind.Txn, request: nest(depth - 1) }]);
   t.equal(show({ type: FrameType.Txn, body: nest(TXN_DEPTH_MAX) }), 'fine');
@@ -116,10 +113,9 @@ t.test('the nesting depth and the total number of parts are limited', (t) => {
   t.equal(64 + 128 * 64 - TXN_PARTS_MAX, 64, 'the next two are at the limit and over it');
   t.equal(parts(0), 'fine');
   t.equal(parts(1), 'TooManyOperations');
-  t.end();
 });
 
-t.test('the size of a transaction is limited to REQUEST_BYTES_MAX', (t) => {
+t.test('the size of a transaction is limited to REQUEST_BYTES_MAX', async (t) => {
   const half = 'v'.repeat(REQUEST_BYTES_MAX / 2);
   // 64 bytes for the request, 16 and a key of 1 for each put.
   const room = REQUEST_BYTES_MAX / 2 - 64 - 2 * 17;
@@ -130,10 +126,9 @@ t.test('the size of a transaction is limited to REQUEST_BYTES_MAX', (t) => {
   const value = Buffer.alloc(REQUEST_BYTES_MAX);
   const compare = { ...compareOf('k', CompareTarget.Value, CompareResult.Equal, 0), value };
   t.equal(show({ type: FrameType.Txn, body: txnOf([compare]) }), 'RequestTooLarge');
-  t.end();
 });
 
-t.test('a transaction that writes a key twice is rejected', (t) => {
+t.test('a transaction that writes a key twice is rejected', async (t) => {
   const table: readonly [string, readonly TxnOp[], string][] = [
     ['two puts', [putOp('a'), putOp('b')], 'fine'],
     ['two puts of a key', [putOp('a'), putOp('a')], 'DuplicateKey'],
@@ -171,7 +166,6 @@ t.test('a transaction that writes a key twice is rejected', (t) => {
     t.equal(check([], ops), expected, `${title}, in the other branch`);
   }
   t.equal(check([putOp('a')], [putOp('a')]), 'fine', 'one in each branch');
-  t.end();
 });
 
 const KEYS = ['a', 'b', 'b\0', 'c', 'd', 'e'];
@@ -255,31 +249,32 @@ t.test('an interval set contains exactly the keys that were added', async (t) =>
   t.pass('no difference found');
 });
 
-t.test('a transaction is read-only only if neither branch writes', (t) => {
+t.test('a transaction is read-only only if neither branch writes', async (t) => {
   t.ok(isReadOnly(txnOf()));
   t.ok(isReadOnly(txnOf([], [rangeOp('a')], [rangeOp('b')])));
   t.ok(isReadOnly(txnOf([], [txnOp([], [rangeOp('a')])])));
   t.notOk(isReadOnly(txnOf([], [putOp('a')])));
   t.notOk(isReadOnly(txnOf([], [], [delOp('a')])));
   t.notOk(isReadOnly(txnOf([], [rangeOp('a'), txnOp([], [], [putOp('a')])])));
-  t.end();
 });
 
-t.test('a lease TTL is limited, and a session write is validated like the write it wraps', (t) => {
-  const grant = (ttlSeconds: number): Request => ({
-    type: FrameType.LeaseGrant,
-    body: { id: 1n, ttlSeconds },
-  });
-  t.equal(show(grant(LEASE_TTL_SECONDS_MAX)), 'fine');
-  t.equal(show(grant(LEASE_TTL_SECONDS_MAX + 1)), 'LeaseTtlTooLarge');
-  t.equal(show(grant(-5)), 'fine', 'a low TTL is raised when the grant is proposed');
-  const sessionHeader = { session: 1, sequence: 1, acknowledged: 0 };
-  const put = (key: string): Request => ({
-    type: FrameType.Once,
-    sessionHeader,
-    command: { type: FrameType.Put, body: putOf(key, 'v') },
-  });
-  t.equal(show(put('k')), 'fine');
-  t.equal(show(put('')), 'KeyEmpty');
-  t.end();
-});
+t.test(
+  'a lease TTL is limited, and a session write is validated like the write it wraps',
+  async (t) => {
+    const grant = (ttlSeconds: number): Request => ({
+      type: FrameType.LeaseGrant,
+      body: { id: 1n, ttlSeconds },
+    });
+    t.equal(show(grant(LEASE_TTL_SECONDS_MAX)), 'fine');
+    t.equal(show(grant(LEASE_TTL_SECONDS_MAX + 1)), 'LeaseTtlTooLarge');
+    t.equal(show(grant(-5)), 'fine', 'a low TTL is raised when the grant is proposed');
+    const sessionHeader = { session: 1, sequence: 1, acknowledged: 0 };
+    const put = (key: string): Request => ({
+      type: FrameType.Once,
+      sessionHeader,
+      command: { type: FrameType.Put, body: putOf(key, 'v') },
+    });
+    t.equal(show(put('k')), 'fine');
+    t.equal(show(put('')), 'KeyEmpty');
+  },
+);

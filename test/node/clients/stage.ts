@@ -4,14 +4,11 @@ import { request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import type { ClientsOptions, CoreClient } from '../../../include/client.ts';
-import { NO_LOG } from '../../../include/log.ts';
 import type { ClientsReply } from '../../../include/rpc.ts';
-import { createSystemClock } from '../../../src/base/clock.ts';
-import { createRandom } from '../../../src/base/random.ts';
-import { startGateway } from '../../../src/gateway/gateway.ts';
 import { createThreadSlots } from '../../../src/gateway/threads/shared-counters.ts';
 import type { NodeOptions } from '../../../src/node/node.ts';
 import { createStateVersionMemory } from '../../../src/rpc/connections/state-version.ts';
+import { gatewayFor } from '../../gateway/test-gateway.ts';
 import { answerTo } from '../../http-client.ts';
 import { until } from '../../wait.ts';
 import { clientOf } from '../admit/auth-fixture.ts';
@@ -24,12 +21,7 @@ export async function startStage(t: Test, options: Partial<NodeOptions> = {}) {
   const { clusterId } = member.options;
   const gateways = await Promise.all(
     createThreadSlots(2, `test ${endpoint}`).map(async (place) => {
-      const gateway = await startGateway({
-        ...{ ...shared, endpoint, clusterId, nodeId: 0, place, log: NO_LOG, hasV2: true },
-        ...{ clock: createSystemClock(), random: createRandom(place.number) },
-        listens: [{ host: '127.0.0.1', port: 0 }],
-      });
-      t.teardown(() => gateway.stop());
+      const gateway = await gatewayFor(t, endpoint, clusterId, { ...shared, place, hasV2: true });
       return `127.0.0.1:${gateway.ports[0]}`;
     }),
   );

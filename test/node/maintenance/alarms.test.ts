@@ -1,36 +1,22 @@
 /** Alarms on one member: how they are raised, persisted and disarmed, and what they reject. */
 
 import t from 'tap';
-import {
-  AlarmAction,
-  AlarmKind,
-  type DeleteRangeRequest,
-  OpKind,
-  type PutRequest,
-  type TxnOp,
-} from '../../../include/kvstore.ts';
+import { AlarmAction, AlarmKind, OpKind, type TxnOp } from '../../../include/kvstore.ts';
 import { type Command, ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { deleteOf, putOf } from '../../kvstore/store-requests.ts';
 import { nextTick, until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
 t.setTimeout(240_000);
 
-const NO_BYTES = Buffer.alloc(0);
 const VALUE = Buffer.alloc(100_000, 'v');
 
 /** Larger than an empty store. */
 const QUOTA_BYTES = 1_000_000;
 
-function putOf(key: string, value = VALUE): PutRequest {
-  const flags = { prevKv: false, ignoreValue: false, ignoreLease: false };
-  return { key: Buffer.from(key), value, lease: 0n, ...flags };
-}
+const largePut = (key: string, value = VALUE) => putOf(key, '', { value });
 
-const put = (key: string) => ({ type: FrameType.Put, body: putOf(key) }) as const;
-
-function deletionOf(key: string): DeleteRangeRequest {
-  return { key: Buffer.from(key), rangeEnd: NO_BYTES, prevKv: false };
-}
+const put = (key: string) => ({ type: FrameType.Put, body: largePut(key) }) as const;
 
 const txn = (success: readonly TxnOp[], failure: readonly TxnOp[] = []): Command => ({
   type: FrameType.Txn,
@@ -70,7 +56,7 @@ t.test('a store that exceeds its quota rejects puts until the alarm is disarmed'
 
   await t.test('deletions and a compaction free space without a restart', async (t) => {
     for (let number = 0; number < 15; number += 1) {
-      await lone.write({ type: FrameType.DeleteRange, body: deletionOf(`key-${number}`) });
+      await lone.write({ type: FrameType.DeleteRange, body: deleteOf(`key-${number}`) });
     }
     const revision = lone.member.store.revision();
     await lone.write({ type: FrameType.Compact, body: { revision, physical: true } });
@@ -88,8 +74,8 @@ t.test('a store that exceeds its quota rejects puts until the alarm is disarmed'
 
 const growth: readonly (readonly [string, Command])[] = [
   ['a put', put('a')],
-  ['a transaction with a put', txn([{ kind: OpKind.Put, request: putOf('a') }])],
-  ['one with a put it may not reach', txn([], [{ kind: OpKind.Put, request: putOf('a') }])],
+  ['a transaction with a put', txn([{ kind: OpKind.Put, request: largePut('a') }])],
+  ['one with a put it may not reach', txn([], [{ kind: OpKind.Put, request: largePut('a') }])],
   [
     'one within another',
     txn([
@@ -97,7 +83,7 @@ const growth: readonly (readonly [string, Command])[] = [
         kind: OpKind.Txn,
         request: {
           compares: [],
-          success: [{ kind: OpKind.Put, request: putOf('a') }],
+          success: [{ kind: OpKind.Put, request: largePut('a') }],
           failure: [],
         },
       },
@@ -106,8 +92,8 @@ const growth: readonly (readonly [string, Command])[] = [
   ['a grant', { type: FrameType.LeaseGrant, body: { id: 7n, ttlSeconds: 60 } }],
 ];
 const others: readonly (readonly [string, Command])[] = [
-  ['a deletion', { type: FrameType.DeleteRange, body: deletionOf('a') }],
-  ['a transaction that deletes', txn([{ kind: OpKind.DeleteRange, request: deletionOf('a') }])],
+  ['a deletion', { type: FrameType.DeleteRange, body: deleteOf('a') }],
+  ['a transaction that deletes', txn([{ kind: OpKind.DeleteRange, request: deleteOf('a') }])],
   ['a compaction', { type: FrameType.Compact, body: { revision: 2, physical: false } }],
   ['the end of a lease', { type: FrameType.LeaseRevoke, body: { id: 5n } }],
   ['the opening of a session', { type: FrameType.SessionOpen, body: { ttlSeconds: 60 } }],

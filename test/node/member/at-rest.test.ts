@@ -5,6 +5,7 @@ import t from 'tap';
 import { DEADLINE_CHECK_MS, HEARTBEAT_MS, TICK_MS } from '../../../include/node.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
 import { createSystemDisk } from '../../../src/node/disk/disk.ts';
+import { until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
 t.test('ticks of an idle member schedule no work', async (t) => {
@@ -39,8 +40,6 @@ t.test('an idle member sleeps through ticks at which nothing is due', async (t) 
   const clock = createSystemClock();
   const delays: number[] = [];
   let stoppedMs: number | undefined;
-  let enough = Number.POSITIVE_INFINITY;
-  let tell = (): void => {};
   await LoneMember.start(t, {
     clock: {
       ...clock,
@@ -51,17 +50,14 @@ t.test('an idle member sleeps through ticks at which nothing is due', async (t) 
       },
       after: (delayMs, run) => {
         delays.push(delayMs);
-        if (delays.length >= enough) tell();
         return clock.after(delayMs, run);
       },
     },
   });
   // With the clock stopped, the sleep time depends only on ticks, however late timers fire.
   stoppedMs = clock.nowMs();
-  await new Promise<void>((resolve) => {
-    tell = resolve;
-    enough = delays.length + 10;
-  });
+  const enough = delays.length + 10;
+  await until(() => delays.length >= enough);
   const longest = delays.slice(-5).filter((delayMs) => delayMs > HEARTBEAT_MS / 2);
   t.equal(longest.length, 5);
   stoppedMs = undefined;

@@ -192,7 +192,7 @@ t.test('a command needs the version of its type, also within a session', async (
   }
 });
 
-t.test('a write with keys too long for older members needs the version of long keys', (t) => {
+t.test('a write with keys too long for older members needs the version of long keys', async (t) => {
   const longest = 'k'.repeat(OLD_KEY_BYTES_MAX);
   const versions = (...commands: Command[]): number[] => commands.map(versionOfCommand);
   const inTxn = (...ops: TxnOp[]): Command => ({
@@ -217,5 +217,4 @@ t.test('a write with keys too long for older members needs the version of long k
     { type: FrameType.Auth, body },
   );
   t.ok(newer.every((version) => version === sinceVersion('long-keys')));
-  t.end();
 });

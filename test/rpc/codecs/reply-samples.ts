@@ -35,34 +35,28 @@ import {
 import { drawStandingReply } from './generate-standing.ts';
 import { drawV2Answer } from './generate-v2.ts';
 
+/** A reply by its body, to which this adds a header. */
 function reply<T extends Reply['type']>(
   name: string,
   type: T,
-  draw: (random: Random) => Extract<Reply, { type: T }>['body'],
+  draw: (
+    random: Random,
+  ) => Omit<Extract<Reply, { type: T }>['body'], keyof ReturnType<typeof drawHeader>>,
   isCutRefused = true,
 ): Sample<unknown> {
   return sample({
     name: `REPLY to ${name}`,
     type: FrameType.Reply,
-    draw,
+    draw: (random) => ({ ...drawHeader(random), ...draw(random) }),
     write: (writer, id, body) => writeReply(writer, id, { type, body } as unknown as Reply),
     decode: (buffer, start, end) => decodeReply(type, buffer, start, end).body,
     isCutRefused,
   });
 }
 
-const drawTime = (random: Random) => ({
-  ...drawHeader(random),
-  id: drawLease(random),
-  ttlSeconds: drawCounter(random),
-});
+const drawTime = (random: Random) => ({ id: drawLease(random), ttlSeconds: drawCounter(random) });
 
-const drawMembers = (random: Random) => ({
-  ...drawHeader(random),
-  configuration: drawConfiguration(random),
-});
-
-const drawV2Reply = (random: Random) => ({ ...drawHeader(random), ...drawV2Answer(random) });
+const drawMembers = (random: Random) => ({ configuration: drawConfiguration(random) });
 
 /** Every reply, by the request it is to. */
 export const REPLY_SAMPLES: Sample<unknown>[] = [
@@ -83,30 +77,19 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
   reply('QUOTA_CHANGE', FrameType.QuotaChange, drawHeader),
   reply('QUOTA_LIST', FrameType.QuotaList, drawQuotaListReply),
   reply('USAGE', FrameType.Usage, drawUsageReply),
-  reply('DOWNGRADE', FrameType.Downgrade, (random) => ({
-    ...drawHeader(random),
-    clusterVersion: random.below(8),
-  })),
+  reply('DOWNGRADE', FrameType.Downgrade, (random) => ({ clusterVersion: random.below(8) })),
   reply('HASH_KV', FrameType.HashKv, drawHashKvReply),
   reply('AUTH', FrameType.Auth, drawHeader),
-  reply('AUTH_QUERY', FrameType.AuthQuery, (random) => ({
-    ...drawHeader(random),
-    ...drawAuthAnswer(random),
-  })),
-  reply('LOGIN', FrameType.Login, (random) => ({
-    ...drawHeader(random),
-    ...drawLoginResult(random),
-  })),
-  reply('V2_WRITE', FrameType.V2Write, drawV2Reply),
-  reply('V2_READ', FrameType.V2Read, drawV2Reply),
-  reply('V2_WAIT', FrameType.V2Wait, drawV2Reply),
+  reply('AUTH_QUERY', FrameType.AuthQuery, drawAuthAnswer),
+  reply('LOGIN', FrameType.Login, drawLoginResult),
+  reply('V2_WRITE', FrameType.V2Write, drawV2Answer),
+  reply('V2_READ', FrameType.V2Read, drawV2Answer),
+  reply('V2_WAIT', FrameType.V2Wait, drawV2Answer),
   reply('SESSION_OPEN', FrameType.SessionOpen, (random) => ({
-    ...drawHeader(random),
     session: drawCounter(random),
     ttlSeconds: drawCounter(random),
   })),
   reply('SESSION_END', FrameType.SessionEnd, (random) => ({
-    ...drawHeader(random),
     session: drawCounter(random),
     ended: drawFlag(random),
   })),
@@ -123,7 +106,6 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
   reply('OBSERVE', FrameType.Observe, drawObserveReply),
   reply('STANDING', FrameType.Standing, drawStandingReply),
   reply('TIMES', FrameType.Times, (random) => ({
-    ...drawHeader(random),
     revisionMin: drawCounter(random),
     revisionMax: drawCounter(random),
     oldestMs: drawCounter(random),
@@ -133,7 +115,6 @@ export const REPLY_SAMPLES: Sample<unknown>[] = [
   reply('CLIENT_CONTROL', FrameType.ClientControl, drawClientControlReply),
   reply('LOG_TAIL', FrameType.LogTail, drawLogTailReply),
   reply('DEFRAGMENT', FrameType.Defragment, (random) => ({
-    ...drawHeader(random),
     beforeBytes: drawCounter(random),
     afterBytes: drawCounter(random),
   })),

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import {
   CLOSE_LINGER_MS,
@@ -23,8 +24,6 @@ type Pair = {
   readonly clock: ManualClock;
   readonly ended: Promise<{ reason: CloseReason; error: KvorumError | undefined }>;
 };
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** A connection with a bare socket on its other side. */
 async function pair(t: Test, limits: Partial<ConnectionLimits> = {}): Promise<Pair> {
@@ -148,7 +147,7 @@ t.test('reading pauses for a client that does not read, and resumes once it does
   client.socket.write(requests(400));
   for (let seen = -1; seen !== handed; ) {
     seen = handed;
-    for (let turns = 0; turns < 50; turns += 1) await turn();
+    for (let turns = 0; turns < 50; turns += 1) await nextTurn();
   }
   t.ok(handed < 400, `${handed} handed over`);
   t.ok(connection.queuedBytes <= 100_000 + 50_010, `${connection.queuedBytes} queued`);
@@ -162,7 +161,7 @@ t.test('a client with too much unread data is disconnected with SlowReader', asy
   connection.onFrame = (_connection, _type, id) => answer(connection, id, 6_000_000);
   client.socket.pause();
   client.socket.write(requests(1));
-  await until(() => connection.queuedBytes !== 0, { pause: turn });
+  await until(() => connection.queuedBytes !== 0, { pause: () => nextTurn() });
   t.equal(connection.isClosed, false);
   client.socket.write(requests(1));
   connection.onFrame = (_connection, _type, id) => answer(connection, id, 9_000_000);
@@ -181,14 +180,14 @@ t.test('a stalled client is disconnected, but one that reads slowly is not', asy
   client.socket.pause();
   answer(connection, 1, 20_000_000);
   connection.flush();
-  for (let turns = 0; turns < 50; turns += 1) await turn();
+  for (let turns = 0; turns < 50; turns += 1) await nextTurn();
   connection.tick();
   connection.tick();
   const queuedBytes = connection.queuedBytes;
   client.socket.resume();
-  await until(() => connection.queuedBytes !== queuedBytes, { pause: turn });
+  await until(() => connection.queuedBytes !== queuedBytes, { pause: () => nextTurn() });
   client.socket.pause();
-  for (let turns = 0; turns < 50; turns += 1) await turn();
+  for (let turns = 0; turns < 50; turns += 1) await nextTurn();
   connection.tick();
   connection.tick();
   t.equal(connection.isClosed, false, 'it made progress');
@@ -206,7 +205,7 @@ t.test('a paused connection delivers no frames until it is resumed', async (t) =
   };
   client.socket.write(requests(5));
   await until(() => handed.length >= 2);
-  for (let turns = 0; turns < 20; turns += 1) await turn();
+  for (let turns = 0; turns < 20; turns += 1) await nextTurn();
   t.strictSame(handed, [1, 2]);
   connection.resume();
   t.strictSame(handed, [1, 2], 'not from within the call');

@@ -1,4 +1,5 @@
 import { createServer } from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { LIMITS, type Limits } from '../../../include/limits.ts';
 import { MessageType } from '../../../include/node.ts';
@@ -30,8 +31,6 @@ import {
   startServer,
   type TestServer,
 } from '../test-server.ts';
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 type TestLink = {
   readonly link: PeerLink;
@@ -71,7 +70,7 @@ function createLink(t: Test, port: number, options: Partial<PeerLinkOptions> = {
 }
 
 /** Resolves in the iteration in which a link goes online, before its first PING is answered. */
-const untilOnline = (link: PeerLink) => until(() => link.isOnline, { pause: turn });
+const untilOnline = (link: PeerLink) => until(() => link.isOnline, { pause: () => nextTurn() });
 
 /** Creates a link and brings it online, with a round trip of 3 ms. */
 async function openLink(t: Test, port: number): Promise<TestLink> {
@@ -181,7 +180,7 @@ t.test('a lost peer is reported once, and reconnected when it returns', async (t
   const again = await startServer(t, { port: server.port });
   while (!link.isOnline) {
     clock.advance(RECONNECT_MIN_MS);
-    await turn();
+    await nextTurn();
   }
   t.equal(transitions.length, 3);
   t.strictSame(
@@ -200,7 +199,7 @@ t.test('wake() dials a long-absent peer immediately', async (t) => {
   await until(() => lines.length === 1);
   for (let round = 0; round < 30; round += 1) {
     clock.advance(RECONNECT_MAX_MS);
-    await turn();
+    await nextTurn();
   }
   await startServer(t, { port });
   link.wake();
@@ -220,7 +219,7 @@ t.test('wake() replaces a hanging dial, but not a fresh one', async (t) => {
   link.start();
   await until(() => accepted >= 1);
   link.wake();
-  for (let turns = 0; turns < 20; turns += 1) await turn();
+  for (let turns = 0; turns < 20; turns += 1) await nextTurn();
   t.equal(accepted, 1, 'a fresh attempt is left alone');
   clock.advance(RECONNECT_MIN_MS);
   link.wake();
@@ -304,11 +303,11 @@ t.test('peerReadMs and peerWriteMs set when a peer is disconnected', async (t) =
     const entries = [{ index: 1, term: 1, type: 1 as const, data }];
     const append = { ...vote, type: MessageType.Append, term: 1, index: 0, logTerm: 0, entries };
     if (isFilled) link.send(append);
-    await turn();
+    await nextTurn();
     let ticks = 0;
     for (; transitions.length < 2; ticks += 1) {
       clock.advance(CONNECTION_TICK_MS);
-      await turn();
+      await nextTurn();
     }
     return ticks;
   };
@@ -333,7 +332,7 @@ t.test('a peer that does not read is disconnected at the queue limit', async (t)
   while (link.send(append)) {
     sent += 1;
     queuedBytes = Math.max(queuedBytes, link.queuedBytes);
-    await turn();
+    await nextTurn();
   }
   t.ok(sent >= 63, `${sent} MiB were accepted`);
   t.ok(queuedBytes <= PEER_QUEUED_BYTES_MAX);
@@ -379,7 +378,7 @@ t.test('a link that is closed while dialing leaves no timer', async (t) => {
   const { link, clock } = createLink(t, server.port);
   link.start();
   link.close();
-  for (let turns = 0; turns < 20; turns += 1) await turn();
+  for (let turns = 0; turns < 20; turns += 1) await nextTurn();
   t.equal(clock.alarmCount, 0);
   t.equal(link.isOnline, false);
 });

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { SnapshotMeta } from '../../../include/node.ts';
 import {
@@ -48,8 +49,6 @@ type Received = {
   totals: SnapshotTotals[];
   failures: KvorumError[];
 };
-
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** A server that receives snapshots. */
 async function startReceiver(
@@ -147,7 +146,7 @@ t.test('a slow receiver applies backpressure to the sender', async (t) => {
   });
   for (let seen = -1; seen !== asked; ) {
     seen = asked;
-    for (let turns = 0; turns < 100; turns += 1) await turn();
+    for (let turns = 0; turns < 100; turns += 1) await nextTurn();
   }
   t.equal(taken, 1, 'one at a time');
   // Data is buffered in the sender's queue and in the kernel on both sides.
@@ -174,7 +173,7 @@ t.test('the sender gets its reply only after the receiver has finished', async (
     isAnswered = true;
   });
   await until(() => isEnding);
-  for (let turns = 0; turns < 30; turns += 1) await turn();
+  for (let turns = 0; turns < 30; turns += 1) await nextTurn();
   t.equal(isAnswered, false);
   release();
   await sent;
@@ -208,7 +207,7 @@ t.test('a failing source aborts the stream on both sides', async (t) => {
   const sent = send(server.port, async () => {
     asked += 1;
     if (asked === 3) throw source;
-    await turn();
+    await nextTurn();
     return Buffer.from('chunk');
   });
   await t.rejects(sent, source);
@@ -224,7 +223,7 @@ t.test('the abort signal fails the stream on both sides', async (t) => {
     server.port,
     async () => {
       if (received.chunks.length > 2) abort.abort();
-      await turn();
+      await nextTurn();
       return Buffer.from('chunk');
     },
     { signal: abort.signal },
@@ -243,7 +242,7 @@ t.test('a stream that is already aborted never begins', async (t) => {
 t.test('a receiver that stops midway fails the stream', async (t) => {
   const { server } = await startReceiver(t, { onChunk: () => void server.server.close() });
   const sent = send(server.port, async () => {
-    await turn();
+    await nextTurn();
     return Buffer.alloc(100_000);
   });
   await t.rejects(sent, { code: ErrorCode.Stopped });

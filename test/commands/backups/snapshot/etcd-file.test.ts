@@ -2,31 +2,12 @@
 
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import t, { type Test } from 'tap';
-import { temporaryDirectory } from '../../../temporary-directory.ts';
+import t from 'tap';
 import { runCommand } from '../../fake-terminal.ts';
-import { startOneNode } from '../../one-node.ts';
-
-async function startSaved(t: Test) {
-  const node = await startOneNode(t);
-  const directory = temporaryDirectory(t);
-  for (const value of ['one', 'two']) await node.client.put('a', value);
-  await node.client.put('b', 'x'.repeat(600_000));
-  await node.client.delete('b');
-  const file = join(directory, 'backup');
-  const saved = await node.run(['snapshot', 'save', file, '--format', 'etcd']);
-  const conf = join(directory, 'nodes.conf');
-  await writeFile(conf, '4 127.0.0.1 7001\n');
-  const restore = (path: string, ...flags: readonly string[]) =>
-    runCommand([
-      ...['snapshot', 'restore', path, '--id', '4', '--conf', conf],
-      ...['--data-dir', join(directory, 'data'), ...flags],
-    ]);
-  return { directory, file, saved, restore };
-}
+import { startSaved } from './saved-snapshot.ts';
 
 t.test('a snapshot in etcd format can be saved, inspected and restored', async (t) => {
-  const { directory, file, saved, restore } = await startSaved(t);
+  const { directory, file, saved, restore } = await startSaved(t, '--format', 'etcd');
   t.match(saved, { exitCode: 0, out: `Snapshot saved at ${file}\n`, err: /, revision 5 of node/ });
   const { length } = await readFile(file);
   t.equal(length % 512, 32);
@@ -41,7 +22,7 @@ t.test('a snapshot in etcd format can be saved, inspected and restored', async (
 });
 
 t.test('a corrupt file is rejected with one line, and nothing is written', async (t) => {
-  const { directory, file, restore } = await startSaved(t);
+  const { directory, file, restore } = await startSaved(t, '--format', 'etcd');
   const whole = await readFile(file);
   const flip = (offset: number): Buffer => {
     const copy = Buffer.from(whole);

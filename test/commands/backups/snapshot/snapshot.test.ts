@@ -4,31 +4,14 @@ import { readdirSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import t, { type Test } from 'tap';
+import t from 'tap';
 import { SNAPSHOT_HEADER_BYTES } from '../../../../src/client/operations/snapshot-file.ts';
 import { createNode } from '../../../../src/kvorum.ts';
 import { temporaryDirectory } from '../../../temporary-directory.ts';
 import { until } from '../../../wait.ts';
 import { runCommand } from '../../fake-terminal.ts';
 import { startOneNode } from '../../one-node.ts';
-
-/** A node with some history, and a snapshot of it. */
-async function startSaved(t: Test) {
-  const node = await startOneNode(t);
-  const directory = temporaryDirectory(t);
-  for (const value of ['one', 'two']) await node.client.put('a', value);
-  await node.client.put('b', 'x'.repeat(600_000));
-  await node.client.delete('b');
-  const file = join(directory, 'backup');
-  const saved = await node.run(['snapshot', 'save', file]);
-  await writeFile(join(directory, 'nodes.conf'), '4 127.0.0.1 7001\n');
-  const restore = (path: string, ...flags: readonly string[]) =>
-    runCommand([
-      ...['snapshot', 'restore', path, '--id', '4', '--conf', join(directory, 'nodes.conf')],
-      ...['--data-dir', join(directory, 'data'), ...flags],
-    ]);
-  return { node, directory, file, saved, restore };
-}
+import { startSaved } from './saved-snapshot.ts';
 
 t.test('save leaves one private file, which status describes in each format', async (t) => {
   const { node, directory, file, saved } = await startSaved(t);
