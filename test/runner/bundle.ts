@@ -47,6 +47,12 @@ const LAZY_REACT = `
 `;
 
 /**
+ * Replaces the package with which tap finds the test that caused an uncaught error. Its async hooks
+ * track every promise, which costs a tenth of the CPU time. start-file.ts reports such errors.
+ */
+const NO_DOMAINS = 'export class Domain { destroy() {} }';
+
+/**
  * Bundles the source of kvorum.
  *
  * @param directory must be inside `root`, where the web UI resolves
@@ -86,7 +92,10 @@ export async function bundleTap(directory: string): Promise<string> {
     absWorkingDir: ROOT,
     entryPoints: ['tap'],
     outfile,
-    plugins: [replace(/\/tcompare\/.*\/react-element-to-jsx-string\.js$/, LAZY_REACT)],
+    plugins: [
+      replace(/\/tcompare\/.*\/react-element-to-jsx-string\.js$/, LAZY_REACT),
+      replace(/\/async-hook-domain\/.*\.js$/, NO_DOMAINS),
+    ],
   });
   return outfile;
 }

@@ -7,9 +7,10 @@
  * costs about 0.7 s of CPU time per process.
  */
 
-import { execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { bundleDependencies, bundleProgram, bundleTap } from './bundle.ts';
 import { type FileResult, runFile, signalRunningFiles } from './run-file.ts';
 import { runJobs } from './scheduler.ts';
@@ -35,10 +36,10 @@ try {
 }
 
 async function runAll(files: readonly string[]): Promise<FileResult[]> {
-  if (files.length >= WARM_FILES_MIN) {
-    const script = join(import.meta.dirname, 'warm-cache.ts');
-    execFileSync(process.execPath, [script, ...files], { cwd: ROOT });
-  }
+  const script = join(import.meta.dirname, 'warm-cache.ts');
+  const warmed =
+    files.length >= WARM_FILES_MIN &&
+    promisify(execFile)(process.execPath, [script, ...files], { cwd: ROOT });
   mkdirSync(join(ROOT, 'build'), { recursive: true });
   const directory = mkdtempSync(join(ROOT, 'build', 'test-program-'));
   const results: FileResult[] = [];
@@ -49,6 +50,7 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
       TEST_PROGRAM: await bundleProgram(directory),
       TEST_TAP: await bundleTap(directory),
     };
+    await warmed;
     const running = new Map<string, Promise<FileResult>>();
     const jobs = inStartOrder(files).map((path) => async (): Promise<void> => {
       const before = [...running].flatMap(([other, end]) => (areExclusive(path, other) ? end : []));

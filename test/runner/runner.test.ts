@@ -18,6 +18,8 @@ const NESTED = `t.test('fine', async (t) => { t.pass(); t.pass(); });
 const HANGING = `t.setTimeout(50);
   setTimeout(() => {}, 200);
   t.test('hangs', () => inTime(new Promise(() => {}), 'Godot'));`;
+const UNCAUGHT = `t.test('waits', () => new Promise(() => {
+  setTimeout(() => Promise.reject(new Error('stray'))); }));`;
 const MISSING = `t.test('with a tool', needs('no-such-tool'), async (t) => t.fail());`;
 const WHOLE_FILE = `skipFileWithout('no-such-tool'); throw new Error('not reached');`;
 const NAMED = [/ # SKIP missing: no-such-tool$/];
@@ -44,6 +46,12 @@ const cases: readonly (readonly [name: string, code: string, ci: string, expecte
     { report: /waited 0.001 s for \(\) => 1 > 2/ },
   ],
   ['a rejection is a failure', `t.test('', () => Promise.reject(1));`, '', { report: /not ok/ }],
+  [
+    'an uncaught error fails the running test',
+    UNCAUGHT,
+    '',
+    { failed: 1, report: /^not ok: waits > stray/ },
+  ],
   ['a crash is a failure', `t.pass(); process.kill(process.pid, 9);`, '', { failed: 1 }],
   ['a file without tests fails', '', '', { failed: 1 }],
   ['a skip names the missing tool', MISSING, '', { failed: 0, skips: NAMED }],

@@ -41,6 +41,15 @@ process.once('exit', reportPendingWaits);
 // tap names a file's fixture directories after the main script.
 const path = resolve(process.argv[2]!);
 process.argv.splice(1, 2, path);
+const { default: root } = await import('tap');
 // At the timeout of a file, tap may end the process with a signal.
-(await import('tap')).default.once('timeout', reportPendingWaits);
+root.once('timeout', reportPendingWaits);
+// An uncaught error or rejection fails the innermost test that is running.
+process.on('uncaughtException', (error) => {
+  // The simulator has a handler of its own while it runs.
+  if (process.listenerCount('uncaughtException') > 1) return;
+  let test = root;
+  while (test.activeSubtests?.size > 0) test = [...test.activeSubtests][0] as typeof root;
+  test.threw(error);
+});
 await import(pathToFileURL(path).href);

@@ -88,8 +88,11 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Files that can take minutes. If one started late, the run would end with idle cores. */
-const LONGEST = 'test/{differential/**/*,packaging/install*,sim/mutations,lifecycle/*}.test.ts';
+/** The longest files of their suites. If one started late, the run would end with idle cores. */
+const LONGEST = [
+  'test/{differential/**/*,packaging/install*,sim/mutations,lifecycle/*}.test.ts',
+  'test/{released/stored-data,released/surface,sim/quick,commands/run}.test.ts',
+];
 
 /** Files that add a bridge to the machine. Chromium aborts its requests when an address appears. */
 const BRIDGED = 'test/chaos/*.test.ts';
@@ -120,17 +123,23 @@ export function listTestFiles(): string[] {
   return globSync('test/**/*.test.ts', { cwd: ROOT }).sort();
 }
 
+/** Caches `suiteOf`, because `matchesGlob` compiles its pattern at every call. */
+const suites = new Map<string, string>();
+
 /** Returns the suite of a test file. */
 export function suiteOf(path: string): string {
   if (ALWAYS_QUICK.includes(path)) return QUICK;
   const matches = (pattern: string): boolean => matchesGlob(path, `test/${pattern}.test.ts`);
-  return Object.keys(SLOW).find((name) => SLOW[name]!.some(matches)) ?? QUICK;
+  const suite = suites.get(path) ?? Object.keys(SLOW).find((name) => SLOW[name]!.some(matches));
+  suites.set(path, suite ?? QUICK);
+  return suite ?? QUICK;
 }
 
 /** Returns the files in the order in which to start them. */
 export function inStartOrder(files: readonly string[]): string[] {
+  const isLongest = (path: string): boolean => LONGEST.some((each) => matchesGlob(path, each));
   const ranks = new Map(
-    files.map((path) => [path, matchesGlob(path, LONGEST) ? -1 : SUITES.indexOf(suiteOf(path))]),
+    files.map((path) => [path, isLongest(path) ? -1 : SUITES.indexOf(suiteOf(path))]),
   );
   return files.toSorted((a, b) => ranks.get(a)! - ranks.get(b)!);
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { type CoreMessage, EntryType, MessageType } from '../../../include/node.ts';
 import {
@@ -39,10 +40,11 @@ for (const { name, type, draw, write, decode, isCutRefused } of SAMPLES) {
       const value = draw(random);
       const id = random.below(0x1_0000_0000);
       const frame = frameOf((writer) => write(writer, id, value));
-      t.equal(frame.type, type);
       const padded = Buffer.concat([Buffer.from('junk'), frame.body, Buffer.from('junk')]);
       const read = decode(padded, 4, 4 + frame.body.length);
-      if (!t.strictSame(read, value)) break;
+      // An assertion of tap costs more than a round trip.
+      if (round > 0 && isDeepStrictEqual([frame.type, read], [type, value])) continue;
+      if (!t.strictSame([frame.type, read], [type, value])) break;
     }
   });
 
