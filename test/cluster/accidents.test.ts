@@ -222,6 +222,12 @@ t.test('a directory that was away briefly is not locked out while a disk is full
   );
   await operator.put('newer', [0, 1]);
   rmSync(fault);
+  // Until the alarm of member 2's disk has ended everywhere, `diagnose` reports it.
+  const client = cluster.client();
+  for (const id of ALL) {
+    const read = () => client.status({ endpoint: cluster.endpoints[id]! }).catch(() => undefined);
+    await cluster.poll(id, read, ({ alarms }) => alarms.length === 0);
+  }
   await operator.checkServes('newer');
 });
 
