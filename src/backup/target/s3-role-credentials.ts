@@ -1,8 +1,6 @@
 /** Fetches the temporary credentials of a role with AWS's providers, and renews them. */
 
-import { fromHttp } from '@aws-sdk/credential-provider-http';
-import { fromWebToken } from '@aws-sdk/credential-provider-web-identity';
-import { fromInstanceMetadataSource } from '@smithy/credential-provider-imds';
+import { fromHttp, fromInstanceMetadata, fromWebToken } from '@aws-sdk/credential-providers';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { retry } from '../../base/retry.ts';
@@ -124,7 +122,7 @@ function fetchOnce(role: S3Role, sts: StsConfig, timeout: number): Promise<Issue
         role.endpoint === (process.env.AWS_EC2_METADATA_SERVICE_ENDPOINT ?? ''),
         "the metadata endpoint is that of the process's environment",
       );
-      return fromInstanceMetadataSource(options)();
+      return fromInstanceMetadata(options)();
   }
 }
 
