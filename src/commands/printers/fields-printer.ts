@@ -92,9 +92,10 @@ const FIELDS: Partial<Forms<Text>> = {
   sessionEnd: (reply) => header(reply, { Session: reply.session }),
   memberList: (reply, scheme) => [
     header(reply),
-    reply.members.map((member) =>
+    reply.members.map((member) => [
+      // With --hex the id is text, which stays without quotes.
+      fields({ ID: member.id }),
       quotedBlock({
-        ID: member.id,
         Name: member.name,
         PeerURL: shownUrls(member, scheme).peerUrls,
         ClientURL: shownUrls(member, scheme).clientUrls,
@@ -102,7 +103,7 @@ const FIELDS: Partial<Forms<Text>> = {
         Zone: member.zone,
         LeaderPriority: member.leaderPriority,
       }),
-    ),
+    ]),
   ],
   authChange: (reply) => header(reply),
   roleList: (reply) => [

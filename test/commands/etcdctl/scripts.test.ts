@@ -72,6 +72,7 @@ t.test('against a node', async (t) => {
       header: { cluster_id: clusterId.toString(16), member_id: id },
       members: [{ ID: id }],
     });
+    t.match((await ctl('member list -w fields --hex')).out, `"ID" : ${id}\n"Name" : "node-0"\n`);
     t.match((await ctl('put a 1 -w fields')).out, `"MemberID" : ${decimal}\n`);
     const status = await ctl('endpoint --cluster status');
     const sizes = '[^,]+B, [^,]+B, \\d+%, [^,]+B';

@@ -138,7 +138,10 @@ t.test('a watch with an open body and a WebSocket outlive a half-sent put', asyn
       received += chunk.toString();
     });
     socket.write(text);
-    const heard = (part: string) => until(() => received.includes(part) || socket.closed);
+    const heard = async (part: string) => {
+      await until(() => received.includes(part) || socket.closed);
+      t.match(received, part);
+    };
     return { socket, heard };
   };
   // The interim response shows that the server has the headers.
