@@ -43,10 +43,8 @@ export type MemoryBudget = {
   readonly unfinishedBytesMax: number;
   /** All watches (WATCHES_BYTES_MAX). */
   readonly watchesBytesMax: number;
-  /** Log entries kept for followers that lag (LOG_KEPT_BYTES_MAX). */
+  /** Log entries kept in memory (LOG_KEPT_BYTES_MAX). */
   readonly logKeptBytesMax: number;
-  /** Log entries kept while a follower catches up from a snapshot (LOG_CATCH_UP_BYTES_MAX). */
-  readonly logCatchUpBytesMax: number;
 };
 
 /**

@@ -432,24 +432,48 @@ export const READS_WAITING_MAX = 65_536;
  */
 export const FAST_CAMPAIGNS_MAX = 8;
 
+/** The default number of entries kept for lagging followers. One that lags more gets a snapshot. */
+export const LOG_KEPT_ENTRIES_MAX = 500_000;
+
+/** Bytes of the WAL kept for lagging followers. A write that shares no sync takes at least 4 KiB. */
+export const WAL_KEPT_BYTES_MAX = 256 * 1024 * 1024;
+
+/** Applied entries that stay in memory. A follower that needs older ones gets them from the WAL. */
+export const LOG_TAIL_ENTRIES_MAX = 1_024;
+
+/** Bytes of applied entries that stay in memory. */
+export const LOG_TAIL_BYTES_MAX = 1024 * 1024;
+
 /**
- * Bytes of entries kept in memory for lagging followers. One that lags further gets a snapshot.
- * Scales with memory.
+ * Bytes of entries kept in memory instead of the tail, for a connected follower that lacks them or
+ * for continuous backup. Scales with memory.
  */
 export const LOG_KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Maximum entries kept in memory for lagging followers, whatever their size. */
-export const LOG_KEPT_ENTRIES_MAX = 50_000;
+/** The most entries within LOG_KEPT_BYTES_MAX, whatever their size. */
+export const LOG_MEMORY_ENTRIES_MAX = 100_000;
+
+/** How much of the log is kept. Tests use smaller values. */
+export type LogRetention = {
+  readonly entriesMax: number;
+  /** The most bytes of entries in memory. */
+  readonly bytesMax: number;
+  /** Entries in memory while no connected follower needs more. By default, all that are kept. */
+  readonly tailEntriesMax?: number | undefined;
+  /** Bytes of the WAL that hold entries. By default, the WAL keeps only what memory does. */
+  readonly walBytesMax?: number | undefined;
+};
+
+/** What a node keeps by default. */
+export const LOG_RETENTION: LogRetention = {
+  entriesMax: LOG_KEPT_ENTRIES_MAX,
+  bytesMax: LOG_KEPT_BYTES_MAX,
+  tailEntriesMax: LOG_TAIL_ENTRIES_MAX,
+  walBytesMax: WAL_KEPT_BYTES_MAX,
+};
 
 /**
  * The minimum fraction of the retained log size that a node loads at start-up, even if its store
  * has already flushed those entries. Members that stop together end at slightly different indexes.
  */
 export const LOG_START_READ_SHARE = 1 / 16;
-
-/**
- * Bytes of entries that a leader keeps, instead of LOG_KEPT_BYTES_MAX, while a member receives a
- * snapshot and catches up. Concurrent writes then do not force a second snapshot. Scales with
- * memory (two shares).
- */
-export const LOG_CATCH_UP_BYTES_MAX = 256 * 1024 * 1024;

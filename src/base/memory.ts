@@ -12,7 +12,7 @@ import {
   type MemoryBudget,
   READS_BUFFERED_BYTES_MAX,
 } from '../../include/memory.ts';
-import { LOG_CATCH_UP_BYTES_MAX, LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX } from '../../include/node.ts';
+import { LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX } from '../../include/node.ts';
 import { CLIENTS_QUEUED_BYTES_MAX } from '../../include/rpc.ts';
 
 /** Returns the limits for `memoryBytes`, or for the detected memory if that is not set. */
@@ -32,7 +32,6 @@ export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): M
     unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
     watchesBytesMax: upTo(WATCHES_BYTES_MAX),
     logKeptBytesMax: upTo(LOG_KEPT_BYTES_MAX),
-    logCatchUpBytesMax: upTo(LOG_CATCH_UP_BYTES_MAX, 2),
   };
 }
 

@@ -16,6 +16,7 @@ import {
   HEARTBEAT_MS,
   INFLIGHT_BYTES_MAX,
   INFLIGHT_MESSAGES_MAX,
+  LOG_RETENTION,
   LOST_LEADER_STAGGER_MS,
   MAINTENANCE_DEFAULTS,
   SLOW_REQUEST_MS,
@@ -36,7 +37,6 @@ import { createSystemDisk, type Disk } from './disk/disk.ts';
 import { DiskSpace, type DiskSpaceOptions } from './disk/disk-space.ts';
 import { handOver } from './handover.ts';
 import { type LevelledLog, levelled } from './member/levelled-log.ts';
-import { LOG_RETENTION } from './member/log-trim.ts';
 import { Member } from './member/member.ts';
 import type { MemberOptions } from './member/options.ts';
 import { createMeasuredDisk } from './metrics/measured-disk.ts';

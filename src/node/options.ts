@@ -5,6 +5,7 @@ import type { MetricFamily } from '../../include/metrics.ts';
 import type {
   ClusterConfig,
   FoundingObstacle,
+  LogRetention,
   MaintenanceSettings,
   NodeId,
   ReadMode,
@@ -20,7 +21,6 @@ import type { AuthenticatorOptions } from './admit/authenticator.ts';
 import type { Disk } from './disk/disk.ts';
 import type { DiskFullRetry } from './disk/disk-full-retry.ts';
 import type { LevelledLog } from './member/levelled-log.ts';
-import type { LogRetention } from './member/log-trim.ts';
 import type { RuntimeMeter } from './metrics/runtime-families.ts';
 import type { NetworkOptions } from './network.ts';
 import type { DataDirectory, DataDirectoryOptions, EtcdVolume } from './start/data-directory.ts';

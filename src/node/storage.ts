@@ -1,10 +1,9 @@
 /** Opens and closes a node's files: the data directory, the WAL and the store. */
 
-import { FaultKind, LOG_START_READ_SHARE, NodeFault } from '../../include/node.ts';
+import { FaultKind, LOG_RETENTION, LOG_START_READ_SHARE, NodeFault } from '../../include/node.ts';
 import type { Store } from '../kvstore/store.ts';
 import { withPlaceCheck } from './disk/directory-pin.ts';
 import { DiskFullRetry, withDiskFullRetry } from './disk/disk-full-retry.ts';
-import { LOG_RETENTION } from './member/log-trim.ts';
 import { hasIncarnations, type NodeMachine, type NodeOptions } from './options.ts';
 import { firstConfiguration } from './peers/roster.ts';
 import { generateReplacement } from './standing/own-incarnation.ts';

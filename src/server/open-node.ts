@@ -1,7 +1,7 @@
 /** Starts the node of a server, with its audit log, its JWT keys and its persisted events. */
 
 import type { Log } from '../../include/log.ts';
-import { type AuditSettings, LOG_KEPT_BYTES_MAX } from '../../include/node.ts';
+import { type AuditSettings, LOG_RETENTION } from '../../include/node.ts';
 import { RELEASE } from '../../include/release.ts';
 import type { JwtConfig, ServerConfig } from '../../include/server.ts';
 import { type Clock, createSystemClock } from '../base/clock.ts';
@@ -121,7 +121,12 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,
     reads: config.reads,
-    logKept: { entriesMax: config.logEntriesKept, bytesMax: LOG_KEPT_BYTES_MAX },
+    logKept: {
+      ...LOG_RETENTION,
+      entriesMax: config.logEntriesKept,
+      // A new leader uploads from memory what the last one had not.
+      ...(config.backup && { tailEntriesMax: undefined }),
+    },
     watchProgressMs: config.watchProgressMs,
     slowRequestMs: config.slowRequestMs,
     maintenance: config.maintenance,

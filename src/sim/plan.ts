@@ -21,6 +21,8 @@ export type Plan = {
   /** True if member clocks never jump, and drift only as far as read leases tolerate. */
   readonly hasSteadyClocks: boolean;
   readonly logEntriesKept: number;
+  /** Entries that stay in memory, if lagging followers get the others from the WAL. */
+  readonly tailEntriesMax?: number | undefined;
   readonly segmentBytes: number;
   readonly watchProgressMs: number;
   readonly diskMs: number;

@@ -95,6 +95,9 @@ const V2_SEED = 3;
 /** Seeds with this remainder use lease-based reads. */
 const LEASE_SEED = 6;
 
+/** The tails in memory that the seeds take in turn. Without one, the WAL is never read. */
+const TAIL_ENTRIES = [undefined, 0, 5];
+
 /** Options for running a seed. */
 export type RunOptions = {
   readonly scenario?: Scenario;
@@ -148,7 +151,8 @@ export class Run {
     const generated = generatePlan(this.#random);
     const load = { ...generated.load, ...scenario?.load };
     const reads = seed % ONE_IN === LEASE_SEED ? READS_BY_LEASE : {};
-    this.#plan = { ...generated, ...reads, ...scenario?.plan, load };
+    const tailEntriesMax = scenario ? undefined : TAIL_ENTRIES[seed % TAIL_ENTRIES.length];
+    this.#plan = { ...generated, ...reads, tailEntriesMax, ...scenario?.plan, load };
     const { world } = this;
     const { nodeCount, spareCount, diskMs } = this.#plan;
     this.network = new SimNetwork(world, this.#plan.networkProfile, this.#fork());
@@ -195,13 +199,14 @@ export class Run {
   /** Starts the members, the workloads and the fault injector. */
   start(): void {
     const { heartbeatMs, electionMs, reads, logEntriesKept, segmentBytes } = this.#plan;
-    const { watchProgressMs } = this.#plan;
+    const { watchProgressMs, tailEntriesMax } = this.#plan;
+    const walBytesMax = tailEntriesMax === undefined ? undefined : 2 * segmentBytes;
     this.cluster.start({
       truth: this.#truth,
       heartbeatMs,
       electionMs,
       reads,
-      logKept: { entriesMax: logEntriesKept, bytesMax: 1024 * 1024 },
+      logKept: { entriesMax: logEntriesKept, bytesMax: 1024 * 1024, tailEntriesMax, walBytesMax },
       segmentBytes,
       watchProgressMs,
     });

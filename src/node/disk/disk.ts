@@ -52,6 +52,8 @@ export type Disk = {
   /** Makes a directory's entries durable. */
   readonly syncDirectoryNow: (directory: string) => void;
 
+  /** Fills `target` from `offset` of a file. Fails if the file is too short. */
+  readonly read: (path: string, target: Buffer, offset: number, done: DiskDone) => void;
   readonly create: (path: string, done: (error: Error | null, file: FileId) => void) => void;
   readonly write: (file: FileId, chunks: readonly Buffer[], offset: number, done: DiskDone) => void;
   readonly rename: (from: string, to: string, done: DiskDone) => void;
@@ -93,6 +95,7 @@ export function createSystemDisk(syncs = true, platform = process.platform): Dis
       syncDirectoryNow(dirname(path));
     },
     syncDirectoryNow,
+    read: callbackify(read),
     create: (path, done) => {
       fs.open(path, O_RDWR | O_CREAT | O_TRUNC | sync, FILE_MODE, done);
     },
@@ -118,6 +121,24 @@ async function measureSpace(storeFile: string): Promise<SpaceSample | undefined>
     return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, storeFileBytes: size };
   } catch {
     return undefined;
+  }
+}
+
+async function read(path: string, target: Buffer, offset: number): Promise<void> {
+  const file = await open(path, 'r');
+  try {
+    for (let filled = 0; filled < target.length; ) {
+      const { bytesRead } = await file.read(
+        target,
+        filled,
+        target.length - filled,
+        offset + filled,
+      );
+      if (bytesRead === 0) throw new Error(`the file ends at offset ${offset + filled}`);
+      filled += bytesRead;
+    }
+  } finally {
+    await file.close();
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * Compacts the Raft log in memory and on disk (Raft thesis 5.1). A tail is kept for lagging
- * followers. The WAL is truncated only up to the index that the store has made durable.
+ * Compacts the Raft log in memory and on disk (Raft thesis 5.1). Memory keeps a short tail, and the
+ * WAL a longer one for lagging followers. Neither drops an entry that the store has not made durable.
  *
  * A downgrade discards all earlier entries, because members of the older release could not read
  * them. Nor could they read all data that was compacted earlier, so that must be removed from the
@@ -9,9 +9,11 @@
 
 import type { Limits } from '../../../include/limits.ts';
 import {
-  LOG_KEPT_BYTES_MAX,
-  LOG_KEPT_ENTRIES_MAX,
+  LOG_MEMORY_ENTRIES_MAX,
+  LOG_TAIL_BYTES_MAX,
   type LogIndex,
+  type LogRetention,
+  type SnapshotMeta,
   TRIM_INTERVAL_MS,
 } from '../../../include/node.ts';
 import { supports } from '../../../include/rpc.ts';
@@ -23,14 +25,8 @@ import type { DiskSpace } from '../disk/disk-space.ts';
 import * as core from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 
-/** How much of the log is kept. Tests use smaller values. */
-export type LogRetention = { readonly entriesMax: number; readonly bytesMax: number };
-
-/** What a node keeps by default. */
-export const LOG_RETENTION: LogRetention = {
-  entriesMax: LOG_KEPT_ENTRIES_MAX,
-  bytesMax: LOG_KEPT_BYTES_MAX,
-};
+/** The entries from `firstIndex` to `index`, which have the same term and configuration. */
+type Run = SnapshotMeta & { readonly firstIndex: LogIndex };
 
 /** What a LogTrim needs from its member. */
 export type LogTrimOptions = {
@@ -50,6 +46,9 @@ export type LogTrimOptions = {
 export class LogTrim {
   readonly #options: LogTrimOptions;
   readonly #limits: core.CompactionLimits;
+  /** Where the WAL can be compacted to: memory no longer knows the older terms. In order. */
+  #runs: Run[] = [];
+  #givenUpIndex: LogIndex = 0;
   #trimmedMs = 0;
   /** During a downgrade, the index up to which all entries must be discarded. Otherwise 0. */
   #barrierIndex: LogIndex = 0;
@@ -59,11 +58,11 @@ export class LogTrim {
   constructor(options: LogTrimOptions) {
     this.#options = options;
     const { entriesMax, bytesMax } = options.logKept;
-    const memory = memoryBudget(options.limits);
+    const { logKeptBytesMax } = memoryBudget(options.limits);
     this.#limits = {
-      entriesMax,
-      bytesMax: Math.min(bytesMax, memory.logKeptBytesMax),
-      catchUpBytesMax: memory.logCatchUpBytesMax,
+      entriesMax: Math.min(entriesMax, LOG_MEMORY_ENTRIES_MAX),
+      bytesMax: Math.min(bytesMax, logKeptBytesMax),
+      catchUpBytesMax: logKeptBytesMax,
     };
   }
 
@@ -82,17 +81,20 @@ export class LogTrim {
     const heldIndex = nowMs < this.#heldUntilMs ? this.#heldIndex : Number.POSITIVE_INFINITY;
     const indexMax = Math.min(store.durableApplied(), heldIndex);
     core.compactTo(raft, { ...this.#limits, bytesMax }, indexMax);
+    this.#trimToTail(indexMax);
     this.#trimToBarrier(indexMax);
-    const index = core.startIndex(raft);
-    if (index > wal.baseIndex) {
-      assert(
-        index <= store.durableApplied(),
-        "the WAL is trimmed only up to the store's flushed index",
-        index,
-      );
-      const term = core.startTerm(raft);
-      wal.markCompacted({ index, term, configuration: core.configurationAt(raft, index) });
-    }
+    this.#trimWal();
+    raft.diskStartIndex = this.walStartIndex;
+  }
+
+  /** The index after which entries may be read from the WAL. */
+  get walStartIndex(): LogIndex {
+    return Math.max(this.#options.wal.baseIndex, this.#givenUpIndex);
+  }
+
+  /** Gives up the entries that only the WAL holds. The next run removes them. */
+  giveUpWalEntries(): void {
+    this.#givenUpIndex = core.startIndex(this.#options.raft);
   }
 
   /** Keeps the entries after `index` for a short time, for a reader that follows the log. */
@@ -103,9 +105,52 @@ export class LogTrim {
 
   /** The lowest protocol version that a peer needs to receive the entries in the log. */
   get versionMin(): number {
-    const { raft, store, protocolVersion } = this.#options;
-    const isReadable = this.#barrierIndex > 0 && core.startIndex(raft) >= this.#barrierIndex;
+    const { wal, store, protocolVersion } = this.#options;
+    const isReadable = this.#barrierIndex > 0 && wal.baseIndex >= this.#barrierIndex;
     return store.isDowngrading() && !isReadable ? protocolVersion : store.clusterVersion();
+  }
+
+  /** A follower that is connected keeps its entries in memory, which spares reading them again. */
+  #trimToTail(indexMax: LogIndex): void {
+    const { raft, logKept } = this.#options;
+    const entriesMax = logKept.tailEntriesMax;
+    if (entriesMax === undefined) return;
+    const connected = core.isLeader(raft) ? raft.others.filter(({ isActive }) => isActive) : [];
+    const unneededIndex = Math.min(indexMax, ...connected.map(({ match }) => match));
+    core.compactTo(
+      raft,
+      { ...this.#limits, entriesMax, bytesMax: LOG_TAIL_BYTES_MAX },
+      unneededIndex,
+    );
+  }
+
+  #trimWal(): void {
+    const { raft, wal, store, space, logKept } = this.#options;
+    const startIndex = core.startIndex(raft);
+    if (startIndex <= wal.baseIndex) return;
+    const term = core.startTerm(raft);
+    const configuration = core.configurationAt(raft, startIndex);
+    const newest = this.#runs.at(-1);
+    const isSame = newest?.term === term && newest.configuration === configuration;
+    const firstIndex = isSame ? this.#runs.pop()!.firstIndex : startIndex;
+    this.#runs.push({ firstIndex, index: startIndex, term, configuration });
+
+    const bytesMax = Math.min(logKept.walBytesMax ?? 0, space.logBytesMax);
+    const excessIndex = Math.max(wal.lastIndex - logKept.entriesMax, wal.startWithin(bytesMax));
+    const wantedIndex = Math.min(
+      startIndex,
+      Math.max(excessIndex, this.#barrierIndex, this.#givenUpIndex),
+    );
+    if (wantedIndex <= wal.baseIndex) return;
+    this.#runs = this.#runs.filter((run) => run.index >= wantedIndex);
+    const run = this.#runs[0]!;
+    const index = Math.max(wantedIndex, run.firstIndex);
+    assert(
+      index <= store.durableApplied(),
+      "the WAL is trimmed only up to the store's flushed index",
+      index,
+    );
+    wal.markCompacted({ index, term: run.term, configuration: run.configuration });
   }
 
   #trimToBarrier(indexMax: LogIndex): void {

@@ -332,6 +332,7 @@ export class Member implements MemberLoop {
       this.#isPumpScheduled = false;
       announceIfIdle(this.raft);
       this.#processAllReady();
+      this.background.walReader.run();
       // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();
       if (!this.isInstalling) {

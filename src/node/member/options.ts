@@ -2,7 +2,7 @@
 
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
-import type { MaintenanceSettings, Roster } from '../../../include/node.ts';
+import type { LogRetention, MaintenanceSettings, Roster } from '../../../include/node.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
@@ -16,7 +16,6 @@ import type { Responder } from '../respond/responder.ts';
 import type { IncarnationGuardOptions } from '../standing/incarnation-guard.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { LevelledLog } from './levelled-log.ts';
-import type { LogRetention } from './log-trim.ts';
 
 /** The components and settings that a member is built from. */
 export type MemberOptions = {

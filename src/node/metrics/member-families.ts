@@ -151,6 +151,11 @@ function clusterFamilies(member: MemberFigures, status: NodeStatus): MetricFamil
       'Current revision of the users and roles.',
       store.auth.status().revision,
     ),
+    gauge(
+      'kvorum_memory_log_bytes',
+      'Bytes of Raft log entries in memory.',
+      member.raft.log.sizeBytes,
+    ),
     gauge('kvorum_server_term', 'Current Raft term.', status.term),
     gauge('kvorum_server_log_index', 'Index of the last entry in the Raft log.', status.lastIndex),
     gauge(
@@ -206,6 +211,11 @@ function diskFamilies({ metrics, background, options: { wal } }: MemberFigures):
       'kvorum_wal_pending_bytes',
       'Bytes appended to the WAL and not yet synced.',
       wal.pendingBytes,
+    ),
+    counter(
+      'kvorum_wal_read_entries_total',
+      'Entries read from the WAL for lagging followers.',
+      metrics.entriesReadFromWal,
     ),
     gauge('kvorum_wal_segments', 'Number of WAL segment files.', wal.segmentCount),
     histogram(

@@ -93,6 +93,8 @@ export class NodeMetrics {
   readonly loopDelays = new Histogram(LOOP_SECONDS_BOUNDS);
 
   leaderChanges = 0;
+  /** Entries that were read from the WAL for lagging followers. */
+  entriesReadFromWal = 0;
   /** Transfers that this member began to a voter of higher priority. */
   priorityTransfers = 0;
   proposalsFailed = 0;

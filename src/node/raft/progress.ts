@@ -1,7 +1,7 @@
 /**
  * The leader's replication state and flow control for one member.
  *
- *             success                        entries wanted are compacted
+ *             success                        entries wanted are not on disk
  *   Probe ----------------> Replicate          (from Probe or Replicate)
  *     ^  <----------------                     ----------------------> Snapshot
  *     |   rejection, loss                                                 |
@@ -41,6 +41,8 @@ export type Progress = {
   isProbeSent: boolean;
   /** An Append must be sent even if there are no new entries, to detect lost messages. */
   isAppendOwed: boolean;
+  /** The caller is reading the entries from `next` from its disk. */
+  isReadingDisk: boolean;
   /** The commit index last sent. */
   commitSent: LogIndex;
   /** An AppendReply has arrived since the last heartbeat tick, so replication is not stalled. */
@@ -78,6 +80,7 @@ export function createProgress(
     next: 1,
     isProbeSent: false,
     isAppendOwed: false,
+    isReadingDisk: false,
     commitSent: 0,
     hasReplied: false,
     isActive: false,

@@ -5,10 +5,14 @@
  * Only flushAppends sends entries, once per Ready. It batches everything since the previous Ready
  * into as few Appends per peer as the limits allow.
  *
+ * Entries that have left memory may still be on the caller's disk. The core lists the peer in
+ * `diskReadsWanted`, and the caller passes the entries to sendFromDisk. They are all committed, so a
+ * read that ends late or twice does no harm.
+ *
  * Limits: appendBytesMax per Append, and the window of inflights.ts per peer.
  */
 
-import type { Entry, LogIndex, NodeId } from '../../../include/node.ts';
+import type { Entry, LogIndex, NodeId, Term } from '../../../include/node.ts';
 import { MessageType, NO_ENTRIES, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { addInflight, isFull } from './inflights.ts';
@@ -22,6 +26,12 @@ import type { Raft } from './state.ts';
 
 /** The entries of one Append. Peers at the same index share the array, so it is sliced once. */
 type Chunk = { from: LogIndex; entries: readonly Entry[]; sizeBytes: number };
+
+/** Entries that the caller has read from its disk. */
+export type DiskEntries = {
+  readonly previous: Pick<Entry, 'index' | 'term'>;
+  readonly entries: readonly Entry[];
+};
 
 /** Sends each peer the entries that it lacks, as far as flow control allows. */
 export function flushAppends(raft: Raft): void {
@@ -48,7 +58,7 @@ export function flushAppends(raft: Raft): void {
  * if a client of the peer waits for it, or by announceIfIdle.
  */
 export function scheduleCommitUpdate(raft: Raft, progress: Progress): void {
-  if (progress.state !== ProgressState.Replicate) return;
+  if (progress.state !== ProgressState.Replicate || isBehindLog(raft, progress)) return;
   if (progress.commitSent >= raft.log.commitIndex) return;
   progress.isAppendOwed = true;
   raft.areAppendsDue = true;
@@ -94,20 +104,14 @@ function isReplyNeeded(raft: Raft, { isActive, state, match }: Progress): boolea
 
 function probe(raft: Raft, progress: Progress, chunk: Chunk): void {
   if (progress.isProbeSent) return;
-  if (isBehindLog(raft, progress)) {
-    requestSnapshot(raft, progress);
-    return;
-  }
+  if (isBehindLog(raft, progress)) return requestOlder(raft, progress);
   fillChunk(raft, progress.next, chunk);
   sendAppend(raft, progress, progress.differs ? NO_ENTRIES : chunk.entries);
   progress.isProbeSent = true;
 }
 
 function pipeline(raft: Raft, progress: Progress, chunk: Chunk): void {
-  if (isBehindLog(raft, progress)) {
-    requestSnapshot(raft, progress);
-    return;
-  }
+  if (isBehindLog(raft, progress)) return requestOlder(raft, progress);
   const lastIndex = lastIndexOf(raft.log);
   while (progress.next <= lastIndex && !isFull(progress.inflights)) {
     fillChunk(raft, progress.next, chunk);
@@ -122,17 +126,67 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
   return progress.next <= raft.log.startIndex;
 }
 
-/** Requests a snapshot for a peer, but only if it is active: a dead peer would waste a transfer. */
-function requestSnapshot(raft: Raft, progress: Progress): void {
-  if (!progress.isActive) return;
-  becomeSnapshot(progress, raft.log.startIndex);
-  raft.outbox.snapshotsWanted.push({ to: progress.id });
+/**
+ * Requests entries from the disk, or else a snapshot, but only for an active peer: a dead one would
+ * waste the transfer. An Append names the entry before its own, so the disk must hold that one too.
+ * An empty member therefore gets a snapshot, instead of all writes that were ever made.
+ */
+function requestOlder(raft: Raft, progress: Progress): void {
+  if (!progress.isActive || progress.isReadingDisk) return;
+  if (progress.next - 1 <= raft.diskStartIndex) {
+    becomeSnapshot(progress, raft.log.startIndex);
+    raft.outbox.snapshotsWanted.push({ to: progress.id });
+  } else if (!isFull(progress.inflights) || progress.isAppendOwed) {
+    progress.isReadingDisk = true;
+    raft.diskReadsWanted.push(progress);
+  }
 }
 
-function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): void {
+/**
+ * Ends a read that `diskReadsWanted` asked for, and sends what flow control allows.
+ *
+ * @param read consecutive committed entries, after the one that `previous` names. Undefined if the
+ *   disk lacks them; the caller must then have raised `diskStartIndex`
+ */
+export function sendFromDisk(raft: Raft, progress: Progress, read: DiskEntries | undefined): void {
+  progress.isReadingDisk = false;
+  if (raft.role !== Role.Leader || raft.progress.get(progress.id) !== progress) return;
+  raft.areAppendsDue = true;
+  if (read === undefined || read.previous.index !== progress.next - 1) return;
+  const { entries } = read;
+  let { term } = read.previous;
+  assert(entries[0]?.index === progress.next, 'the disk has no gap', progress.next);
+  assert(entries.at(-1)!.index <= raft.log.commitIndex, 'only committed entries leave memory');
+  if (progress.state === ProgressState.Probe && !progress.isProbeSent) {
+    sendAppend(raft, progress, progress.differs ? NO_ENTRIES : entries.slice(0, 1), term);
+    progress.isProbeSent = true;
+  }
+  if (progress.state !== ProgressState.Replicate) return;
+  for (let slot = 0; slot < entries.length && !isFull(progress.inflights); ) {
+    const first = slot;
+    let sizeBytes = 0;
+    do sizeBytes += sizeOf(entries[slot++]!);
+    while (
+      slot < entries.length &&
+      sizeBytes + sizeOf(entries[slot]!) <= raft.settings.appendBytesMax
+    );
+    sendAppend(raft, progress, entries.slice(first, slot), term);
+    term = entries[slot - 1]!.term;
+    progress.next += slot - first;
+    addInflight(progress.inflights, progress.next - 1, sizeBytes);
+  }
+  if (progress.isAppendOwed) sendAppend(raft, progress, NO_ENTRIES, term);
+}
+
+function sendAppend(
+  raft: Raft,
+  progress: Progress,
+  entries: readonly Entry[],
+  previousTerm: Term = termAt(raft.log, progress.next - 1),
+): void {
   const message = createMessage(raft, MessageType.Append, progress.id);
   message.logIndex = progress.next - 1;
-  message.logTerm = termAt(raft.log, message.logIndex);
+  message.logTerm = previousTerm;
   message.commit = raft.log.commitIndex;
   // Heartbeats reveal the loss of committed entries, and this flag the loss of the others.
   const isProbe = progress.state === ProgressState.Probe;

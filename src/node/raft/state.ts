@@ -161,6 +161,11 @@ export type Raft = {
   transferTarget: NodeId;
   transferElapsedTicks: number;
 
+  /** The caller can read the entries after this index from its disk (replicate.ts). */
+  diskStartIndex: LogIndex;
+  /** On a leader: the peers for which the caller must do so. The caller empties the list. */
+  readonly diskReadsWanted: Progress[];
+
   readonly reads: Reads;
   readonly lease: ReadLease;
   readonly outbox: Outbox;
@@ -215,6 +220,8 @@ export function createRaft(options: RaftOptions): Raft {
     areAppendsDue: false,
     transferTarget: NO_NODE,
     transferElapsedTicks: 0,
+    diskStartIndex: Number.POSITIVE_INFINITY,
+    diskReadsWanted: [],
     reads: createReads(settings),
     lease: createLease(readLease),
     outbox: createOutbox(),

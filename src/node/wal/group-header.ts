@@ -84,17 +84,20 @@ export function encodeGroupHeader(
 /**
  * Decodes the group header at `offset` in a segment. Returns undefined if there is none: too few
  * bytes, a wrong magic number or checksum, or a header that belongs at another offset.
+ *
+ * @param origin the offset in the file at which `segment` starts
  */
 export function decodeGroupHeader(
   segment: Buffer,
   offset: number,
   salt: number,
+  origin = 0,
 ): GroupHeader | undefined {
   if (segment.length - offset < GROUP_HEADER_BYTES) return undefined;
   if (segment.readUInt32BE(offset) !== MAGIC) return undefined;
   const covered = segment.subarray(offset + COVERED_OFFSET, offset + GROUP_HEADER_BYTES);
   if (crc32(covered, salt) !== segment.readUInt32BE(offset + MAGIC_BYTES)) return undefined;
-  if (segment.readUInt32BE(offset + 24) !== offset / WAL_BLOCK_BYTES) return undefined;
+  if (segment.readUInt32BE(offset + 24) !== (origin + offset) / WAL_BLOCK_BYTES) return undefined;
 
   const vote = segment.readUInt32BE(offset + 48);
   return {

@@ -24,12 +24,13 @@ import {
   type SnapshotMeta,
   WAL_BLOCK_BYTES,
   WAL_EXTEND_BYTES,
+  WAL_SEGMENT_BYTES,
 } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import type { Disk, FileId } from '../disk/disk.ts';
 import { createSegmentSync } from './create-segment.ts';
 import { zeroPieces } from './group.ts';
-import { GROUP_HEADER_BYTES } from './group-header.ts';
+import { GROUP_HEADER_BYTES, groupBytes } from './group-header.ts';
 import { type LogSuffix, type SuffixOptions, suffixesToTry, WHOLE_LOG } from './log-suffix.ts';
 import {
   checkTail,
@@ -52,6 +53,7 @@ import {
   segmentSequence,
 } from './segment-header.ts';
 import { type Segment, updateLastIndexes } from './segments.ts';
+import { Spans } from './spans.ts';
 
 /** The options of recoverLog. */
 export type RecoverOptions = LogOwner &
@@ -64,6 +66,8 @@ export type RecoverOptions = LogOwner &
     readonly initial: SnapshotMeta;
     /** Returns a random integer in [0, bound); used for segment salts. */
     readonly randomBelow: (bound: number) => number;
+    /** Default WAL_SEGMENT_BYTES; smaller in tests. */
+    readonly segmentBytes?: number;
   };
 
 /** The options that reading a log needs. */
@@ -95,6 +99,8 @@ export type Recovered = {
 /** The state needed to continue appending to the log. */
 export type LogEnd = {
   readonly segments: Segment[];
+  /** Where the entries that were read are. */
+  readonly spans: Spans;
   /** The latest marker on disk. */
   readonly marker: SnapshotMeta;
   readonly file: FileId;
@@ -103,6 +109,9 @@ export type LogEnd = {
   readonly allocatedBytes: number;
   readonly nextGroup: number;
 };
+
+/** Where the entries are on disk. Reading the log fills it in. */
+type Places = Pick<LogEnd, 'segments' | 'spans'>;
 
 /** The segment read last. Reading the next segment overwrites its bytes. */
 type LastSegment = {
@@ -175,6 +184,7 @@ function createLog(options: RecoverOptions): { recovered: Recovered; end: LogEnd
     },
     end: {
       segments: [{ sequence: 1, path, lastIndex: 0 }],
+      spans: new Spans(options.segmentBytes ?? WAL_SEGMENT_BYTES),
       marker: initial,
       file,
       salt: head.salt,
@@ -208,7 +218,8 @@ function readLog(
   const { from, offset } = suffix;
   const segments = unreadSegments(options, names.slice(0, from + 1));
   const replay = createReplay(EMPTY_HARD_STATE, options.initial, offset > 0);
-  const last = readSegments(options, names.slice(from), segments, replay, offset);
+  const spans = new Spans(options.segmentBytes ?? WAL_SEGMENT_BYTES);
+  const last = readSegments(options, names.slice(from), { segments, spans }, replay, offset);
   if (last === undefined || (replay.isTail && replay.lastIndex < 0)) return undefined;
   if (last.extent.hasEndRecord) {
     throw logCorruptFault(
@@ -242,25 +253,25 @@ function readLog(
         : undefined,
       segmentCount: segments.length,
     },
-    repair: () => repairTail(options.disk, options.directory, segments, marker, last),
+    repair: () => repairTail(options.disk, options.directory, { segments, spans }, marker, last),
   };
 }
 
 /**
- * Makes the log start after its first entry, which supplies the starting term. The configuration at
- * that entry is the store's, unless an entry between the two changed it.
+ * Makes the log start after the earliest entry whose configuration is the store's. That entry
+ * supplies the starting term.
  *
- * @returns false if the configuration cannot be determined
+ * @returns false if the entries do not include the last one that the store has applied
  */
 function startAtFirst(replay: Replay, applied: SnapshotMeta): boolean {
   const { entries, firstIndex } = replay;
   const at = entries[applied.index - firstIndex];
   if (at === undefined || at.term !== applied.term) return false;
   const known = entries.slice(0, applied.index - firstIndex + 1);
-  if (known.some(({ type }) => type === EntryType.Configuration)) return false;
-  const { index, term } = entries[0]!;
+  const { index, term } =
+    known.findLast(({ type }) => type === EntryType.Configuration) ?? known[0]!;
   replay.base = { index, term, configuration: applied.configuration };
-  replay.entries = entries.slice(1);
+  replay.entries = entries.slice(index - firstIndex + 1);
   replay.firstIndex = index + 1;
   return true;
 }
@@ -283,10 +294,11 @@ function unreadSegments({ directory }: ReadOptions, names: readonly string[]): S
 function readSegments(
   options: ReadOptions,
   names: readonly string[],
-  segments: Segment[],
+  places: Places,
   replay: Replay,
   offset: number,
 ): LastSegment | undefined {
+  const { segments } = places;
   let last: LastSegment | undefined;
   let scratch: Buffer = Buffer.alloc(0);
   for (const name of names) {
@@ -310,7 +322,7 @@ function readSegments(
     // The unread part of the segment may hold entries up to the next segment's first index.
     const isUnread = from > 0 && names[1] !== undefined;
     segments.push({ sequence, path, lastIndex: isUnread ? segmentFirstIndex(names[1]!) - 1 : 0 });
-    const extent = replaySegment(replay, segments, { head, path, bytes, start });
+    const extent = replaySegment(replay, places, { head, path, bytes, start });
     if (extent.nextGroup === start?.group) return undefined;
     last = { head, path, bytes, extent, trailingDataOffset: findTrailingData(bytes, extent) };
   }
@@ -337,7 +349,7 @@ function requireCompleteSegment(
 
 function replaySegment(
   replay: Replay,
-  segments: readonly Segment[],
+  { segments, spans }: Places,
   read: Pick<LastSegment, 'head' | 'path' | 'bytes'> & { readonly start: GroupStart | undefined },
 ): SegmentExtent {
   const { head, path, bytes, start } = read;
@@ -347,6 +359,9 @@ function replaySegment(
       throw logCorruptFault(path, offset + GROUP_HEADER_BYTES + fault.offset, fault.reason);
     }
     updateLastIndexes(segments, replay.supersedesFrom, replay.groupLastIndex);
+    const effect = { supersedesFrom: replay.supersedesFrom, lastIndex: replay.groupLastIndex };
+    const end = offset + groupBytes(header.payloadBytes);
+    spans.add(path, head.salt, offset, end, effect, replay.base.index);
   };
   return readGroups(bytes, head, path, visit, start);
 }
@@ -367,7 +382,7 @@ function clampedHardState(replay: Replay): HardState {
 function repairTail(
   disk: Disk,
   directory: string,
-  segments: Segment[],
+  places: Places,
   marker: SnapshotMeta,
   last: LastSegment,
 ): LogEnd {
@@ -381,7 +396,7 @@ function repairTail(
   const lastGroup = last.bytes.subarray(lastOffset, zeroFrom);
   disk.writeNow(file, [lastGroup, ...zeroPieces(allocatedBytes - zeroFrom)], lastOffset);
   return {
-    segments,
+    ...places,
     marker,
     file,
     salt: last.head.salt,

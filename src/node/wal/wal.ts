@@ -46,6 +46,7 @@ import {
 } from './recover.ts';
 import type { SegmentHeader } from './segment-header.ts';
 import { removableSegment, type Segment, updateLastIndexes } from './segments.ts';
+import { decodeSpan, type Spans } from './spans.ts';
 
 /** The options of openWal. */
 export type WalOptions = RecoverOptions & {
@@ -53,8 +54,6 @@ export type WalOptions = RecoverOptions & {
   readonly onSynced: (ticket: number) => void;
   /** Called once if the disk fails. Nothing more will be synced, and the node must stop. */
   readonly onFatal: (fault: NodeFault) => void;
-  /** Default WAL_SEGMENT_BYTES; smaller in tests. */
-  readonly segmentBytes?: number;
 };
 
 /** The state of the log, either as written or as appended. */
@@ -99,6 +98,7 @@ export class Wal {
   readonly #disk: Disk;
   #segmentBytes: number;
   readonly #segments: Segment[];
+  readonly #spans: Spans;
   #file: FileId;
   #salt: number;
   #offset: number;
@@ -135,6 +135,7 @@ export class Wal {
     this.#disk = options.disk;
     this.#segmentBytes = options.segmentBytes ?? WAL_SEGMENT_BYTES;
     this.#segments = end.segments;
+    this.#spans = end.spans;
     this.#file = end.file;
     this.#salt = end.salt;
     this.#offset = end.offset;
@@ -163,6 +164,35 @@ export class Wal {
   /** How many segments the log has on disk. */
   get segmentCount(): number {
     return this.#segments.length;
+  }
+
+  /** Returns the lowest index after which the synced entries take at most `bytesMax` on disk. */
+  startWithin(bytesMax: number): LogIndex {
+    return this.#spans.startWithin(bytesMax);
+  }
+
+  /**
+   * Reads a synced, committed entry and about 1 MiB of those after it. The later ones may since have
+   * been overwritten, unless they are committed too.
+   *
+   * @param done gets no entries if the log was compacted past `from` meanwhile, and an error if the
+   *   disk failed or a checksum does not match
+   */
+  read(from: LogIndex, done: (result: Entry[] | Error) => void): void {
+    const span = this.#spans.find(from);
+    assert(from > this.baseIndex && span !== undefined, 'the WAL holds the entry', from);
+    const bytes = Buffer.allocUnsafeSlow(span.end - span.offset);
+    this.#disk.read(span.path, bytes, span.offset, (error) => {
+      if (from <= this.baseIndex) return done([]);
+      let result: Entry[] | Error;
+      try {
+        result = error ?? decodeSpan(span, bytes, from);
+      } catch (cause) {
+        if (!(cause instanceof NodeFault)) throw cause;
+        result = cause;
+      }
+      done(result);
+    });
   }
 
   /**
@@ -357,6 +387,7 @@ export class Wal {
       this.#fail(error, 'a write to the WAL failed', this.#offset);
       return;
     }
+    const offset = this.#offset;
     this.#offset += groupBytes(group.payloadBytes);
     this.#allocatedBytes = allocatedAfter(this.#offset, this.#allocatedBytes);
     this.#nextGroup += 1;
@@ -364,6 +395,8 @@ export class Wal {
     if (group.lastIndex >= 0) this.#written.lastIndex = group.lastIndex;
     updateLastIndexes(this.#segments, group.supersedesFrom, group.lastIndex);
     if (group.base !== undefined) this.#written.base = group.base;
+    const { path } = this.#segments.at(-1)!;
+    this.#spans.add(path, this.#salt, offset, this.#offset, group, this.#written.base.index);
     const { ticket } = group;
     this.#checkWritten(ticket);
     resetGroup(group);

@@ -9,6 +9,7 @@ import {
   type ClusterConfig,
   type Configuration,
   FaultKind,
+  type LogRetention,
   NodeFault,
   type NodeId,
   type ReadMode,
@@ -18,7 +19,6 @@ import type { StoreLimits } from '../../kvstore/state/store-state.ts';
 import { openStore, type Store } from '../../kvstore/store.ts';
 import type { Disk } from '../../node/disk/disk.ts';
 import type { DiskFullRetry } from '../../node/disk/disk-full-retry.ts';
-import type { LogRetention } from '../../node/member/log-trim.ts';
 import { type Node, type NodeMachine, startNode } from '../../node/node.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { GroundTruth } from '../checks/ground-truth.ts';

@@ -175,9 +175,9 @@ function run(state: State, change: () => void, persist: () => void, done: DiskDo
   });
 }
 
-type SyncOperations = Omit<Disk, 'create' | 'write' | 'rename' | 'remove'>;
+type AsyncOperation = 'read' | 'create' | 'write' | 'rename' | 'remove';
 
-function syncOperations(state: State): SyncOperations {
+function syncOperations(state: State): Omit<Disk, AsyncOperation> {
   return {
     listNow: (directory) =>
       [...state.cachedNames.keys()]
@@ -222,8 +222,16 @@ function syncOperations(state: State): SyncOperations {
   };
 }
 
-function asyncOperations(state: State): Pick<Disk, 'create' | 'write' | 'rename' | 'remove'> {
+function asyncOperations(state: State): Pick<Disk, AsyncOperation> {
   return {
+    read: (path, target, offset, done) => {
+      const finish = (): void => {
+        const content = state.cachedNames.get(path)?.cached;
+        const count = content && bytesOf(content).subarray(offset).copy(target);
+        done(count === target.length ? null : new Error('the file is missing or too short'));
+      };
+      state.pending.push({ finish });
+    },
     create: (path, done) => {
       const created = createFile(state, path);
       run(

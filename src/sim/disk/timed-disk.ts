@@ -24,6 +24,9 @@ export type DiskCondition = {
 /** Milliseconds between two checks of whether a disk still hangs. */
 export const HUNG_POLL_MS = 50;
 
+/** One in this many reads for a lagging follower finds a flipped bit. */
+const CORRUPT_READ_ONE_IN = 20;
+
 const DISK_BYTES = 64 * 1024 ** 3;
 
 /** The parts of the simulation that a disk depends on. */
@@ -72,6 +75,16 @@ export function createTimedDisk(fault: FaultDisk, environment: DiskEnvironment):
     writeNow: (file, chunks, offset) => {
       throwIfFull();
       disk.writeNow(file, chunks, offset);
+    },
+    read: (path, target, offset, done) => {
+      disk.read(path, target, offset, (error) => {
+        const isCorrupt = environment.below(CORRUPT_READ_ONE_IN) === 0;
+        world.counters.count(isCorrupt ? 'corrupt read of the WAL' : 'read of the WAL');
+        // Most of a small group's block is padding.
+        if (isCorrupt) target[environment.below(Math.min(target.length, 100))]! ^= 1;
+        done(error);
+      });
+      finishLater();
     },
     create: (path, done) => {
       if (diskCondition.isFull) return later(() => done(diskFullError(), -1));
