@@ -3,7 +3,7 @@
 import t from 'tap';
 import { DowngradeAction } from '../../../include/kvstore.ts';
 import { MEMORY_SHARE_BYTES_MIN } from '../../../include/memory.ts';
-import { TRIM_INTERVAL_MS } from '../../../include/node.ts';
+import { LOG_RETENTION, TRIM_INTERVAL_MS } from '../../../include/node.ts';
 import { protocolVersionOf } from '../../../include/release.ts';
 import { FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import { LogTrim } from '../../../src/node/member/log-trim.ts';
@@ -62,6 +62,9 @@ t.test('a downgrade keeps the entries that the backup has not read', async (t) =
 
 t.test('a member with little memory keeps less of its log', async (t) => {
   const lone = await LoneMember.start(t);
+  // Continuous backup keeps more than the tail.
+  const logKept = { ...LOG_RETENTION, tailEntriesMax: undefined };
+  lone.member.background.logTrim.holdAfter(0, 600_000);
   const mib = 1024 * 1024;
   const body = putOf('k', 'v'.repeat(mib));
   for (let n = 0; n < MEMORY_SHARE_BYTES_MIN / mib + 2; n += 1) {
@@ -71,7 +74,7 @@ t.test('a member with little memory keeps less of its log', async (t) => {
   await store.flush();
   const keptBytes = (memoryBytes: number): number => {
     const limits = { ...options.limits, memoryBytes };
-    new LogTrim({ ...options, limits, clock: { nowMs: () => TRIM_INTERVAL_MS } }).run();
+    new LogTrim({ ...options, limits, logKept, clock: { nowMs: () => TRIM_INTERVAL_MS } }).run();
     return raft.log.sizeBytes;
   };
   t.ok(keptBytes(4_096 * mib) > MEMORY_SHARE_BYTES_MIN);

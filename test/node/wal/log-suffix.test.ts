@@ -171,11 +171,6 @@ const list = entries(1, LAST, 1, 2000);
 const whole: readonly (readonly [string, readonly Entry[], SnapshotMeta])[] = [
   ['the store is ahead of the log', list, meta(LAST + 1)],
   ['the store has an entry of another term', list, meta(38, 2)],
-  [
-    'the members changed within the tail',
-    list.map((entry) => (entry.index === 37 ? { ...entry, type: EntryType.Configuration } : entry)),
-    meta(38),
-  ],
 ];
 for (const [name, written, applied] of whole) {
   t.test(`the whole log is read when ${name}`, async (t) => {
@@ -184,3 +179,11 @@ for (const [name, written, applied] of whole) {
     t.strictSame(show(recovered.entries), show(written));
   });
 }
+
+t.test('the tail starts at a change of the members within it', async (t) => {
+  const type = EntryType.Configuration;
+  const written = list.map((entry) => (entry.index === 37 ? { ...entry, type } : entry));
+  const { recovered } = openLog(grown(written), { ...SMALL, applied: meta(38), readBytesMin: 1 });
+  t.strictSame(recovered.snapshot, meta(37));
+  t.strictSame(show(recovered.entries), show(written.slice(37)));
+});
