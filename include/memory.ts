@@ -45,6 +45,8 @@ export type MemoryBudget = {
   readonly watchesBytesMax: number;
   /** Log entries kept in memory (LOG_KEPT_BYTES_MAX). */
   readonly logKeptBytesMax: number;
+  /** Log entries kept on disk, which a start after a crash may read (WAL_KEPT_BYTES_MAX). */
+  readonly walKeptBytesMax: number;
 };
 
 /**

@@ -435,7 +435,10 @@ export const FAST_CAMPAIGNS_MAX = 8;
 /** The default number of entries kept for lagging followers. One that lags more gets a snapshot. */
 export const LOG_KEPT_ENTRIES_MAX = 500_000;
 
-/** Bytes of the WAL kept for lagging followers. A write that shares no sync takes at least 4 KiB. */
+/**
+ * Bytes of the WAL kept for lagging followers. A write that shares no sync takes at least 4 KiB.
+ * Scales with memory (three shares).
+ */
 export const WAL_KEPT_BYTES_MAX = 256 * 1024 * 1024;
 
 /** Applied entries that stay in memory. A follower that needs older ones gets them from the WAL. */

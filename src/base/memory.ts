@@ -12,7 +12,7 @@ import {
   type MemoryBudget,
   READS_BUFFERED_BYTES_MAX,
 } from '../../include/memory.ts';
-import { LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX } from '../../include/node.ts';
+import { LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX, WAL_KEPT_BYTES_MAX } from '../../include/node.ts';
 import { CLIENTS_QUEUED_BYTES_MAX } from '../../include/rpc.ts';
 
 /** Returns the limits for `memoryBytes`, or for the detected memory if that is not set. */
@@ -32,6 +32,7 @@ export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): M
     unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
     watchesBytesMax: upTo(WATCHES_BYTES_MAX),
     logKeptBytesMax: upTo(LOG_KEPT_BYTES_MAX),
+    walKeptBytesMax: upTo(WAL_KEPT_BYTES_MAX, 3),
   };
 }
 

@@ -7,7 +7,6 @@ import type { ReadIndexQueue } from '../read/read-index-queue.ts';
 import { SnapshotExports } from '../snapshots/snapshot-exports.ts';
 import { LogTrim } from './log-trim.ts';
 import type { MemberLoop } from './options.ts';
-import { WalReader } from './wal-reader.ts';
 import type { WritePath } from './write-path.ts';
 
 /** A member's background work. */
@@ -18,33 +17,29 @@ export type Background = {
   readonly fitness: Fitness;
   readonly expiry: Expiry;
   readonly logTrim: LogTrim;
-  readonly walReader: WalReader;
   readonly snapshots: SnapshotExports;
   readonly defragmenter: Defragmenter;
 };
 
 /** Creates the background work. @param servedCount changes with each read and write */
 export function createBackground(
-  member: MemberLoop,
+  { options, schedulePump, isStoreOpen: isOpen }: MemberLoop,
   { proposer, flushPacer, v2Clock }: WritePath,
   reads: ReadIndexQueue,
   servedCount: () => number,
 ): Background {
-  const { options, schedulePump, isStoreOpen: isOpen } = member;
   const { raft, wal, store, clock, log, metrics, transport, space, limits } = options;
   const { maintenance, logKept, protocolVersion, isDiskFull, onFatal } = options;
   const throttle = new Throttle(clock, servedCount);
   const task = { store, clock, metrics, throttle, isOpen };
   const diskTask = { ...task, log, maintenance, space, isDiskFull, schedulePump };
   const health = new MemberMaintenance({ ...diskTask, raft, transport, proposer, flushPacer });
-  const logTrim = new LogTrim({ raft, wal, store, clock, logKept, space, limits, protocolVersion });
   return {
     throttle,
     maintenance: health,
     fitness: health.fitness,
     expiry: new Expiry({ raft, store, clock, v2Clock, proposer, reads, health, servedCount }),
-    logTrim,
-    walReader: new WalReader(member, logTrim),
+    logTrim: new LogTrim({ raft, wal, store, clock, logKept, space, limits, protocolVersion }),
     snapshots: new SnapshotExports({ ...task, quotaBytes: maintenance.quotaBytes, onFatal }),
     defragmenter: new Defragmenter({ ...diskTask, onFatal }),
   };

@@ -22,6 +22,7 @@ import type { Clock } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
+import { lowestRetainedIndex } from '../raft/compact.ts';
 import * as core from '../raft/raft.ts';
 import type { Wal } from '../wal/wal.ts';
 
@@ -49,6 +50,7 @@ export class LogTrim {
   /** Where the WAL can be compacted to: memory no longer knows the older terms. In order. */
   #runs: Run[] = [];
   #givenUpIndex: LogIndex = 0;
+  readonly #walBytesMax: number;
   #trimmedMs = 0;
   /** During a downgrade, the index up to which all entries must be discarded. Otherwise 0. */
   #barrierIndex: LogIndex = 0;
@@ -58,7 +60,8 @@ export class LogTrim {
   constructor(options: LogTrimOptions) {
     this.#options = options;
     const { entriesMax, bytesMax } = options.logKept;
-    const { logKeptBytesMax } = memoryBudget(options.limits);
+    const { logKeptBytesMax, walKeptBytesMax } = memoryBudget(options.limits);
+    this.#walBytesMax = Math.min(options.logKept.walBytesMax ?? 0, walKeptBytesMax);
     this.#limits = {
       entriesMax: Math.min(entriesMax, LOG_MEMORY_ENTRIES_MAX),
       bytesMax: Math.min(bytesMax, logKeptBytesMax),
@@ -135,8 +138,10 @@ export class LogTrim {
     const firstIndex = isSame ? this.#runs.pop()!.firstIndex : startIndex;
     this.#runs.push({ firstIndex, index: startIndex, term, configuration });
 
-    const bytesMax = Math.min(logKept.walBytesMax ?? 0, space.logBytesMax);
-    const excessIndex = Math.max(wal.lastIndex - logKept.entriesMax, wal.startWithin(bytesMax));
+    const bytesMax = Math.min(this.#walBytesMax, space.logBytesMax);
+    // A follower that receives a snapshot needs all later entries, however many there are.
+    const countIndex = Math.min(wal.lastIndex - logKept.entriesMax, lowestRetainedIndex(raft));
+    const excessIndex = Math.max(countIndex, wal.startWithin(bytesMax));
     const wantedIndex = Math.min(
       startIndex,
       Math.max(excessIndex, this.#barrierIndex, this.#givenUpIndex),

@@ -55,6 +55,7 @@ import { logRaftEvent } from './event-log.ts';
 import type { MemberLoop, MemberOptions } from './options.ts';
 import { RequestLatency } from './request-latency.ts';
 import { Ticker } from './ticker.ts';
+import { readForFollowers } from './wal-reader.ts';
 import { createWritePath, type WritePath } from './write-path.ts';
 
 /** A running member. Only the code that connects its parts takes all of it; see MemberLoop. */
@@ -332,7 +333,7 @@ export class Member implements MemberLoop {
       this.#isPumpScheduled = false;
       announceIfIdle(this.raft);
       this.#processAllReady();
-      this.background.walReader.run();
+      readForFollowers(this, this.background.logTrim);
       // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();
       if (!this.isInstalling) {

@@ -1,65 +1,37 @@
 /** Reads the entries that have left memory from the WAL, for the followers that lack them. */
 
-import type { LogIndex } from '../../../include/node.ts';
+import { type Entry, NO_ENTRIES } from '../../../include/node.ts';
 import type { Progress } from '../raft/progress.ts';
-import { type DiskEntries, sendFromDisk } from '../raft/replicate.ts';
+import { sendFromDisk } from '../raft/replicate.ts';
 import type { LogTrim } from './log-trim.ts';
 import type { MemberLoop } from './options.ts';
 
-/** Serves the Raft core's `diskReadsWanted`. */
-export class WalReader {
-  readonly #member: MemberLoop;
-  readonly #trim: LogTrim;
-  /** The last entry that was read. The next read for the same follower starts after it. */
-  #last: DiskEntries['previous'] = { index: 0, term: 0 };
+const REMEDY = 'check the disk; no data is lost, and the follower gets a snapshot instead';
 
-  constructor(member: MemberLoop, trim: LogTrim) {
-    this.#member = member;
-    this.#trim = trim;
-  }
+/** Starts the reads that the Raft core wants. */
+export function readForFollowers(member: MemberLoop, trim: LogTrim): void {
+  const wanted = member.raft.diskReadsWanted;
+  while (wanted.length > 0) read(member, trim, wanted.pop()!);
+}
 
-  /** Starts the reads that the core wants. */
-  run(): void {
-    const wanted = this.#member.raft.diskReadsWanted;
-    while (wanted.length > 0) {
-      const progress = wanted.pop()!;
-      this.#read(progress, progress.next, this.#last);
+function read(member: MemberLoop, trim: LogTrim, progress: Progress): void {
+  const { raft, metrics, options } = member;
+  const finish = (entries: readonly Entry[]): void => {
+    raft.diskStartIndex = trim.walStartIndex;
+    sendFromDisk(raft, progress, entries);
+    member.schedulePump();
+  };
+  // Later entries are still in memory, and may be uncommitted.
+  const count = raft.log.startIndex - progress.next + 1;
+  if (count <= 0 || progress.next <= trim.walStartIndex) return finish(NO_ENTRIES);
+  options.wal.read(progress.next, (result) => {
+    if (member.isStopped) return;
+    if (result instanceof Error) {
+      options.log.warn('old WAL entries unreadable', { reason: result.message, remedy: REMEDY });
+      trim.giveUpWalEntries();
+      return finish(NO_ENTRIES);
     }
-  }
-
-  /** @param known if it is the entry before `next`, that one is not read again */
-  #read(progress: Progress, next: LogIndex, known: DiskEntries['previous']): void {
-    const { raft, options, metrics } = this.#member;
-    const from = known.index === next - 1 ? next : next - 1;
-    // Later entries are still in memory, and may be uncommitted.
-    const to = raft.log.startIndex;
-    if (next - 1 <= this.#trim.walStartIndex || next > to) return this.#finish(progress, undefined);
-    options.wal.read(from, (result) => {
-      if (this.#member.isStopped) return;
-      if (result instanceof Error) return this.#fail(progress, result);
-      if (result.length === 0) return this.#finish(progress, undefined);
-      const previous = from === next ? known : result[0]!;
-      const entries = result.slice(next - from, to - from + 1);
-      if (entries.length === 0) return this.#read(progress, next, previous);
-      const { index, term } = entries.at(-1)!;
-      this.#last = { index, term };
-      metrics.entriesReadFromWal += entries.length;
-      this.#finish(progress, { previous, entries });
-    });
-  }
-
-  /** The store has all of these entries, so the member gives them up and sends a snapshot. */
-  #fail(progress: Progress, error: Error): void {
-    const remedy = 'check the disk; no data is lost, and the follower gets a snapshot instead';
-    this.#member.options.log.warn('old WAL entries unreadable', { reason: error.message, remedy });
-    this.#trim.giveUpWalEntries();
-    this.#finish(progress, undefined);
-  }
-
-  #finish(progress: Progress, read: DiskEntries | undefined): void {
-    const { raft, schedulePump } = this.#member;
-    raft.diskStartIndex = this.#trim.walStartIndex;
-    sendFromDisk(raft, progress, read);
-    schedulePump();
-  }
+    metrics.entriesReadFromWal += Math.min(count, result.length);
+    finish(result.slice(0, count));
+  });
 }

@@ -53,7 +53,7 @@ function drop(raft: Raft, index: LogIndex): void {
 }
 
 /** Returns the lowest index after which entries are retained for a member that is catching up. */
-function lowestRetainedIndex(raft: Raft): LogIndex {
+export function lowestRetainedIndex(raft: Raft): LogIndex {
   let index = NOT_RETAINED;
   for (const progress of raft.others) index = Math.min(index, progress.keptFrom);
   return index;

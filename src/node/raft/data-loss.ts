@@ -9,7 +9,7 @@
  */
 
 import { type LogIndex, NO_INCARNATION, NO_NODE, type Term } from '../../../include/node.ts';
-import { lastIndexOf, TERM_UNKNOWN, termAt } from './log.ts';
+import { knownTermAt, lastIndexOf, TERM_UNKNOWN, termAt } from './log.ts';
 import { becomeFollower } from './role.ts';
 import type { Raft } from './state.ts';
 
@@ -20,7 +20,7 @@ import type { Raft } from './state.ts';
 export function checkCommitted(raft: Raft, index: LogIndex, term: Term): boolean {
   const { log } = raft;
   if (index > log.commitIndex) return true;
-  const own = termAt(log, index);
+  const own = knownTermAt(log, index);
   if (own === TERM_UNKNOWN ? term <= log.startTerm : term === own) return true;
   markDiverged(raft, index);
   return false;

@@ -27,11 +27,19 @@ export const TERM_UNKNOWN = -1;
 /** Fills the slots of compacted entries. */
 const COMPACTED_ENTRY: Entry = { index: 0, term: 0, type: EntryType.Empty, data: Buffer.alloc(0) };
 
+/** The most terms that are remembered of dropped entries. */
+const DROPPED_TERMS_MAX = 1_000;
+
+/** The first index that is known to have a term. */
+type TermStart = { readonly index: LogIndex; readonly term: Term };
+
 /** The log in memory. */
 export type Log = {
   /** The index before the first entry in memory, and its term. */
   startIndex: LogIndex;
   startTerm: Term;
+  /** Where each term begins among the entries that were dropped since start-up, oldest first. */
+  droppedTerms: TermStart[];
   entries: Entry[];
   /** Per slot: startSum plus the hashes of all entries up to that slot, modulo 2^32. */
   sums: number[];
@@ -73,6 +81,7 @@ export function createLog(
   const log: Log = {
     startIndex: snapshot.index,
     startTerm: snapshot.term,
+    droppedTerms: [{ index: snapshot.index, term: snapshot.term }],
     entries: entries.slice(),
     sums: [],
     startSum: 0,
@@ -112,6 +121,17 @@ export function termAt(log: Log, index: LogIndex): Term {
   if (index === log.startIndex) return log.startTerm;
   if (index < log.startIndex || index > lastIndexOf(log)) return TERM_UNKNOWN;
   return log.entries[log.head + index - log.startIndex - 1]!.term;
+}
+
+/** Like termAt, but also knows the terms of entries that were dropped from memory. */
+export function knownTermAt(log: Log, index: LogIndex): Term {
+  if (index >= log.startIndex) return termAt(log, index);
+  return log.droppedTerms.findLast((start) => start.index <= index)?.term ?? TERM_UNKNOWN;
+}
+
+/** Returns the lowest index whose term knownTermAt knows. */
+export function firstKnownIndex(log: Log): LogIndex {
+  return log.droppedTerms[0]!.index;
 }
 
 /** Returns the entry at `index`, which must be in memory. */
@@ -207,7 +227,7 @@ export function boundSlice(log: Log, from: LogIndex, to: LogIndex, bytesMax: num
  */
 export function lastIndexWithin(log: Log, floor: LogIndex, index: LogIndex, term: Term): LogIndex {
   assert(
-    floor >= log.startIndex,
+    floor >= firstKnownIndex(log),
     'the lower bound of the search has not been compacted',
     floor,
     log.startIndex,
@@ -216,7 +236,7 @@ export function lastIndexWithin(log: Log, floor: LogIndex, index: LogIndex, term
   let high = Math.min(index, lastIndexOf(log));
   while (low < high) {
     const middle = Math.ceil((low + high) / 2);
-    if (termAt(log, middle) <= term) low = middle;
+    if (knownTermAt(log, middle) <= term) low = middle;
     else high = middle - 1;
   }
   return low;
@@ -240,7 +260,14 @@ export function dropUpTo(log: Log, index: LogIndex): void {
   const newHead = log.head + index - log.startIndex;
   log.startTerm = log.entries[newHead - 1]!.term;
   log.startSum = log.sums[newHead - 1]!;
-  for (let slot = log.head; slot < newHead; slot += 1) log.sizeBytes -= sizeOf(log.entries[slot]!);
+  const { droppedTerms } = log;
+  for (let slot = log.head; slot < newHead; slot += 1) {
+    const entry = log.entries[slot]!;
+    log.sizeBytes -= sizeOf(entry);
+    if (entry.term === droppedTerms[droppedTerms.length - 1]!.term) continue;
+    droppedTerms.push({ index: entry.index, term: entry.term });
+    if (droppedTerms.length > DROPPED_TERMS_MAX) droppedTerms.shift();
+  }
   log.entries.fill(COMPACTED_ENTRY, log.head, newHead);
   log.head = newHead;
   log.startIndex = index;
@@ -260,6 +287,7 @@ export function restoreLog(log: Log, snapshot: SnapshotMeta): void {
   );
   log.startIndex = snapshot.index;
   log.startTerm = snapshot.term;
+  log.droppedTerms = [{ index: snapshot.index, term: snapshot.term }];
   log.entries = [];
   log.sums = [];
   log.startSum = 0;

@@ -12,11 +12,11 @@
  * Limits: appendBytesMax per Append, and the window of inflights.ts per peer.
  */
 
-import type { Entry, LogIndex, NodeId, Term } from '../../../include/node.ts';
+import type { Entry, LogIndex, NodeId } from '../../../include/node.ts';
 import { MessageType, NO_ENTRIES, NO_NODE, ProgressState, Role } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
 import { addInflight, isFull } from './inflights.ts';
-import { boundSlice, lastIndexOf, sizeOf, sliceLog, termAt } from './log.ts';
+import { boundSlice, firstKnownIndex, knownTermAt, lastIndexOf, sizeOf, sliceLog } from './log.ts';
 import { addHashSum } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
@@ -26,12 +26,6 @@ import type { Raft } from './state.ts';
 
 /** The entries of one Append. Peers at the same index share the array, so it is sliced once. */
 type Chunk = { from: LogIndex; entries: readonly Entry[]; sizeBytes: number };
-
-/** Entries that the caller has read from its disk. */
-export type DiskEntries = {
-  readonly previous: Pick<Entry, 'index' | 'term'>;
-  readonly entries: readonly Entry[];
-};
 
 /** Sends each peer the entries that it lacks, as far as flow control allows. */
 export function flushAppends(raft: Raft): void {
@@ -58,7 +52,7 @@ export function flushAppends(raft: Raft): void {
  * if a client of the peer waits for it, or by announceIfIdle.
  */
 export function scheduleCommitUpdate(raft: Raft, progress: Progress): void {
-  if (progress.state !== ProgressState.Replicate || isBehindLog(raft, progress)) return;
+  if (progress.state !== ProgressState.Replicate) return;
   if (progress.commitSent >= raft.log.commitIndex) return;
   progress.isAppendOwed = true;
   raft.areAppendsDue = true;
@@ -90,7 +84,7 @@ export function sendHeartbeat(raft: Raft, progress: Progress): void {
   message.reject = !requestPromise(raft, progress, message) && !isReplyNeeded(raft, progress);
   // Cap it at match: the peer's log is only known to agree up to there.
   message.commit = Math.min(progress.match, raft.log.commitIndex);
-  message.logTerm = Math.max(0, termAt(raft.log, message.commit));
+  message.logTerm = Math.max(0, knownTermAt(raft.log, message.commit));
   message.context = raft.reads.sequence;
   progress.commitSent = Math.max(progress.commitSent, message.commit);
   send(raft, message);
@@ -126,17 +120,29 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
   return progress.next <= raft.log.startIndex;
 }
 
+/** Returns whether an Append from the disk can bring a peer its next entry. */
+function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): boolean {
+  // An empty member gets a snapshot, instead of all writes that were ever made. So does one whose
+  // entries differ, because the snapshot replaces them.
+  return !differs && next > Math.max(diskStartIndex, firstKnownIndex(log), 1);
+}
+
 /**
  * Requests entries from the disk, or else a snapshot, but only for an active peer: a dead one would
- * waste the transfer. An Append names the entry before its own, so the disk must hold that one too.
- * An empty member therefore gets a snapshot, instead of all writes that were ever made.
+ * waste the transfer.
  */
 function requestOlder(raft: Raft, progress: Progress): void {
-  if (!progress.isActive || progress.isReadingDisk) return;
-  if (progress.next - 1 <= raft.diskStartIndex) {
+  if (!progress.isActive) return;
+  if (!isOnDisk(raft, progress)) {
     becomeSnapshot(progress, raft.log.startIndex);
     raft.outbox.snapshotsWanted.push({ to: progress.id });
-  } else if (!isFull(progress.inflights) || progress.isAppendOwed) {
+  } else if (progress.state === ProgressState.Probe) {
+    // A rejection would waste the read, so the probe is empty.
+    sendAppend(raft, progress, NO_ENTRIES);
+    progress.isProbeSent = true;
+  } else {
+    if (progress.isAppendOwed) sendAppend(raft, progress, NO_ENTRIES);
+    if (progress.isReadingDisk || isFull(progress.inflights)) return;
     progress.isReadingDisk = true;
     raft.diskReadsWanted.push(progress);
   }
@@ -145,48 +151,35 @@ function requestOlder(raft: Raft, progress: Progress): void {
 /**
  * Ends a read that `diskReadsWanted` asked for, and sends what flow control allows.
  *
- * @param read consecutive committed entries, after the one that `previous` names. Undefined if the
- *   disk lacks them; the caller must then have raised `diskStartIndex`
+ * @param entries consecutive and committed. If there are none, because the disk lacks them, the
+ *   caller must have raised `diskStartIndex`
  */
-export function sendFromDisk(raft: Raft, progress: Progress, read: DiskEntries | undefined): void {
+export function sendFromDisk(raft: Raft, progress: Progress, entries: readonly Entry[]): void {
   progress.isReadingDisk = false;
   if (raft.role !== Role.Leader || raft.progress.get(progress.id) !== progress) return;
   raft.areAppendsDue = true;
-  if (read === undefined || read.previous.index !== progress.next - 1) return;
-  const { entries } = read;
-  let { term } = read.previous;
-  assert(entries[0]?.index === progress.next, 'the disk has no gap', progress.next);
-  assert(entries.at(-1)!.index <= raft.log.commitIndex, 'only committed entries leave memory');
-  if (progress.state === ProgressState.Probe && !progress.isProbeSent) {
-    sendAppend(raft, progress, progress.differs ? NO_ENTRIES : entries.slice(0, 1), term);
-    progress.isProbeSent = true;
-  }
-  if (progress.state !== ProgressState.Replicate) return;
+  if (progress.state !== ProgressState.Replicate || !isOnDisk(raft, progress)) return;
+  if (entries[0]?.index !== progress.next) return;
+  const last = entries.at(-1)!;
+  assert(last.index <= raft.log.commitIndex, 'only committed entries leave memory', last.index);
+  assert(last.term === knownTermAt(raft.log, last.index), 'the disk has the same log', last.index);
   for (let slot = 0; slot < entries.length && !isFull(progress.inflights); ) {
     const first = slot;
-    let sizeBytes = 0;
-    do sizeBytes += sizeOf(entries[slot++]!);
-    while (
-      slot < entries.length &&
-      sizeBytes + sizeOf(entries[slot]!) <= raft.settings.appendBytesMax
-    );
-    sendAppend(raft, progress, entries.slice(first, slot), term);
-    term = entries[slot - 1]!.term;
+    let sizeBytes = sizeOf(entries[slot]!);
+    for (slot += 1; slot < entries.length; slot += 1) {
+      if (sizeBytes + sizeOf(entries[slot]!) > raft.settings.appendBytesMax) break;
+      sizeBytes += sizeOf(entries[slot]!);
+    }
+    sendAppend(raft, progress, entries.slice(first, slot));
     progress.next += slot - first;
     addInflight(progress.inflights, progress.next - 1, sizeBytes);
   }
-  if (progress.isAppendOwed) sendAppend(raft, progress, NO_ENTRIES, term);
 }
 
-function sendAppend(
-  raft: Raft,
-  progress: Progress,
-  entries: readonly Entry[],
-  previousTerm: Term = termAt(raft.log, progress.next - 1),
-): void {
+function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): void {
   const message = createMessage(raft, MessageType.Append, progress.id);
   message.logIndex = progress.next - 1;
-  message.logTerm = previousTerm;
+  message.logTerm = knownTermAt(raft.log, message.logIndex);
   message.commit = raft.log.commitIndex;
   // Heartbeats reveal the loss of committed entries, and this flag the loss of the others.
   const isProbe = progress.state === ProgressState.Probe;

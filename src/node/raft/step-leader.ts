@@ -9,7 +9,7 @@ import { MessageType, NO_NODE, ProgressState, Role } from '../../../include/node
 import { assert } from '../../base/assert.ts';
 import { advanceCommit } from './commit.ts';
 import { freeInflights } from './inflights.ts';
-import { lastIndexOf, lastIndexWithin } from './log.ts';
+import { firstKnownIndex, lastIndexOf, lastIndexWithin } from './log.ts';
 import { CONTEXT_LOG_MISMATCH } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
@@ -104,10 +104,11 @@ function mismatchOf(progress: Progress): number {
  */
 function handleRejection(raft: Raft, progress: Progress, message: CoreMessage): void {
   const { log } = raft;
+  const floor = firstKnownIndex(log);
   const hint =
-    message.rejectHint <= log.startIndex
+    message.rejectHint <= floor
       ? message.rejectHint
-      : lastIndexWithin(log, log.startIndex, message.rejectHint, message.logTerm);
+      : lastIndexWithin(log, floor, message.rejectHint, message.logTerm);
   if (decrementNext(progress, message.rejectedIndex, hint)) raft.areAppendsDue = true;
 }
 

@@ -2,6 +2,7 @@
 
 import type { Evidence } from '../../../include/node.ts';
 import { isSoleVoter } from '../raft/incarnations.ts';
+import { knownTermAt, TERM_UNKNOWN } from '../raft/log.ts';
 import * as core from '../raft/raft.ts';
 import { committedConfiguration, generationOf } from './evidence.ts';
 
@@ -44,5 +45,6 @@ export function hasBypassedChange(raft: core.Raft, peer: Evidence): boolean {
 
 function lacksEntry(raft: core.Raft, { commitIndex, commitTerm }: Evidence): boolean {
   if (commitIndex > core.lastIndex(raft)) return true;
-  return (core.entryTerm(raft, commitIndex) ?? commitTerm) !== commitTerm;
+  const term = knownTermAt(raft.log, commitIndex);
+  return term !== TERM_UNKNOWN && term !== commitTerm;
 }
