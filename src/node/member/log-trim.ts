@@ -1,6 +1,6 @@
 /**
  * Compacts the Raft log in memory and on disk (Raft thesis 5.1). Memory keeps a short tail, and the
- * WAL a longer one for lagging followers. Neither drops an entry that the store has not made durable.
+ * WAL a longer one for lagging followers. Both keep all that the store has not made durable.
  *
  * A downgrade discards all earlier entries, because members of the older release could not read
  * them. Nor could they read all data that was compacted earlier, so that must be removed from the

@@ -151,11 +151,6 @@ function clusterFamilies(member: MemberFigures, status: NodeStatus): MetricFamil
       'Current revision of the users and roles.',
       store.auth.status().revision,
     ),
-    gauge(
-      'kvorum_memory_log_bytes',
-      'Bytes of Raft log entries in memory.',
-      member.raft.log.sizeBytes,
-    ),
     gauge('kvorum_server_term', 'Current Raft term.', status.term),
     gauge('kvorum_server_log_index', 'Index of the last entry in the Raft log.', status.lastIndex),
     gauge(
@@ -412,6 +407,7 @@ function loadFamilies({
       'Committed entries waiting to be applied.',
       applying.applier.backlog,
     ),
+    gauge('kvorum_memory_log_bytes', 'Bytes of Raft log entries in memory.', raft.log.sizeBytes),
     gauge('kvorum_reads_waiting', 'Reads waiting for a read index.', reads.count),
     gauge(
       'kvorum_reads_under_way',

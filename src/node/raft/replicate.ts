@@ -6,8 +6,8 @@
  * into as few Appends per peer as the limits allow.
  *
  * Entries that have left memory may still be on the caller's disk. The core lists the peer in
- * `diskReadsWanted`, and the caller passes the entries to sendFromDisk. They are all committed, so a
- * read that ends late or twice does no harm.
+ * `diskReadsWanted`, and the caller passes the entries to sendFromDisk. They are all committed, so
+ * a read that ends late or twice does no harm.
  *
  * Limits: appendBytesMax per Append, and the window of inflights.ts per peer.
  */

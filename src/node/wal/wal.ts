@@ -172,8 +172,8 @@ export class Wal {
   }
 
   /**
-   * Reads a synced, committed entry and about 1 MiB of those after it. The later ones may since have
-   * been overwritten, unless they are committed too.
+   * Reads a synced, committed entry and about 1 MiB of those after it. The later ones may since
+   * have been overwritten, unless they are committed too.
    *
    * @param done gets no entries if the log was compacted past `from` meanwhile, and an error if the
    *   disk failed or a checksum does not match

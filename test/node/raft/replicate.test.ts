@@ -58,7 +58,7 @@ t.test("one rejection skips a former leader's uncommitted entries", async (t) =>
   t.strictSame(show(core.ready(raft)), [], 'a read from another index is dropped');
   t.strictSame(raft.diskReadsWanted.splice(0), [progress], 'and made again');
   sendFromDisk(raft, progress, ENTRIES.slice(10, 90));
-  t.strictSame(show(core.ready(raft)), ['10/1 +80', '90/2 +11']);
+  t.strictSame(show(core.ready(raft)), ['10/1 +47', '57/2 +33', '90/2 +11'], '1,000 bytes each');
 });
 
 t.test('a member that is empty, or lacks more than the disk has, gets a snapshot', async (t) => {
