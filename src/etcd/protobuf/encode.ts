@@ -173,6 +173,25 @@ export function encodeField<T>(
   return writer.take(0);
 }
 
+/**
+ * Encodes the start of a field that holds a message. The caller appends `restBytes` of further
+ * fields of that inner message, which the length prefix includes.
+ */
+export function encodeFieldHead<T, Name extends keyof T>(
+  type: MessageType<T>,
+  name: Name,
+  value: NonNullable<T[Name]>,
+  restBytes: number,
+): Buffer {
+  const field = type.fields.find((each) => each.name === name);
+  assert(field?.message !== undefined, 'a field that is encoded in parts is a message', name);
+  writer.clear();
+  writeMessage(field.message, value as Message);
+  writer.varint(writer.count + restBytes);
+  writer.varint((field.number << 3) | WireType.Sized);
+  return writer.take(0);
+}
+
 function writeMessage(type: MessageType, message: Message): void {
   const { fields } = type;
   for (let slot = fields.length - 1; slot >= 0; slot -= 1) {

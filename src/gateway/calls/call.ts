@@ -32,7 +32,7 @@ export type Call<Response = unknown> = {
    * Like `send`, but appends fields already encoded as protobuf, which several calls can share.
    * Undefined if the transport does not use protobuf.
    */
-  readonly sendEncoded?: (response: Response, fields: Buffer) => void;
+  readonly sendEncoded?: (response: Response, ...fields: Buffer[]) => void;
   /** Ends the call after any queued responses. */
   readonly end: (status: RpcStatus) => void;
   /** Called once if the call ends before its service completes it. */

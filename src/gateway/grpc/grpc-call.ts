@@ -128,15 +128,17 @@ export class GrpcCall implements Call, StreamListener {
     this.#stream.write(framed(encode(this.#entry.method.response, response, PREFIX_BYTES)));
   }
 
-  sendEncoded(response: unknown, fields: Buffer): void {
+  sendEncoded(response: unknown, ...fields: Buffer[]): void {
     if (this.#isEnded) return;
     this.#begin();
     const bytes = encode(this.#entry.method.response, response, PREFIX_BYTES);
-    const head = framed(bytes, fields.length);
-    if (fields.length < SEPARATE_WRITE_BYTES_MIN)
-      return this.#stream.write(Buffer.concat([head, fields]));
+    let fieldsBytes = 0;
+    for (const part of fields) fieldsBytes += part.length;
+    const head = framed(bytes, fieldsBytes);
+    if (fieldsBytes < SEPARATE_WRITE_BYTES_MIN)
+      return this.#stream.write(Buffer.concat([head, ...fields]));
     this.#stream.write(head);
-    this.#stream.write(fields);
+    for (const part of fields) this.#stream.write(part);
   }
 
   /** Sends the response headers if needed, and counts a response message. */

@@ -1,32 +1,16 @@
 /** etcd's KV service: maps reads, writes and transactions to native requests. */
 
-import { PAGE_BYTES } from '../../../include/client.ts';
-import {
-  GATEWAY_TIMEOUT_MS,
-  GrpcCode,
-  PHYSICAL_COMPACTION_TIMEOUT_MS,
-} from '../../../include/gateway.ts';
-import { SortOrder, SortTarget } from '../../../include/kvstore.ts';
-import {
-  ErrorCode,
-  FrameType,
-  KvorumError,
-  type RangeReply,
-  type TxnReply,
-} from '../../../include/rpc.ts';
-import { keyAfter } from '../../base/key-prefix.ts';
-import {
-  KVService,
-  type RangeRequest,
-  type RangeResponse,
-  type RangeStreamResponse,
-} from '../../etcd/schema/kv.ts';
+import { GATEWAY_TIMEOUT_MS, PHYSICAL_COMPACTION_TIMEOUT_MS } from '../../../include/gateway.ts';
+import type { RangeRequest as NodeRangeRequest } from '../../../include/kvstore.ts';
+import { FrameType, type KvorumError, type TxnReply } from '../../../include/rpc.ts';
+import { KVService, type RangeRequest, type RangeResponse } from '../../etcd/schema/kv.ts';
 import { isReadTxn } from '../../rpc/codecs/request-columns.ts';
-import { type Call, failCall, OK, RpcError } from '../calls/call.ts';
+import { type Call, failCall, OK } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { deleteRequest, putRequest, rangeRequest, txnRequest } from './kv-requests.ts';
-import { deleteResponse, pairOf, putResponse, rangeResponse, txnResponse } from './kv-responses.ts';
+import { deleteResponse, putResponse, rangeResponse, txnResponse } from './kv-responses.ts';
+import { streamRange } from './range-stream.ts';
 
 /** Registers the KV service. */
 export function addKv(methods: Methods, node: NodeClient): void {
@@ -40,11 +24,8 @@ export function addKv(methods: Methods, node: NodeClient): void {
   });
   methods.unary(KVService.Range, (request, call) => {
     attempt(call, () => {
-      // For a multi-key range over gRPC, the node encodes the pairs and they pass through as is.
-      const asMessages = request.range_end.length > 0 && call.sendEncoded !== undefined;
-      const range = rangeRequest(request);
       node.read(
-        { type: FrameType.Range, body: asMessages ? { ...range, asMessages } : range },
+        { type: FrameType.Range, body: rangeFor(call, request) },
         (reply) => sendRange(call, rangeResponse(node.header(reply), reply), reply.messages),
         (error) => failCall(call, error),
         call,
@@ -82,8 +63,17 @@ export function addKv(methods: Methods, node: NodeClient): void {
     );
   });
   methods.unary(KVService.RangeStream, (request, call) => {
-    streamRange(node, request, call).catch((error) => failCall(call, error));
+    attempt(call, () => {
+      streamRange(node, rangeFor(call, request), call).catch((error) => failCall(call, error));
+    });
   });
+}
+
+/** Converts a range. If it spans keys and the call uses protobuf, the node encodes the pairs. */
+function rangeFor(call: Call<never>, request: RangeRequest): NodeRangeRequest {
+  const asMessages = request.range_end.length > 0 && call.sendEncoded !== undefined;
+  const range = rangeRequest(request);
+  return asMessages ? { ...range, asMessages } : range;
 }
 
 /** Sends a Range response. @param messages the pairs, if the node encoded them as protobuf */
@@ -104,67 +94,4 @@ function attempt(call: Call<never>, run: () => void): void {
   } catch (error) {
     failCall(call, error);
   }
-}
-
-/**
- * Streams a range in pages, all at one revision. Only the last has `header`, `more` and `count`.
- */
-async function streamRange(
-  node: NodeClient,
-  request: RangeRequest,
-  call: Call<RangeStreamResponse>,
-): Promise<void> {
-  const whole = rangeRequest(request);
-  const isSorted = whole.sortTarget !== SortTarget.Key || whole.sortOrder === SortOrder.Descend;
-  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = whole;
-  const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
-  const isFiltered = filters.some((revision) => revision !== 0);
-  if (isSorted || isFiltered) {
-    const what = isSorted ? 'custom sort orders' : 'revision filters';
-    throw new RpcError(GrpcCode.Unimplemented, `RangeStream does not support ${what}`);
-  }
-  let first: RangeReply | undefined;
-  let { key, revision } = whole;
-  let left = whole.limit > 0 ? whole.limit : Number.POSITIVE_INFINITY;
-  for (;;) {
-    const limit = Number.isFinite(left) ? left : 0;
-    const body = {
-      ...whole,
-      key,
-      revision,
-      limit,
-      pageBytes: PAGE_BYTES,
-      uncounted: first !== undefined,
-    };
-    const page = await new Promise<RangeReply>((resolve, reject) => {
-      node.read({ type: FrameType.Range, body }, resolve, reject, call);
-    });
-    if (call.isEnded) return;
-    first ??= page;
-    left -= page.kvs.length;
-    const last = page.kvs.at(-1);
-    const isLast = !page.more || last === undefined || left <= 0;
-    const kvs = page.kvs.map(pairOf);
-    if (isLast) {
-      const { count } = first;
-      const response: RangeResponse = { header: node.header(first), kvs, more: page.more, count };
-      call.send({ range_response: response });
-      call.end(OK);
-      return;
-    }
-    call.send({ range_response: { header: undefined, kvs, more: false, count: 0 } });
-    await drained(call);
-    if (revision <= 0) revision = first.revision;
-    key = keyAfter(last.key);
-  }
-}
-
-/** Resolves when the queued responses have been sent. Rejects if the call ends first. */
-async function drained(call: Call<never>): Promise<void> {
-  if (call.queuedBytes === 0) return;
-  await new Promise<void>((resolve) => {
-    call.onDrain = resolve;
-    call.onEnded = resolve;
-  });
-  if (call.isEnded) throw new KvorumError(ErrorCode.Stopped);
 }

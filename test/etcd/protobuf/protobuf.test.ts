@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import t from 'tap';
 import { createRandom } from '../../../src/base/random.ts';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
-import { encode, encodeField } from '../../../src/etcd/protobuf/encode.ts';
+import { encode, encodeField, encodeFieldHead } from '../../../src/etcd/protobuf/encode.ts';
 import { fromJson, JsonError, toJson, toJsonPieces } from '../../../src/etcd/protobuf/json.ts';
 import { ProtobufError } from '../../../src/etcd/protobuf/wire.ts';
 import {
@@ -13,6 +13,7 @@ import {
   PutRequest,
   RangeRequest,
   RangeResponse,
+  RangeStreamResponse,
   RequestOp,
   TxnRequest,
 } from '../../../src/etcd/schema/kv.ts';
@@ -63,6 +64,19 @@ t.test('a separately encoded repeated field can be appended to a message', async
     const rest = encode(WatchResponse, { ...message, events: [] });
     // The list is the last field, so the encodings are byte-identical.
     if (!t.ok(Buffer.concat([rest, list]).equals(encode(WatchResponse, message)))) break;
+  }
+});
+
+t.test('encoded fields can be appended to the head of a nested message', async (t) => {
+  const random = createRandom(6);
+  for (let round = 0; round < 50; round += 1) {
+    const inner = drawMessage(RangeResponse, random) as RangeResponse;
+    const list = encodeField(RangeResponse, 'kvs', inner.kvs);
+    const rest = { ...inner, kvs: [] };
+    const head = encodeFieldHead(RangeStreamResponse, 'range_response', rest, list.length);
+    const bytes = Buffer.concat([head, list]);
+    const { range_response } = decode(RangeStreamResponse, bytes, 0, bytes.length);
+    if (!t.ok(encode(RangeResponse, range_response).equals(encode(RangeResponse, inner)))) break;
   }
 });
 

@@ -1,0 +1,101 @@
+/**
+ * etcd's RangeStream: sends a range in pages, all at one revision. Only the last response has
+ * `header`, `more` and `count`.
+ *
+ * The first page fixes the revision, and the node has then applied it. The later pages are
+ * therefore serializable reads, which need no ReadIndex round.
+ */
+
+import { PAGE_BYTES } from '../../../include/client.ts';
+import { GrpcCode } from '../../../include/gateway.ts';
+import {
+  type RangeRequest as NodeRangeRequest,
+  SortOrder,
+  SortTarget,
+} from '../../../include/kvstore.ts';
+import { ErrorCode, FrameType, KvorumError, type RangeReply } from '../../../include/rpc.ts';
+import { keyAfter } from '../../base/key-prefix.ts';
+import { decode } from '../../etcd/protobuf/decode.ts';
+import { encodeFieldHead } from '../../etcd/protobuf/encode.ts';
+import { WireReader } from '../../etcd/protobuf/wire.ts';
+import { type RangeResponse, RangeStreamResponse } from '../../etcd/schema/kv.ts';
+import { KeyValue } from '../../etcd/schema/mvccpb.ts';
+import { type Call, OK, RpcError } from '../calls/call.ts';
+import type { NodeClient } from '../calls/node-client.ts';
+import { rangeResponse } from './kv-responses.ts';
+
+/** The number of pairs in a page, and the key of the last one. */
+type Extent = { readonly pairCount: number; readonly lastKey: Buffer | undefined };
+
+/** Serves a RangeStream call. Rejects with the error that the call must end with. */
+export async function streamRange(
+  node: NodeClient,
+  whole: NodeRangeRequest,
+  call: Call<RangeStreamResponse>,
+): Promise<void> {
+  checkStreamable(whole);
+  const read = (body: NodeRangeRequest): Promise<RangeReply> =>
+    new Promise((resolve, reject) => {
+      node.read({ type: FrameType.Range, body }, resolve, reject, call);
+    });
+  const paged = { ...whole, limit: Math.max(0, whole.limit), pageBytes: PAGE_BYTES };
+  const first = await read(paged);
+  const revision = whole.revision > 0 ? whole.revision : first.revision;
+  const later = { ...paged, revision, serializable: true, uncounted: true };
+  let left = whole.limit > 0 ? whole.limit : Number.POSITIVE_INFINITY;
+  for (let page = first; !call.isEnded; ) {
+    const { kvs, more, messages } = page;
+    const { pairCount, lastKey } = extentOf(page);
+    left -= pairCount;
+    if (!more || lastKey === undefined || left <= 0) {
+      const { count } = first;
+      sendPage(call, rangeResponse(node.header(first), { kvs, more, count }), messages);
+      return call.end(OK);
+    }
+    sendPage(call, rangeResponse(undefined, { kvs, more: false, count: 0 }), messages);
+    await drained(call);
+    page = await read({ ...later, key: keyAfter(lastKey), limit: whole.limit > 0 ? left : 0 });
+  }
+}
+
+/** @throws RpcError Unimplemented if the range has a custom sort order or a revision filter */
+function checkStreamable(range: NodeRangeRequest): void {
+  const isSorted = range.sortTarget !== SortTarget.Key || range.sortOrder === SortOrder.Descend;
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = range;
+  const filters = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision];
+  if (!isSorted && filters.every((revision) => revision === 0)) return;
+  const what = isSorted ? 'custom sort orders' : 'revision filters';
+  throw new RpcError(GrpcCode.Unimplemented, `RangeStream does not support ${what}`);
+}
+
+/** Measures a page. Of pairs that the node encoded as protobuf, it decodes only the last. */
+function extentOf({ kvs, messages }: RangeReply): Extent {
+  if (messages === undefined || messages.length === 0) {
+    return { pairCount: kvs.length, lastKey: kvs.at(-1)?.key };
+  }
+  const reader = new WireReader(messages);
+  let pairCount = 0;
+  while (reader.nextField(messages.length)) pairCount += 1;
+  return { pairCount, lastKey: decode(KeyValue, messages, reader.valueStart, messages.length).key };
+}
+
+/** Sends one response. @param messages the pairs, if the node encoded them as protobuf */
+function sendPage(
+  call: Call<RangeStreamResponse>,
+  response: RangeResponse,
+  messages: Buffer | undefined,
+): void {
+  if (messages === undefined) return call.send({ range_response: response });
+  const head = encodeFieldHead(RangeStreamResponse, 'range_response', response, messages.length);
+  call.sendEncoded?.(RangeStreamResponse.create(), head, messages);
+}
+
+/** Resolves when the queued responses have been sent. Rejects if the call ends first. */
+async function drained(call: Call<never>): Promise<void> {
+  if (call.queuedBytes === 0) return;
+  await new Promise<void>((resolve) => {
+    call.onDrain = resolve;
+    call.onEnded = resolve;
+  });
+  if (call.isEnded) throw new KvorumError(ErrorCode.Stopped);
+}
