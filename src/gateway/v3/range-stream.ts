@@ -6,7 +6,6 @@
  * therefore serializable reads, which need no ReadIndex round.
  */
 
-import { PAGE_BYTES } from '../../../include/client.ts';
 import { GrpcCode } from '../../../include/gateway.ts';
 import {
   type RangeRequest as NodeRangeRequest,
@@ -24,6 +23,15 @@ import { type Call, OK, RpcError } from '../calls/call.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { rangeResponse } from './kv-responses.ts';
 
+/**
+ * Bytes of keys and values after which a page ends. Each page costs a round trip to the node, and a
+ * client that stops reading leaves one page in the gateway's memory.
+ */
+export const STREAM_PAGE_BYTES = 1024 * 1024;
+
+/** Most pairs in a page, so that their other fields keep it below gRPC's default limit of 4 MiB. */
+export const STREAM_PAGE_PAIRS_MAX = 4_096;
+
 /** The number of pairs in a page, and the key of the last one. */
 type Extent = { readonly pairCount: number; readonly lastKey: Buffer | undefined };
 
@@ -34,15 +42,16 @@ export async function streamRange(
   call: Call<RangeStreamResponse>,
 ): Promise<void> {
   checkStreamable(whole);
-  const read = (body: NodeRangeRequest): Promise<RangeReply> =>
+  let left = whole.limit > 0 ? whole.limit : Number.POSITIVE_INFINITY;
+  const read = (rest: NodeRangeRequest): Promise<RangeReply> =>
     new Promise((resolve, reject) => {
+      const limit = Math.min(left, STREAM_PAGE_PAIRS_MAX);
+      const body = { ...rest, limit, pageBytes: STREAM_PAGE_BYTES };
       node.read({ type: FrameType.Range, body }, resolve, reject, call);
     });
-  const paged = { ...whole, limit: Math.max(0, whole.limit), pageBytes: PAGE_BYTES };
-  const first = await read(paged);
+  const first = await read(whole);
   const revision = whole.revision > 0 ? whole.revision : first.revision;
-  const later = { ...paged, revision, serializable: true, uncounted: true };
-  let left = whole.limit > 0 ? whole.limit : Number.POSITIVE_INFINITY;
+  const later = { ...whole, revision, serializable: true, uncounted: true };
   for (let page = first; !call.isEnded; ) {
     const { kvs, more, messages } = page;
     const { pairCount, lastKey } = extentOf(page);
@@ -54,7 +63,7 @@ export async function streamRange(
     }
     sendPage(call, rangeResponse(undefined, { kvs, more: false, count: 0 }), messages);
     await drained(call);
-    page = await read({ ...later, key: keyAfter(lastKey), limit: whole.limit > 0 ? left : 0 });
+    page = await read({ ...later, key: keyAfter(lastKey) });
   }
 }
 

@@ -1,8 +1,8 @@
 import t from 'tap';
-import { PAGE_BYTES } from '../../../include/client.ts';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import { encode } from '../../../src/etcd/protobuf/encode.ts';
 import { KVService, RangeRequest, RangeStreamResponse } from '../../../src/etcd/schema/kv.ts';
+import { STREAM_PAGE_BYTES, STREAM_PAGE_PAIRS_MAX } from '../../../src/gateway/v3/range-stream.ts';
 import { envelope, GrpcClient } from '../../conformance/grpc-client.ts';
 import { startInProcess } from '../in-process.ts';
 
@@ -16,7 +16,7 @@ async function start(t) {
   t.teardown(() => grpc.close());
   for (let number = 10; number < 10 + KEY_COUNT; number += 1) {
     const key = `k/${number}`;
-    await client.put(key, Buffer.alloc(PAGE_BYTES / PAGE_KEYS - key.length, number));
+    await client.put(key, Buffer.alloc(STREAM_PAGE_BYTES / PAGE_KEYS - key.length, number));
   }
   const stream = async (request) => {
     const body = envelope(encode(RangeRequest, { ...RangeRequest.create(), ...request }));
@@ -57,6 +57,23 @@ t.test('the pages of a RangeStream add up to the response of Range', async (t) =
     );
     t.ok(pages.slice(0, -1).every(({ header, more, count }) => !header && !more && !count));
   }
+});
+
+t.test('a page of small pairs ends at the limit on their number', async (t) => {
+  const { grpc, stream } = await start(t);
+  const BATCH = 128;
+  const count = STREAM_PAGE_PAIRS_MAX + BATCH;
+  for (let from = 0; from < count; from += BATCH) {
+    const success = Array.from({ length: BATCH }, (_, slot) => ({
+      request_put: { key: Buffer.from(`s/${from + slot}`) },
+    }));
+    await grpc.call(KVService.Txn, { success });
+  }
+  const pages = await stream({ key: Buffer.from('s/'), range_end: Buffer.from('s0') });
+  t.match(pages, [
+    { kvs: { length: STREAM_PAGE_PAIRS_MAX }, more: false },
+    { kvs: { length: BATCH }, more: false, count },
+  ]);
 });
 
 t.test('only the first page waits for a read index, and the node encodes all pairs', async (t) => {

@@ -3,10 +3,11 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import t from 'tap';
-import { type CoreClient, PAGE_BYTES } from '../../../include/client.ts';
+import type { CoreClient } from '../../../include/client.ts';
 import { LIMITS } from '../../../include/limits.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { metricsText } from '../../../src/gateway/monitoring/metrics-text.ts';
+import { STREAM_PAGE_BYTES } from '../../../src/gateway/v3/range-stream.ts';
 import { addUser, clientOf, enableAuth, PASSWORD } from '../admit/auth-fixture.ts';
 import { http, startStage, untilReport } from './stage.ts';
 
@@ -49,7 +50,7 @@ t.test('a limit delays only the requests that it names, and no deletion of a key
 
 t.test('a RangeStream is one request', async (t) => {
   const { client, gateways } = await startStage(t);
-  for (const key of 'abc') await client.put(`big/${key}`, Buffer.alloc(PAGE_BYTES));
+  for (const key of 'abc') await client.put(`big/${key}`, Buffer.alloc(STREAM_PAGE_BYTES));
   await client.setRateLimit({ prefix: 'big/' }, { ...TINY, requestsPerSecond: 1 });
   const session = connectHttp2(`http://${gateways[0]}`);
   t.teardown(() => session.destroy());
