@@ -6,8 +6,16 @@
 import { type Bench, median, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
-import { buildGenerator, type GoJob, LIST, QUIET, type RunGo, warmUp } from './go-generator.ts';
-import { cpuMicros, memoryOfLargest } from './proc.ts';
+import {
+  buildGenerator,
+  type GoJob,
+  LIST,
+  QUIET,
+  type RunGo,
+  runFlawless,
+  warmUp,
+} from './go-generator.ts';
+import { anonMibOfLargest, cpuMicros } from './proc.ts';
 
 const job = (connectionCount, op, clientCount, more = {}): GoJob => ({
   connectionCount,
@@ -16,24 +24,20 @@ const job = (connectionCount, op, clientCount, more = {}): GoJob => ({
 
 const WATCHED = { prefix: 'watched/', keyCount: 1_000, valueBytes: 2_048 };
 
-/** Groups of rows. Memory is measured after each. A row counts the requests of its first load. */
-const GROUPS: Readonly<Record<string, Record<string, GoJob>>> = {
-  'puts and gets': {
-    'Go puts, 1 client': job(1, 'put', 1),
-    'Go gets, 1 client': job(1, 'get', 1),
-    'Go puts, 100 clients': job(100, 'put', 100),
-    'Go gets, 100 clients': job(100, 'get', 100),
-  },
-  'large values': {
-    'Go puts of 16 kB, 50 clients': job(10, 'put', 50, { keyCount: 2_000, valueBytes: 16_384 }),
-    'Go lists of 10 MB, 4 clients': job(4, 'list', 4, LIST),
-    'Go events of 2 kB, 3 watchers': {
-      connectionCount: 3,
-      loads: [
-        { op: 'watch', clientCount: 3, ...WATCHED },
-        { op: 'put', clientCount: 50, ...WATCHED },
-      ],
-    },
+/** A row counts the requests of its first load. */
+const JOBS: Readonly<Record<string, GoJob>> = {
+  'Go puts, 1 client': job(1, 'put', 1),
+  'Go gets, 1 client': job(1, 'get', 1),
+  'Go puts, 100 clients': job(100, 'put', 100),
+  'Go gets, 100 clients': job(100, 'get', 100),
+  'Go puts of 16 kB, 50 clients': job(10, 'put', 50, { keyCount: 2_000, valueBytes: 16_384 }),
+  'Go lists of 10 MB, 4 clients': job(4, 'list', 4, LIST),
+  'Go events of 2 kB, 3 watchers': {
+    connectionCount: 3,
+    loads: [
+      { op: 'watch', clientCount: 3, ...WATCHED },
+      { op: 'put', clientCount: 50, ...WATCHED },
+    ],
   },
 };
 
@@ -56,36 +60,18 @@ export async function measureGoClient(bench: Bench): Promise<void> {
     clusters.push(await bench.startCluster(system, 'gateways'));
     await warmUp(bench, runGo, clusters.at(-1));
   }
-  const memory = () => new Map(clusters.map((c) => [c.system.name, memoryOfLargest(c.pids)]));
-  const memoryRow = (when) =>
-    pair(`largest member ${when}, anon MiB`, memory(), (m) => m.anonBytes / 2 ** 20, whole);
+  const memory = () => new Map(clusters.map((c) => [c.system.name, anonMibOfLargest(c.pids)]));
   const rows = [headsOf(memory())];
-  for (const [group, jobs] of Object.entries(GROUPS)) {
-    for (const [label, each] of Object.entries(jobs)) {
-      const cells = await measureCells(bench, runGo, clusters, each);
-      progress(`${label}: measured`);
-      rows.push(
-        pair(
-          `${label}, per second`,
-          cells,
-          medianOf((w) => w.perSecond),
-          whole,
-        ),
-        pair(
-          '  p99 ms',
-          cells,
-          medianOf((w) => w.results[0].p99Ms),
-          short,
-        ),
-        pair(
-          "  members' CPU per request, µs",
-          cells,
-          medianOf((w) => w.serverCpuMicros),
-          whole,
-        ),
-      );
-    }
-    rows.push(memoryRow(`after ${group}`));
+  for (const [label, each] of Object.entries(JOBS)) {
+    const cells = await measureCells(bench, runGo, clusters, each);
+    progress(`${label}: measured`);
+    const row = (title, figure, text) => pair(title, cells, medianOf(figure), text);
+    rows.push(
+      row(`${label}, per second`, (w) => w.perSecond, whole),
+      row('  p99 ms', (w) => w.results[0].p99Ms, short),
+      row("  members' CPU per request, µs", (w) => w.serverCpuMicros, whole),
+      pair('  largest member afterwards, anon MiB', cells, (c) => c.windows.at(-1).anonMib, whole),
+    );
   }
   for (const each of QUIET_JOBS) {
     const cells = await measureCells(bench, runGo, clusters, each);
@@ -101,7 +87,8 @@ export async function measureGoClient(bench: Bench): Promise<void> {
       if (op === 'visible elsewhere') rows.push(row('  stale at first, %', 'stalePercent'));
     }
   }
-  console.log(align([...rows, memoryRow('after the quiet rows')]));
+  rows.push(pair('largest member after the quiet rows, anon MiB', memory(), (mib) => mib, whole));
+  console.log(align(rows));
   for (const cluster of clusters) bench.destroyCluster(cluster);
 }
 
@@ -115,15 +102,17 @@ async function measureCells({ options }: Bench, runGo: RunGo, clusters: Cluster[
   for (let round = 0; round <= options.windowCount; round += 1) {
     for (const cluster of clusters) {
       const beforeMicros = cpuMicros(cluster.pids);
-      const results = await runGo(cluster, each, options.windowMs);
-      if (results.some(({ failedCount }) => failedCount > 0)) {
-        throw new Error(`requests to ${cluster.system.name} failed`);
-      }
+      const results = await runFlawless(runGo, cluster, each, options.windowMs);
       if (each.loads[0].pauseMs === undefined) await sleep(SETTLE_MS);
       const { count, perSecond } = results[0];
       const serverCpuMicros = (cpuMicros(cluster.pids) - beforeMicros) / count;
-      if (round > 0)
-        cells.get(cluster.system.name).windows.push({ perSecond, serverCpuMicros, results });
+      const window = {
+        perSecond,
+        serverCpuMicros,
+        anonMib: anonMibOfLargest(cluster.pids),
+        results,
+      };
+      if (round > 0) cells.get(cluster.system.name).windows.push(window);
     }
   }
   return cells;

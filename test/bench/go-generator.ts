@@ -26,6 +26,8 @@ export type GoLoad = {
   readonly pauseMs?: number;
   /** Milliseconds before its first request. */
   readonly delayMs?: number;
+  /** Ends the load after this many operations, if the window lasts that long. */
+  readonly operationCount?: number;
 };
 
 /** Loads that share connections. */
@@ -67,6 +69,13 @@ export async function buildGenerator({ options, directory }: Bench): Promise<Run
     const limits = { timeout: windowMs + 60_000, maxBuffer: 2 ** 28 };
     return JSON.parse((await run('nice', [`-n${niceness}`, program, job], limits)).stdout);
   };
+}
+
+/** Like `runGo`, but throws if a request fails. */
+export async function runFlawless(runGo: RunGo, cluster: Cluster, job: GoJob, ms: number) {
+  const results = await runGo(cluster, job, ms);
+  if (results.every(({ failedCount }) => failedCount === 0)) return results;
+  throw new Error(`requests to ${cluster.system.name} failed`);
 }
 
 /** Fills a new cluster, and warms its members up. */

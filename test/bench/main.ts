@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { measureBackup } from './backup.ts';
 import { type Bench, type Extra, progress } from './bench.ts';
 import { type Certificates, makeCertificates } from './certificates.ts';
+import { measureChurn } from './churn.ts';
 import { Cluster } from './cluster.ts';
 import { measureBackupCost, measureBackupMemory } from './continuous-backup.ts';
 import { measureDefragment } from './defragment.ts';
@@ -27,6 +28,7 @@ import { measureManyLeases } from './many-leases.ts';
 import { measureManyWatches } from './many-watches.ts';
 import { measureNoisy } from './noisy.ts';
 import { type Options, type Part, readOptions, USAGE } from './options.ts';
+import { measureRangeStream } from './range-stream.ts';
 import { measureRemoval } from './removal.ts';
 import { measureRestart } from './restart.ts';
 import { measureRolling } from './rolling.ts';
@@ -166,6 +168,8 @@ async function measureLines(bench: Bench): Promise<void> {
   if (parts.has('tls-burst')) console.log(await measureTlsBurst(bench));
   if (parts.has('watches')) console.log(watchersTable(await measureWatchers(bench)));
   if (parts.has('go-client')) await measureGoClient(bench);
+  if (parts.has('churn')) console.log(await measureChurn(bench));
+  if (parts.has('range-stream')) console.log(await measureRangeStream(bench));
   if (parts.has('noisy')) console.log(await measureNoisy(bench));
   if (GATEWAY_PARTS.some((part) => parts.has(part))) {
     console.log(gatewaysTable(await measureGateways(bench)));

@@ -15,6 +15,8 @@ export const PARTS = [
   'tls-burst',
   'watches',
   'go-client',
+  'churn',
+  'range-stream',
   'noisy',
   'grpc',
   'lists',
@@ -87,6 +89,8 @@ export type Options = {
   readonly warmupMs: number;
   readonly windowMs: number;
   readonly windowCount: number;
+  /** Number of short-lived clients for the part `churn`. */
+  readonly churnClientCount: number;
   readonly failoverRounds: number;
   readonly restartRounds: number;
   /** Number of keys for the parts `restart` and `removal`. */
@@ -150,6 +154,7 @@ export function readOptions(args: string[]): Options | undefined {
     warmupMs: quick ? 500 : 1_000,
     windowMs: quick ? 1_500 : 3_000,
     windowCount: readCount('windows', values.windows ?? (quick ? '1' : '3')),
+    churnClientCount: quick ? 2_000 : 20_000,
     failoverRounds: quick ? 3 : 10,
     restartRounds: quick ? 1 : 3,
     restartKeyCount: quick ? 100_000 : 1_000_000,

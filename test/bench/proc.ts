@@ -56,6 +56,11 @@ export function memoryOfLargest(pids: readonly number[]): Memory {
   };
 }
 
+/** Returns the largest anonymous memory among the processes, in MiB. */
+export function anonMibOfLargest(pids: readonly number[]): number {
+  return memoryOfLargest(pids).anonBytes / 2 ** 20;
+}
+
 /** Returns the total anonymous memory of the processes. */
 export function anonBytes(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + memoryOf(pid).anonBytes, 0);

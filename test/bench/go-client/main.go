@@ -6,20 +6,33 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
+	"io"
 	"log"
 	"math/rand"
 	"os"
 	"sort"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
+	"go.etcd.io/etcd/clientv3/concurrency"
 	pb "go.etcd.io/etcd/etcdserver/etcdserverpb"
 	"google.golang.org/grpc"
 )
 
 const pageKeys = 500
+
+// What each short-lived client does.
+const (
+	visitWatches    = 10
+	visitPuts       = 5
+	visitTTLSeconds = 10
+)
+
+var anySize = grpc.MaxCallRecvMsgSize(1 << 30)
 
 var background = context.Background()
 
@@ -34,7 +47,9 @@ type load struct {
 	Op, Prefix                        string
 	ClientCount, KeyCount, ValueBytes int
 	PauseMs, DelayMs                  time.Duration
+	OperationCount                    int64
 
+	begunCount              atomic.Int64
 	mutex                   sync.Mutex
 	tookMs                  []float64
 	failedCount, staleCount int
@@ -90,6 +105,16 @@ func (l *load) operation(client *clientv3.Client, window context.Context) func(t
 		}
 	case "list":
 		return func(now time.Time) { l.record(now, l.list(client)) }
+	case "range":
+		return func(now time.Time) { l.record(now, l.readWhole(client, "Range")) }
+	case "range stream":
+		return func(now time.Time) { l.record(now, l.readWhole(client, "RangeStream")) }
+	case "visit":
+		var visitCount int
+		return func(now time.Time) {
+			visitCount++
+			l.record(now, l.visit(job.Endpoints[visitCount%len(job.Endpoints)], visitCount%2 == 0))
+		}
 	case "watch":
 		receive := watch(client, window, l.Prefix)
 		return func(time.Time) {
@@ -105,7 +130,7 @@ func (l *load) operation(client *clientv3.Client, window context.Context) func(t
 
 // Opens a watch without the client's own buffer, which would hide a slow reader from the server.
 func watch(client *clientv3.Client, window context.Context, prefix string) func() *pb.WatchResponse {
-	stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(window, grpc.MaxCallRecvMsgSize(1<<30))
+	stream, err := pb.NewWatchClient(client.ActiveConnection()).Watch(window, anySize)
 	must(err)
 	create := &pb.WatchCreateRequest{Key: []byte(prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))}
 	must(stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}))
@@ -165,6 +190,65 @@ func (l *load) list(client *clientv3.Client) error {
 	return err
 }
 
+// Reads the prefix with one call of Range or RangeStream. This client is older than RangeStream,
+// but a ResponseOp with a range has the same encoding as a RangeStreamResponse.
+func (l *load) readWhole(client *clientv3.Client, method string) error {
+	request := &pb.RangeRequest{Key: []byte(l.Prefix), RangeEnd: []byte(clientv3.GetPrefixRangeEnd(l.Prefix))}
+	stream, err := client.ActiveConnection().NewStream(background, &grpc.StreamDesc{ServerStreams: true}, "/etcdserverpb.KV/"+method, anySize)
+	must(err)
+	must(stream.SendMsg(request))
+	must(stream.CloseSend())
+	keyCount := 0
+	for err == nil {
+		var whole pb.RangeResponse
+		var part pb.ResponseOp
+		if method == "Range" {
+			err = stream.RecvMsg(&whole)
+		} else {
+			err = stream.RecvMsg(&part)
+		}
+		keyCount += len(whole.Kvs) + len(part.GetResponseRange().GetKvs())
+	}
+	if err != io.EOF || keyCount != l.KeyCount {
+		return fmt.Errorf("%s returned %d keys: %w", method, keyCount, err)
+	}
+	return nil
+}
+
+// Lives the life of a short-lived client, on a connection of its own. It holds a lease, watches and
+// a lock, writes and lists its keys, and disconnects. Unless it is tidy, its lease has to expire.
+func (l *load) visit(endpoint string, isTidy bool) error {
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}})
+	must(err)
+	defer client.Close()
+	session, err := concurrency.NewSession(client, concurrency.WithTTL(visitTTLSeconds))
+	if err != nil {
+		return err
+	}
+	defer session.Orphan()
+	home := fmt.Sprintf("%s%x/", l.Prefix, session.Lease())
+	for number := 0; number < visitWatches; number++ {
+		client.Watch(client.Ctx(), home+strconv.Itoa(number), clientv3.WithPrefix(), clientv3.WithProgressNotify())
+	}
+	err = concurrency.NewMutex(session, home+"lock").Lock(background)
+	value := string(make([]byte, l.ValueBytes))
+	for number := 0; err == nil && number < visitPuts; number++ {
+		_, err = client.Put(background, home+strconv.Itoa(number), value, clientv3.WithLease(session.Lease()))
+	}
+	if err == nil {
+		_, err = client.Get(background, home, clientv3.WithPrefix())
+	}
+	if err == nil && isTidy {
+		err = session.Close()
+	}
+	return err
+}
+
+// Returns whether a client may begin another operation. Without a count, only the window ends a load.
+func (l *load) mayBegin(window context.Context) bool {
+	return window.Err() == nil && (l.OperationCount == 0 || l.begunCount.Add(1) <= l.OperationCount)
+}
+
 // Writes the objects of a list that do not exist yet.
 func (l *load) fill(client *clientv3.Client) {
 	known, err := client.Get(background, l.Prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
@@ -206,7 +290,7 @@ func main() {
 	work := func(l *load, operation func(time.Time)) {
 		defer clients.Done()
 		<-start
-		for time.Sleep(l.DelayMs * time.Millisecond); window.Err() == nil; time.Sleep(l.PauseMs * time.Millisecond) {
+		for time.Sleep(l.DelayMs * time.Millisecond); l.mayBegin(window); time.Sleep(l.PauseMs * time.Millisecond) {
 			operation(time.Now())
 		}
 		l.mutex.Lock()
@@ -214,7 +298,7 @@ func main() {
 		l.elapsed = time.Since(began)
 	}
 	for _, l := range job.Loads {
-		if l.Op == "list" {
+		if l.Op == "list" || l.Op == "range" {
 			l.fill(connections[0])
 		}
 		for number := 0; number < l.ClientCount; number++ {
