@@ -8,6 +8,7 @@
  * HEADER_LIST_BYTES_MAX, counting 32 bytes of overhead per header.
  */
 
+import { unpooledCopy } from '../../base/unpooled-copy.ts';
 import { decodeHuffman } from './huffman.ts';
 
 /**
@@ -120,10 +121,12 @@ export class HpackReader {
       // A one-byte index can expand to a large header, so drop the list once it exceeds the limit.
       if (listBytes > HEADER_LIST_BYTES_MAX) headers.length = 0;
     }
+    // An idle connection must not retain the chunk that the block came in.
+    this.#block = this.#scratch;
     if (!isPure) this.#lastBlock = undefined;
     if (listBytes > HEADER_LIST_BYTES_MAX) return undefined;
     if (isPure) {
-      this.#lastBlock = Buffer.from(block);
+      this.#lastBlock = unpooledCopy(block);
       this.#lastHeaders = headers;
     }
     return headers;

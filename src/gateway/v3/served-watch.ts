@@ -18,6 +18,7 @@ import { NoticeKind } from '../../../include/clients.ts';
 import { type Identity, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
 import { ENVELOPE_BYTES } from '../../../include/limits.ts';
 import { ErrorCode, KvorumError, type ReplyHeader } from '../../../include/rpc.ts';
+import { unpooledCopy } from '../../base/unpooled-copy.ts';
 import { ResumableWatch, type WatchSink } from '../../client/operations/resumable-watch.ts';
 import type { WatchCreateRequest } from '../../etcd/schema/watch.ts';
 import type { Call } from '../calls/call.ts';
@@ -96,7 +97,7 @@ export class ServedWatch implements WatchSink {
   ) {
     this.id = id;
     // Copy the keys, because the watch outlives the request's buffer.
-    this.key = Buffer.from(request.key);
+    this.key = unpooledCopy(request.key);
     this.#node = node;
     this.#owner = owner;
     this.#connectionId = connectionId;
@@ -110,7 +111,7 @@ export class ServedWatch implements WatchSink {
       sink: this,
       request: {
         key: this.key,
-        rangeEnd: request.range_end.length === 0 ? NO_RANGE_END : Buffer.from(request.range_end),
+        rangeEnd: request.range_end.length === 0 ? NO_RANGE_END : unpooledCopy(request.range_end),
         startRevision: request.start_revision,
         prevKv: request.prev_kv,
         noPut: request.filters.includes(NO_PUT),

@@ -4,6 +4,7 @@
  */
 
 import type { KeyValue } from '../../../include/kvstore.ts';
+import { unpooledCopy } from '../../base/unpooled-copy.ts';
 import { readCounter, readLease, writeCounter, writeLease } from './key.ts';
 
 /** Bytes of an encoded pair, excluding key and value. */
@@ -33,11 +34,9 @@ export class ResponseWriter {
     this.#isFull = false;
   }
 
-  /** Returns a copy of the bytes written. */
+  /** Returns a copy of the bytes written, which an idle session may keep for long. */
   copy(): Buffer {
-    const copy = Buffer.allocUnsafe(this.#used);
-    this.#bytes.copy(copy, 0, 0, this.#used);
-    return copy;
+    return unpooledCopy(this.#bytes.subarray(0, this.#used));
   }
 
   byte(value: number): void {
