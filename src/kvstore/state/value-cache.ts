@@ -5,6 +5,9 @@
  * Revisions are immutable, so the cache is valid until the store is replaced. It may still hold a
  * compacted revision, but no key points to that.
  *
+ * A value is cached when it is read for the second time, so reads that are never repeated use no
+ * memory. A bitmap records the first reads; a collision only caches a value early.
+ *
  * Limit: RECENT_BYTES_MAX, split into two generations. Values that are read enter the new one. When
  * that is full it becomes the old one, and the previous old generation is dropped.
  */
@@ -20,6 +23,12 @@ const VALUE_BYTES_MAX = SLAB_BYTES / 4;
 /** Memory overhead per cached value. */
 const ENTRY_BYTES = 150;
 
+/** Bits in the bitmap of first reads. */
+const SEEN_BITS = 2 ** 20;
+
+/** First reads after which the bitmap is cleared. A longer list would not fit into the cache. */
+const SEEN_MAX = SEEN_BITS / 8;
+
 /** Returns a number that identifies one change of a revision, or undefined if it has none. */
 export function cacheIdOf(main: number, sub: number): number | undefined {
   if (sub === 0) return main;
@@ -32,8 +41,16 @@ export class ValueCache {
   #new: Map<number, Buffer> = new Map();
   #old: Map<number, Buffer> = new Map();
   #newBytes = 0;
+  #oldBytes = 0;
   #slab: Buffer = Buffer.alloc(0);
   #usedBytes = 0;
+  readonly #seen = new Uint8Array(SEEN_BITS / 8);
+  #seenCount = 0;
+
+  /** Bytes in both generations. */
+  get sizeBytes(): number {
+    return this.#newBytes + this.#oldBytes;
+  }
 
   /** Returns the cached value of a revision, or undefined. */
   get(id: number): Buffer | undefined {
@@ -42,6 +59,19 @@ export class ValueCache {
     const older = this.#old.get(id);
     if (older !== undefined) this.add(id, older);
     return older;
+  }
+
+  /** Caches a copy of a value that was missing, if it has been offered before. */
+  offer(id: number, value: Buffer): void {
+    const bit = id & (SEEN_BITS - 1);
+    const mask = 1 << (bit & 7);
+    if ((this.#seen[bit >>> 3]! & mask) !== 0) {
+      this.add(id, value);
+      return;
+    }
+    this.#seen[bit >>> 3]! |= mask;
+    this.#seenCount = (this.#seenCount + 1) % SEEN_MAX;
+    if (this.#seenCount === 0) this.#seen.fill(0);
   }
 
   /** Caches a copy of a value. */
@@ -59,6 +89,7 @@ export class ValueCache {
     this.#newBytes += length + ENTRY_BYTES;
     if (this.#newBytes < RECENT_BYTES_MAX / 2) return;
     this.#old = this.#new;
+    this.#oldBytes = this.#newBytes;
     this.#new = new Map();
     this.#newBytes = 0;
   }

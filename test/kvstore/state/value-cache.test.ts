@@ -27,6 +27,16 @@ t.test('the cache stays within its limit, and keeps recently read values', async
   t.ok(keptCount >= 0.45 * MOST, `${keptCount} of ${MOST} are kept`);
 });
 
+t.test('a value is cached only when it is read again', async (t) => {
+  const recent = new ValueCache();
+  const value = bytesOf(1);
+  // Enough to wrap around the bitmap.
+  for (let main = 1; main <= 3_000_000; main += 1) recent.offer(main, value);
+  t.equal(recent.sizeBytes, 0);
+  recent.offer(3_000_000, value);
+  t.strictSame(recent.get(3_000_000), value);
+});
+
 t.test('a large value is not cached', async (t) => {
   const recent = new ValueCache();
   recent.add(7, Buffer.alloc(1_000_000));
