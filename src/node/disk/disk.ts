@@ -95,7 +95,7 @@ export function createSystemDisk(syncs = true, platform = process.platform): Dis
       syncDirectoryNow(dirname(path));
     },
     syncDirectoryNow,
-    read: callbackify(read),
+    read: (path, target, offset, done) => callbackify(read)(path, target, offset, done),
     create: (path, done) => {
       fs.open(path, O_RDWR | O_CREAT | O_TRUNC | sync, FILE_MODE, done);
     },
