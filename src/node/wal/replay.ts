@@ -85,6 +85,8 @@ function openingGroupVisitor(replay: Replay, firstIndex: LogIndex): RecordVisito
       if (firstIndex !== replay.lastIndex + 1) {
         return `a segment starts at index ${firstIndex}, but the log ends at ${replay.lastIndex}`;
       }
+      // A node that had read only a tail without a marker did not know the latest one.
+      if (meta.index === 0) return undefined;
       if (replay.isTail) return replayCompactionMarker(replay, meta);
       if (meta.index === replay.base.index && meta.term === replay.base.term) return undefined;
       return (

@@ -187,3 +187,20 @@ t.test('the tail starts at a change of the members within it', async (t) => {
   t.strictSame(recovered.snapshot, meta(37));
   t.strictSame(show(recovered.entries), show(written.slice(37)));
 });
+
+t.test('a segment that begins after a tail without a marker is not corrupt', async (t) => {
+  const disk = createDisk();
+  const { wal } = openLog(disk);
+  for (const entry of entries(1, 40)) {
+    wal.append(hardState(1), [entry], true);
+    if (entry.index === 5) wal.markCompacted(meta(5));
+    disk.finishAll();
+  }
+  disk.crashProcess();
+  // The tail starts after the marker, and its first write begins a new segment.
+  const tail = openLog(disk, { ...SMALL, applied: meta(38), readBytesMin: 400 * 1024 });
+  disk.finishAll();
+  disk.crashProcess();
+  t.equal(disk.paths().length, 2);
+  t.strictSame(show(openLog(disk).recovered.entries), show(tail.recovered.entries));
+});
