@@ -47,7 +47,7 @@ export type LogTrimOptions = {
 export class LogTrim {
   readonly #options: LogTrimOptions;
   readonly #limits: core.CompactionLimits;
-  /** Where the WAL can be compacted to: memory no longer knows the older terms. In order. */
+  /** Where the WAL can be compacted to: memory lacks the older configurations. In order. */
   #runs: Run[] = [];
   #givenUpIndex: LogIndex = 0;
   readonly #walBytesMax: number;

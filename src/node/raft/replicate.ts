@@ -2,7 +2,7 @@
  * The leader's side of replication: heartbeats, and the Appends that each member is sent when a
  * Ready is taken (thesis 3.5, 10.2.1).
  *
- * Only flushAppends sends entries, once per Ready. It batches everything since the previous Ready
+ * flushAppends sends the entries in memory, once per Ready. It batches all since the previous Ready
  * into as few Appends per peer as the limits allow.
  *
  * Entries that have left memory may still be on the caller's disk. The core lists the peer in
