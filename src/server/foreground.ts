@@ -11,6 +11,7 @@ import { messageOf } from '../base/errors.ts';
 import { startServer } from './server.ts';
 import { findServiceManager, type ServiceManager } from './service-manager.ts';
 import type { StartObserver } from './start-observer.ts';
+import { releaseWhenQuiet } from './threads/quiet-release.ts';
 import { Ballast, tuneV8 } from './threads/v8-tuning.ts';
 
 /** Options of a server that owns its process. */
@@ -61,7 +62,8 @@ export async function runInForeground(
         : new ServerError(messageOf(cause), exitCodeOf(cause));
     },
   );
-  tuneV8(Ballast.Node);
+  tuneV8(Ballast.Node, config.limits);
+  releaseWhenQuiet();
   manager?.ready();
   await stopRequested;
   manager?.stopping();

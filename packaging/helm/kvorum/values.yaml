@@ -131,11 +131,12 @@ tolerations: []
 # priorityClassName applies to all pods.
 priorityClassName: ""
 
-# resources are those of a member. kvorum derives its buffer sizes from the memory limit.
+# resources are those of a member. The memory request covers a light load; request 512Mi or more for
+# a heavy one. kvorum derives its buffer sizes from the memory limit.
 resources:
   requests:
     cpu: 100m
-    memory: 256Mi
+    memory: 192Mi
 
 # startupTimeoutSeconds is how long a pod may take to join, restore or recover before it restarts.
 startupTimeoutSeconds: 3600

@@ -8,6 +8,7 @@
 import { type EtcdRelease, METRICS_TIMEOUT_MS } from '../../../include/gateway.ts';
 import { type MetricFamily, MetricKind, type MetricLabel } from '../../../include/metrics.ts';
 import { FrameType } from '../../../include/rpc.ts';
+import { threadMemorySamples } from '../../base/memory-use.ts';
 import { counter, gauge } from '../../base/metrics.ts';
 import type { CallMeters } from '../calls/call-meters.ts';
 import { memberIdOf } from '../calls/member-id.ts';
@@ -131,6 +132,11 @@ function countedFamilies({ meters, traffic, streams }: MetricsSources): MetricFa
       traffic.refusedCount,
     ),
     gauge('kvorum_gateway_calls', 'Unary calls in flight.', meters.counts.callCount),
+    gauge(
+      'kvorum_gateway_memory_bytes',
+      'Heap and buffers of the gateway threads, by kind. The ballast uses no physical memory.',
+      threadMemorySamples(),
+    ),
     ...meters.families(),
     ...watchFamilies(streams),
   ];

@@ -8,11 +8,13 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
+import { releaseOnRequest } from '../../base/release-memory.ts';
 import { compareBytes, copyInto, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
 import { SortedRecordReader } from '../map/sorted-records.ts';
 import { CHECKSUM_BYTES, checksumOf } from './checksum.ts';
 import { commitDurably } from './commit.ts';
 import { checkSameFile } from './file-identity.ts';
+import { freePooledPages } from './page-pool.ts';
 import { transactionBytesMax } from './preallocate.ts';
 import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 
@@ -61,10 +63,15 @@ checkSameFile(path, identity);
 /** Times commits for a metric. Nothing that is stored depends on it. */
 const clock = createSystemClock();
 const file = joinLmdbTrees(path);
+/** An upper bound on the pages in LMDB's pool (page-pool.ts). */
+let pooledPagesMax = 0;
+// The slabs of past flushes also stay allocated until this thread has collected its garbage.
+void releaseOnRequest(emptyPool);
 let scratch = createScratch(SCRATCH_BYTES);
 const report = (what: LmdbWriteReply): void => parentPort?.postMessage(what);
 parentPort?.on('message', (request: LmdbWriteRequest) => {
   if (request === undefined) {
+    pooledPagesMax = 0;
     void file.root.close().then(() => report(0));
     return;
   }
@@ -86,6 +93,15 @@ function lowerPriority(): void {
   }
 }
 
+function emptyPool(): void {
+  try {
+    if (pooledPagesMax > 0) freePooledPages(file, pooledPagesMax);
+    pooledPagesMax = 0;
+  } catch {
+    // Nothing was written. If the fault lasts, the next flush reports it.
+  }
+}
+
 /** Writes one transaction. Returns the milliseconds that its commit took. */
 function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
   let commitBeganMs = 0;
@@ -101,20 +117,26 @@ function writeAll({ root, trees }: LmdbTrees, records: SharedRecords): number {
       if (table === Table.Revisions) revisions.put(key, record);
       else put(trees[table]!, key, record, false);
     };
+    const { pageSize, lastPageNumber } = root.getStats() as Stats;
+    const pagesMax = (count: number): number =>
+      transactionBytesMax(pageSize, lastPageNumber * pageSize, count, records.sizeBytes) / pageSize;
+    pooledPagesMax = Math.max(pooledPagesMax, pagesMax(records.count));
+    const reader = new SortedRecordReader(records);
     const { treeLeafPageCount } = trees[Table.Keys]!.getStats() as Stats;
-    if (treeLeafPageCount >= NESTED_LEAVES_MIN) writeNested(root, records, write);
-    else new SortedRecordReader(records).visit(Number.POSITIVE_INFINITY, write);
+    if (treeLeafPageCount >= NESTED_LEAVES_MIN) writeNested(root, reader, write, pagesMax);
+    else reader.visit(Number.POSITIVE_INFINITY, write);
     commitBeganMs = clock.nowMs();
   });
   return clock.nowMs() - commitBeganMs;
 }
 
 /** Writes the records of the open transaction, as many as possible in nested transactions. */
-function writeNested(root: LmdbTrees['root'], records: SharedRecords, write: VisitRecord): void {
-  const { pageSize, lastPageNumber } = root.getStats() as Stats;
-  const pagesMax = (count: number): number =>
-    transactionBytesMax(pageSize, lastPageNumber * pageSize, count, records.sizeBytes) / pageSize;
-  const reader = new SortedRecordReader(records);
+function writeNested(
+  root: LmdbTrees['root'],
+  reader: SortedRecordReader,
+  write: VisitRecord,
+  pagesMax: (recordCount: number) => number,
+): void {
   reader.visit(NESTED_RECORDS, write);
   for (let count = 2 * NESTED_RECORDS; !reader.isDone; count += NESTED_RECORDS) {
     if (pagesMax(count) > NESTED_PAGES_MAX) reader.visit(Number.POSITIVE_INFINITY, write);

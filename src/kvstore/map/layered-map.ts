@@ -23,6 +23,7 @@ import {
   type VisitPair,
 } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
+import { Spare } from '../../base/spare-memory.ts';
 import type { MapBase } from './base.ts';
 import { boundsOfWhole, getLong, hasLongKeys, isLong, writeLong } from './long-keys.ts';
 import { type EntryPairCursor, Overlay } from './overlay.ts';
@@ -78,8 +79,8 @@ class LayeredMap {
   readonly #slabs = new SlabPool();
   #active = new Overlay(this.#slabs);
   #frozen: Overlay | undefined;
-  /** An empty overlay, to be reused as the next active one. */
-  #spare: Overlay | undefined;
+  /** At most one empty overlay, to be reused as the next active one. */
+  readonly #spare: Spare<Overlay[]> = new Spare(() => []);
   /** The flush in flight. A failed flush is never cleared. */
   #flushing: Promise<void> | undefined;
   /** Counts commits to the base. An entry's cached `isInBase` flag is valid for one epoch. */
@@ -185,15 +186,14 @@ class LayeredMap {
     if (this.#active.isEmpty) return Promise.resolve();
     const frozen = this.#active;
     this.#frozen = frozen;
-    this.#active = this.#spare ?? new Overlay(this.#slabs);
-    this.#spare = undefined;
+    this.#active = this.#spare.value.pop() ?? new Overlay(this.#slabs);
     this.#flushing = this.#base.write(frozen.share()).then(() => {
       this.#base.refresh();
       this.#epoch += 1;
       this.#baseHasLongKeys = undefined;
       this.#frozen = undefined;
       frozen.clear();
-      this.#spare = frozen;
+      this.#spare.value.push(frozen);
       this.#flushing = undefined;
     });
     return this.#flushing;

@@ -6,6 +6,8 @@
  * large records are split to fit into slabs (slabs.ts).
  */
 
+import { Spare } from '../../base/spare-memory.ts';
+
 /** Size of a slab: about 600 writes of 256 bytes. */
 export const SLAB_BYTES = 256 * 1024;
 
@@ -21,26 +23,28 @@ export type Slab = {
 
 /** The slabs of a map that are not in use. */
 export class SlabPool {
-  readonly #free: Slab[] = [];
+  readonly #free: Spare<Slab[]> = new Spare(() => []);
   /** The low-water mark of the free list, and the overlays released, since the last trim. */
   #leastFree = 0;
   #overlayCount = 0;
 
   /** Takes a slab from the pool, or allocates one. Its old contents are not cleared. */
   take(): Slab {
-    const slab = this.#free.pop();
-    this.#leastFree = Math.min(this.#leastFree, this.#free.length);
+    const free = this.#free.value;
+    const slab = free.pop();
+    this.#leastFree = Math.min(this.#leastFree, free.length);
     return slab ?? slabOver(new SharedArrayBuffer(SLAB_BYTES));
   }
 
   /** Returns an overlay's slabs to the pool. */
   release(slabs: readonly Slab[]): void {
-    for (const slab of slabs) this.#free.push(slab);
+    const free = this.#free.value;
+    for (const slab of slabs) free.push(slab);
     this.#overlayCount += 1;
     if (this.#overlayCount < TRIM_INTERVAL_OVERLAYS) return;
     this.#overlayCount = 0;
-    this.#free.splice(0, this.#leastFree);
-    this.#leastFree = this.#free.length;
+    free.splice(0, this.#leastFree);
+    this.#leastFree = free.length;
   }
 }
 

@@ -106,10 +106,10 @@ export function fetch(state: StoreState, candidate: Candidate): Buffer {
   const { keyRecord, modRevision } = candidate;
   assert(keyRecord !== undefined, 'a candidate has either its value or its key record');
   const id = cacheIdOf(modRevision, headSub(keyRecord));
-  candidate.value = id === undefined ? undefined : state.valueCache.get(id);
+  candidate.value = id === undefined ? undefined : state.valueCache.value.get(id);
   if (candidate.value === undefined) {
     candidate.value = storedValue(newestRevision(state, keyRecord));
-    if (id !== undefined) state.valueCache.add(id, candidate.value);
+    if (id !== undefined) state.valueCache.value.offer(id, candidate.value);
   }
   return candidate.value;
 }

@@ -29,6 +29,7 @@ import {
   forOlderRelease,
 } from '../../base/configuration.ts';
 import { usesPlacement } from '../../base/placement.ts';
+import { Spare } from '../../base/spare-memory.ts';
 import { Arena } from '../map/arena.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { loadAlarms } from '../records/alarms.ts';
@@ -49,7 +50,7 @@ export type StoreState = {
   readonly map: ByteMap;
   readonly arena: Arena;
   /** Cache of the values that range reads fetched. */
-  readonly valueCache: ValueCache;
+  readonly valueCache: Spare<ValueCache>;
   /** Cache of the remaining key counts of paginated lists. */
   readonly counts: CountCache;
   /** The newest revision. An empty store is at 1. */
@@ -191,7 +192,7 @@ export function loadState(
   return {
     map,
     arena: new Arena({ keepsLarge: true, reusesShort: true }),
-    valueCache: new ValueCache(),
+    valueCache: new Spare(() => new ValueCache()),
     counts: new CountCache(),
     revision: 1,
     compactRevision: NEVER_COMPACTED,

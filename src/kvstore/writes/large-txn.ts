@@ -37,6 +37,7 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
+import { Spare } from '../../base/spare-memory.ts';
 import { isEmptyRange } from '../map/pair-cursor.ts';
 import { createScratchMap } from '../map/scratch-map.ts';
 import { countKeys } from '../reads/count.ts';
@@ -158,7 +159,7 @@ export function scratchState(state: StoreState): StoreState {
     ...state,
     map: createScratchMap(state.map),
     hasOpenEffects: true,
-    valueCache: new ValueCache(),
+    valueCache: new Spare(() => new ValueCache()),
     counts: new CountCache(),
     deletions: [...state.deletions],
     oversized: { ...state.oversized },

@@ -286,6 +286,11 @@ function storeFamilies({ metrics, store }: MemberFigures, status: NodeStatus): M
       'Bytes applied to the store and not yet flushed.',
       store.unflushedBytes(),
     ),
+    gauge(
+      'kvorum_memory_cache_bytes',
+      'Bytes in the cache of values that range reads returned recently.',
+      store.cachedBytes(),
+    ),
     gauge('etcd_debugging_mvcc_keys_total', 'Number of keys.', store.keyCount()),
     gauge(
       'etcd_debugging_mvcc_current_revision',

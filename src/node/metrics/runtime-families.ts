@@ -2,6 +2,7 @@
 
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { LOOP_SECONDS_BOUNDS, type MetricFamily } from '../../../include/metrics.ts';
+import { anonymousBytes, collectionKindOf, threadMemorySamples } from '../../base/memory-use.ts';
 import { gauge, Histogram, histogram } from '../../base/metrics.ts';
 
 /** The kinds of garbage collection, with their label values. */
@@ -11,14 +12,6 @@ const KINDS: readonly (readonly [kind: number, name: string])[] = [
   [constants.NODE_PERFORMANCE_GC_INCREMENTAL, 'incremental'],
   [constants.NODE_PERFORMANCE_GC_WEAKCB, 'weak_callbacks'],
 ];
-
-/** Returns the GC kind, which Node.js reports in a field that its type definitions omit. */
-function kindOf(entry: object): number | undefined {
-  if (!('detail' in entry)) return undefined;
-  const { detail } = entry;
-  if (typeof detail !== 'object' || detail === null || !('kind' in detail)) return undefined;
-  return typeof detail.kind === 'number' ? detail.kind : undefined;
-}
 
 /** Collects the runtime metrics of a thread. */
 export type RuntimeMeter = {
@@ -32,14 +25,12 @@ export function measureRuntime(): RuntimeMeter {
   const pauses = new Map(KINDS.map(([kind]) => [kind, new Histogram(LOOP_SECONDS_BOUNDS)]));
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
-      const kind = kindOf(entry);
+      const kind = collectionKindOf(entry);
       if (kind !== undefined) pauses.get(kind)?.observe(entry.duration / 1_000);
     }
   });
   observer.observe({ entryTypes: ['gc'] });
   const families = (): readonly MetricFamily[] => {
-    const { rss: resident, ...own } = process.memoryUsage();
-    const kinds: Readonly<Record<string, number>> = { ...own, resident };
     return [
       histogram(
         'kvorum_gc_duration_seconds',
@@ -49,8 +40,13 @@ export function measureRuntime(): RuntimeMeter {
       ),
       gauge(
         'kvorum_memory_bytes',
-        "Memory used by the node's thread, by kind; resident memory covers the whole process.",
-        Object.entries(kinds).map(([kind, value]) => ({ labels: [['kind', kind]], value })),
+        "Heap and buffers of the node's thread, by kind. The kinds resident and anonymous cover " +
+          'the whole process. The ballast uses no physical memory.',
+        [
+          ...threadMemorySamples(),
+          { labels: [['kind', 'resident']], value: process.memoryUsage.rss() },
+          { labels: [['kind', 'anonymous']], value: anonymousBytes() },
+        ],
       ),
     ];
   };

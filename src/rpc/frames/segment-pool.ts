@@ -8,6 +8,7 @@
  */
 
 import { assert } from '../../base/assert.ts';
+import { Spare } from '../../base/spare-memory.ts';
 
 /** A buffer being filled; `view` covers the same memory. */
 export type Segment = {
@@ -31,28 +32,30 @@ const FREE_LARGE_MAX = 128;
 
 /** A pool of reusable segments. There is one per thread, shared by all its connections. */
 export class SegmentPool {
-  readonly #small: Segment[] = [];
-  readonly #large: Segment[] = [];
+  readonly #small: Spare<Segment[]> = new Spare(() => []);
+  readonly #large: Spare<Segment[]> = new Spare(() => []);
 
   /** Takes a segment of SEGMENT_SMALL_BYTES. */
   takeSmall(): Segment {
-    return this.#small.pop() ?? createSegment(SEGMENT_SMALL_BYTES);
+    return this.#small.value.pop() ?? createSegment(SEGMENT_SMALL_BYTES);
   }
 
   /** Takes a segment of SEGMENT_LARGE_BYTES. */
   takeLarge(): Segment {
-    return this.#large.pop() ?? createSegment(SEGMENT_LARGE_BYTES);
+    return this.#large.value.pop() ?? createSegment(SEGMENT_LARGE_BYTES);
   }
 
   /** Returns a segment to the pool. Nothing may still be reading it, including the kernel. */
   release(segment: Segment): void {
     segment.usedBytes = 0;
     if (segment.bytes.length === SEGMENT_SMALL_BYTES) {
-      if (this.#small.length < FREE_SMALL_MAX) this.#small.push(segment);
+      const small = this.#small.value;
+      if (small.length < FREE_SMALL_MAX) small.push(segment);
       return;
     }
     assert(segment.bytes.length === SEGMENT_LARGE_BYTES, 'the segment belongs to this pool');
-    if (this.#large.length < FREE_LARGE_MAX) this.#large.push(segment);
+    const large = this.#large.value;
+    if (large.length < FREE_LARGE_MAX) large.push(segment);
   }
 }
 

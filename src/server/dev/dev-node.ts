@@ -39,7 +39,7 @@ export async function runNodeWorker(data: NodeWorkerData): Promise<void> {
   const nodeOnly = { ...config, listenClientUrls: [], listenMetricsUrls: [], dns: undefined };
   const server = await startServer(nodeOnly, { secret, dial: dialer.open, onFatal: exitOnFatal });
   node = server.node();
-  tuneV8(Ballast.Node);
+  tuneV8(Ballast.Node, config.limits);
   parentPort?.postMessage(StartedMessage);
   await stopped;
   // No leadership transfer: either all nodes are stopping, or this simulates a crash.

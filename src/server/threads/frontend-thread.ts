@@ -33,7 +33,8 @@ export async function runFrontendThread(
   // Messages sent while this thread loads are queued until it listens.
   if ((await nextMessage()) !== OpenMessage) return;
   const started = await start({ log, openOwn });
-  if ((workerData as FrontendData).isEmbedded !== true) tuneV8(Ballast.Frontend);
+  const { isEmbedded, limits } = workerData as FrontendData;
+  if (isEmbedded !== true) tuneV8(Ballast.Frontend, limits);
   postToParent({ kind: 'started' });
   await nextMessage();
   await started.stop();

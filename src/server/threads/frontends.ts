@@ -86,7 +86,6 @@ async function createGateway(
     advertised: advertisedBy(config),
     stateVersion: node.stateVersion,
     electionMs: config.electionMs,
-    limits: config.limits,
     bcryptCost: config.auth.bcryptCost,
     forwardsOrigins: config.audit !== undefined,
     canBreak: node.canBreak ?? false,
@@ -122,7 +121,8 @@ function frontendData(
   config: ServerConfig,
   { id, clusterId, secret, isEmbedded }: FrontendNode,
 ): FrontendData {
-  return { id, clusterId, secret, isEmbedded, endpoint: ownEndpoint(config), tls: config.tls };
+  const { tls, limits } = config;
+  return { id, clusterId, secret, isEmbedded, endpoint: ownEndpoint(config), tls, limits };
 }
 
 /** Wraps a thread so that a failure to open its port is reported and not thrown. */

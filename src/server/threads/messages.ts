@@ -1,6 +1,7 @@
 /** The start-up data of a server's front-end threads, and the messages that threads exchange. */
 
 import type { Worker } from 'node:worker_threads';
+import type { Limits } from '../../../include/limits.ts';
 import type { NodeId } from '../../../include/node.ts';
 import type { RelayedClient } from '../../../include/rpc.ts';
 import type { TlsNodeSettings } from '../../../include/tls.ts';
@@ -22,6 +23,7 @@ export type FrontendData = {
   readonly secret?: string | undefined;
   /** True inside another application. V8's flags apply to all its threads, so none is changed. */
   readonly isEmbedded?: boolean;
+  readonly limits?: Limits | undefined;
 };
 
 /** The options that a thread creates itself or takes from FrontendData. */

@@ -1,109 +1,113 @@
 /**
  * Tunes V8's garbage collector and compilers for server threads.
  *
- * - The young generation would grow to 128 MiB. Few of a node's objects survive, so an eighth of
- *   that is as cheap to collect, and on one thread, because waking helpers takes longer. The size
- *   can only be set at start-up, so the binary has NODE_FLAGS built in. Stopping its growth later
- *   would affect all threads, and a gateway with a small young generation costs twice as much.
+ * - A young generation would grow to 128 MiB. It is limited to YOUNG_BYTES_MAX, and collected on one
+ *   thread, because waking helpers takes longer. V8 fixes the limit when a thread starts, so the
+ *   binary has NODE_FLAGS built in.
  * - Buffers do not count towards the young generation, so those of list responses would pile up
- *   until a full GC. A scavenge therefore also runs after YOUNG_BYTES_MAX of new buffers.
+ *   until a full GC. A scavenge therefore also runs after YOUNG_BUFFERS_BYTES of new buffers.
  * - After a collection with many requests in flight, V8 would permanently allocate their objects in
  *   the old generation (pretenuring), where they retain everything they reference until a full GC.
  *   Pretenuring is disabled.
  * - Growth in buffer memory, mostly short-lived, would trigger a full GC in marking steps of 5 to
  *   10 ms. Buffers are counted like other objects instead.
- * - The heap would grow to four times its live size before a full GC, and the process never returns
- *   memory that buffers once used. Growth is limited to GROWTH_PERCENT.
- * - With a small live heap, that percentage is used up at once. A ballast adds a fixed amount: it
- *   counts as live but is never touched, so it uses no physical memory. The garbage that it allows
- *   does use memory, so the ballast shrinks with the cgroup's limit.
+ * - The heap would grow to four times its live size before a full GC. Growth is limited to
+ *   GROWTH_PERCENT.
+ * - With a small live heap, large buffers use up that percentage at once, so a ballast grows with
+ *   the load (base/ballast.ts). The garbage that it allows uses memory, so the memory limit caps it.
  * - With a single client, most functions run once per request, and V8 would optimise them only
- *   after tens of thousands of requests. COMPILER_FLAGS lower its thresholds.
+ *   after tens of thousands of requests. Its thresholds are lowered.
  */
 
-import { PerformanceObserver } from 'node:perf_hooks';
-import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { constants, PerformanceObserver } from 'node:perf_hooks';
+import { setFlagsFromString } from 'node:v8';
+import type { Limits } from '../../../include/limits.ts';
+import { createBallastSizer } from '../../base/ballast.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
+import { collectionKindOf } from '../../base/memory-use.ts';
+import { releaseOnRequest } from '../../base/release-memory.ts';
 
 const MIB = 1024 * 1024;
 
-/** Ballast sizes in bytes. A node's thread needs less, as its Raft log also counts as live. */
-export const Ballast = { Node: 32 * MIB, Frontend: 160 * MIB } as const;
+/** The largest ballasts in bytes. A node's thread needs less, as its caches also count as live. */
+export const Ballast = { Node: 256 * MIB, Frontend: 384 * MIB } as const;
 /** One of the values of Ballast. */
 export type Ballast = (typeof Ballast)[keyof typeof Ballast];
 
-const GROWTH_PERCENT = 35;
-
-/** Maximum size of the young generation in bytes, counting both semi-spaces. */
-export const YOUNG_BYTES_MAX = 16 * MIB;
-
-/** Flags that Node.js must be started with. */
-export const NODE_FLAGS: readonly string[] = [`--max-semi-space-size=${YOUNG_BYTES_MAX / 2 / MIB}`];
+const GROWTH_PERCENT = 15;
 
 /**
- * Calls after which V8 optimises a function. Its defaults are 400, 3,000 and 500. Turbofan is the
- * expensive compiler: with a lower threshold, it slows down the first half minute of heavy load.
+ * Maximum size of a young generation in bytes, counting both semi-spaces. Four times this size
+ * saves about 4 % of the CPU time with 1,000 clients.
  */
-const COMPILER_FLAGS = [
+export const YOUNG_BYTES_MAX = 4 * MIB;
+
+const YOUNG_BUFFERS_BYTES = 16 * MIB;
+
+/**
+ * Flags that Node.js must be started with. V8 gets one helper thread instead of four, because the
+ * allocator keeps several megabytes for each thread that has compiled code. Its own collections of
+ * an idle heap pause for longer than those of quiet-release.ts.
+ */
+export const NODE_FLAGS: readonly string[] = [
+  `--max-semi-space-size=${YOUNG_BYTES_MAX / 2 / MIB}`,
+  '--v8-pool-size=1',
+  '--no-memory-reducer',
+];
+
+/** A worker's young generation, in case Node lacks NODE_FLAGS. V8 counts three semi-spaces. */
+export const WORKER_LIMITS: { readonly maxYoungGenerationSizeMb: number } = {
+  maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX) / MIB,
+};
+
+const RUNTIME_FLAGS = [
+  '--no-parallel-scavenge',
+  // V8 allows new buffers four times this size. In a running thread it has no other effect.
+  `--scavenger-max-new-space-capacity-mb=${YOUNG_BUFFERS_BYTES / 4 / MIB}`,
+  '--no-allocation-site-pretenuring',
+  '--external-memory-accounted-in-global-limit',
+  `--heap-growing-percent=${GROWTH_PERCENT}`,
+  // The defaults are 400, 3,000 and 500 calls. Turbofan is the expensive compiler: with a lower
+  // threshold, it slows down the first half minute of heavy load.
   '--invocation-count-for-maglev=30',
   '--invocation-count-for-turbofan=1000',
   '--minimum-invocations-after-ic-update=100',
 ];
 
 /**
- * Milliseconds from the first load until COMPILER_FLAGS apply. That load is often a burst of
- * clients that connect, and compiling all code at once would compete with their TLS handshakes.
+ * Milliseconds from the start until RUNTIME_FLAGS apply. They invalidate the cached compiled code
+ * of Node.js and of the binary, which the first requests still load. Also, many clients may connect
+ * at the start, and compiling all code at once would compete with their TLS handshakes.
  */
-const COMPILER_DELAY_MS = 3_000;
+const TUNING_DELAY_MS = 3_000;
 
-/** A worker's young generation size, in case Node lacks NODE_FLAGS. V8 uses 1.5 times this. */
-export const WORKER_LIMITS = { maxYoungGenerationSizeMb: 24 } as const;
+/** Whether V8 has all RUNTIME_FLAGS. Older versions print an error for an unknown one. */
+export const CAN_TUNE_V8: boolean = Number.parseInt(process.versions.node, 10) >= 24;
 
-/** V8 allows new buffers four times this size. In a running thread it has no other effect. */
-const SCAVENGER_MIB = YOUNG_BYTES_MAX / 4 / MIB;
-
-/** A thread counts as busy once its young generation reaches this size, or after this many GCs. */
-const BUSY_YOUNG_BYTES = 8 * MIB;
-const BUSY_COLLECTIONS = 50;
-
-/** Whether V8 can count buffers like other objects. Older versions print an error for the flag. */
-const HAS_EXTERNAL_MEMORY_FLAG = Number.parseInt(process.versions.node, 10) >= 24;
-
-const kept: { ballast?: ArrayBuffer } = {};
-
-/**
- * Sets the V8 flags that can change at run time, once the thread is busy.
- *
- * Setting them earlier would invalidate the cached compiled code of Node.js and of the binary,
- * which is only valid for the flags it was compiled with. Threads started later would recompile.
- */
-export function tuneV8(ballast: Ballast, clock: Pick<Clock, 'after'> = createSystemClock()): void {
+/** Tunes V8 for a thread that has started to serve. */
+export function tuneV8(
+  ballast: Ballast,
+  limits?: Limits,
+  clock: Pick<Clock, 'after'> = createSystemClock(),
+): void {
   inlineGlobalGetters();
-  if (!HAS_EXTERNAL_MEMORY_FLAG) return;
-  let collectionCount = 0;
-  const observer = new PerformanceObserver(() => {
-    collectionCount += 1;
-    if (youngBytes() < BUSY_YOUNG_BYTES && collectionCount < BUSY_COLLECTIONS) return;
-    observer.disconnect();
-    setFlagsFromString('--no-parallel-scavenge');
-    setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${SCAVENGER_MIB}`);
-    setFlagsFromString('--no-allocation-site-pretenuring');
-    setFlagsFromString('--external-memory-accounted-in-global-limit');
-    setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
-    clock.after(COMPILER_DELAY_MS, () => {
-      for (const flag of COMPILER_FLAGS) setFlagsFromString(flag);
-    });
-    kept.ballast = new ArrayBuffer(Math.min(ballast, memoryBudget(undefined).responseBytesMax));
+  if (!CAN_TUNE_V8) return;
+  void releaseOnRequest();
+  clock.after(TUNING_DELAY_MS, () => {
+    setFlagsFromString(RUNTIME_FLAGS.join(' '));
+    keepBallast(Math.min(ballast, 2 * memoryBudget(limits).responseBytesMax));
   });
-  observer.observe({ entryTypes: ['gc'] });
 }
 
-/** Returns the size of both semi-spaces in bytes, whether or not the empty one uses memory. */
-function youngBytes(): number {
-  const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
-  if (young === undefined) return YOUNG_BYTES_MAX;
-  return 2 * MIB * Math.round((young.space_used_size + young.space_available_size) / MIB);
+function keepBallast(bytesMax: number): void {
+  const onFullCollection = createBallastSizer(bytesMax);
+  new PerformanceObserver((list) => {
+    for (const entry of list.getEntries()) {
+      const isFull = collectionKindOf(entry) === constants.NODE_PERFORMANCE_GC_MAJOR;
+      if (isFull) onFullCollection(entry.startTime);
+    }
+  }).observe({ entryTypes: ['gc'] });
 }
 
 /** Replaces Node's getters for these globals with values. A getter call blocks optimisation. */

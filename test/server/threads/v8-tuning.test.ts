@@ -1,22 +1,17 @@
 /** Garbage collection in worker threads after the main thread has tuned V8's flags. */
 
 import { once } from 'node:events';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import t from 'tap';
-import { Ballast, tuneV8, YOUNG_BYTES_MAX } from '../../../src/server/threads/v8-tuning.ts';
+import {
+  Ballast,
+  tuneV8,
+  WORKER_LIMITS,
+  YOUNG_BYTES_MAX,
+} from '../../../src/server/threads/v8-tuning.ts';
 
 const MIB = 1024 * 1024;
-
-/** Makes objects that live for a while, as entries do: some 300 MB. */
-async function work(): Promise<void> {
-  const kept: number[][] = [];
-  for (let count = 0; count < 300_000; count += 1) {
-    kept[count % 20_000] = new Array(128).fill(count);
-    if (count % 200 === 0) await nextTurn();
-  }
-}
 
 /** Runs code in a worker and returns its result. @param body a function body */
 async function inWorker(body: string, options: WorkerOptions): Promise<number> {
@@ -26,11 +21,11 @@ async function inWorker(body: string, options: WorkerOptions): Promise<number> {
 }
 
 const timers = [];
-tuneV8(Ballast.Node, { after: (_delayMs, run) => timers.push(run) });
-t.before(work);
+const flagsTag = cachedDataVersionTag();
+tuneV8(Ballast.Node, undefined, { after: (_delayMs, run) => timers.push(run) });
 
-t.test('the compiler flags change only some time after the first load', async (t) => {
-  const flagsTag = cachedDataVersionTag();
+t.test('the flags change only some time after the start', async (t) => {
+  t.equal(cachedDataVersionTag(), flagsTag);
   t.equal(timers.length, 1);
   timers[0]();
   t.not(cachedDataVersionTag(), flagsTag);
@@ -49,10 +44,8 @@ const GROWING = `
   const young = spaces.filter(({ spaceName }) => spaceName === 'new_space');
   return Math.max(...young.map(({ spaceSize }) => spaceSize));`;
 
-t.test('the young generation of a worker still grows to its maximum', async (t) => {
-  const resourceLimits = { maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX) / MIB };
-  const sizeBytes = await inWorker(GROWING, { resourceLimits });
-  t.ok(sizeBytes >= YOUNG_BYTES_MAX, 'the young generation grows to its limit', { sizeBytes });
+t.test('the young generation of a worker grows to its maximum and no further', async (t) => {
+  t.equal(await inWorker(GROWING, { resourceLimits: WORKER_LIMITS }), YOUNG_BYTES_MAX);
 });
 
 /** Allocates 48 MiB of buffers, and returns the number of young-generation collections. */

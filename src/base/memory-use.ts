@@ -1,0 +1,40 @@
+/** Measures the memory that this process and this thread use. */
+
+import { readFileSync } from 'node:fs';
+import type { MetricSample } from '../../include/metrics.ts';
+import { ballastBytes } from './ballast.ts';
+
+/**
+ * Returns the process's resident memory without mapped files, which the kernel can drop. Outside
+ * Linux, it includes them.
+ */
+export function anonymousBytes(): number {
+  try {
+    const size = /^RssAnon:\s+(\d+) kB/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
+    if (size !== undefined) return Number(size) * 1_024;
+  } catch {
+    // There is no /proc.
+  }
+  return process.memoryUsage.rss();
+}
+
+/** Returns the sizes of this thread's heap and buffers, labelled by kind, without the ballast. */
+export function threadMemorySamples(): MetricSample[] {
+  const { heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
+  const ballast = ballastBytes();
+  return Object.entries({
+    heapTotal,
+    heapUsed,
+    external: external - ballast,
+    arrayBuffers: arrayBuffers - ballast,
+    ballast,
+  }).map(([kind, value]) => ({ labels: [['kind', kind]], value }));
+}
+
+/** Returns the kind of a `gc` performance entry, from a field that Node's type definitions omit. */
+export function collectionKindOf(entry: object): number | undefined {
+  if (!('detail' in entry)) return undefined;
+  const { detail } = entry;
+  if (typeof detail !== 'object' || detail === null || !('kind' in detail)) return undefined;
+  return typeof detail.kind === 'number' ? detail.kind : undefined;
+}

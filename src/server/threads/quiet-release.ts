@@ -1,0 +1,98 @@
+/**
+ * Returns memory to the system when a server's load has ended.
+ *
+ * The rule: a process releases when it has been quiet for QUIET_CHECKS checks in a row, if it has
+ * had load or has grown by GROWTH_BYTES since the last release. Under a moderate load, each check
+ * only trims the allocator.
+ */
+
+import { randomInt } from 'node:crypto';
+import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { anonymousBytes } from '../../base/memory-use.ts';
+import { requestRelease, TURN_COUNT } from '../../base/release-memory.ts';
+import { trimAllocator } from './trim-allocator.ts';
+import { CAN_TUNE_V8 } from './v8-tuning.ts';
+
+const MIB = 1024 * 1024;
+
+/** Milliseconds between checks. */
+export const CHECK_MS = 5_000;
+
+/** Milliseconds for which a thread may collect its garbage before the allocator is trimmed. */
+export const TURN_MS = 250;
+
+/** A process is quiet while it uses less than this part of one core. */
+export const QUIET_CORES = 0.1;
+
+/** Checks are counted instead of time, so that a suspended process does not count as quiet. */
+export const QUIET_CHECKS = 6;
+
+/** Growth in bytes that is worth a release. */
+export const GROWTH_BYTES: number = 16 * MIB;
+
+/** A larger process is not trimmed under load: it would pause for long, and need the pages again. */
+export const TRIMMED_BYTES_MAX: number = 160 * MIB;
+
+/** The process whose memory is released. */
+export type ReleasedProcess = {
+  /** Returns the CPU time of all threads so far. */
+  readonly cpuMs: () => number;
+  readonly sizeBytes: () => number;
+  /** Makes the next thread drop its spare memory and shrink its heap. */
+  readonly nextTurn: () => void;
+  /** Returns the allocator's free pages. */
+  readonly trim: () => void;
+};
+
+/** Applies the rule to this process, which the server must own. Call it once. */
+export function releaseWhenQuiet(): void {
+  if (!CAN_TUNE_V8) return;
+  // Members that start together on one machine should not release at the same moment.
+  followLoad(createSystemClock(), randomInt(CHECK_MS), {
+    cpuMs: () => {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1_000;
+    },
+    sizeBytes: anonymousBytes,
+    nextTurn: requestRelease,
+    trim: trimAllocator,
+  });
+}
+
+/** Applies the rule to a process. */
+export function followLoad(
+  clock: Pick<Clock, 'after'>,
+  firstCheckMs: number,
+  target: ReleasedProcess,
+): void {
+  let lastCpuMs = target.cpuMs();
+  /** The size after the last release, or 0 if there has been load since. */
+  let releasedBytes = target.sizeBytes();
+  let quietCount = 0;
+  const release = (turnsLeft: number): void => {
+    // The pause grows with the memory that is returned, so each thread's share is trimmed alone.
+    target.trim();
+    if (turnsLeft > 0) {
+      target.nextTurn();
+      clock.after(TURN_MS, () => release(turnsLeft - 1));
+      return;
+    }
+    // The release itself must not count as load.
+    lastCpuMs = target.cpuMs();
+    releasedBytes = target.sizeBytes();
+    clock.after(CHECK_MS, check);
+  };
+  const check = (): void => {
+    const [cpuMs, sizeBytes] = [target.cpuMs(), target.sizeBytes()];
+    quietCount = cpuMs - lastCpuMs < QUIET_CORES * CHECK_MS ? quietCount + 1 : 0;
+    lastCpuMs = cpuMs;
+    if (quietCount === 0) {
+      releasedBytes = 0;
+      if (sizeBytes <= TRIMMED_BYTES_MAX) target.trim();
+    }
+    const isDue = quietCount >= QUIET_CHECKS && sizeBytes >= releasedBytes + GROWTH_BYTES;
+    if (isDue) release(TURN_COUNT);
+    else clock.after(CHECK_MS, check);
+  };
+  clock.after(firstCheckMs, check);
+}
