@@ -25,7 +25,7 @@ import { rangeResponse } from './kv-responses.ts';
 
 /**
  * Bytes of keys and values after which a page ends. Each page costs a round trip to the node, and a
- * client that stops reading leaves one page in the gateway's memory.
+ * client that stops reading leaves two pages in the gateway's memory.
  */
 export const STREAM_PAGE_BYTES = 1024 * 1024;
 
@@ -61,8 +61,10 @@ export async function streamRange(
       sendPage(call, rangeResponse(node.header(first), { kvs, more, count }), messages);
       return call.end(OK);
     }
+    // If the client has taken the earlier pages, the node reads the next while this one is sent.
+    const isClientBehind = call.queuedBytes > 0;
     sendPage(call, rangeResponse(undefined, { kvs, more: false, count: 0 }), messages);
-    await drained(call);
+    if (isClientBehind) await drained(call);
     page = await read({ ...later, key: keyAfter(lastKey) });
   }
 }

@@ -1,9 +1,20 @@
+import { once } from 'node:events';
+import { connect } from 'node:http2';
 import t from 'tap';
 import { decode } from '../../../src/etcd/protobuf/decode.ts';
 import { encode } from '../../../src/etcd/protobuf/encode.ts';
+import { AuthService } from '../../../src/etcd/schema/auth.ts';
 import { KVService, RangeRequest, RangeStreamResponse } from '../../../src/etcd/schema/kv.ts';
 import { STREAM_PAGE_BYTES, STREAM_PAGE_PAIRS_MAX } from '../../../src/gateway/v3/range-stream.ts';
-import { envelope, GrpcClient } from '../../conformance/grpc-client.ts';
+import { envelope, GrpcClient, grpcHeaders } from '../../conformance/grpc-client.ts';
+import {
+  addUser,
+  enableAuth,
+  GATEWAY_SECRET,
+  PASSWORD,
+  revoke,
+} from '../../node/admit/auth-fixture.ts';
+import { until } from '../../wait.ts';
 import { startInProcess } from '../in-process.ts';
 
 const PAGE_KEYS = 4;
@@ -11,7 +22,11 @@ const KEY_COUNT = 3 * PAGE_KEYS + 1;
 const ALL = { key: Buffer.from('k/'), range_end: Buffer.from('k0') };
 
 async function start(t) {
-  const { port, client, member } = await startInProcess(t);
+  const { port, endpoint, client, member } = await startInProcess(
+    t,
+    { secret: GATEWAY_SECRET },
+    { secret: GATEWAY_SECRET },
+  );
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => grpc.close());
   for (let number = 10; number < 10 + KEY_COUNT; number += 1) {
@@ -24,7 +39,36 @@ async function start(t) {
     t.equal(code, '0', message);
     return messages.map((each) => decode(RangeStreamResponse, each, 0, each.length).range_response);
   };
-  return { grpc, member, stream };
+  return { port, endpoint, grpc, member, stream };
+}
+
+/** Starts a call whose client reads nothing until `finish`, which returns its status and size. */
+function startStalled(t, port, headers = {}) {
+  const session = connect(`http://127.0.0.1:${port}`);
+  t.teardown(() => session.destroy());
+  const request = session.request({ ...grpcHeaders(KVService.RangeStream), ...headers });
+  request.end(envelope(encode(RangeRequest, { ...RangeRequest.create(), ...ALL })));
+  return async () => {
+    const trailers = once(request, 'trailers');
+    const { length } = Buffer.concat(await request.toArray());
+    const [{ 'grpc-status': code }] = await trailers;
+    return { code, pageCount: Math.round(length / STREAM_PAGE_BYTES) };
+  };
+}
+
+/** Returns a function that resolves with the count of later pages, once one has been read. */
+function countLaterPages(t, member, grpc) {
+  const calls = t.capture(member.readServer, 'serveLocal', member.readServer.serveLocal);
+  const count = () => calls.calls.filter(({ args }) => args[0].request.body?.pageBytes > 0).length;
+  return async (headers = {}) => {
+    await until(() => count() > 0);
+    // These calls follow the page through the node and the gateway.
+    for (let turn = 0; turn < 3; turn += 1) {
+      const body = envelope(encode(RangeRequest, { ...RangeRequest.create(), key: ALL.key }));
+      await grpc.ask('/etcdserverpb.KV/Range', body, headers);
+    }
+    return count();
+  };
 }
 
 t.test('the pages of a RangeStream add up to the response of Range', async (t) => {
@@ -88,4 +132,24 @@ t.test('only the first page waits for a read index, and the node encodes all pai
       .map(({ asMessages }) => asMessages);
   t.strictSame(encodings(linearizable), [true]);
   t.strictSame(encodings(local), [true, true, true]);
+});
+
+t.test('the node reads only one page ahead of a client that has stopped reading', async (t) => {
+  const { port, grpc, member } = await start(t);
+  const laterPages = countLaterPages(t, member, grpc);
+  const finish = startStalled(t, port);
+  t.equal(await laterPages(), 1);
+  t.strictSame(await finish(), { code: '0', pageCount: 3 });
+});
+
+t.test('every page needs the permission of the caller', async (t) => {
+  const { port, endpoint, grpc, member } = await start(t);
+  const root = await enableAuth(t, [endpoint]);
+  await addUser(root, 'ann', 'k/', 'k0');
+  const { token } = await grpc.call(AuthService.Authenticate, { name: 'ann', password: PASSWORD });
+  const laterPages = countLaterPages(t, member, grpc);
+  const finish = startStalled(t, port, { token });
+  await laterPages({ token });
+  await root.changeAuth(revoke('ann', 'k/', 'k0'));
+  t.strictSame(await finish(), { code: '7', pageCount: 2 });
 });
