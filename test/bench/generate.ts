@@ -1,7 +1,6 @@
 /** Controls the load generator process from the parent. */
 
 import { type ChildProcess, fork } from 'node:child_process';
-import { NODE_FLAGS } from '../../src/server/threads/v8-tuning.ts';
 import type { FanOutJob, FanOutResult } from './fan-out.ts';
 import type { GeneratorJob, GeneratorReply } from './generator.ts';
 import type { LoadJob, LoadResult } from './load.ts';
@@ -15,7 +14,8 @@ export class Generator {
   constructor() {
     this.#child = fork(new URL('./generator.ts', import.meta.url), {
       stdio: 'inherit',
-      execArgv: [...NODE_FLAGS],
+      // A larger young generation would pause for longer, which would count as server latency.
+      execArgv: ['--max-semi-space-size=8'],
     });
   }
 
