@@ -35,7 +35,7 @@ function getRawAsset(key: string): ArrayBuffer {
   return new Uint8Array(key === ARCHIVE ? writeArchive('.') : readFileSync(key)).buffer;
 }
 
-// A server changes V8 flags once it is under load, which would invalidate the caches.
+// A server changes V8 flags soon after its start, which would invalidate the caches.
 Object.assign(v8, { setFlagsFromString: () => {} });
 Object.assign(vm, { Script: RecordedScript });
 Object.assign(sea, {

@@ -9,7 +9,7 @@
 
 import { Spare } from './spare-memory.ts';
 
-/** The size of a block. glibc maps anything this large separately, and does not touch it. */
+/** The size of a block. glibc normally maps anything this large separately, untouched. */
 export const BALLAST_BLOCK_BYTES: number = 64 * 1024 * 1024;
 
 /** Full collections that are closer together than this add a block. */

@@ -18,7 +18,10 @@ export function anonymousBytes(): number {
   return process.memoryUsage.rss();
 }
 
-/** Returns the sizes of this thread's heap and buffers, labelled by kind, without the ballast. */
+/**
+ * Returns the sizes of this thread's heap and buffers, labelled by kind. The ballast has its own
+ * kind, but a block that was dropped counts as a buffer until the next full collection.
+ */
 export function threadMemorySamples(): MetricSample[] {
   const { heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
   const ballast = ballastBytes();

@@ -1,9 +1,10 @@
 /**
- * Makes the threads of a server drop their spare memory and shrink their heaps, when the main thread
- * requests it (src/server/threads/quiet-release.ts). An embedded server never does.
+ * Makes the threads of a server drop their spare memory and shrink their heaps, when the main
+ * thread requests it (src/server/threads/quiet-release.ts). An embedded server never does.
  *
- * Threads take turns, so that they compete neither for cores nor for V8's flags. The number of the
- * turn is in shared memory, because a BroadcastChannel loads 3 MiB of code into each thread.
+ * Threads take turns, so that they compete neither for cores nor for V8's flags. Two threads whose
+ * ids share a turn may miss a collection. The number of the turn is in shared memory, because a
+ * BroadcastChannel loads Node's HTTP client into each thread.
  */
 
 import { setFlagsFromString } from 'node:v8';

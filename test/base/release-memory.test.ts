@@ -1,9 +1,7 @@
 /** What a thread does when a release is requested. */
 
-import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics } from 'node:v8';
 import t from 'tap';
-import { collectionKindOf } from '../../src/base/memory-use.ts';
 import { releaseOnRequest, requestRelease, TURN_COUNT } from '../../src/base/release-memory.ts';
 import { SlabPool } from '../../src/kvstore/map/slab-pool.ts';
 import { SegmentPool } from '../../src/rpc/frames/segment-pool.ts';
@@ -30,18 +28,8 @@ t.test('a release shrinks the young generation', async (t) => {
   for (let count = 0; count < 100_000; count += 1) kept[count % 20_000] = new Array(128).fill(0);
   kept.length = 0;
   const grownBytes = youngBytes();
-  const kinds = new Set();
-  const observer = new PerformanceObserver((list) => {
-    for (const entry of list.getEntries()) kinds.add(collectionKindOf(entry));
-  });
-  observer.observe({ entryTypes: ['gc'] });
-  t.teardown(() => observer.disconnect());
-  // The first request may find a collection in progress.
-  for (let count = 0; count < 2; count += 1) {
-    kinds.clear();
-    await release();
-    await until(() => kinds.has(constants.NODE_PERFORMANCE_GC_MAJOR));
-  }
+  // A request may find another collection in progress.
+  await until(() => release().then(() => youngBytes() < grownBytes));
   t.ok(youngBytes() < grownBytes);
 });
 

@@ -19,7 +19,7 @@ export type GeneratorJob =
 /** A message to the parent. */
 export type GeneratorReply<T> = { readonly result: T } | { readonly error: string };
 
-// A garbage collection pause here would be counted as server latency.
+// Full collections here would be counted as server latency, and a ballast makes them rarer.
 tuneV8(Ballast.Frontend);
 
 let finishing = new AbortController();

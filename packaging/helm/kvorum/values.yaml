@@ -131,8 +131,8 @@ tolerations: []
 # priorityClassName applies to all pods.
 priorityClassName: ""
 
-# resources are those of a member. The memory request covers a light load; request 512Mi or more for
-# a heavy one. kvorum derives its buffer sizes from the memory limit.
+# resources are those of a member. The memory request covers a light load; the sizing guide has
+# figures for others. kvorum derives its buffer sizes from the memory limit.
 resources:
   requests:
     cpu: 100m

@@ -13,7 +13,7 @@ import { identifyFile } from './file-identity.ts';
 import type { LmdbWriteReply, LmdbWriteRequest, LmdbWriterData } from './writer-thread.ts';
 
 /** The worker's young generation size in MiB. It allocates only short-lived views of records. */
-const YOUNG_MIB_MAX = 4;
+const YOUNG_MIB_MAX = 3;
 
 /** A handle to a running writer thread. */
 export class LmdbWriter {

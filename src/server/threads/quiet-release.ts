@@ -1,9 +1,9 @@
 /**
  * Returns memory to the system when a server's load has ended.
  *
- * The rule: a process releases when it has been quiet for QUIET_CHECKS checks in a row, if it has
- * had load or has grown by GROWTH_BYTES since the last release. Under a moderate load, each check
- * only trims the allocator.
+ * The rule: a process releases memory when it has been quiet for QUIET_CHECKS checks in a row, if
+ * it has had load or has grown by GROWTH_BYTES since the last release. Under a moderate load, each
+ * check only trims the allocator.
  */
 
 import { randomInt } from 'node:crypto';
@@ -21,7 +21,7 @@ export const CHECK_MS = 5_000;
 /** Milliseconds for which a thread may collect its garbage before the allocator is trimmed. */
 export const TURN_MS = 250;
 
-/** A process is quiet while it uses less than this part of one core. */
+/** A process is quiet while it uses less than this fraction of one core. */
 export const QUIET_CORES = 0.1;
 
 /** Checks are counted instead of time, so that a suspended process does not count as quiet. */
@@ -30,7 +30,7 @@ export const QUIET_CHECKS = 6;
 /** Growth in bytes that is worth a release. */
 export const GROWTH_BYTES: number = 16 * MIB;
 
-/** A larger process is not trimmed under load: it would pause for long, and need the pages again. */
+/** A larger process is not trimmed under load: it would pause, and then need the pages again. */
 export const TRIMMED_BYTES_MAX: number = 160 * MIB;
 
 /** The process whose memory is released. */

@@ -20,6 +20,8 @@ type Sqlite = {
 
 /** Trims the allocator. Returns whether that released memory; without glibc it never does. */
 export function trimAllocator(): boolean {
+  // Other systems may search the working directory for the library.
+  if (process.platform !== 'linux') return false;
   try {
     const { DatabaseSync } = createRequire(process.execPath)('node:sqlite') as Sqlite;
     const database = new DatabaseSync(':memory:', { allowExtension: true });

@@ -1,9 +1,9 @@
 /**
  * Tunes V8's garbage collector and compilers for server threads.
  *
- * - A young generation would grow to 128 MiB. It is limited to YOUNG_BYTES_MAX, and collected on one
- *   thread, because waking helpers takes longer. V8 fixes the limit when a thread starts, so the
- *   binary has NODE_FLAGS built in.
+ * - A young generation would grow to 128 MiB. It is limited to YOUNG_BYTES_MAX, and collected on
+ *   one thread, because waking helpers takes longer. V8 fixes the limit when a thread starts, so
+ *   the binary has NODE_FLAGS built in.
  * - Buffers do not count towards the young generation, so those of list responses would pile up
  *   until a full GC. A scavenge therefore also runs after YOUNG_BUFFERS_BYTES of new buffers.
  * - After a collection with many requests in flight, V8 would permanently allocate their objects in
@@ -14,7 +14,7 @@
  * - The heap would grow to four times its live size before a full GC. Growth is limited to
  *   GROWTH_PERCENT.
  * - With a small live heap, large buffers use up that percentage at once, so a ballast grows with
- *   the load (base/ballast.ts). The garbage that it allows uses memory, so the memory limit caps it.
+ *   the load (base/ballast.ts). It allows garbage, so the memory limit caps it.
  * - With a single client, most functions run once per request, and V8 would optimise them only
  *   after tens of thousands of requests. Its thresholds are lowered.
  */
@@ -27,6 +27,7 @@ import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { memoryBudget } from '../../base/memory.ts';
 import { collectionKindOf } from '../../base/memory-use.ts';
 import { releaseOnRequest } from '../../base/release-memory.ts';
+import { mappableBytes } from '../../kvstore/lmdb/address-space.ts';
 
 const MIB = 1024 * 1024;
 
@@ -38,10 +39,10 @@ export type Ballast = (typeof Ballast)[keyof typeof Ballast];
 const GROWTH_PERCENT = 15;
 
 /**
- * Maximum size of a young generation in bytes, counting both semi-spaces. Four times this size
- * saves about 4 % of the CPU time with 1,000 clients.
+ * Maximum sizes of young generations in bytes, counting both semi-spaces. A gateway holds more for
+ * each request in flight: with half the size, 1,000 readers lose a tenth of their rate.
  */
-export const YOUNG_BYTES_MAX = 4 * MIB;
+export const YOUNG_BYTES_MAX = { main: 4 * MIB, worker: 8 * MIB } as const;
 
 const YOUNG_BUFFERS_BYTES = 16 * MIB;
 
@@ -51,14 +52,14 @@ const YOUNG_BUFFERS_BYTES = 16 * MIB;
  * an idle heap pause for longer than those of quiet-release.ts.
  */
 export const NODE_FLAGS: readonly string[] = [
-  `--max-semi-space-size=${YOUNG_BYTES_MAX / 2 / MIB}`,
+  `--max-semi-space-size=${YOUNG_BYTES_MAX.main / 2 / MIB}`,
   '--v8-pool-size=1',
   '--no-memory-reducer',
 ];
 
-/** A worker's young generation, in case Node lacks NODE_FLAGS. V8 counts three semi-spaces. */
+/** Limits a worker's young generation. V8 counts a third semi-space, for large objects. */
 export const WORKER_LIMITS: { readonly maxYoungGenerationSizeMb: number } = {
-  maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX) / MIB,
+  maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX.worker) / MIB,
 };
 
 const RUNTIME_FLAGS = [
@@ -96,7 +97,8 @@ export function tuneV8(
   void releaseOnRequest();
   clock.after(TUNING_DELAY_MS, () => {
     setFlagsFromString(RUNTIME_FLAGS.join(' '));
-    keepBallast(Math.min(ballast, 2 * memoryBudget(limits).responseBytesMax));
+    // Under `ulimit -v`, the store needs most of the spare address space.
+    keepBallast(Math.min(ballast, 2 * memoryBudget(limits).responseBytesMax, mappableBytes() / 16));
   });
 }
 

@@ -15,7 +15,10 @@ import { until } from '../../wait.ts';
 
 const [PAGE_COUNT, PAGE_BYTES] = [12_000, 4_096];
 
-t.test('a release frees the pooled pages, and leaves the file as it was', async (t) => {
+const hasGlibc = process.report.getReport().header.glibcVersionRuntime !== undefined;
+const options = { skip: !hasGlibc && 'only glibc can be trimmed' };
+
+t.test('a release frees the pooled pages, and leaves the file as it was', options, async (t) => {
   const path = join(temporaryDirectory(t), 'file');
   const { root, trees } = openLmdbTrees(path);
   const writer = new LmdbWriter(path);
@@ -26,7 +29,8 @@ t.test('a release frees the pooled pages, and leaves the file as it was', async 
   for (let key = 0; key < PAGE_COUNT; key += 1) {
     overlay.write(Table.Keys, Buffer.from(`${key}`), value);
   }
-  await writer.write(overlay.share());
+  // Overwriting gives the file free pages, which the aborted transaction must not use up.
+  for (let count = 0; count < 3; count += 1) await writer.write(overlay.share());
   const file = readFileSync(path);
   trimAllocator();
   const beforeBytes = anonymousBytes();
@@ -40,6 +44,7 @@ t.test('a release frees the pooled pages, and leaves the file as it was', async 
 
   await writer.write(overlay.share());
   root.resetReadTxn();
-  t.equal(trees[Table.Keys].getKeysCount(), PAGE_COUNT);
+  const stored = [...trees[Table.Keys].getRange({})];
+  t.equal(stored.filter((pair) => pair.value.equals(value)).length, PAGE_COUNT);
   t.equal(trees[Table.Meta].getKeysCount(), 0);
 });

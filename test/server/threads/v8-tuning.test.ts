@@ -45,7 +45,7 @@ const GROWING = `
   return Math.max(...young.map(({ spaceSize }) => spaceSize));`;
 
 t.test('the young generation of a worker grows to its maximum and no further', async (t) => {
-  t.equal(await inWorker(GROWING, { resourceLimits: WORKER_LIMITS }), YOUNG_BYTES_MAX);
+  t.equal(await inWorker(GROWING, { resourceLimits: WORKER_LIMITS }), YOUNG_BYTES_MAX.worker);
 });
 
 /** Allocates 48 MiB of buffers, and returns the number of young-generation collections. */
