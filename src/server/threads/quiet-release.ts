@@ -22,13 +22,13 @@ export const CHECK_MS = 5_000;
 export const TURN_MS = 250;
 
 /** A process is quiet while it uses less than this fraction of one core. */
-export const QUIET_CORES = 0.1;
+export const QUIET_CORES = 0.25;
 
 /** Checks are counted instead of time, so that a suspended process does not count as quiet. */
 export const QUIET_CHECKS = 6;
 
-/** Growth in bytes that is worth a release. */
-export const GROWTH_BYTES: number = 16 * MIB;
+/** Growth in bytes that is worth a release: more than the garbage of a light load. */
+export const GROWTH_BYTES: number = 32 * MIB;
 
 /** A larger process is not trimmed under load: it would pause, and then need the pages again. */
 export const TRIMMED_BYTES_MAX: number = 160 * MIB;
