@@ -11,9 +11,10 @@ import {
   UNUSABLE_STORE_REMEDY,
 } from '../../../include/kvstore.ts';
 import { messageOf } from '../../base/errors.ts';
+import { mappableBytes } from '../../base/mappable-bytes.ts';
 import { Arena } from '../map/arena.ts';
 import { copyFrom } from '../map/copy-from.ts';
-import { chooseMapBytes, mappableBytes } from './address-space.ts';
+import { chooseMapBytes } from './address-space.ts';
 import { checkLmdbFile } from './check-file.ts';
 import { CHECKSUM_BYTES } from './checksum.ts';
 import { prepareLockFile } from './lock-file.ts';

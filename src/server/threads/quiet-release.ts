@@ -27,8 +27,8 @@ export const QUIET_CORES = 0.25;
 /** Checks are counted instead of time, so that a suspended process does not count as quiet. */
 export const QUIET_CHECKS = 6;
 
-/** Growth in bytes that is worth a release: more than the garbage of a light load. */
-export const GROWTH_BYTES: number = 32 * MIB;
+/** Growth in bytes that is worth another release. */
+export const GROWTH_BYTES: number = 8 * MIB;
 
 /** A larger process is not trimmed under load: it would pause, and then need the pages again. */
 export const TRIMMED_BYTES_MAX: number = 160 * MIB;
@@ -80,13 +80,16 @@ export function followLoad(
     // The release itself must not count as load.
     lastCpuMs = target.cpuMs();
     releasedBytes = target.sizeBytes();
+    // A light load regrows its garbage at once, so the next release waits twice as long.
+    quietCount = -QUIET_CHECKS;
     clock.after(CHECK_MS, check);
   };
   const check = (): void => {
     const [cpuMs, sizeBytes] = [target.cpuMs(), target.sizeBytes()];
-    quietCount = cpuMs - lastCpuMs < QUIET_CORES * CHECK_MS ? quietCount + 1 : 0;
+    const isQuiet = cpuMs - lastCpuMs < QUIET_CORES * CHECK_MS;
+    quietCount = isQuiet ? quietCount + 1 : 0;
     lastCpuMs = cpuMs;
-    if (quietCount === 0) {
+    if (!isQuiet) {
       releasedBytes = 0;
       if (sizeBytes <= TRIMMED_BYTES_MAX) target.trim();
     }

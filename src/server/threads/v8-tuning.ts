@@ -24,10 +24,10 @@ import { setFlagsFromString } from 'node:v8';
 import type { Limits } from '../../../include/limits.ts';
 import { createBallastSizer } from '../../base/ballast.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { mappableBytes } from '../../base/mappable-bytes.ts';
 import { memoryBudget } from '../../base/memory.ts';
 import { collectionKindOf } from '../../base/memory-use.ts';
 import { releaseOnRequest } from '../../base/release-memory.ts';
-import { mappableBytes } from '../../kvstore/lmdb/address-space.ts';
 
 const MIB = 1024 * 1024;
 

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { StoreError, Table } from '../../../include/kvstore.ts';
-import { RUNTIME_BYTES } from '../../../src/kvstore/lmdb/address-space.ts';
+import { RUNTIME_BYTES } from '../../../src/base/mappable-bytes.ts';
 import { createLmdbLocation } from '../../../src/kvstore/lmdb/store-directory.ts';
 
 const MIB = 1024 * 1024;

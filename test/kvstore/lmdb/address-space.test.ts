@@ -3,12 +3,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import {
-  chooseMapBytes,
-  MAP_BYTES_MAX,
-  mappableBytes,
-  RUNTIME_BYTES,
-} from '../../../src/kvstore/lmdb/address-space.ts';
+import { mappableBytes, RUNTIME_BYTES } from '../../../src/base/mappable-bytes.ts';
+import { chooseMapBytes, MAP_BYTES_MAX } from '../../../src/kvstore/lmdb/address-space.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
 import { temporaryDirectory } from '../../temporary-directory.ts';
 

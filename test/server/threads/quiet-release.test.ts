@@ -65,6 +65,15 @@ t.test('a quiet process releases only when it has grown', async (t) => {
   }
 });
 
+t.test('a light load that keeps growing causes one release a minute', async (t) => {
+  const { state, run } = follow();
+  state.sizeBytes += GROWTH_BYTES;
+  t.strictSame(run(LIGHT, QUIET_CHECKS + 1), RELEASE);
+  state.sizeBytes += GROWTH_BYTES;
+  t.strictSame(run(LIGHT, 2 * QUIET_CHECKS - 1), []);
+  t.strictSame(run(LIGHT, 2), RELEASE);
+});
+
 t.test('if load returns during a release, another one follows that load', async (t) => {
   const { state, run } = follow();
   state.sizeBytes = TRIMMED_BYTES_MAX + 1;
