@@ -4,7 +4,7 @@
  * /proc. Without /proc, the address space is taken to be unlimited.
  */
 
-import { readFileSync } from 'node:fs';
+import { readProcSelf, statusBytes } from './proc-self.ts';
 
 /** Address space under RLIMIT_AS that no map may take: heaps and threads need it. */
 export const RUNTIME_BYTES: number = 1024 * 1024 * 1024;
@@ -15,7 +15,7 @@ export type ProcFiles = { readonly limits: string; readonly status: string; read
 /** Returns the size of the largest map that this process can make now. */
 export function mappableBytes({ limits, status, maps }: ProcFiles = readProcFiles()): number {
   const limitBytes = Number(/^Max address space +(\d+)/m.exec(limits)?.[1] ?? Infinity);
-  const usedBytes = 1024 * Number(/^VmSize:\s+(\d+) kB/m.exec(status)?.[1] ?? 0);
+  const usedBytes = statusBytes('VmSize', status) ?? 0;
   return Math.max(0, Math.min(limitBytes - usedBytes - RUNTIME_BYTES, largestGapBytes(maps)));
 }
 
@@ -32,13 +32,9 @@ function largestGapBytes(maps: string): number {
 }
 
 function readProcFiles(): ProcFiles {
-  return { limits: readProc('limits'), status: readProc('status'), maps: readProc('maps') };
-}
-
-function readProc(name: string): string {
-  try {
-    return readFileSync(`/proc/self/${name}`, 'latin1');
-  } catch {
-    return '';
-  }
+  return {
+    limits: readProcSelf('limits'),
+    status: readProcSelf('status'),
+    maps: readProcSelf('maps'),
+  };
 }

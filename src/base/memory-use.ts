@@ -1,21 +1,15 @@
 /** Measures the memory that this process and this thread use. */
 
-import { readFileSync } from 'node:fs';
 import type { MetricSample } from '../../include/metrics.ts';
 import { ballastBytes } from './ballast.ts';
+import { statusBytes } from './proc-self.ts';
 
 /**
  * Returns the process's resident memory without mapped files, which the kernel can drop. Outside
  * Linux, it includes them.
  */
 export function anonymousBytes(): number {
-  try {
-    const size = /^RssAnon:\s+(\d+) kB/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
-    if (size !== undefined) return Number(size) * 1_024;
-  } catch {
-    // There is no /proc.
-  }
-  return process.memoryUsage.rss();
+  return statusBytes('RssAnon') ?? process.memoryUsage.rss();
 }
 
 /**

@@ -3,10 +3,11 @@
  * node's, because counting ten thousand open files is slow.
  */
 
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import type { MetricFamily } from '../../../include/metrics.ts';
 import type { Clock } from '../../base/clock.ts';
 import { counter, gauge } from '../../base/metrics.ts';
+import { readProcSelf, statusBytes } from '../../base/proc-self.ts';
 
 /** Returns this process's metrics. Linux-only metrics are omitted on other systems. */
 export function processFamilies(clock: Pick<Clock, 'wallMs'>): MetricFamily[] {
@@ -24,7 +25,7 @@ export function processFamilies(clock: Pick<Clock, 'wallMs'>): MetricFamily[] {
       clock.wallMs() / 1_000 - process.uptime(),
     ),
   ];
-  const virtualBytes = readVirtualBytes();
+  const virtualBytes = statusBytes('VmSize');
   if (virtualBytes !== undefined) {
     families.push(gauge('process_virtual_memory_bytes', 'Virtual memory in bytes.', virtualBytes));
   }
@@ -49,20 +50,7 @@ function countOpenFiles(): number | undefined {
   }
 }
 
-function readVirtualBytes(): number | undefined {
-  try {
-    const size = /^VmSize:\s+(\d+) kB/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
-    return size === undefined ? undefined : Number(size) * 1_024;
-  } catch {
-    return undefined;
-  }
-}
-
 function readFileLimit(): number | undefined {
-  try {
-    const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
-    return limit === undefined ? undefined : Number(limit);
-  } catch {
-    return undefined;
-  }
+  const limit = /^Max open files +(\d+)/m.exec(readProcSelf('limits'))?.[1];
+  return limit === undefined ? undefined : Number(limit);
 }

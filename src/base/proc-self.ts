@@ -1,0 +1,21 @@
+/** Reads what Linux reports about this process. */
+
+import { readFileSync } from 'node:fs';
+
+/** Returns the contents of a file in /proc/self; empty if it cannot be read. */
+export function readProcSelf(name: 'limits' | 'status' | 'maps'): string {
+  try {
+    return readFileSync(`/proc/self/${name}`, 'latin1');
+  } catch {
+    return '';
+  }
+}
+
+/** Returns a size from the status file in bytes, or undefined if the file lacks it. */
+export function statusBytes(
+  field: 'VmSize' | 'RssAnon',
+  status: string = readProcSelf('status'),
+): number | undefined {
+  const size = new RegExp(`^${field}:\\s+(\\d+) kB`, 'm').exec(status)?.[1];
+  return size === undefined ? undefined : Number(size) * 1_024;
+}
