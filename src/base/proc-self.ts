@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 
 /** Returns the contents of a file in /proc/self; empty if it cannot be read. */
-export function readProcSelf(name: 'limits' | 'status' | 'maps'): string {
+export function readProcSelf(name: 'cmdline' | 'environ' | 'limits' | 'maps' | 'status'): string {
   try {
     return readFileSync(`/proc/self/${name}`, 'latin1');
   } catch {

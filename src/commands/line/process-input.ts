@@ -4,8 +4,8 @@
  * etcdctl. Any other argument, such as a password or a path, must be UTF-8.
  */
 
-import { readFileSync } from 'node:fs';
 import { bytesToText } from '../../base/byte-text.ts';
+import { readProcSelf } from '../../base/proc-self.ts';
 import { findEncodingFault, SAVE_AS_UTF8 } from '../../base/user-text.ts';
 import { argumentsBeforeDashes, commandArguments, type ParsedArguments } from './arguments.ts';
 import { rejectArguments } from './errors.ts';
@@ -76,10 +76,6 @@ export function checkLine(line: string, what: string, isTyped: boolean): void {
 
 /** Reads a list of NUL-terminated strings. It is empty on a system without /proc. */
 function readProcList(name: 'cmdline' | 'environ'): Buffer[] {
-  try {
-    const words = readFileSync(`/proc/self/${name}`, 'latin1').split('\0').slice(0, -1);
-    return words.map((word) => Buffer.from(word, 'latin1'));
-  } catch {
-    return [];
-  }
+  const words = readProcSelf(name).split('\0').slice(0, -1);
+  return words.map((word) => Buffer.from(word, 'latin1'));
 }
