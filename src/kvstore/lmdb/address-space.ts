@@ -1,7 +1,7 @@
 /**
  * Sizes LMDB's memory map to the address space that the process has.
  *
- * lmdb-js 3.5.6 crashes with SIGSEGV when mmap fails, whether it opens a file or enlarges the map
+ * lmdb-js 3.5 crashes with SIGSEGV when mmap fails, whether it opens a file or enlarges the map
  * during a transaction, so both are checked beforehand.
  */
 

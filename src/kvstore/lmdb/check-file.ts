@@ -1,5 +1,5 @@
 /**
- * Validates an LMDB file before LMDB opens it. lmdb-js 3.5.6 crashes when it opens a corrupt file,
+ * Validates an LMDB file before LMDB opens it. lmdb-js 3.5 crashes when it opens a corrupt file,
  * and the operator needs an error message instead. This detects files that are not stores, are
  * truncated, or are not writable. crash-loop-marker.ts handles corruption inside the trees.
  *
