@@ -36,7 +36,9 @@ export function requestRelease(): void {
  */
 export async function releaseOnRequest(free?: () => void): Promise<never> {
   for (let seen = Atomics.load(turn, 0); ; seen += 1) {
-    await Atomics.waitAsync(turn, 0, seen).value;
+    // A wake-up may belong to the previous turn. Counting it would put this thread ahead of the
+    // counter, and then no wait would ever block again.
+    while (Atomics.load(turn, 0) === seen) await Atomics.waitAsync(turn, 0, seen).value;
     if (seen % TURN_COUNT !== threadId % TURN_COUNT) continue;
     free?.();
     dropSpareMemory();

@@ -1,6 +1,7 @@
 /** What a thread does when a release is requested. */
 
 import { getHeapSpaceStatistics } from 'node:v8';
+import { getEnvironmentData } from 'node:worker_threads';
 import t from 'tap';
 import { releaseOnRequest, requestRelease, TURN_COUNT } from '../../src/base/release-memory.ts';
 import { SlabPool } from '../../src/kvstore/map/slab-pool.ts';
@@ -31,6 +32,16 @@ t.test('a release shrinks the young generation', async (t) => {
   // A request may find another collection in progress.
   await until(() => release().then(() => youngBytes() < grownBytes));
   t.ok(youngBytes() < grownBytes);
+});
+
+t.test('a wake-up without a new turn releases nothing', async (t) => {
+  const turn = getEnvironmentData('kvorum: turn to release memory');
+  const before = releaseCount;
+  for (let count = 0; count < TURN_COUNT; count += 1) {
+    await until(() => Atomics.notify(turn, 0) === 1);
+  }
+  await release();
+  t.equal(releaseCount, before + 1);
 });
 
 t.test('a release empties the pools, which then fill again', async (t) => {
