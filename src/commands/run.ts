@@ -38,6 +38,8 @@ const ETCDCTL_COMMANDS = ['etcdctl', 'etcdutl'];
 
 /** Runs the command line of this process and sets its exit code. */
 export async function runProcess(): Promise<void> {
+  // Without a listener, Node.js would open its debugger, which asks for no login.
+  process.on('SIGUSR1', () => {});
   endOnUnhandledSignals();
   process.stdout.on('error', (error: Error) => {
     if (codeOf(error) === 'EPIPE') process.exit(EXIT_BROKEN_PIPE);
