@@ -8,6 +8,7 @@ export const RELEASES = {
   '0.2': { commit: '9309ca0144392af55b5c0796bf474f66c640d955', protocolVersion: 5 },
   '0.3': { commit: '99b3d9a816d74c791026d32389bdae493d78ab21', protocolVersion: 6 },
   '0.4': { commit: '182bf9a7f2c9608f61fd3a6c4cfd41cc5745c3d5', protocolVersion: 7 },
+  '0.5': { commit: '3a260de54e8160c6bea49fc583565aa62ede02ff', protocolVersion: 8 },
 } as const;
 
 /** The name of an earlier release. */

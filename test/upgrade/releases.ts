@@ -4,7 +4,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { RELEASES, type ReleaseName } from '../released/releases.ts';
+import { RELEASES, type ReleaseName, releasesSince } from '../released/releases.ts';
 import { needsAll, type SkipOptions } from '../requirements.ts';
 import { bundleProgram } from '../runner/bundle.ts';
 
@@ -46,6 +46,7 @@ export async function unpackRelease(name: ReleaseName): Promise<Unpacked> {
   symlinkSync(join(ROOT, 'build'), join(directory, 'build'));
 
   const paths = ['src', 'include', 'proto', 'package.json', 'test/commands/fake-terminal.ts'];
+  if (releasesSince('0.5').includes(name)) paths.push('test/wait.ts');
   const options = { cwd: ROOT, maxBuffer: 64 * 1024 * 1024 };
   const input = execFileSync('git', ['archive', RELEASES[name].commit, ...paths], options);
   execFileSync('tar', ['-x', '-C', directory], { input });
