@@ -85,7 +85,7 @@ function openingGroupVisitor(replay: Replay, firstIndex: LogIndex): RecordVisito
       if (firstIndex !== replay.lastIndex + 1) {
         return `a segment starts at index ${firstIndex}, but the log ends at ${replay.lastIndex}`;
       }
-      // A node that had read only a tail without a marker did not know the latest one.
+      // Releases up to 0.5 wrote 0 here if they had read only a tail without a marker.
       if (meta.index === 0) return undefined;
       if (replay.isTail) return replayCompactionMarker(replay, meta);
       if (meta.index === replay.base.index && meta.term === replay.base.term) return undefined;

@@ -99,6 +99,8 @@ export class Wal {
   #segmentBytes: number;
   readonly #segments: Segment[];
   readonly #spans: Spans;
+  /** The index after which the recovered log starts. */
+  readonly #startIndex: LogIndex;
   #file: FileId;
   #salt: number;
   #offset: number;
@@ -136,6 +138,7 @@ export class Wal {
     this.#segmentBytes = options.segmentBytes ?? WAL_SEGMENT_BYTES;
     this.#segments = end.segments;
     this.#spans = end.spans;
+    this.#startIndex = snapshot.index;
     this.#file = end.file;
     this.#salt = end.salt;
     this.#offset = end.offset;
@@ -360,7 +363,10 @@ export class Wal {
     const endRecordBytes = WAL_BLOCK_BYTES;
     const fits =
       this.#offset + groupBytes(group.payloadBytes) + endRecordBytes <= this.#segmentBytes;
-    if (fits) this.#write(group, flags);
+    // A new segment repeats the latest marker, which may precede the tail that recovery has read.
+    // The marker that openWal adds therefore goes into the current segment, even if that is full.
+    const isMarkerPending = this.#written.base.index < this.#startIndex;
+    if (fits || isMarkerPending) this.#write(group, flags);
     else this.#rollOver(group, flags);
   }
 

@@ -10,10 +10,15 @@ import {
   WAL_EXTEND_BYTES,
 } from '../../../include/node.ts';
 import type { Disk } from '../../../src/node/disk/disk.ts';
+import { createSegmentSync } from '../../../src/node/wal/create-segment.ts';
+import { GROUP_HEADER_BYTES } from '../../../src/node/wal/group-header.ts';
+import { decodeRecords } from '../../../src/node/wal/records.ts';
 import type { WalOptions } from '../../../src/node/wal/wal.ts';
 import type { FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
+import { examine, OWNER } from './built-log.ts';
 import {
   createDisk,
+  DIRECTORY,
   entries,
   faultOf,
   hardState,
@@ -188,19 +193,42 @@ t.test('the tail starts at a change of the members within it', async (t) => {
   t.strictSame(show(recovered.entries), show(written.slice(37)));
 });
 
-t.test('a segment that begins after a tail without a marker is not corrupt', async (t) => {
+/** A log of one segment, whose only marker precedes any short tail. */
+function withEarlyMarker(): FaultDisk {
   const disk = createDisk();
   const { wal } = openLog(disk);
-  for (const entry of entries(1, 40)) {
+  for (const entry of entries(1, LAST)) {
     wal.append(hardState(1), [entry], true);
     if (entry.index === 5) wal.markCompacted(meta(5));
     disk.finishAll();
   }
   disk.crashProcess();
-  // The tail starts after the marker, and its first write begins a new segment.
+  return disk;
+}
+
+t.test('a segment that begins after a tail without a marker repeats the true one', async (t) => {
+  const disk = withEarlyMarker();
   const tail = openLog(disk, { ...SMALL, applied: meta(38), readBytesMin: 400 * 1024 });
+  tail.wal.append(hardState(1), entries(LAST + 1, 1), true);
   disk.finishAll();
   disk.crashProcess();
-  t.equal(disk.paths().length, 2);
-  t.strictSame(show(openLog(disk).recovered.entries), show(tail.recovered.entries));
+  const { bytes, groups } = examine(disk, disk.paths()[1]!);
+  const markers: number[] = [];
+  decodeRecords(bytes.subarray(groups[0]!.offset + GROUP_HEADER_BYTES, groups[0]!.end), {
+    entry: () => undefined,
+    marker: (_kind, { index }) => void markers.push(index),
+  });
+  t.ok(tail.recovered.snapshot.index > 5, 'the tail starts after the first marker');
+  t.strictSame(markers, [tail.recovered.snapshot.index]);
+  t.strictSame(openLog(disk).recovered.snapshot, tail.recovered.snapshot);
+});
+
+t.test('the opening marker of index 0 that release 0.5 may write is not corrupt', async (t) => {
+  const disk = withEarlyMarker();
+  const { nextGroup: firstGroup } = examine(disk, disk.paths()[0]!);
+  const head = { ...OWNER, salt: 1, sequence: 2, firstIndex: LAST + 1, firstGroup };
+  const state = { hardState: hardState(1), base: meta(0, 0), lastIndex: LAST };
+  createSegmentSync(disk.disk, DIRECTORY, head, state);
+  disk.crashProcess();
+  t.strictSame(show(openLog(disk).recovered.entries), show(entries(1, LAST).slice(5)));
 });
