@@ -232,6 +232,8 @@ export type GatewayConfig = {
   readonly hasUi: boolean;
   /** Whether etcd's v2 API is served. */
   readonly hasV2: boolean;
+  /** etcd's `--strict-reconfig-check`. Default: true. */
+  readonly checksReconfiguration?: boolean;
   /** The etcd version that is reported to clients. */
   readonly release: EtcdRelease;
   /** If true, a port that cannot be opened is logged and does not stop the start. */

@@ -31,7 +31,7 @@ export type InProcess = {
 export async function startInProcess(
   t: Test,
   limits: Pick<GatewayOptions, 'connectionsMax' | 'hasV2' | 'release' | 'bcryptCost' | 'secret'> &
-    Partial<Pick<GatewayOptions, 'clock'>> = {},
+    Partial<Pick<GatewayOptions, 'clock' | 'checksReconfiguration'>> = {},
   nodeOptions: Partial<NodeOptions> = {},
 ): Promise<InProcess> {
   const stateVersionMemory = createStateVersionMemory();

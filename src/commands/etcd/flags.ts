@@ -171,6 +171,11 @@ const GENERAL: [string, EtcdFlag][] = [
   ...flags('boolean', 'used', [
     ['enable-grpc-gateway', 'true', 'Also serve the v3 API as JSON over HTTP'],
     ['enable-v2', 'false', "Serve etcd's v2 API on the client ports"],
+    [
+      'strict-reconfig-check',
+      'true',
+      'Count a new voter that has not started as a voter that is down',
+    ],
     ['enable-log-rotation', 'false', 'Rotate the log file when it reaches its maximum size'],
     ['experimental-initial-corrupt-check', 'false', 'Enable the feature gate InitialCorruptCheck'],
     [
@@ -318,7 +323,6 @@ const IGNORED: [string, EtcdFlag][] = [
   }),
   ...flagGroup('boolean', 'ignored', 'in kvorum this is either always on or not needed', {
     'initial-election-tick-advance': 'true',
-    'strict-reconfig-check': 'true',
     'pre-vote': 'true',
     'experimental-enable-lease-checkpoint': 'true',
     'experimental-enable-lease-checkpoint-persist': 'true',

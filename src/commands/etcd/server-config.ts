@@ -115,6 +115,7 @@ function readEtcdTuning(given: GivenFlags, settings: ServerSettings): ServerTuni
     gateway: {
       ...gateway,
       hasV2: parseBoolean(option('enable-v2')),
+      checksReconfiguration: parseBoolean(option('strict-reconfig-check')),
       access: { ...gateway.access, hasJson: parseBoolean(option('enable-grpc-gateway')) },
     },
   };

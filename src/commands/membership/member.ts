@@ -7,6 +7,7 @@ import {
   LEADER_PRIORITY_MAX,
   type Placement,
 } from '../../../include/placement.ts';
+import { KvorumError } from '../../../include/rpc.ts';
 import { parseMemberUrl } from '../../base/member-urls.ts';
 import {
   hasPlacement,
@@ -19,6 +20,7 @@ import {
 } from '../../base/placement.ts';
 import { parseCount } from '../../base/quantities.ts';
 import { parseReplicaName, REPLICAS_MAX } from '../../base/replica-names.ts';
+import { checkReconfiguration } from '../../client/operations/strict-reconfiguration.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import {
   commandArguments,
@@ -139,7 +141,8 @@ const addCommand = defineCommand({
       ...portGiven(clientPort),
       ...readPlacementFlags(argv),
     };
-    const { client, print } = await openChange(context, argv);
+    const { client, check, print } = await openChange(context, argv);
+    await check({ add: member });
     const reply = await client.addMember(member, { force });
     const [name = ''] = args;
     print(
@@ -157,8 +160,9 @@ const promoteCommand = defineCommand({
   examples: ['kvorum member promote 3'],
   run: async (argv, context) => {
     const given = onlyId(argv);
-    const { client, print } = await openChange(context, argv);
+    const { client, check, print } = await openChange(context, argv);
     const id = await findNodeId(client, given);
+    await check({ promote: id });
     const reply = await client.promoteMember(id, { force: argv.force ?? false });
     print(reply, [{ id, became: 'promoted in' }]);
   },
@@ -171,8 +175,9 @@ const removeCommand = defineCommand({
   examples: ['kvorum member remove 2'],
   run: async (argv, context) => {
     const given = onlyId(argv);
-    const { client, print } = await openChange(context, argv);
+    const { client, check, print } = await openChange(context, argv);
     const id = await findNodeId(client, given);
+    await check({ remove: id });
     const reply = await client.removeMember(id, { force: argv.force ?? false });
     print(reply, [{ id, became: 'removed from' }]);
   },
@@ -299,7 +304,7 @@ function readPlacementFlags(
   return placementOf({ zone, leaderPriority });
 }
 
-/** Returns the client for a change, and the function that prints the change's result. */
+/** Returns the client for a change, etcdctl's check of it, and the printer of its result. */
 async function openChange(context: CommandContext, argv: Readonly<Record<string, unknown>>) {
   const { client, printer, scheme } = await openInvocation(context, argv, 'memberChange');
   const print = (reply: ChangedMembersReply, changes: readonly MemberChanged[]): void => {
@@ -308,7 +313,13 @@ async function openChange(context: CommandContext, argv: Readonly<Record<string,
     const warnings = zoneWarnings(reply.members.filter(({ goal }) => goal === MemberGoal.Voter));
     if (warnings.length > 0) context.terminal.writeError(formatWarnings(warnings));
   };
-  return { client, print };
+  const check = async (change: MemberChange): Promise<void> => {
+    if (!context.isEtcdctl || argv.force === true) return;
+    const { members } = await client.members({ serializable: true });
+    const rejection = checkReconfiguration(change, members, await client.status());
+    if (rejection !== undefined) throw new KvorumError(rejection);
+  };
+  return { client, check, print };
 }
 
 function readScale(args: readonly string[], url: string | undefined): Scale {

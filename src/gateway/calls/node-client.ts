@@ -41,6 +41,8 @@ export type NodeClientOptions = MemberClientOptions & {
   readonly clusterId: bigint;
   readonly nodeId: NodeId;
   readonly advertised?: Advertised | undefined;
+  /** Whether etcd's API applies etcd's checks to membership changes. Default: true. */
+  readonly checksReconfiguration?: boolean | undefined;
   /** Shared memory in which the node signals state changes. Responses are not cached if omitted. */
   readonly stateVersion?: StateVersionMemory | undefined;
 };
@@ -52,6 +54,7 @@ export class NodeClient extends MemberClient {
   /** The node's etcd member ID. */
   readonly memberId: bigint;
   readonly advertised: Advertised | undefined;
+  readonly checksReconfiguration: boolean;
   /** The scheme shown for peers that have no URL: `https` if this member uses peer TLS. */
   readonly peerScheme: string;
   readonly clientScheme: string;
@@ -74,6 +77,7 @@ export class NodeClient extends MemberClient {
     if (this.notices) this.router.attachNotices(this.endpoint, this.notices);
     this.memberId = memberIdOf(clusterId, nodeId);
     this.advertised = options.advertised;
+    this.checksReconfiguration = options.checksReconfiguration ?? true;
     this.memory = memoryBudget(this.limits);
     this.scheduler = new Scheduler({
       clock: this.clock,

@@ -11,7 +11,14 @@ import { memberIdOf } from '../calls/member-id.ts';
 import type { NodeClient } from '../calls/node-client.ts';
 import { type Caller, GATEWAY_CALLER } from '../calls/principal.ts';
 import { checkRoot } from '../v3/check-root.ts';
-import { changeMembers, KNOWN_MEMBERS, membersOf, peerAddressOf, rosterOf } from '../v3/cluster.ts';
+import {
+  changeAsEtcd,
+  changeMembers,
+  KNOWN_MEMBERS,
+  membersOf,
+  peerAddressOf,
+  rosterOf,
+} from '../v3/cluster.ts';
 import { MessageError, translate } from './messages.ts';
 
 const rethrowUrlExists = translate(ErrorCode.PeerUrlExists, 409, 'membership: peerURL exists');
@@ -45,7 +52,7 @@ export async function getLeader(node: NodeClient): Promise<Json> {
 /** Adds a member and returns it. */
 export async function addMember(node: NodeClient, caller: Caller, body: string): Promise<Json> {
   const add = peerAddressIn(body);
-  const reply = await changeMembers(node, caller, { add }).catch(rethrowUrlExists);
+  const reply = await changeAsEtcd(node, caller, { add }).catch(rethrowUrlExists);
   const id = memberIdOf(node.clusterId, reply.added[0] ?? -1);
   const member = membersOf(node, reply).find((each) => each.ID === id);
   if (member === undefined) throw new MessageError(500, 'Internal Server Error');
@@ -68,7 +75,7 @@ export async function updateMember(
 /** Removes a member permanently. */
 export async function removeMember(node: NodeClient, caller: Caller, name: string): Promise<void> {
   await checkRoot(node, caller);
-  await changeMembers(node, caller, { remove: await find(node, name) });
+  await changeAsEtcd(node, caller, { remove: await find(node, name) });
 }
 
 function report(node: NodeClient): Promise<MembersReport> {

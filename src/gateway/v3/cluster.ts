@@ -2,10 +2,12 @@
  * etcd's Cluster service: lists and changes the membership.
  *
  * A new voter is a learner until it has caught up. etcd has no such phase, and its clients expect
- * the role that they requested, so this API reports only permanent learners as learners.
+ * the role that they requested, so this API reports only permanent learners as learners. It also
+ * judges changes by that list (strict-reconfiguration.ts).
  */
 
 import type { MemberChange } from '../../../include/client.ts';
+import { GATEWAY_TIMEOUT_MS } from '../../../include/gateway.ts';
 import {
   MemberGoal,
   type MemberRecord,
@@ -23,7 +25,8 @@ import {
 } from '../../../include/rpc.ts';
 import { hasCode } from '../../base/errors.ts';
 import { parseMemberUrl, shownUrls, urlsOf } from '../../base/member-urls.ts';
-import { changeRequest } from '../../client/operations/members.ts';
+import { changeRequest, membersOf as nativeMembersOf } from '../../client/operations/members.ts';
+import { checkReconfiguration } from '../../client/operations/strict-reconfiguration.ts';
 import { ClusterService, type Member } from '../../etcd/schema/cluster.ts';
 import { memberIdOf } from '../calls/member-id.ts';
 import type { Methods } from '../calls/methods.ts';
@@ -49,16 +52,15 @@ export function addCluster(methods: Methods, node: NodeClient): void {
     return responseOf(await node.request({ type: FrameType.MemberList, body }, call));
   });
   methods.unaryAsync(ClusterService.MemberAdd, async ({ peerURLs, isLearner }, call) => {
-    const reply = await changeMembers(node, call, {
-      add: { ...peerAddressOf(peerURLs), isLearner },
-    });
+    const add = { ...peerAddressOf(peerURLs), isLearner };
+    const reply = await changeAsEtcd(node, call, { add });
     const { header, members } = responseOf(reply);
     const id = memberIdOf(node.clusterId, reply.added[0] ?? NO_NODE);
     return { header, member: members.find((each) => each.ID === id), members };
   });
   methods.unaryAsync(ClusterService.MemberRemove, async ({ ID: id }, call) => {
     await checkRoot(node, senderOf(call));
-    const removal = changeMembers(node, call, { remove: await nodeIdOf(node, id) });
+    const removal = changeAsEtcd(node, call, { remove: await nodeIdOf(node, id) });
     return responseOf(await removal.catch((error: unknown) => rejectRemoval(node, id, error)));
   });
   methods.unaryAsync(ClusterService.MemberUpdate, async ({ ID: id, peerURLs }, call) => {
@@ -68,7 +70,7 @@ export function addCluster(methods: Methods, node: NodeClient): void {
   });
   methods.unaryAsync(ClusterService.MemberPromote, async ({ ID: id }, call) => {
     await checkRoot(node, senderOf(call));
-    return responseOf(await changeMembers(node, call, { promote: await nodeIdOf(node, id) }));
+    return responseOf(await changeAsEtcd(node, call, { promote: await nodeIdOf(node, id) }));
   });
 }
 
@@ -114,6 +116,20 @@ export function changeMembers(node: NodeClient, caller: Caller, ...changes: Memb
   const body = changeRequest(changes, {});
   // The change continues even if the client disconnects.
   return node.request({ type: FrameType.MemberChange, body }, senderOf(caller));
+}
+
+/** Requests a membership change, unless etcd would reject it. */
+export async function changeAsEtcd(node: NodeClient, caller: Caller, change: MemberChange) {
+  if (node.checksReconfiguration) {
+    const { configuration } = await node.request(KNOWN_MEMBERS, GATEWAY_CALLER);
+    const status = await node.requestLocal({ type: FrameType.Status }, GATEWAY_TIMEOUT_MS);
+    const rejection = checkReconfiguration(change, nativeMembersOf(configuration), status);
+    if (rejection !== undefined) {
+      await checkRoot(node, senderOf(caller));
+      throw new KvorumError(rejection);
+    }
+  }
+  return changeMembers(node, caller, change);
 }
 
 /** Returns the members in etcd's format, sorted by ID. */

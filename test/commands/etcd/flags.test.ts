@@ -29,7 +29,6 @@ const IGNORED = [
   'snapshot-catchup-entries',
   'socket-reuse-address',
   'socket-reuse-port',
-  'strict-reconfig-check',
   'v2-deprecation',
   'wal-dir',
 ];

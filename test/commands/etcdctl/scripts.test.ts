@@ -105,6 +105,8 @@ t.test('against a node', async (t) => {
     t.match((await ctl('member list', V2)).out, `${idOf(2)}[unstarted]: peerURLs=${peer}\n`);
     t.notMatch((await ctl('member list')).out, /true\n/, 'a future voter is shown as a voter');
     t.match((await run('member list')).out, /true\n$/, "but not by kvorum's own command");
+    const second = await ctl('member add o --peer-urls http://127.0.0.1:9');
+    t.match(second, { exitCode: 1, err: /not enough started members/ }, 'and counts as one');
     const removed = await ctl(`member remove ${idOf(2)}`, V2);
     t.equal(removed.out, `Removed member ${idOf(2)} from cluster\n`);
   });
