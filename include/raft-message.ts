@@ -22,7 +22,7 @@ export type CoreMessage = Omit<Message, 'index' | 'hint'> & {
   readonly hashFromIndex: LogIndex;
   /** Accepting AppendReply: the last index at which the sender's log matches the leader's. */
   readonly matchIndex: LogIndex;
-  /** Accepting AppendReply: the index before the sender's first in-memory entry. */
+  /** Accepting AppendReply: the index after which the sender can compare its entries. */
   readonly startIndex: LogIndex;
   /** Rejecting AppendReply: the `logIndex` of the rejected Append. */
   readonly rejectedIndex: LogIndex;

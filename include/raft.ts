@@ -233,6 +233,16 @@ export type ReadGrant = {
 export type SnapshotWanted = { readonly to: NodeId };
 
 /**
+ * A follower needs compacted entries that the caller's disk still holds, according to setDiskStart.
+ * The caller must read them and call entriesRead.
+ */
+export type EntriesWanted = {
+  readonly to: NodeId;
+  readonly firstIndex: LogIndex;
+  readonly lastIndex: LogIndex;
+};
+
+/**
  * The work that the caller must do next. Order matters only where stated:
  * 1. Send `messages`. This may happen immediately, in parallel with the disk write.
  * 2. Write `hardState` and `entries` to the log. If the first entry's index is not above the log's
@@ -271,6 +281,7 @@ export type Ready<M = Message> = {
   /** Ids passed to readIndex that failed (leadership lost, or no leader). Retry these reads. */
   readonly readsRefused: readonly number[];
   readonly snapshotsWanted: readonly SnapshotWanted[];
+  readonly entriesWanted: readonly EntriesWanted[];
   /** Transitions since the last Ready, for logs and waiting clients; usually empty. */
   readonly events: readonly RaftEvent[];
 };

@@ -67,6 +67,7 @@ export class LogTrim {
       bytesMax: Math.min(bytesMax, logKeptBytesMax),
       catchUpBytesMax: logKeptBytesMax,
     };
+    core.setDiskStart(options.raft, this.walStartIndex);
   }
 
   /**
@@ -87,7 +88,7 @@ export class LogTrim {
     this.#trimToTail(indexMax);
     this.#trimToBarrier(indexMax);
     this.#trimWal();
-    raft.diskStartIndex = this.walStartIndex;
+    core.setDiskStart(raft, this.walStartIndex);
   }
 
   /** The index after which entries may be read from the WAL. */

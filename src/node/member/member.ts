@@ -55,7 +55,7 @@ import { logRaftEvent } from './event-log.ts';
 import type { MemberLoop, MemberOptions } from './options.ts';
 import { RequestLatency } from './request-latency.ts';
 import { Ticker } from './ticker.ts';
-import { readForFollowers } from './wal-reader.ts';
+import { readForFollower } from './wal-reader.ts';
 import { createWritePath, type WritePath } from './write-path.ts';
 
 /** A running member. Only the code that connects its parts takes all of it; see MemberLoop. */
@@ -333,7 +333,6 @@ export class Member implements MemberLoop {
       this.#isPumpScheduled = false;
       announceIfIdle(this.raft);
       this.#processAllReady();
-      readForFollowers(this, this.background.logTrim);
       // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();
       if (!this.isInstalling) {
@@ -434,6 +433,8 @@ export class Member implements MemberLoop {
     for (const grant of ready.reads) this.reads.grant(grant);
     for (const round of ready.readsRefused) this.#rejectRound(round);
     for (const wanted of ready.snapshotsWanted) this.#sendSnapshot(wanted.to);
+    for (const wanted of ready.entriesWanted)
+      readForFollower(this, this.background.logTrim, wanted);
     for (const event of ready.events) {
       if (event.kind === 'leader' && event.leader !== NO_NODE) this.metrics.leaderChanges += 1;
       cluster.priority.handleRaftEvent(event);

@@ -1,6 +1,7 @@
 /**
  * Compacts the in-memory log (thesis 5.1). Only entries that are applied, committed and on disk are
- * dropped. A member that needs a dropped entry receives a snapshot. The caller compacts the WAL.
+ * dropped. A member that needs a dropped entry receives it from the caller's disk, or a snapshot.
+ * The caller compacts the WAL.
  */
 
 import type { LogIndex } from '../../../include/node.ts';
@@ -47,8 +48,18 @@ export function compactTo(raft: Raft, limits: CompactionLimits, indexMax: LogInd
   if (index > log.startIndex) drop(raft, index);
 }
 
+/**
+ * Reports that the caller can read the entries after `index` from its disk, also once they have
+ * been compacted. The core then lists such entries in Ready.entriesWanted, in place of a snapshot.
+ * Call it before the first compaction, and whenever the disk gives entries up.
+ */
+export function setDiskStart(raft: Raft, index: LogIndex): void {
+  raft.diskStartIndex = index;
+}
+
 function drop(raft: Raft, index: LogIndex): void {
-  dropUpTo(raft.log, index);
+  // A follower that ends where the disk starts is compared by its last entry.
+  dropUpTo(raft.log, index, raft.diskStartIndex - 1);
   compactConfigurations(raft.configurations, index);
 }
 

@@ -1,13 +1,13 @@
 /**
  * Verifies that entries with the same index and term have the same content on leader and follower.
- * Raft assumes this (thesis 3.5, Log Matching), but disk or memory corruption or a forged message
- * can violate it, and each member would then keep applying its own version.
+ * Raft assumes this (thesis 3.5, Log Matching), but corruption, a forged message or a rolled-back
+ * majority that uses a term again can violate it. Each member would then apply its own version.
  *
- * The in-memory log keeps a running sum of entry hashes, so the sum over any range costs one
- * subtraction. An Append carries the sum from an index that both sides hold up to the index before
- * its own entries. The follower's acknowledgement reports where its in-memory log starts. Every
- * Append thus compares everything that both sides have in memory, and nothing is stored on disk:
- * the range starts again after a restart, a compaction or a snapshot.
+ * The log keeps a running sum of entry hashes, so the sum over any range costs one subtraction. An
+ * Append carries the sum from an index that both sides know up to the index before its own entries.
+ * The follower's acknowledgement reports where its sums start. The sums cover every entry that an
+ * Append can carry, also one that is read from the disk. They are not stored: the range starts
+ * again after a restart or a snapshot.
  *
  * A follower that finds a mismatch stops acknowledging, because the leader would count it for
  * entries that it does not hold. The majority decides which side is wrong. While most voters agree
@@ -16,11 +16,12 @@
  */
 
 import type { CoreMessage, Entry, LogIndex, MutableMessage } from '../../../include/node.ts';
-import { MessageType } from '../../../include/node.ts';
+import { MessageType, ProgressState } from '../../../include/node.ts';
 import {
   entryAt,
   hashOf,
   isSameContent,
+  knownTermAt,
   type Log,
   lastIndexOf,
   sumBetween,
@@ -38,10 +39,23 @@ const NO_SUM = 0;
 
 /** On a leader: adds to an Append the hash sum of the earlier entries that both logs hold. */
 export function addHashSum(log: Log, progress: Progress, append: MutableMessage): void {
-  const from = Math.max(log.startIndex, progress.heldFrom);
+  // A follower ignores a range that starts before its sums, so the first guess is a short one.
+  const guess = Math.min(log.startIndex, append.logIndex - 1);
+  const from = Math.max(log.firstSumIndex, progress.sumsFrom ?? guess);
   if (from >= append.logIndex || log.checksum === undefined) return;
   append.hashFromIndex = from;
   append.context = sumBetween(log, from, append.logIndex) + 1;
+}
+
+/** On a leader: records where the sums of a follower start, which has acknowledged an Append. */
+export function recordSumsStart(log: Log, progress: Progress, reply: CoreMessage): void {
+  const { startIndex, matchIndex } = reply;
+  // The follower could not compare the probe, and in an idle cluster no other Append may follow.
+  const wasIgnored = startIndex > Math.max(log.firstSumIndex, progress.sumsFrom ?? log.startIndex);
+  if (wasIgnored && startIndex < matchIndex && progress.state === ProgressState.Probe) {
+    progress.isAppendOwed = true;
+  }
+  progress.sumsFrom = startIndex;
 }
 
 /**
@@ -53,8 +67,8 @@ export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
   const { log } = raft;
   const { logIndex: index, hashFromIndex: from, context, entries } = message;
   const isComparable =
-    context !== NO_SUM && log.checksum !== undefined && from >= log.startIndex && from < index;
-  if (isComparable && index <= lastIndexOf(log) && termAt(log, index) === message.logTerm) {
+    context !== NO_SUM && log.checksum !== undefined && from >= log.firstSumIndex && from < index;
+  if (isComparable && index <= lastIndexOf(log) && knownTermAt(log, index) === message.logTerm) {
     const own = sumBetween(log, from, index);
     const isSame = own === context - 1;
     // After a mismatch, keep rejecting until a comparison covers all locally committed entries.
@@ -111,6 +125,6 @@ function reportMismatch(
   hash: number,
   otherHash: number,
 ): void {
-  const term = termAt(raft.log, index);
+  const term = knownTermAt(raft.log, index);
   raft.outbox.events.push({ kind: 'log-differs', from, index, term, hash, otherHash });
 }

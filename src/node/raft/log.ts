@@ -14,7 +14,7 @@
  * takes amortized constant time per entry.
  *
  * Each index has a running sum of the entry hashes up to it. Only the difference between two sums
- * is meaningful (log-comparison.ts).
+ * is meaningful (log-comparison.ts). The sums outlast their entries while the disk still has those.
  */
 
 import type { Entry, LogIndex, RaftOptions, SnapshotMeta, Term } from '../../../include/node.ts';
@@ -44,6 +44,10 @@ export type Log = {
   /** Per slot: startSum plus the hashes of all entries up to that slot, modulo 2^32. */
   sums: number[];
   startSum: number;
+  /** The lowest index whose sum is known. At most startIndex. */
+  firstSumIndex: LogIndex;
+  /** The sums from firstSumIndex to before startIndex, each at its index modulo the length. */
+  droppedSums: Uint32Array;
   /** See RaftOptions. */
   readonly checksum: RaftOptions['checksum'];
   /** The slot of the entry at startIndex + 1. */
@@ -85,6 +89,8 @@ export function createLog(
     entries: entries.slice(),
     sums: [],
     startSum: 0,
+    firstSumIndex: snapshot.index,
+    droppedSums: new Uint32Array(0),
     checksum,
     head: 0,
     commitIndex: isCovered ? commitIndex : snapshot.index,
@@ -148,7 +154,7 @@ export function hashOf({ checksum }: Log, { index, term, type, data }: Entry): n
   return checksum(data, seed >>> 0);
 }
 
-/** Returns the sum of the entry hashes in (from, to], modulo 2^32. The range must be in memory. */
+/** Returns the sum of the entry hashes in (from, to], modulo 2^32. Both sums must be known. */
 export function sumBetween(log: Log, from: LogIndex, to: LogIndex): number {
   return (sumAt(log, to) - sumAt(log, from)) >>> 0;
 }
@@ -159,13 +165,9 @@ export function isSameContent(one: Entry, other: Entry): boolean {
 }
 
 function sumAt(log: Log, index: LogIndex): number {
-  assert(
-    index >= log.startIndex,
-    "the checksum's index has not been compacted",
-    index,
-    log.startIndex,
-  );
+  assert(index >= log.firstSumIndex, 'the sum has been kept', index, log.firstSumIndex);
   assert(index <= lastIndexOf(log), "the checksum's index is in the log", index, lastIndexOf(log));
+  if (index < log.startIndex) return log.droppedSums[index % log.droppedSums.length]!;
   return index === log.startIndex ? log.startSum : log.sums[log.head + index - log.startIndex - 1]!;
 }
 
@@ -248,8 +250,12 @@ export function commitTo(log: Log, index: LogIndex): void {
   if (index > log.commitIndex) log.commitIndex = index;
 }
 
-/** Drops the entries up to `index` from memory; its index and term become the log's start. */
-export function dropUpTo(log: Log, index: LogIndex): void {
+/**
+ * Drops the entries up to `index` from memory; its index and term become the log's start.
+ *
+ * @param sumsFrom the sums from this index on are kept
+ */
+export function dropUpTo(log: Log, index: LogIndex, sumsFrom: LogIndex = index): void {
   assert(
     index > log.startIndex,
     'a compaction advances the start of the log',
@@ -257,6 +263,7 @@ export function dropUpTo(log: Log, index: LogIndex): void {
     log.startIndex,
   );
   assert(index <= log.commitIndex, 'only committed entries are compacted', index, log.commitIndex);
+  keepSums(log, Math.max(log.firstSumIndex, Math.min(sumsFrom, index)), index);
   const newHead = log.head + index - log.startIndex;
   log.startTerm = log.entries[newHead - 1]!.term;
   log.startSum = log.sums[newHead - 1]!;
@@ -277,6 +284,17 @@ export function dropUpTo(log: Log, index: LogIndex): void {
   log.head = 0;
 }
 
+/** Makes droppedSums hold the sums from `from` to before `end`. */
+function keepSums(log: Log, from: LogIndex, end: LogIndex): void {
+  const fits = end - from <= log.droppedSums.length;
+  const sums = fits ? log.droppedSums : new Uint32Array(2 ** Math.ceil(Math.log2(end - from)));
+  for (let index = fits ? Math.max(from, log.startIndex) : from; index < end; index += 1) {
+    sums[index % sums.length] = sumAt(log, index);
+  }
+  log.droppedSums = sums;
+  log.firstSumIndex = from;
+}
+
 /** Resets the log to start after a snapshot, which must be ahead of the commit index. */
 export function restoreLog(log: Log, snapshot: SnapshotMeta): void {
   assert(
@@ -291,6 +309,7 @@ export function restoreLog(log: Log, snapshot: SnapshotMeta): void {
   log.entries = [];
   log.sums = [];
   log.startSum = 0;
+  log.firstSumIndex = snapshot.index;
   log.head = 0;
   log.commitIndex = snapshot.index;
   // This holds even if the store was ahead after a restart, because the snapshot replaces it.

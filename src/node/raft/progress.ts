@@ -55,8 +55,8 @@ export type Progress = {
   promisedUntilMs: number;
   /** Entries after this index are retained while it catches up from a snapshot; or NOT_RETAINED. */
   keptFrom: LogIndex;
-  /** The start index of the member's in-memory log, as it last reported (log-comparison.ts). */
-  heldFrom: LogIndex;
+  /** Where the member's hash sums start, if it has reported that (log-comparison.ts). */
+  sumsFrom: LogIndex | undefined;
   /** The member reported that its entries differ in content from the leader's. */
   differs: boolean;
   readonly inflights: Inflights;
@@ -87,7 +87,7 @@ export function createProgress(
     readEcho: 0,
     promisedUntilMs: 0,
     keptFrom: NOT_RETAINED,
-    heldFrom: 0,
+    sumsFrom: undefined,
     differs: false,
     inflights: createInflights(inflightMessagesMax, inflightBytesMax),
   };
@@ -106,7 +106,7 @@ export function resetProgress(progress: Progress, lastIndex: LogIndex): void {
   progress.readEcho = 0;
   progress.promisedUntilMs = 0;
   progress.keptFrom = NOT_RETAINED;
-  progress.heldFrom = 0;
+  progress.sumsFrom = undefined;
   progress.differs = false;
   clearInflights(progress.inflights);
 }

@@ -15,11 +15,12 @@
  *   on a connection   peerLost(raft, id), reportMessagesDropped(raft, id), once electSoon(raft)
  *   on a handshake    setDirectoryClaim(raft, id, claim), raiseFloor(raft, index, term), withdraw
  *   after a snapshot  snapshotSent(raft, to, ok, index)
+ *   after a read      entriesRead(raft, to, entries)
  *   then, once per event-loop iteration:
  *     while (hasReady(raft)) process ready(raft)       see Ready for the steps and their order
  *   after a sync      persisted(raft, writeNumber)
  *   on a new store    resetApplied(raft, meta)
- *   periodically      compactTo(raft, limits, durable)
+ *   periodically      compactTo(raft, limits, durable), setDiskStart(raft, index)
  *
  * One Ready batches many inputs: the proposals, reads and acknowledgements of one event-loop
  * iteration are sent in as few messages as possible.
@@ -34,7 +35,7 @@
  */
 
 export { awaitPeers, setCampaignDisabled } from './abstain.ts';
-export { type CompactionLimits, compact, compactTo } from './compact.ts';
+export { type CompactionLimits, compact, compactTo, setDiskStart } from './compact.ts';
 export { withdraw } from './data-loss.ts';
 export { setDirectoryClaim } from './directory-claim.ts';
 export { raiseFloor } from './floor.ts';
@@ -51,6 +52,7 @@ export { propose } from './propose.ts';
 export { readIndex } from './read-index.ts';
 export { setTime } from './read-lease.ts';
 export { hasReady, persisted, ready, resetApplied } from './ready.ts';
+export { entriesRead } from './replicate.ts';
 export type { Raft } from './state.ts';
 export { createRaft, isSelfAdmitted } from './state.ts';
 export {

@@ -33,6 +33,7 @@ const IDLE: CoreReady = Object.freeze({
   reads: NONE,
   readsRefused: NONE,
   snapshotsWanted: NONE,
+  entriesWanted: NONE,
   events: NONE,
 });
 
@@ -70,6 +71,7 @@ export function ready(raft: Raft): CoreReady {
     reads: take(outbox, 'reads'),
     readsRefused: take(outbox, 'readsRefused'),
     snapshotsWanted: take(outbox, 'snapshotsWanted'),
+    entriesWanted: take(outbox, 'entriesWanted'),
     events: take(outbox, 'events'),
   };
   outbox.snapshot = undefined;
@@ -117,6 +119,7 @@ function hasOutput(raft: Raft): boolean {
     outbox.readsRefused.length > 0 ||
     outbox.events.length > 0 ||
     outbox.snapshotsWanted.length > 0 ||
+    outbox.entriesWanted.length > 0 ||
     outbox.snapshot !== undefined
   );
 }

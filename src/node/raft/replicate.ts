@@ -5,8 +5,8 @@
  * flushAppends sends the entries in memory, once per Ready. It batches all since the previous Ready
  * into as few Appends per peer as the limits allow.
  *
- * Entries that have left memory may still be on the caller's disk. The core lists the peer in
- * `diskReadsWanted`, and the caller passes the entries to sendFromDisk. They are all committed, so
+ * Entries that have left memory may still be on the caller's disk. The core lists them in
+ * Ready.entriesWanted, and the caller passes them to entriesRead. They are all committed, so
  * a read that ends late or twice does no harm.
  *
  * Limits: appendBytesMax per Append, and the window of inflights.ts per peer.
@@ -122,9 +122,9 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
 
 /** Returns whether an Append from the disk can bring a peer its next entry. */
 function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): boolean {
-  // An empty member gets a snapshot, instead of all writes that were ever made. So does one whose
-  // entries differ, because the snapshot replaces them.
-  return !differs && next > Math.max(diskStartIndex, firstKnownIndex(log), 1);
+  // A member gets a snapshot if its entries differ, or if not even its last one can be compared:
+  // it might continue another log. That includes an empty member, which is spared all past writes.
+  return !differs && next > Math.max(diskStartIndex, firstKnownIndex(log), log.firstSumIndex + 1);
 }
 
 /**
@@ -144,19 +144,22 @@ function requestOlder(raft: Raft, progress: Progress): void {
     if (progress.isAppendOwed) sendAppend(raft, progress, NO_ENTRIES);
     if (progress.isReadingDisk || isFull(progress.inflights)) return;
     progress.isReadingDisk = true;
-    raft.diskReadsWanted.push(progress);
+    const { id: to, next: firstIndex } = progress;
+    raft.outbox.entriesWanted.push({ to, firstIndex, lastIndex: raft.log.startIndex });
   }
 }
 
 /**
- * Ends a read that `diskReadsWanted` asked for, and sends what flow control allows.
+ * Ends a read that Ready.entriesWanted asked for, and sends what flow control allows.
  *
- * @param entries consecutive and committed. If there are none, because the disk lacks them, the
- *   caller must have raised `diskStartIndex`
+ * @param entries the wanted entries, or the first of them. If the disk lacks them, call setDiskStart
+ *   and then pass none
  */
-export function sendFromDisk(raft: Raft, progress: Progress, entries: readonly Entry[]): void {
+export function entriesRead(raft: Raft, to: NodeId, entries: readonly Entry[]): void {
+  const progress = raft.progress.get(to);
+  if (progress === undefined) return;
   progress.isReadingDisk = false;
-  if (raft.role !== Role.Leader || raft.progress.get(progress.id) !== progress) return;
+  if (raft.role !== Role.Leader) return;
   raft.areAppendsDue = true;
   if (progress.state !== ProgressState.Replicate || !isOnDisk(raft, progress)) return;
   if (entries[0]?.index !== progress.next) return;

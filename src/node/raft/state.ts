@@ -10,6 +10,7 @@ import type {
   Configuration,
   CoreMessage,
   DirectoryClaim,
+  EntriesWanted,
   LogIndex,
   NodeId,
   RaftEvent,
@@ -86,6 +87,7 @@ export type Outbox = {
   reads: ReadGrant[];
   readsRefused: number[];
   snapshotsWanted: SnapshotWanted[];
+  entriesWanted: EntriesWanted[];
   events: RaftEvent[];
 };
 
@@ -163,8 +165,6 @@ export type Raft = {
 
   /** The caller can read the entries after this index from its disk (replicate.ts). */
   diskStartIndex: LogIndex;
-  /** On a leader: the peers for which the caller must do so. The caller empties the list. */
-  readonly diskReadsWanted: Progress[];
 
   readonly reads: Reads;
   readonly lease: ReadLease;
@@ -221,7 +221,6 @@ export function createRaft(options: RaftOptions): Raft {
     transferTarget: NO_NODE,
     transferElapsedTicks: 0,
     diskStartIndex: Number.POSITIVE_INFINITY,
-    diskReadsWanted: [],
     reads: createReads(settings),
     lease: createLease(readLease),
     outbox: createOutbox(),
@@ -364,6 +363,7 @@ function createOutbox(): Outbox {
     reads: [],
     readsRefused: [],
     snapshotsWanted: [],
+    entriesWanted: [],
     events: [],
   };
 }

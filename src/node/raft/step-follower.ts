@@ -147,7 +147,7 @@ function acknowledge(raft: Raft, index: LogIndex): void {
   assert(index <= lastIndexOf(raft.log), 'an acknowledged entry is in the log', index);
   const reply = createMessage(raft, MessageType.AppendReply, raft.leader);
   reply.matchIndex = index;
-  reply.startIndex = raft.log.startIndex;
+  reply.startIndex = raft.log.firstSumIndex;
   send(raft, reply);
 }
 

@@ -10,7 +10,7 @@ import { assert } from '../../base/assert.ts';
 import { advanceCommit } from './commit.ts';
 import { freeInflights } from './inflights.ts';
 import { firstKnownIndex, lastIndexOf, lastIndexWithin } from './log.ts';
-import { CONTEXT_LOG_MISMATCH } from './log-comparison.ts';
+import { CONTEXT_LOG_MISMATCH, recordSumsStart } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
 import {
@@ -56,7 +56,7 @@ export function stepLeader(raft: Raft, message: CoreMessage): void {
 function handleAcknowledgement(raft: Raft, progress: Progress, message: CoreMessage): void {
   const index = message.matchIndex;
   if (index > lastIndexOf(raft.log)) return;
-  progress.heldFrom = message.startIndex;
+  recordSumsStart(raft.log, progress, message);
   progress.differs = false;
   const hasAdvanced = advanceMatch(progress, index);
   if (progress.match >= raft.log.commitIndex) progress.keptFrom = NOT_RETAINED;

@@ -1,10 +1,10 @@
 /** A leader replicates entries that have left its memory, and still knows their terms. */
 
+import { crc32 } from 'node:zlib';
 import t from 'tap';
 import { EntryType, MessageType, Role } from '../../../include/node.ts';
 import { emptyMessage } from '../../../src/base/raft-message.ts';
 import * as core from '../../../src/node/raft/raft.ts';
-import { sendFromDisk } from '../../../src/node/raft/replicate.ts';
 import { Position, positionOf } from '../../../src/node/standing/positions.ts';
 import { DEFAULT_SETTINGS } from '../../../src/sim/interaction/cluster.ts';
 
@@ -16,25 +16,35 @@ const ENTRIES = Array.from({ length: 100 }, (_, slot) => ({
   data: Buffer.alloc(0),
 }));
 
-/** The sole voter in term 3, with learner 2. Entries up to 90 are only on its disk. */
-function leader() {
+const CONFIGURATION = { voters: [1], outgoing: [], learners: [2] };
+
+/** A member that has started with these entries, and has applied them. */
+function start(id, entries) {
   const { randomOf, ...settings } = DEFAULT_SETTINGS;
-  const raft = core.createRaft({
+  const { index: applied } = entries.at(-1);
+  const index = entries[0].index - 1;
+  return core.createRaft({
     ...settings,
-    id: 1,
-    snapshot: { index: 0, term: 0, configuration: { voters: [1], outgoing: [], learners: [2] } },
-    hardState: { term: 2, vote: 1, commit: 100 },
-    entries: ENTRIES,
-    applied: 100,
-    randomBelow: randomOf(1),
+    checksum: crc32,
+    id,
+    snapshot: { index, term: ENTRIES[index - 1]?.term ?? 0, configuration: CONFIGURATION },
+    hardState: { term: 2, vote: 1, commit: applied },
+    entries,
+    applied,
+    randomBelow: randomOf(id),
   });
+}
+
+/** The sole voter in term 3, with learner 2. Entries up to 90 are only on its disk. */
+function leader(entries = ENTRIES, compactions = [90]) {
+  const raft = start(1, entries);
   while (raft.role !== Role.Leader || core.hasReady(raft)) {
     if (raft.role !== Role.Leader) core.tick(raft);
     const { writeNumber } = core.ready(raft);
     if (writeNumber > 0) core.persisted(raft, writeNumber);
   }
-  core.compact(raft, 90);
-  raft.diskStartIndex = 0;
+  core.setDiskStart(raft, entries[0].index - 1);
+  for (const index of compactions) core.compact(raft, index);
   return raft;
 }
 
@@ -49,25 +59,94 @@ const show = ({ messages }) =>
 t.test("one rejection skips a former leader's uncommitted entries", async (t) => {
   const raft = leader();
   const rejection = { reject: true, rejectedIndex: 100, rejectHint: 80, logTerm: 1 };
-  t.strictSame(show(reply(raft, rejection)), ['10/1 +0']);
-  t.equal(raft.diskReadsWanted.length, 0, 'a probe reads nothing');
+  const probe = reply(raft, rejection);
+  t.strictSame(show(probe), ['10/1 +0']);
+  t.strictSame(probe.entriesWanted, [], 'a probe reads nothing');
 
-  reply(raft, { matchIndex: 10 });
-  const [progress] = raft.diskReadsWanted.splice(0);
-  sendFromDisk(raft, progress, ENTRIES.slice(20, 90));
-  t.strictSame(show(core.ready(raft)), [], 'a read from another index is dropped');
-  t.strictSame(raft.diskReadsWanted.splice(0), [progress], 'and made again');
-  sendFromDisk(raft, progress, ENTRIES.slice(10, 90));
+  const wanted = [{ to: 2, firstIndex: 11, lastIndex: 90 }];
+  t.strictSame(reply(raft, { matchIndex: 10 }).entriesWanted, wanted);
+  core.entriesRead(raft, 2, ENTRIES.slice(20, 90));
+  const next = core.ready(raft);
+  t.strictSame(show(next), [], 'a read from another index is dropped');
+  t.strictSame(next.entriesWanted, wanted, 'and made again');
+  core.entriesRead(raft, 2, ENTRIES.slice(10, 90));
   t.strictSame(show(core.ready(raft)), ['10/1 +47', '57/2 +33', '90/2 +11'], '1,000 bytes each');
 });
 
 t.test('a member that is empty, or lacks more than the disk has, gets a snapshot', async (t) => {
   for (const rejectHint of [0, 4]) {
     const raft = leader();
-    raft.diskStartIndex = rejectHint === 0 ? 0 : 5;
+    core.setDiskStart(raft, rejectHint === 0 ? 0 : 5);
     const output = reply(raft, { reject: true, rejectedIndex: 100, rejectHint, logTerm: 1 });
     t.strictSame(output.snapshotsWanted, [{ to: 2 }]);
   }
+});
+
+/** Lets the two talk until they are idle. Returns whether the leader wants a snapshot sent. */
+function catchUp(raft, follower) {
+  let wantsSnapshot = false;
+  core.reportMessagesDropped(raft, 2);
+  while (core.hasReady(raft) || core.hasReady(follower)) {
+    for (const [from, to] of [
+      [raft, follower],
+      [follower, raft],
+    ]) {
+      const output = core.ready(from);
+      if (output.mustSync) core.persisted(from, output.writeNumber);
+      for (const message of [...output.messages, ...output.messagesAfterSync])
+        core.step(to, message);
+      for (const { firstIndex, lastIndex } of output.entriesWanted)
+        core.entriesRead(from, 2, ENTRIES.slice(firstIndex - 1, lastIndex));
+      wantsSnapshot ||= output.snapshotsWanted.length > 0;
+    }
+  }
+  return wantsSnapshot;
+}
+
+/** The entries from `first` to `last`, of which one has other content. */
+const forked = (first, last, differing) =>
+  ENTRIES.slice(first - 1, last).map((entry) =>
+    entry.index === differing ? { ...entry, data: Buffer.from('other') } : entry,
+  );
+
+// The follower's first and last entry, and the one that differs.
+for (const [first, last, differing] of [
+  [1, 50, 50],
+  [1, 50, 1],
+  [41, 50, 41],
+  [50, 50, 50],
+  [1, 90, 90],
+  [93, 95, 93],
+]) {
+  t.test(`a follower with entries ${first} to ${last} finds ${differing} to differ`, async (t) => {
+    const compactions = [3, 4, 20, 21, 70, 90];
+    const follower = start(2, forked(first, last, differing));
+    core.setDiskStart(follower, first - 1);
+    core.compact(follower, last);
+    catchUp(leader(ENTRIES, compactions), follower);
+    t.ok(follower.isContradicted);
+    if (last < 90) t.equal(core.lastIndex(follower), last, 'it takes no entry from the disk');
+
+    const same = start(2, forked(first, last));
+    t.notOk(catchUp(leader(ENTRIES, compactions), same), 'an equal log needs no snapshot');
+    t.strictSame([same.isContradicted, core.commitIndex(same)], [false, 101]);
+  });
+}
+
+t.test('a follower gets a snapshot if the leader has no entry to compare with it', async (t) => {
+  t.ok(catchUp(leader(ENTRIES.slice(50)), start(2, forked(1, 50, 50))));
+});
+
+t.test('hashes are kept for the entries on the disk, and for no others', async (t) => {
+  const raft = leader(ENTRIES, []);
+  for (let index = 10; index <= 90; index += 1) {
+    core.setDiskStart(raft, index - 7);
+    core.compact(raft, index);
+  }
+  t.equal(raft.log.droppedSums.length, 8);
+  const follower = start(2, forked(1, 83));
+  t.notOk(catchUp(raft, follower));
+  t.strictSame([follower.isContradicted, core.commitIndex(follower)], [false, 101]);
 });
 
 t.test("a sole voter's rollback shows in an entry that has left memory", async (t) => {
