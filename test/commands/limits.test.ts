@@ -12,6 +12,7 @@ import { freePorts } from '../free-ports.ts';
 import { addUser, enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
 import { nextPoll, until } from '../wait.ts';
 import { type Outcome, type RunningCommand, startCommand } from './fake-terminal.ts';
+import { startOneNode } from './one-node.ts';
 
 t.setTimeout(300_000);
 
@@ -276,4 +277,108 @@ t.test('a bulk write whose end state fits a full quota frees space first', async
   for (const prefix of ['fit/imported/', 'fit/restored/', 'fit/to/']) {
     t.strictSame(await valuesOf(prefix), KEYS.map(growing), prefix);
   }
+});
+
+t.test('a bulk command waits for a rate limit at each of its requests', async (t) => {
+  const prefixes = ['each/imported/', 'each/restored/', 'each/to/'];
+  const { id } = await root.grantLease(600);
+  await root.put('each/from/a', 'new', { lease: id });
+  await root.put('each/restored/a', 'new');
+  const revision = await backUp();
+  for (const prefix of prefixes) {
+    await root.put(`${prefix}a`, 'old');
+    // At a full quota, the command reads the keys to find out whether its writes add any.
+    await root.setQuota(prefix, { hardKeys: 1 });
+  }
+  const restore = `backup restore-prefix ${target} --prefix each/restored/ --revision ${revision}`;
+  const levels = { bytesPerSecond: 1 };
+  const refill = async (): Promise<void> => {
+    for (const prefix of prefixes) await root.setRateLimit({ prefix }, levels);
+    await root.setRateLimit({ user: 'app' }, levels);
+  };
+  await refill();
+  const commands = [
+    start('ops', 'import', '{"key":"each/imported/a","value":"new"}'),
+    start('ops', restore),
+    start('ops', mirror('ops', 'each/from/', 'each/to/')),
+    start('app', 'export --prefix each/from/'),
+  ];
+  const isDone = commands.map(() => false);
+  for (const [at, { ended }] of commands.entries()) {
+    void ended.then(() => isDone.fill(true, at, at + 1));
+  }
+  const mirrored = root.watch('each/to/a', { startRevision: revision + 4 });
+  void mirrored[Symbol.asyncIterator]().next().then(commands[2]!.interrupt);
+  // Each round admits one request, and ends once the next has been rejected and sent again.
+  const counts = () => Promise.all([...prefixes, 'app'].map(exceededCount));
+  while (isDone.includes(false)) {
+    const before = await counts();
+    const isOver = (count: number, at: number): boolean => isDone[at] || count >= before[at]! + 2;
+    await until(async () => (await counts()).every(isOver), { pause: nextPoll });
+    await refill();
+  }
+  await mirrored.close();
+  for (const prefix of prefixes) await root.deleteRateLimit({ prefix });
+  await root.deleteRateLimit({ user: 'app' });
+  t.match(await Promise.all(commands.map(({ ended }) => ended)), [
+    { exitCode: 0 },
+    { exitCode: 0 },
+    { exitCode: 130, err: /^(?!.*source)/s },
+    { exitCode: 0, out: '"ttl":600' },
+  ]);
+  for (const prefix of prefixes) t.equal(`${(await read(prefix))[0]?.value}`, 'new', prefix);
+});
+
+t.test('bulk commands adapt to low limits on transactions', async (t) => {
+  const [port] = await freePorts(1);
+  const small = await createCluster(t, { size: 1, attributes: { 0: `client=${port}` } });
+  const node = await small.start(0, ['--max-txn-ops=13', '--max-request-bytes=4KiB']);
+  await node.logged('gateway started');
+  const [from, to] = [await startOneNode(t), small.client()];
+  const startOnSmall = (line: string, input = ''): RunningCommand => {
+    const command = startCommand(line.split(' '), { KVORUM_ENDPOINTS: node.endpoint });
+    command.input.end(input);
+    return command;
+  };
+  const valuesOf = async (prefix: string) =>
+    (await to.range(prefix, { prefix: true })).kvs.map(({ value }) => `${value}`);
+  const puts = (prefix: string, count: number) => ({
+    then: KEYS.slice(0, count).map((key) => ({ put: prefix + key, value: 'v' })),
+  });
+  /** The first keys exceed the operations of a transaction, and the last ones its bytes. */
+  const contentOf = (key: string): string => (key < '180' ? 'v' : 'v'.repeat(1_500));
+
+  await from.client.txn(puts('nested/', 30));
+  await from.client.delete('nested/', { prefix: true });
+  const migration = await from.run(`migrate --to 127.0.0.1:${port} --until-equal`);
+  t.match(migration, { exitCode: 0 }, 'migrate');
+
+  const tooLarge = `${records('none/')}\n{"key":"none/z","value":"${'v'.repeat(5_000)}"}`;
+  t.match(await startOnSmall('import', tooLarge).ended, { err: /line 201: .*too large/ });
+  t.strictSame(await valuesOf('none/'), [], 'nothing is written if one pair cannot be');
+  const imported = await startOnSmall('import', records('imported/', contentOf)).ended;
+  t.match(imported, { exitCode: 0, err: 'imported 200 keys' });
+  t.strictSame(await valuesOf('imported/'), KEYS.map(contentOf), 'import');
+
+  await putAll('low/', contentOf);
+  const restore = `backup restore-prefix ${target} --prefix low/ --revision ${await backUp()}`;
+  t.match(await startOnSmall(restore).ended, { exitCode: 0 });
+  t.strictSame(await valuesOf('low/'), KEYS.map(contentOf), 'restore-prefix');
+
+  await Promise.all(KEYS.map((key) => from.client.put(`m/copied/${key}`, contentOf(key))));
+  const mirroring = from.start(`make-mirror --prefix m/ ${node.endpoint}`);
+  const mirrored = (prefix: string, count: number) =>
+    Promise.race([
+      mirroring.ended.then(({ err }) => Promise.reject(new Error(err))),
+      until(async () => (await valuesOf(prefix)).length === count, { pause: nextPoll }),
+    ]);
+  await mirrored('m/copied/', KEYS.length);
+  await from.client.txn(puts('m/split/', 40));
+  await from.client.txn(puts('m/whole/', 13));
+  await mirrored('m/whole/', 13);
+  t.equal((await valuesOf('m/split/')).length, 40);
+  const { kvs } = await to.range('m/whole/', { prefix: true });
+  t.equal(new Set(kvs.map((kv) => kv.modRevision)).size, 1, 'a revision that fits stays whole');
+  mirroring.interrupt();
+  await mirroring.ended;
 });

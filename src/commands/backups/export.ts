@@ -4,6 +4,7 @@ import type { Client } from '../../../include/client.ts';
 import type { KeyValue } from '../../../include/kvstore.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { COUNT_FORM, parseCount } from '../../base/quantities.ts';
+import { outwaitRateLimit } from '../../client/operations/retry.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, openInvocation } from '../line/context.ts';
@@ -13,6 +14,10 @@ import { warnOfNoMatch } from '../line/unknown-names.ts';
 import { KEYS, Progress, ProgressLine } from '../terminal/progress-line.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
 import { type RecordLease, writeRecord } from './transfer/pair-record.ts';
+import { patientPages } from './transfer/patient-pages.ts';
+
+/** Maximum lease lookups in flight. Under a rate limit, more would only be rejected. */
+const LOOKUPS_MAX = 256;
 
 const DETAILS = `\
 Writes one JSON object per key to stdout, such as {"key":"a","value":"10"}. Bytes that are not \
@@ -52,16 +57,24 @@ async function exportPairs(
   const fetchLeases = async (pairs: readonly KeyValue[]): Promise<void> => {
     const ids = new Set(pairs.map(({ lease }) => lease));
     const unknown = [...ids].filter((id) => id !== 0n && !leases.has(id));
-    const found = await Promise.all(unknown.map((id) => fetchLease(client, id)));
-    for (const [slot, id] of unknown.entries()) leases.set(id, found[slot]);
+    const lookUp = async (id: bigint): Promise<void> => {
+      leases.set(id, await outwaitRateLimit(client, signal, () => fetchLease(client, id)));
+    };
+    while (unknown.length > 0) await Promise.all(unknown.splice(0, LOOKUPS_MAX).map(lookUp));
   };
 
   const line = new ProgressLine(terminal);
   const progress = new Progress(line);
-  const total = line.isTty ? await countPairs(client, prefix, revision) : undefined;
+  const total = line.isTty
+    ? await outwaitRateLimit(client, signal, () => countPairs(client, prefix, revision))
+    : undefined;
   let count = 0;
   let shown = total?.revision ?? revision;
-  for await (const page of client.pages(prefix, { prefix: true, revision: shown })) {
+  for await (const page of patientPages(client, prefix, {
+    prefix: true,
+    revision: shown,
+    signal,
+  })) {
     shown = page.revision;
     await fetchLeases(page.kvs);
     if (isTtyStream(terminal.output)) line.clear();

@@ -9,7 +9,7 @@
 import type { InferredOptionTypes } from 'yargs';
 import type { Client, OperatorClient } from '../../../include/client.ts';
 import { ErrorCode, KvorumError } from '../../../include/errors.ts';
-import { REQUEST_BYTES_MAX, TXN_OPS_MAX } from '../../../include/kvstore.ts';
+import { REQUEST_BYTES_MAX } from '../../../include/kvstore.ts';
 import { formatByteSize } from '../../base/byte-size.ts';
 import { hasCode } from '../../base/errors.ts';
 import { encodingNamed } from '../../base/user-text.ts';
@@ -32,7 +32,14 @@ import {
 } from './transfer/import-reader.ts';
 import type { PairRecord, RecordLease } from './transfer/pair-record.ts';
 import { Rereadable } from './transfer/rereadable.ts';
-import { BATCH_BYTES, keyName, WriteBatch } from './transfer/write-batch.ts';
+import {
+  type BatchLimits,
+  batchLimits,
+  keyName,
+  operationsOf,
+  type Write,
+  WriteBatch,
+} from './transfer/write-batch.ts';
 
 const IMPORT_FLAGS = {
   'dry-run': {
@@ -165,8 +172,8 @@ async function importPairs(job: ImportJob, client: OperatorClient): Promise<void
   };
   try {
     const { largest } = await checkInput(job, true);
-    if (largest !== undefined && sizeOf(largest) > BATCH_BYTES) await checkSize(client, largest);
-    await checkEndState(client, pairs());
+    await checkEndState(client, pairs(), signal);
+    if (largest !== undefined) await checkSize(client, largest, signal);
     await freeingSpace(write, free);
   } finally {
     const { writtenCount, batchCount } = importer;
@@ -203,15 +210,25 @@ async function writePairs(
 }
 
 /** Tests a pair against the cluster's request limit, in a transaction branch that never runs. */
-async function checkSize(client: Client, { key, value, line }: ImportedPair): Promise<void> {
-  await client.txn({ otherwise: [{ put: key, value }] }).catch((error: unknown) => {
-    throw explainFailure(error, linesText(line, line));
+async function checkSize(
+  client: Client,
+  { key, value, line }: ImportedPair,
+  signal: AbortSignal,
+): Promise<void> {
+  const trial = () => client.txn({ otherwise: [{ put: key, value }] });
+  await outwaitRateLimit(client, signal, trial).catch((error: unknown) => {
+    // The writes report every other error.
+    if (hasCode(error, ErrorCode.RequestTooLarge))
+      throw explainFailure(error, linesText(line, line));
   });
 }
 
 function sizeOf(pair: PairRecord | undefined): number {
   return pair === undefined ? 0 : pair.key.length + pair.value.length;
 }
+
+/** A write, and its line in the input. */
+type LineWrite = Write & { readonly line: number };
 
 /** A transaction in flight. */
 type PendingTxn = { readonly keys: ReadonlySet<string>; readonly ended: Promise<void> };
@@ -224,11 +241,10 @@ class Importer {
   readonly #signal: AbortSignal;
   readonly #inFlight: Set<PendingTxn> = new Set();
   readonly #leases: Map<bigint, Promise<void>> = new Map();
-  #batch: WriteBatch = newBatch();
+  readonly #limits: BatchLimits = batchLimits();
+  #batch: WriteBatch<LineWrite> = new WriteBatch(this.#limits);
   /** Lease grants that the current batch must wait for. */
   #granted: Promise<void>[] = [];
-  #firstLine = 0;
-  #lastLine = 0;
   #failure: unknown;
 
   constructor(client: Client, signal: AbortSignal) {
@@ -238,14 +254,13 @@ class Importer {
 
   /** Adds a pair to the current batch. May reject with the failure of an earlier batch. */
   async add({ key, value, lease }: PairRecord, lineNumber: number): Promise<void> {
-    const sizeBytes = key.length + value.length;
-    if (!this.#batch.fits([{ key, sizeBytes }])) await this.#send();
+    const operation = { put: key, value, lease: lease?.id ?? 0n };
+    const write = { key, sizeBytes: key.length + value.length, operation, line: lineNumber };
+    if (!this.#batch.fits([write])) await this.#send();
     const name = keyName(key);
     while ([...this.#inFlight].some(({ keys }) => keys.has(name))) await this.#awaitOne();
-    if (this.#batch.count === 0) this.#firstLine = lineNumber;
-    this.#lastLine = lineNumber;
     if (lease !== undefined) this.#granted.push(this.#ensureLease(lease, lineNumber));
-    this.#batch.add(key, sizeBytes, { put: key, value, lease: lease?.id ?? 0n });
+    this.#batch.add(write);
   }
 
   /** Sends the last batch and waits for all transactions. */
@@ -264,21 +279,22 @@ class Importer {
     const batch = this.#batch;
     if (batch.count === 0) return;
     const granted = this.#granted;
-    const place = linesText(this.#firstLine, this.#lastLine);
-    this.#batch = newBatch();
+    this.#batch = new WriteBatch(this.#limits);
     this.#granted = [];
     while (this.#inFlight.size >= BATCHES_MAX) await this.#awaitOne();
+    let place = '';
+    const commit = async (writes: readonly LineWrite[]): Promise<void> => {
+      place = linesText(writes[0]!.line, writes.at(-1)!.line);
+      const then = operationsOf(writes);
+      await outwaitRateLimit(this.#client, this.#signal, () => this.#client.txn({ then }));
+      this.writtenCount += writes.length;
+      this.batchCount += 1;
+    };
     const ended = Promise.all(granted)
-      .then(() => outwaitRateLimit(this.#client, this.#signal, () => batch.write(this.#client)))
-      .then(
-        () => {
-          this.writtenCount += batch.count;
-          this.batchCount += 1;
-        },
-        (error: unknown) => {
-          this.#failure ??= explainFailure(error, place);
-        },
-      );
+      .then(() => batch.write(commit))
+      .catch((error: unknown) => {
+        this.#failure ??= explainFailure(error, place);
+      });
     const pending = { keys: batch.keys, ended };
     this.#inFlight.add(pending);
     void ended.then(() => this.#inFlight.delete(pending));
@@ -306,10 +322,6 @@ class Importer {
     }
     return granted;
   }
-}
-
-function newBatch(): WriteBatch {
-  return new WriteBatch({ operationsMax: TXN_OPS_MAX, bytesMax: BATCH_BYTES });
 }
 
 function linesText(first: number, last: number): string {

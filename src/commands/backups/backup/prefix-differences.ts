@@ -6,6 +6,7 @@ import { KvorumError } from '../../../../include/rpc.ts';
 import { keyAfter } from '../../../base/key-prefix.ts';
 import { outwaitRateLimit } from '../../../client/operations/retry.ts';
 import { rangeRequest } from '../../../client/requests/key-requests.ts';
+import { patientPages } from '../transfer/patient-pages.ts';
 
 /** Leases whose existence is remembered. */
 const LEASES_CACHED_MAX = 100_000;
@@ -45,7 +46,7 @@ export async function* findDifferences(
   };
   for await (const [saved, live] of pairUp(
     savedPairs(store, prefix),
-    livePages(client, prefix, signal),
+    patientPages(client, prefix, { prefix: true, signal }),
   )) {
     if (live !== undefined && onlyMissing) continue;
     if (live && saved?.value.equals(live.value) && saved.lease === live.lease) continue;
@@ -79,19 +80,6 @@ async function* pairUp(
     }
   }
   for (; saved !== undefined; saved = all.next().value) yield [saved, undefined];
-}
-
-/** Waits for a rate limit even at the first page, because the restore is already in progress. */
-async function* livePages(
-  client: Client,
-  prefix: Buffer,
-  signal: AbortSignal,
-): AsyncIterable<Page> {
-  const { first, rest } = await outwaitRateLimit(client, signal, async () => {
-    const rest = client.pages(prefix, { prefix: true, signal })[Symbol.asyncIterator]();
-    return { first: await rest.next(), rest };
-  });
-  for (let page = first; page.done !== true; page = await rest.next()) yield page.value;
 }
 
 function* savedPairs(store: Store, prefix: Buffer): Generator<KeyValue, undefined> {

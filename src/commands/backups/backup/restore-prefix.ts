@@ -12,6 +12,7 @@ import { planRestore } from '../../../backup/restore/plan.ts';
 import { withRestoredStore } from '../../../backup/restore/restore.ts';
 import { unlessAborted } from '../../../base/abort.ts';
 import { textToBytes } from '../../../base/byte-text.ts';
+import { outwaitRateLimit } from '../../../client/operations/retry.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { rejectArguments } from '../../line/errors.ts';
 import { warnOfNoMatch } from '../../line/unknown-names.ts';
@@ -36,7 +37,9 @@ export async function restorePrefix(context: CommandContext, argv: ArgumentsCame
   await withBackup(context, argv, async ({ reader, readerFor, line, signal }) => {
     const { id, goal } = readSelection(argv);
     // Fail before the download if the cluster cannot be reached or read.
-    const probe = client.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true });
+    const probe = outwaitRateLimit(client, signal, () =>
+      client.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true }),
+    );
     const wasEmpty = (await unlessAborted(signal, probe)).kvs.length === 0;
     const chosen = id || (await findOwnTimeline(client, reader.target));
     const timeline = await requireTimeline(reader, chosen, goal.timeMs);
@@ -68,7 +71,7 @@ export async function restorePrefix(context: CommandContext, argv: ArgumentsCame
         await writes.send();
         return count;
       };
-      if (!isDryRun) await checkEndState(client, writesOf(differences()));
+      if (!isDryRun) await checkEndState(client, writesOf(differences()), signal);
       await freeingSpace(
         () => pass(() => true),
         () => pass(({ freesSpace }) => freesSpace),

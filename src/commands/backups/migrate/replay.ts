@@ -1,25 +1,22 @@
 /**
  * Builds the transaction that reproduces a revision: the same keys, changed in the same order.
  *
- * A transaction allows TXN_OPS_MAX operations, but a revision can have more events, after a range
+ * A transaction has a limit on its operations, but a revision can have more events, after a range
  * deletion, a lease expiry or a nested transaction. Deletions of adjacent keys are merged into
  * range deletions, and if there are still too many writes, they go into nested transactions.
  */
 
-import {
-  EventKind,
-  NO_RANGE_END,
-  TXN_OPS_MAX,
-  type WatchEvent,
-} from '../../../../include/kvstore.ts';
+import { EventKind, NO_RANGE_END, type WatchEvent } from '../../../../include/kvstore.ts';
 import { keyAfter } from '../../../base/key-prefix.ts';
 import type { Side, Write } from './side.ts';
 
-/** Operations per nested transaction. Half of TXN_OPS_MAX is left for the enclosing one. */
-const GROUP_WRITES_MAX = TXN_OPS_MAX / 2;
-
-/** Maximum number of writes for one revision, after adjacent deletions are merged. */
-export const REPLAY_WRITES_MAX: number = GROUP_WRITES_MAX * GROUP_WRITES_MAX;
+/**
+ * Returns the maximum number of writes for one revision, after adjacent deletions are merged. A
+ * nested transaction gets half of the operations, and the enclosing one the other half.
+ */
+export function replayWritesMax(operationsMax: number): number {
+  return Math.max(operationsMax, (operationsMax >> 1) ** 2);
+}
 
 /**
  * Returns the writes that reproduce a revision. The destination must be in the state that the
@@ -30,8 +27,9 @@ export const REPLAY_WRITES_MAX: number = GROUP_WRITES_MAX * GROUP_WRITES_MAX;
 export async function replayOf(
   events: readonly WatchEvent[],
   countKeys: Side['countKeys'],
+  operationsMax: number,
 ): Promise<readonly Write[] | undefined> {
-  if (events.length <= TXN_OPS_MAX) return events.map(writeOf);
+  if (events.length <= operationsMax) return events.map(writeOf);
   const puts = events.filter(({ kind }) => kind === EventKind.Put).map(({ kv }) => kv.key);
   /** Returns true if the range holds only the `count` deleted keys and no key that is put. */
   const isAll = async (first: Buffer, last: Buffer, count: number): Promise<boolean> => {
@@ -42,12 +40,13 @@ export async function replayOf(
   const writes: Write[] = [];
   for (const run of runsOf(events)) {
     for (const write of await mergeDeletions(run, isAll)) writes.push(write);
-    if (writes.length > REPLAY_WRITES_MAX) return undefined;
+    if (writes.length > replayWritesMax(operationsMax)) return undefined;
   }
-  if (writes.length <= TXN_OPS_MAX) return writes;
+  if (writes.length <= operationsMax) return writes;
   const groups: Write[] = [];
-  for (let start = 0; start < writes.length; start += GROUP_WRITES_MAX) {
-    groups.push({ kind: 'group', writes: writes.slice(start, start + GROUP_WRITES_MAX) });
+  const groupLength = operationsMax >> 1;
+  for (let start = 0; start < writes.length; start += groupLength) {
+    groups.push({ kind: 'group', writes: writes.slice(start, start + groupLength) });
   }
   return groups;
 }

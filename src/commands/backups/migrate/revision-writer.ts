@@ -7,13 +7,18 @@
  * outcome can safely be retried.
  */
 
+import { ERRORS, ErrorCode } from '../../../../include/errors.ts';
 import { EventKind, TXN_OPS_MAX, type WatchEvent } from '../../../../include/kvstore.ts';
+import { messageOf } from '../../../base/errors.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
-import { REPLAY_WRITES_MAX, replayOf } from './replay.ts';
+import { replayOf, replayWritesMax } from './replay.ts';
 import type { Guard, Side, Write } from './side.ts';
 
 /** Maximum bytes of keys and values in flight, unless a single revision is larger. */
 const IN_FLIGHT_BYTES_MAX = 1024 * 1024;
+
+/** The text by which both etcd and kvorum reject a transaction above their --max-txn-ops. */
+const TOO_MANY_OPERATIONS = ERRORS.get(ErrorCode.TooManyOperations)!.text;
 
 /** All events of one revision. */
 export type Revision = readonly WatchEvent[];
@@ -39,6 +44,8 @@ export class RevisionWriter {
   readonly #side: Side;
   /** True if the destination may be ahead of `revision`. */
   #isStale = true;
+  /** The destination's --max-txn-ops, as far as its rejections have shown it. */
+  #operationsMax: number = TXN_OPS_MAX;
 
   constructor(side: Side) {
     this.#side = side;
@@ -51,13 +58,14 @@ export class RevisionWriter {
   }
 
   /**
-   * Writes the first of these revisions that the destination lacks, and possibly some after it.
-   * After a failure, the caller retries with the same revisions.
+   * Tries to write the first of these revisions that the destination lacks, and some after it. The
+   * caller repeats the call with the same revisions until the destination has them all.
    */
   async write(revisions: readonly Revision[]): Promise<void> {
     await this.refreshRevision();
     const left = revisions.filter((events) => numberOf(events) > this.revision);
-    const pipelined = left.slice(0, countPipelined(left, this.#side.writesInFlightMax));
+    const count = countPipelined(left, this.#side.writesInFlightMax, this.#operationsMax);
+    const pipelined = left.slice(0, count);
     const writes = await Promise.all(pipelined.map((events) => this.#writesOf(events)));
     this.#isStale = true;
     const results = await Promise.allSettled(
@@ -66,7 +74,13 @@ export class RevisionWriter {
       }),
     );
     for (const result of results) {
-      if (result.status === 'rejected') throw result.reason;
+      if (result.status === 'rejected') {
+        const isTooLong = messageOf(result.reason).includes(TOO_MANY_OPERATIONS);
+        if (!isTooLong || this.#operationsMax === 1) throw result.reason;
+        // Small steps, because the number of writes that can be nested falls with the square.
+        this.#operationsMax = Math.floor(this.#operationsMax * 0.9);
+        return;
+      }
       const { succeeded, revision } = result.value;
       if (!succeeded) return; // a guard failed; the next call rereads the revision
       if (revision !== this.revision + 1) throw foreignWrite(this.revision + 1, revision);
@@ -76,10 +90,13 @@ export class RevisionWriter {
   }
 
   async #writesOf(events: Revision): Promise<readonly Write[]> {
-    const writes = await replayOf(events, this.#side.countKeys);
+    const writes = await replayOf(events, this.#side.countKeys, this.#operationsMax);
     if (writes !== undefined) return writes;
-    const what = `revision ${numberOf(events)} exceeds the limit of ${REPLAY_WRITES_MAX} writes`;
-    throw cannotFollow(what);
+    const limit = replayWritesMax(this.#operationsMax);
+    const what = `revision ${numberOf(events)} exceeds the limit of ${limit} writes`;
+    if (this.#operationsMax === TXN_OPS_MAX) throw cannotFollow(what);
+    const remedy = 'raise --max-txn-ops on the destination, and run migrate again';
+    throw new CommandError(ExitCode.Error, `${what}: ${remedy}`);
   }
 }
 
@@ -89,15 +106,19 @@ export function numberOf(events: Revision): number {
 }
 
 /** Returns how many of the leading revisions can be in flight together. */
-function countPipelined(revisions: readonly Revision[], countMax: number): number {
+function countPipelined(
+  revisions: readonly Revision[],
+  countMax: number,
+  operationsMax: number,
+): number {
   let bytes = 0;
   for (const [slot, events] of revisions.entries()) {
     for (const { kv } of events) bytes += kv.key.length + kv.value.length;
     if (slot === 0) continue;
     // A deletion leaves no key to guard on, and a large revision depends on the current keys.
     const before = revisions[slot - 1];
-    const canBeGuarded = before?.at(-1)?.kind === EventKind.Put && before.length <= TXN_OPS_MAX;
-    const isFull = slot >= countMax || bytes > IN_FLIGHT_BYTES_MAX || events.length > TXN_OPS_MAX;
+    const canBeGuarded = before?.at(-1)?.kind === EventKind.Put && before.length <= operationsMax;
+    const isFull = slot >= countMax || bytes > IN_FLIGHT_BYTES_MAX || events.length > operationsMax;
     if (isFull || !canBeGuarded) return slot;
   }
   return revisions.length;

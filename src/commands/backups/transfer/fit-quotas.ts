@@ -10,7 +10,7 @@ import { hasCode } from '../../../base/errors.ts';
 import { hasPrefix } from '../../../base/key-prefix.ts';
 import { printable } from '../../../base/printable.ts';
 import { outwaitRateLimit } from '../../../client/operations/retry.ts';
-import { rangeResultAt } from '../../../client/recipes/txn-results.ts';
+import { patientPages } from './patient-pages.ts';
 import { keyName } from './write-batch.ts';
 
 /** Bytes of keys under quotas beyond which the end state is not checked in advance. */
@@ -19,7 +19,7 @@ const PLANNED_BYTES_MAX = 64 * 1024 * 1024;
 /** The memory of a planned key, apart from its bytes. */
 const PLANNED_KEY_BYTES = 64;
 
-/** Keys per read of stored values. Values of the default maximum size fit into one response. */
+/** Concurrent reads of stored values. One transaction could exceed the cluster's limits. */
 const READ_KEYS_MAX = 16;
 
 /** A write of a key. Without a value, it deletes the key. */
@@ -34,6 +34,7 @@ export type PlannedWrite = { readonly key: Buffer; readonly value: Buffer | unde
 export async function checkEndState(
   client: OperatorClient,
   writes: AsyncIterable<PlannedWrite>,
+  signal: AbortSignal,
 ): Promise<void> {
   const quotas = await enforcedQuotas(client);
   if (quotas.length === 0) return;
@@ -48,7 +49,7 @@ export async function checkEndState(
     plannedBytes += PLANNED_KEY_BYTES + key.length;
     if (plannedBytes > PLANNED_BYTES_MAX) return;
   }
-  for (const quota of touched) await checkQuota(client, quota, sizes);
+  for (const quota of touched) await checkQuota(client, quota, sizes, signal);
 }
 
 async function enforcedQuotas(client: OperatorClient): Promise<readonly QuotaStatus[]> {
@@ -67,6 +68,7 @@ async function checkQuota(
   client: Client,
   { prefix, hardKeys, hardBytes, usedKeys, usedBytes }: QuotaStatus,
   sizes: ReadonlyMap<string, number>,
+  signal: AbortSignal,
 ): Promise<void> {
   const levels = { keys: [usedKeys, hardKeys], bytes: [usedBytes, hardBytes] } as const;
   const end = { keys: usedKeys, bytes: usedBytes };
@@ -81,7 +83,7 @@ async function checkQuota(
     end.bytes += sizeBytes;
   }
   if (excess() === undefined) return;
-  for await (const { kvs } of client.pages(prefix, { prefix: true })) {
+  for await (const { kvs } of patientPages(client, prefix, { prefix: true, signal })) {
     for (const { key, value } of kvs) {
       if (!sizes.has(keyName(key))) continue;
       end.keys -= 1;
@@ -124,10 +126,10 @@ export async function* shrinking<Pair extends { readonly key: Buffer; readonly v
   signal: AbortSignal,
 ): AsyncGenerator<Pair> {
   const select = async (group: readonly Pair[]): Promise<Pair[]> => {
-    const then = group.map(({ key }) => ({ get: key }));
-    const reply = await outwaitRateLimit(client, signal, () => client.txn({ then }, { signal }));
-    const storedBytes = (at: number): number => rangeResultAt(reply, at).kvs[0]?.value.length ?? 0;
-    return group.filter(({ value }, at) => value.length < storedBytes(at));
+    const stored = await Promise.all(
+      group.map(({ key }) => outwaitRateLimit(client, signal, () => client.get(key, { signal }))),
+    );
+    return group.filter(({ value }, at) => value.length < (stored[at]?.value.length ?? 0));
   };
   const group: Pair[] = [];
   for await (const pair of pairs) {

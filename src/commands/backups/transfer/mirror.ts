@@ -6,12 +6,20 @@
  * key's final state and is idempotent, so a write with an unknown outcome is simply retried.
  */
 
-import type { Client, Operation, OperatorClient, Page } from '../../../../include/client.ts';
+import type { Client, OperatorClient, Page } from '../../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
 import { whenAborted } from '../../line/interrupts.ts';
 import { checkEndState, freeingSpace, shrinking } from './fit-quotas.ts';
+import { patientPages } from './patient-pages.ts';
 import { retryTransient } from './retry.ts';
-import { BATCH_BYTES, keyName, WriteBatch } from './write-batch.ts';
+import {
+  type BatchLimits,
+  batchLimits,
+  deletionsFirst,
+  operationsOf,
+  type Write,
+  WriteBatch,
+} from './write-batch.ts';
 
 /** The clusters and settings of a mirror. */
 export type MirrorOptions = {
@@ -31,25 +39,21 @@ export type MirrorOptions = {
 
 type Pair = Pick<KeyValue, 'key' | 'value'>;
 
-/** A write operation and its size. */
-type Write = {
-  readonly key: Buffer;
-  readonly sizeBytes: number;
-  readonly operation: Operation;
-};
-
 /** Mirrors keys from a source cluster to a destination cluster. */
 export class Mirror {
   /** Keys written and deleted so far. */
   writtenCount = 0;
   readonly #options: MirrorOptions;
+  /** The destination's limits, as far as its rejections have shown them. */
+  readonly #limits: BatchLimits;
   #batch: WriteBatch;
   /** The revision at which the source was last read. */
   #readRevision = 0;
 
   constructor(options: MirrorOptions) {
     this.#options = options;
-    this.#batch = this.#newBatch();
+    this.#limits = batchLimits(options.operationsMax);
+    this.#batch = new WriteBatch(this.#limits);
   }
 
   /** Runs until `signal` aborts, rejecting with its reason, or until a permanent error. */
@@ -62,7 +66,7 @@ export class Mirror {
   /** Makes the initial copy, unless a limit would stop the mirror. Returns its revision. */
   async #copyAll(signal: AbortSignal): Promise<number> {
     const { source, destination, prefix } = this.#options;
-    const read = () => this.#pairs(source.pages(prefix, { prefix: true, signal }));
+    const read = () => this.#pairs(patientPages(source, prefix, { prefix: true, signal }));
     const copy = (pairs: () => AsyncIterable<Pair>): Promise<number> =>
       this.#retry('source', signal, () => this.#copy(pairs(), signal));
     // This also reports an unavailable source, for which the watch would wait in silence.
@@ -71,7 +75,7 @@ export class Mirror {
     );
     const trial = source.watch(prefix, { prefix: true, signal });
     await trial.created.finally(() => trial.close().then(() => signal.throwIfAborted()));
-    await this.#retry('destination', signal, () => checkEndState(destination, read()));
+    await this.#retry('destination', signal, () => checkEndState(destination, read(), signal));
     await freeingSpace(
       () => copy(read),
       () => copy(() => shrinking(destination, read(), signal)),
@@ -90,7 +94,7 @@ export class Mirror {
   /** Writes pairs, and returns their number. */
   async #copy(pairs: AsyncIterable<Pair>, signal: AbortSignal): Promise<number> {
     const before = this.writtenCount;
-    this.#batch = this.#newBatch();
+    this.#batch = new WriteBatch(this.#limits);
     for await (const pair of pairs) await this.#add([putOf(pair)], signal);
     await this.#send(signal);
     return this.writtenCount - before;
@@ -115,18 +119,24 @@ export class Mirror {
   /** Adds one revision's writes, splitting them across transactions only if they do not fit. */
   async #add(writes: readonly Write[], signal: AbortSignal): Promise<void> {
     if (!this.#batch.fits(writes)) await this.#send(signal);
-    for (const write of this.#batch.fits(writes) ? writes : deletionsFirst(writes)) {
+    // The lowered limits are only estimates, so the destination decides whether a revision fits.
+    const isWhole = new WriteBatch(batchLimits(this.#options.operationsMax)).fits(writes);
+    if (isWhole) return this.#batch.add(...writes);
+    for (const write of deletionsFirst(writes)) {
       if (!this.#batch.fits([write])) await this.#send(signal);
-      this.#batch.add(write.key, write.sizeBytes, write.operation);
+      this.#batch.add(write);
     }
   }
 
   async #send(signal: AbortSignal): Promise<void> {
     const batch = this.#batch;
     if (batch.count === 0) return;
-    this.#batch = this.#newBatch();
-    await this.#retry('destination', signal, () => batch.write(this.#options.destination));
-    this.writtenCount += batch.count;
+    this.#batch = new WriteBatch(this.#limits);
+    await batch.write(async (writes) => {
+      const then = operationsOf(writes);
+      await this.#retry('destination', signal, () => this.#options.destination.txn({ then }));
+      this.writtenCount += writes.length;
+    });
   }
 
   #retry<T>(
@@ -136,11 +146,6 @@ export class Mirror {
   ): Promise<T> {
     const { onWarning } = this.#options;
     return retryTransient({ serverName: `the ${serverName}`, signal, onWarning }, attempt);
-  }
-
-  #newBatch(): WriteBatch {
-    const { operationsMax } = this.#options;
-    return new WriteBatch({ operationsMax, bytesMax: BATCH_BYTES });
   }
 
   #writeOf({ kind, kv }: WatchEvent): Write {
@@ -157,12 +162,6 @@ export class Mirror {
 
 function putOf({ key, value }: Pair): Write {
   return { key, sizeBytes: key.length + value.length, operation: { put: key, value } };
-}
-
-/** Moves the deletions of a revision to its front, so that no part of it exceeds a quota. */
-function deletionsFirst(writes: readonly Write[]): readonly Write[] {
-  if (new Set(writes.map(({ key }) => keyName(key))).size < writes.length) return writes;
-  return writes.toSorted((a, b) => Number('put' in a.operation) - Number('put' in b.operation));
 }
 
 /** Groups events by revision. */

@@ -1,8 +1,8 @@
 /** Building the transaction that reproduces a revision, for any number of events. */
 
 import t from 'tap';
-import { EventKind, type WatchEvent } from '../../../../include/kvstore.ts';
-import { REPLAY_WRITES_MAX, replayOf } from '../../../../src/commands/backups/migrate/replay.ts';
+import { EventKind, TXN_OPS_MAX, type WatchEvent } from '../../../../include/kvstore.ts';
+import { replayOf, replayWritesMax } from '../../../../src/commands/backups/migrate/replay.ts';
 import type { Write } from '../../../../src/commands/backups/migrate/side.ts';
 
 const NUMBERS = { createRevision: 0, modRevision: 9, version: 0, lease: 0n };
@@ -32,7 +32,7 @@ function textOf(writes: readonly Write[] | undefined): unknown {
 async function replay(events: readonly WatchEvent[], there: readonly string[]): Promise<unknown> {
   const countKeys = async (first: Buffer, last: Buffer): Promise<number> =>
     there.filter((key) => `${first}` <= key && key <= `${last}`).length;
-  return textOf(await replayOf(events, countKeys));
+  return textOf(await replayOf(events, countKeys, TXN_OPS_MAX));
 }
 
 /** The ranges among writes that a key is in. */
@@ -74,8 +74,8 @@ t.test('writes beyond the operation limit go into nested transactions', async (t
   t.strictSame(writes.flat(), keys(300, 2));
 });
 
-t.test('a revision with more than REPLAY_WRITES_MAX writes is not replayed', async (t) => {
+t.test('a revision with too many writes is not replayed', async (t) => {
   const puts = (count: number) => keys(count).map(written);
-  t.type(await replay(puts(REPLAY_WRITES_MAX), []), Array);
-  t.equal(await replay(puts(REPLAY_WRITES_MAX + 1), []), undefined);
+  t.type(await replay(puts(replayWritesMax(TXN_OPS_MAX)), []), Array);
+  t.equal(await replay(puts(replayWritesMax(TXN_OPS_MAX) + 1), []), undefined);
 });
