@@ -5,8 +5,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { get } from 'node:https';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
+import { startOneNode } from '../commands/one-node.ts';
 import { freePorts } from '../free-ports.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
+import { nextPoll, until } from '../wait.ts';
 import { runCommand } from './processes.ts';
 import { kvorum, PseudoTerminal, plainLines } from './pseudo-terminal.ts';
 
@@ -242,4 +244,25 @@ t.test('client commands work on a terminal against a single node', async (t) => 
   });
   node.type('\x03');
   t.equal(await node.ended(), 0);
+});
+
+t.test('a job can use the terminal, and ends when the terminal is closed', async (t) => {
+  const { client, environment } = await startOneNode(t);
+  const options = { cwd: temporaryDirectory(t), environment: { ...environment, HOME: '/none' } };
+  const asking = 'echo asking; read a; read a </dev/tty; echo "got $a"';
+  const interactive = new PseudoTerminal(t, kvorum(`lock a -- sh -c '${asking}'`), options);
+  await interactive.shown('asking');
+  interactive.type('first\nsecond\n');
+  await interactive.shown('got second');
+  t.equal(await interactive.ended(), 0);
+
+  const shell = new PseudoTerminal(t, kvorum('shell'), options);
+  await shell.shown('kvorum>');
+  shell.type(`lock b --ttl=600 -- sh -c 'trap "" HUP; echo "pid" $$; sleep 600'\n`);
+  await shell.shown('\npid ');
+  await shell.shown('\n');
+  const pid = Number(/\npid (\d+)/.exec(shell.output)![1]);
+  shell.close();
+  await until(async () => (await client.leases()).ids.length === 0, { pause: nextPoll });
+  t.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
 });

@@ -7,18 +7,28 @@ import { textToBytes } from '../../base/byte-text.ts';
 import { outwaitRateLimit } from '../../client/operations/retry.ts';
 import { createLock } from '../../client/recipes/lock.ts';
 import { commandArguments } from '../line/arguments.ts';
+import { runChild } from '../line/child-command.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { secondsFlag, TAKES } from '../line/flag-values.ts';
-import { whenAborted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
-import { runChild } from '../terminal/child-command.ts';
+import {
+  type JobStop,
+  whenAborted,
+  whileJobRuns,
+  withInterruptCleanup,
+} from '../line/interrupts.ts';
+import { JOB_GRACE_MS } from '../line/job.ts';
 
 const DETAILS = `\
 Without a command, acquires the lock, prints its key and holds it until Ctrl-C.
 
 With a command, runs the command while holding the lock and exits with its exit code. The \
-command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVORUM_LOCK_TOKEN.`;
+command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVORUM_LOCK_TOKEN.
+
+On SIGTERM or SIGHUP, the command and the processes that it started get SIGTERM, and the lock is \
+released when all have exited. If the lock is lost, or after a second signal, they get SIGKILL \
+${JOB_GRACE_MS / 1_000} seconds later.`;
 
 export const command: Command = defineCommand({
   summary: 'acquire a distributed lock, or run a command under it',
@@ -50,8 +60,11 @@ export const command: Command = defineCommand({
       const held = await lock.acquire({ signal }).catch((error: unknown) => {
         throw signal.aborted ? cancelled() : error;
       });
-      if (command.length === 0) await hold(context, invocation, held, signal);
-      else await runHolding(context, held, command, signal);
+      if (command.length === 0) return hold(context, invocation, held, signal);
+      // From here on, the command decides how to handle Ctrl-C.
+      await whileJobRuns(context, ['SIGINT', 'SIGTERM'], (stop) =>
+        runHolding(context, held, command, signal, stop),
+      );
     });
   },
 });
@@ -89,6 +102,7 @@ async function runHolding(
   held: HeldLock,
   words: readonly string[],
   signal: AbortSignal,
+  stop: JobStop,
 ): Promise<void> {
   const environment = {
     ETCD_LOCK_KEY: held.key.toString(),
@@ -97,16 +111,13 @@ async function runHolding(
   };
   try {
     if (signal.aborted) throw cancelled();
-    // From here on, the child command decides how to handle an interrupt.
-    const failure = await whileChildRuns(context, (ended) =>
-      runChild({
-        words,
-        terminal: context.terminal,
-        environment,
-        input: context.terminal.input === undefined ? 'ignore' : 'inherit',
-        signal: AbortSignal.any([ended, held.lost]),
-      }),
-    );
+    const failure = await runChild({
+      words,
+      terminal: context.terminal,
+      environment,
+      input: context.terminal.input === undefined ? 'ignore' : 'inherit',
+      stop: { ...stop, urgent: AbortSignal.any([stop.urgent, held.lost]) },
+    });
     if (held.lost.aborted) {
       throw new CommandError(
         ExitCode.Error,

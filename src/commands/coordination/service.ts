@@ -13,15 +13,15 @@ import {
   onlyArgument,
   rejectPositionals,
 } from '../line/arguments.ts';
+import { runChild, runForEvent } from '../line/child-command.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { countFlag, durationFlag, ownFlag, readPort, TAKES } from '../line/flag-values.ts';
-import { untilInterrupted, whileChildRuns, withInterruptCleanup } from '../line/interrupts.ts';
+import { untilInterrupted, whileJobRuns, withInterruptCleanup } from '../line/interrupts.ts';
 import { type Flags, unsupportedFormat } from '../line/settings.ts';
 import { warnOfNoMatch } from '../line/unknown-names.ts';
 import { printLine } from '../printers/printer.ts';
-import { runChild } from '../terminal/child-command.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
 import { checksOf } from './service/checks.ts';
 import { type KeepOptions, keepRegistered } from './service/keep-registered.ts';
@@ -82,8 +82,8 @@ const REGISTER_DETAILS = `\
 Keeps a service instance registered while its health checks pass, until Ctrl-C.
 
 With a command, runs the command as the service and exits with its exit code. Signals are \
-forwarded to the command. On SIGTERM, the instance is deregistered before the command is \
-stopped.`;
+forwarded to the command. On SIGTERM, the instance is deregistered before the command and \
+the processes that it started are stopped.`;
 
 const WATCH_DETAILS = `\
 Prints the addresses of a service now and whenever they change. A command after -- runs each \
@@ -152,9 +152,12 @@ async function runRegistered(
   const { terminal, interrupts } = context;
   const { input } = terminal;
   const isTty = input !== undefined && isTtyStream(input);
-  const failure = await whileChildRuns(context, async (stopped) => {
+  // Inside `kvorum shell`, the shell handles signals.
+  const passedOn =
+    interrupts === undefined ? [...FORWARDED_SIGNALS, ...(isTty ? [] : KEYBOARD_SIGNALS)] : [];
+  const failure = await whileJobRuns(context, ['SIGINT', 'SIGTERM', ...passedOn], async (stop) => {
     const [gone, leave] = [new AbortController(), new AbortController()];
-    const signal = AbortSignal.any([stopped, gone.signal]);
+    const signal = AbortSignal.any([stop.requested, gone.signal]);
     const kept = keepRegistered(options, signal).finally(() => leave.abort());
     try {
       return await runChild({
@@ -162,12 +165,8 @@ async function runRegistered(
         terminal,
         environment: {},
         input: input === undefined ? 'ignore' : 'inherit',
-        signal: leave.signal,
-        // Inside `kvorum shell`, the shell handles signals.
-        passedOn:
-          interrupts === undefined
-            ? [...FORWARDED_SIGNALS, ...(isTty ? [] : KEYBOARD_SIGNALS)]
-            : [],
+        stop: { ...stop, requested: leave.signal },
+        passedOn,
       });
     } finally {
       gone.abort();
@@ -246,11 +245,12 @@ type WatchTarget = {
 };
 
 async function follow(
-  { terminal }: CommandContext,
+  context: CommandContext,
   { client, settings }: Invocation,
   { name, tags, command }: WatchTarget,
   signal: AbortSignal,
 ): Promise<void> {
+  const { terminal } = context;
   const isJson = wantsJson(settings);
   let before: string | undefined;
   for await (const all of watchService(client, `${SERVICES_PREFIX}${name}`, { signal })) {
@@ -267,7 +267,7 @@ async function follow(
     await terminal.drained();
     if (command.length === 0) continue;
     const environment = { KVORUM_SERVICE: name, KVORUM_SERVICE_ADDRESSES: addresses };
-    const failure = await runChild({ words: command, terminal, environment, input: 'ignore' });
+    const failure = await runForEvent(context, command, environment);
     if (failure !== undefined) terminal.writeError(`${command[0]}: ${failure.text}\n`);
   }
   signal.throwIfAborted();

@@ -23,21 +23,25 @@ export type ManualInterrupts = Interrupts & {
   readonly raise: () => boolean;
 };
 
+/** The reasons to end a job, which is a user's command with the processes that it has started. */
+export type JobStop = {
+  /** The job must end, and may take its time. */
+  readonly requested: AbortSignal;
+  /** The job must end, and is killed if it takes too long. */
+  readonly urgent: AbortSignal;
+  /** The job has received Ctrl-C. If its command exits, the other processes must end too. */
+  readonly interrupted: AbortSignal;
+};
+
+/** Signals within this many milliseconds count as one: `timeout` and a hangup each send two. */
+const SAME_REQUEST_MS = 1_000;
+
 const NEVER: AbortSignal = new AbortController().signal;
 
 const PROCESS_INTERRUPTS: Interrupts = {
   listen: (listener) => {
     process.on('SIGINT', listener).on('SIGTERM', listener);
     return () => process.off('SIGINT', listener).off('SIGTERM', listener);
-  },
-};
-
-/** Reports only SIGTERM. The terminal also sends Ctrl-C to the child, which handles it. */
-const PROCESS_TERMINATIONS: Interrupts = {
-  listen: (listener) => {
-    const ignore = (): void => {};
-    process.on('SIGINT', ignore).on('SIGTERM', listener);
-    return () => process.off('SIGINT', ignore).off('SIGTERM', listener);
   },
 };
 
@@ -97,14 +101,52 @@ export function withInterruptCleanup<T>(
 }
 
 /**
- * Runs a task that starts a child process. `signal` aborts when the child must be stopped: on any
- * interrupt in a shell, and otherwise only on SIGTERM, since Ctrl-C reaches the child directly.
+ * Runs a task that has a job. SIGTERM, SIGHUP, SIGQUIT and an interrupt in a shell request the
+ * job's end, and a second one makes it urgent. Such a signal ends this process only after the task.
+ *
+ * @param handled the signals that do not end this process, except in a shell. Of these, only
+ *   SIGTERM stops the job.
  */
-export function whileChildRuns<T>(
-  context: Interruptible,
-  run: (signal: AbortSignal) => Promise<T>,
+export async function whileJobRuns<T>(
+  { interrupts }: Interruptible,
+  handled: readonly NodeJS.Signals[],
+  run: (stop: JobStop) => Promise<T>,
 ): Promise<T> {
-  return runInterruptible(context.interrupts ?? PROCESS_TERMINATIONS, run);
+  const requested = new AbortController();
+  const urgent = new AbortController();
+  const interrupted = new AbortController();
+  const survived = interrupts === undefined ? handled : [];
+  let firstMs: number | undefined;
+  let fatal: keyof typeof ENDING_SIGNALS | undefined;
+  const request = (): void => {
+    firstMs ??= performance.now();
+    requested.abort(new ReportedFailure(EXIT_INTERRUPTED));
+    if (performance.now() - firstMs >= SAME_REQUEST_MS) urgent.abort();
+  };
+  const onSignal = (name: keyof typeof ENDING_SIGNALS): void => {
+    if (!survived.includes(name)) fatal ??= name;
+    if (name === 'SIGINT') interrupted.abort();
+    else if (name === 'SIGTERM' || !survived.includes(name)) request();
+  };
+  // The terminal sends Ctrl-C to the job too, so an unhandled one may end this process at once.
+  const names = Object.keys(ENDING_SIGNALS).filter(
+    (name) => name !== 'SIGINT' || survived.includes(name),
+  );
+  for (const name of names) process.on(name, onSignal);
+  const stopListening = interrupts?.listen(request);
+  const stop = {
+    requested: requested.signal,
+    urgent: urgent.signal,
+    interrupted: interrupted.signal,
+  };
+  return run(stop).finally(() => {
+    stopListening?.();
+    for (const name of names) process.off(name, onSignal);
+    if (fatal === undefined) return;
+    process.kill(process.pid, fatal);
+    // Another listener, such as that of a second job, delays the end.
+    throw new ReportedFailure(128 + ENDING_SIGNALS[fatal]);
+  });
 }
 
 async function runInterruptible<T>(

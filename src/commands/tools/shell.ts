@@ -100,6 +100,8 @@ async function runInteractive(
   const lines = new LineQueue({ pause: () => {}, resume: () => {} });
   reader.on('line', (line) => lines.push(line));
   reader.on('close', () => lines.end());
+  // A terminal that has been closed fails with EIO. The running command must still clean up.
+  for (const source of [reader, input]) source.on('error', () => lines.end());
   const interrupts = createInterrupts();
   reader.on('SIGINT', () => {
     terminal.output.write('^C\n');

@@ -6,6 +6,7 @@ import { connect } from 'node:net';
 import { messageOf } from '../../../base/errors.ts';
 import { parseEndpoint } from '../../../client/routing/endpoint.ts';
 import { rejectArguments } from '../../line/errors.ts';
+import { Job } from '../../line/job.ts';
 
 /**
  * Runs one health check. Resolves with the failure reason, or undefined if the service is healthy.
@@ -60,11 +61,17 @@ function tcpCheck(place: string): Check {
   };
 }
 
-/** Passes if the shell command exits with 0. */
+/** Passes if the shell command exits with 0. After a timeout, its processes are ended. */
 function commandCheck(line: string): Check {
   return async (signal) => {
-    const child = spawn('sh', ['-c', line], { stdio: 'ignore', signal });
-    const [code, signalName] = await once(child, 'exit');
+    const job = new Job();
+    const env = { ...process.env, ...job.environment };
+    const child = spawn('sh', ['-c', line], { stdio: 'ignore', env });
+    const [code, signalName] = await once(child, 'exit', { signal }).catch((error: unknown) => {
+      // The deregistration does not wait for them.
+      void job.end(child, { requested: signal, urgent: signal, interrupted: signal });
+      throw error;
+    });
     return code === 0 ? undefined : `"${line}" exited with ${code ?? signalName}`;
   };
 }

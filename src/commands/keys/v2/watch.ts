@@ -1,9 +1,9 @@
 /** `kvorum v2 watch` and `exec-watch`: follow changes to v2 keys. */
 
+import { runForEvent } from '../../line/child-command.ts';
 import type { CommandContext } from '../../line/context.ts';
 import { untilInterrupted } from '../../line/interrupts.ts';
 import { printLine } from '../../printers/printer.ts';
-import { runChild } from '../../terminal/child-command.ts';
 import { numberOf, readKey, type V2Invocation } from './requests.ts';
 import { eventOf, printResult, type V2Result, v2Error } from './responses.ts';
 
@@ -39,7 +39,7 @@ export async function runForChanges(line: V2Invocation, context: CommandContext)
         ETCD_WATCH_KEY: node.key,
         ETCD_WATCH_VALUE: String(node.value ?? ''),
       };
-      const failure = await runChild({ words, terminal, environment, input: 'ignore', signal });
+      const failure = await runForEvent(context, words, environment);
       if (failure !== undefined) terminal.writeError(`${words[0]}: ${failure.text}\n`);
     }
   });

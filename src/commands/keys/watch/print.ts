@@ -3,11 +3,11 @@
 import { WatchError, type Watcher } from '../../../../include/client.ts';
 import { ERRORS, ErrorCode } from '../../../../include/errors.ts';
 import type { WatchEvent } from '../../../../include/kvstore.ts';
+import { runForEvent } from '../../line/child-command.ts';
 import type { CommandContext, Invocation } from '../../line/context.ts';
 import { ExitCode, ReportedFailure } from '../../line/errors.ts';
 import { goQuote } from '../../printers/go-quote.ts';
 import { eventName } from '../../printers/printer.ts';
-import { runChild } from '../../terminal/child-command.ts';
 
 /** How a watch ended: closed by the user, or cancelled by the server. */
 export type WatchEnding = 'closed' | 'cancelled';
@@ -19,11 +19,12 @@ export type WatchEnding = 'closed' | 'cancelled';
  * @throws ReportedFailure if the command fails
  */
 export async function printWatch(
-  { terminal }: CommandContext,
+  context: CommandContext,
   { printer, style, settings, isEtcdctl }: Invocation,
   watcher: Watcher,
   command: readonly string[],
 ): Promise<WatchEnding> {
+  const { terminal } = context;
   try {
     for await (const response of watcher) {
       const isJson = settings.format === 'json' && !isEtcdctl;
@@ -32,7 +33,7 @@ export async function printWatch(
       printer.watch(response, style);
       await terminal.drained();
       if (command.length === 0) continue;
-      for (const event of response.events) await runForEvent(terminal, command, event);
+      for (const event of response.events) await runCommand(context, command, event);
     }
     return 'closed';
   } catch (error) {
@@ -43,8 +44,8 @@ export async function printWatch(
   }
 }
 
-async function runForEvent(
-  terminal: CommandContext['terminal'],
+async function runCommand(
+  context: CommandContext,
   command: readonly string[],
   { kind, kv }: WatchEvent,
 ): Promise<void> {
@@ -54,9 +55,9 @@ async function runForEvent(
     ETCD_WATCH_KEY: goQuote(kv.key),
     ETCD_WATCH_VALUE: goQuote(kv.value),
   };
-  const failure = await runChild({ words: command, terminal, environment, input: 'ignore' });
+  const failure = await runForEvent(context, command, environment);
   if (failure === undefined) return;
   const words = command.map((word) => goQuote(Buffer.from(word))).join(' ');
-  terminal.writeError(`command [${words}] error (${failure.text})\n`);
+  context.terminal.writeError(`command [${words}] error (${failure.text})\n`);
   throw new ReportedFailure(ExitCode.Error);
 }

@@ -2,8 +2,12 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
+import { onAbort } from '../../base/abort.ts';
 import { codeOf } from '../../base/errors.ts';
-import type { Terminal } from './terminal.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import type { CommandContext } from './context.ts';
+import { type JobStop, whileJobRuns } from './interrupts.ts';
+import { Job } from './job.ts';
 
 /** The command to run and its environment. */
 export type ChildOptions = {
@@ -14,8 +18,7 @@ export type ChildOptions = {
   readonly environment: Readonly<Record<string, string>>;
   /** Whether the child may read the terminal's stdin. */
   readonly input: 'inherit' | 'ignore';
-  /** On abort, the child is sent SIGTERM. */
-  readonly signal?: AbortSignal;
+  readonly stop: JobStop;
   /** Signals that this process forwards to the child. */
   readonly passedOn?: readonly NodeJS.Signals[];
 };
@@ -26,35 +29,68 @@ export type ChildFailure = { readonly text: string; readonly exitCode: number };
 /** Exit code of a shell for a program that cannot be run. */
 const EXIT_NOT_RUN = 127;
 
-/** Runs a command to completion. Returns its failure, or undefined if it exits with 0. */
+/**
+ * Runs a command to completion. Returns its failure, or undefined if it exits with 0.
+ *
+ * If the command is stopped, interrupted or killed, the processes that it started are ended too.
+ * If it exits by itself they stay, because its purpose may be to start them.
+ */
 export async function runChild(options: ChildOptions): Promise<ChildFailure | undefined> {
-  const { words, terminal, signal, passedOn = [] } = options;
+  const { words, terminal, stop, passedOn = [] } = options;
   await terminal.drained();
+  const job = new Job();
   let child: ChildProcess | undefined;
+  let ended: Promise<void> | undefined;
   const forward = (name: NodeJS.Signals): void => {
     child?.kill(name);
   };
-  const end = (): void => forward('SIGTERM');
+  const end = (): void => {
+    if (child !== undefined) ended ??= job.end(child, stop);
+  };
+  // This process exits early if it crashes, or if its output is closed.
+  const abandon = (): void => child && job.abandon(child);
+  process.on('exit', abandon);
   // Listen before the command starts: a signal sent once it runs must not end this process.
   for (const name of passedOn) process.on(name, forward);
-  signal?.addEventListener('abort', end);
+  const removers = [stop.requested, stop.urgent].map((signal) => onAbort(signal, end));
   try {
-    child = start(options);
-    if (signal?.aborted === true) end();
-    return await waitForExit(child, words[0] ?? '');
+    child = start(options, job);
+    child.once('exit', (code) => {
+      if (code === null || stop.interrupted.aborted) end();
+    });
+    if (stop.requested.aborted || stop.urgent.aborted) end();
+    const failure = await waitForExit(child, words[0] ?? '');
+    await ended;
+    return failure;
   } finally {
-    signal?.removeEventListener('abort', end);
+    process.off('exit', abandon);
+    for (const remove of removers) remove();
     for (const name of passedOn) process.off(name, forward);
   }
 }
 
-function start({ words, terminal, environment, input }: ChildOptions): ChildProcess {
+/** Runs a command for an event of a watch. It ends with the watch, within a bounded time. */
+export function runForEvent(
+  context: CommandContext,
+  words: readonly string[],
+  environment: ChildOptions['environment'],
+): Promise<ChildFailure | undefined> {
+  const { terminal } = context;
+  return whileJobRuns(context, [], async (given) => {
+    const stop = { ...given, urgent: given.requested };
+    const failure = await runChild({ words, terminal, environment, input: 'ignore', stop });
+    stop.requested.throwIfAborted();
+    return failure;
+  });
+}
+
+function start({ words, terminal, environment, input }: ChildOptions, job: Job): ChildProcess {
   const [program = '', ...args] = words;
   const isOnScreen = terminal.output === process.stdout;
   const output = isOnScreen ? 'inherit' : 'pipe';
   const child = spawn(program, args, {
     stdio: [isOnScreen ? input : 'ignore', output, output],
-    env: { ...terminal.environment, ...environment },
+    env: { ...terminal.environment, ...environment, ...job.environment },
   });
   child.stdout?.on('data', (chunk: Buffer) => {
     terminal.write(chunk);

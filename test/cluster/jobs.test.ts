@@ -1,0 +1,135 @@
+/** A job ends as a whole, under every command that runs one. */
+
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { Child } from '../child.ts';
+import { startOneNode } from '../commands/one-node.ts';
+import { PROGRAM } from '../program.ts';
+import { nextPoll, until } from '../wait.ts';
+
+t.setTimeout(300_000);
+
+const { client, environment } = await startOneNode(t);
+const { revision } = await client.put('watched', '');
+for (const value of ['1', '2']) await client.v2.put('/watched', value);
+
+/** `step NAME [WRAPPER…]` writes its process ID to the file NAME, and then sleeps. */
+const PRELUDE = `step() {
+  name=$1; shift
+  "$@" sh -c 'echo $$ >$0.new; mv $0.new $0; exec sleep 600' $name
+}`;
+
+/** A child, an orphan, and a child with neither the environment nor the session of the job. */
+const TREE = '(step orphan &); step foreign env -i setsid & step child; echo next step';
+const TREE_STEPS = ['orphan', 'foreign', 'child'];
+
+function isRunning(pid: number): boolean {
+  try {
+    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
+  } catch {
+    return false;
+  }
+}
+
+/** Runs a script under a command, in a session of its own, and waits for its steps to start. */
+async function startJob(t: Test, line: string, script: string, steps: readonly string[]) {
+  const cwd = t.testdir();
+  writeFileSync(join(cwd, 'job'), `exec >output 2>&1\n${PRELUDE}\n${script}\n`);
+  const job = line.endsWith('--check-cmd') ? ['sh job'] : ['--', 'sh', 'job'];
+  const words = ['setsid', process.execPath, PROGRAM, ...line.split(' '), ...job];
+  const kvorum = new Child(words, { cwd, environment }).endWith(t);
+  const created = (name: string) =>
+    until(() => existsSync(join(cwd, name)), { what: name, pause: nextPoll });
+  const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
+  for (const name of steps) await created(name);
+  const pids = new Map(steps.map((name) => [name, Number(read(name))]));
+  const running = (): string[] => steps.filter((name) => isRunning(pids.get(name)!));
+  t.teardown(() => {
+    for (const name of running()) process.kill(pids.get(name)!, 'SIGKILL');
+  });
+  const create = (name: string): void => writeFileSync(join(cwd, name), '');
+  return { kvorum, running, created, create, read };
+}
+
+const holders = async (name: string) => (await client.range(`${name}/`, { prefix: true })).kvs;
+
+const CASES = [
+  ['lock a', 'SIGTERM', { code: 143 }],
+  ['lock a', 'SIGHUP', { signal: 'SIGHUP' }],
+  ['service register a --port=1', 'SIGTERM', { code: 143 }],
+  ['service register a --port=1', 'SIGHUP', { code: 129 }],
+  ['service register a --port=1 --interval=10m --check-cmd', 'SIGTERM', { code: 0 }],
+  [`watch watched --rev=${revision}`, 'SIGTERM', { signal: 'SIGTERM' }],
+  ['service watch a', 'SIGHUP', { signal: 'SIGHUP' }],
+  ['v2 exec-watch /watched --after-index=1', 'SIGTERM', { code: null }],
+] as const;
+
+for (const [line, signal, ending] of CASES) {
+  t.test(`${signal} ends every process of the job of ${line}`, async (t) => {
+    // A signal that is forwarded kills the shell before its processes are known.
+    const steps = TREE_STEPS.filter(
+      (name) => name !== 'foreign' || !('code' in ending && ending.code === 129),
+    );
+    const script = steps.includes('foreign') ? TREE : TREE.replace(/step foreign.*?&/, '');
+    const { kvorum, running, read } = await startJob(t, line, script, steps);
+    t.match(await kvorum.stop(signal), ending);
+    t.strictSame(running(), []);
+    t.notMatch(read('output'), 'next step');
+    t.strictSame(await holders('a'), []);
+  });
+}
+
+t.test('a lost lock ends the job, with SIGKILL if it ignores SIGTERM', async (t) => {
+  const script = `(trap '' TERM; step stubborn) & ${TREE}`;
+  const job = await startJob(t, 'lock b --ttl=2', script, ['stubborn', ...TREE_STEPS]);
+  await client.revokeLease((await holders('b'))[0]!.lease);
+  t.match(await job.kvorum.outcome(), { code: 1, errorOutput: 'the lock was lost' });
+  t.strictSame(job.running(), []);
+});
+
+/** A subshell that cleans up after a signal, until the file `finish` exists. */
+const cleaningUp = (signal: string): string =>
+  `(trap 'touch cleaning; until [ -e finish ]; do sleep 0.05; done; echo clean; exit' ${signal}
+  step worker & while :; do wait; done); echo next step`;
+
+t.test('the lock is held until the last process has cleaned up', async (t) => {
+  const job = await startJob(t, 'lock c', cleaningUp('TERM'), ['worker']);
+  job.kvorum.kill('SIGTERM');
+  await job.created('cleaning');
+  t.equal((await holders('c')).length, 1);
+  t.strictSame(job.running(), ['worker'], 'a process is left to its parent');
+  job.create('finish');
+  t.match(await job.kvorum.ended, { code: 143 });
+  t.match([job.read('output'), job.running().length], [/^clean\n$/, 0]);
+});
+
+t.test('Ctrl-C lets the job clean up, and ends its background processes', async (t) => {
+  const job = await startJob(t, 'lock d', cleaningUp('INT'), ['worker']);
+  process.kill(-job.kvorum.pid, 'SIGINT');
+  await job.created('cleaning');
+  t.equal((await holders('d')).length, 1);
+  job.create('finish');
+  t.match(await job.kvorum.ended, { code: 130 });
+  t.match([job.read('output'), job.running().length], [/^clean\n$/, 0]);
+});
+
+t.test('a second signal kills a job that ignores the first', async (t) => {
+  const { kvorum, running } = await startJob(t, 'lock e', `trap '' TERM; step child`, ['child']);
+  const isOver = (): boolean => !kvorum.process.kill('SIGTERM');
+  await until(isOver, { pause: nextPoll });
+  await kvorum.ended;
+  t.strictSame([running(), await holders('e')], [[], []]);
+});
+
+t.test('a daemon outlives the job, and so does what a finished command has started', async (t) => {
+  const daemon = `setsid -f sh -c 'echo $$ >new; mv new daemon; exec sleep 600'; step child`;
+  const stopped = await startJob(t, 'lock f', daemon, ['daemon', 'child']);
+  await stopped.kvorum.stop('SIGTERM');
+  t.strictSame(stopped.running(), ['daemon']);
+  await t.test('finished', async (t) => {
+    const finished = await startJob(t, 'lock f', 'step started &', ['started']);
+    t.match(await finished.kvorum.ended, { code: 0 });
+    t.strictSame(finished.running(), ['started']);
+  });
+});
