@@ -152,6 +152,12 @@ export const CONNECTIONS_PER_ADDRESS_MAX = 20_000;
 export const CONNECTIONS_RESERVED = 1_000;
 
 /**
+ * File descriptors that client connections leave free for the WAL, the store and the peers, but at
+ * most a quarter of the limit on open files. Further client connections are refused. Linux only.
+ */
+export const DESCRIPTORS_RESERVED = 256;
+
+/**
  * Maximum connections from peers that this node does not know as members: they are joining, or were
  * added by entries that this node lacks. Equals the maximum cluster size. Further ones are refused.
  */

@@ -93,8 +93,8 @@ function findProgram(name: string): string | undefined {
 }
 
 /**
- * Returns the path of the pinned Node runtime, after verifying its checksum. The host's package comes
- * from npm's cache, because `node` has installed it.
+ * Returns the path of the pinned Node runtime, after verifying its checksum. The host's package
+ * comes from npm's cache, because `node` has installed it.
  */
 export function runtimeFor(architecture: Architecture): string {
   const spec = `node-linux-${architecture}@${manifest.devDependencies.node}`;

@@ -4,12 +4,17 @@ import type { MetricSample } from '../../include/metrics.ts';
 import { ballastBytes } from './ballast.ts';
 import { statusBytes } from './proc-self.ts';
 
+/** Returns the process's resident memory, or 0 while it cannot be measured. */
+export function residentBytes(): number {
+  return measure()?.rss ?? 0;
+}
+
 /**
- * Returns the process's resident memory without mapped files, which the kernel can drop. Outside
- * Linux, it includes them.
+ * Like residentBytes, but without mapped files, which the kernel can drop. Outside Linux, it
+ * includes them.
  */
 export function anonymousBytes(): number {
-  return statusBytes('RssAnon') ?? process.memoryUsage.rss();
+  return statusBytes('RssAnon') ?? residentBytes();
 }
 
 /**
@@ -17,7 +22,9 @@ export function anonymousBytes(): number {
  * kind, but a block that was dropped counts as a buffer until the next full collection.
  */
 export function threadMemorySamples(): MetricSample[] {
-  const { heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
+  const usage = measure();
+  if (usage === undefined) return [];
+  const { heapTotal, heapUsed, external, arrayBuffers } = usage;
   const ballast = ballastBytes();
   return Object.entries({
     heapTotal,
@@ -26,6 +33,15 @@ export function threadMemorySamples(): MetricSample[] {
     arrayBuffers: arrayBuffers - ballast,
     ballast,
   }).map(([kind, value]) => ({ labels: [['kind', kind]], value }));
+}
+
+/** Node.js opens a file in /proc for this, which fails when no descriptor is free. */
+function measure(): NodeJS.MemoryUsage | undefined {
+  try {
+    return process.memoryUsage();
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns the kind of a `gc` performance entry, from a field that Node's type definitions omit. */

@@ -11,6 +11,12 @@ export function readProcSelf(name: 'cmdline' | 'environ' | 'limits' | 'maps' | '
   }
 }
 
+/** Returns the limit on open files, or undefined if it cannot be read. */
+export function readFileLimit(): number | undefined {
+  const limit = /^Max open files +(\d+)/m.exec(readProcSelf('limits'))?.[1];
+  return limit === undefined ? undefined : Number(limit);
+}
+
 /** Returns a size from the status file in bytes, or undefined if the file lacks it. */
 export function statusBytes(
   field: 'VmSize' | 'RssAnon',

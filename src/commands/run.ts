@@ -45,6 +45,8 @@ export async function runProcess(): Promise<void> {
     if (codeOf(error) === 'EPIPE') process.exit(EXIT_BROKEN_PIPE);
     throw error;
   });
+  // A warning that cannot be printed must not end a server or change an exit code.
+  process.stderr.on('error', () => {});
   let isInputOpen = false;
   const streams = {
     // Opened lazily, because most commands never read stdin.

@@ -15,6 +15,8 @@ import {
 import { assert } from '../base/assert.ts';
 import { messageOf } from '../base/errors.ts';
 import { formatEndpoint } from '../client/routing/endpoint.ts';
+import { checkDescriptor } from '../rpc/connections/descriptors.ts';
+import { logAcceptErrors } from '../rpc/connections/network-error.ts';
 import { ConnectionQuota } from '../rpc/connections/quota.ts';
 import { type DatagramOptions, openDatagrams } from './datagrams.ts';
 import type { Responder } from './responder.ts';
@@ -47,6 +49,7 @@ export async function openPort(place: DnsAddress, options: PortOptions): Promise
     try {
       server.listen(place.port, place.host);
       await once(server, 'listening');
+      logAcceptErrors(server, options.log);
       const bound = boundTo(server);
       const datagrams = await openDatagrams(bound.host, bound.port, options);
       const close = async (): Promise<void> => {
@@ -100,7 +103,7 @@ class Connections {
   add(socket: Socket): void {
     const address = socket.remoteAddress ?? 'unknown';
     socket.on('error', () => undefined); // 'close' follows
-    if (this.#quota.acquire(address) !== undefined) {
+    if ((checkDescriptor(socket, 'client') ?? this.#quota.acquire(address)) !== undefined) {
       socket.destroy();
       return;
     }

@@ -12,6 +12,7 @@ import {
 } from '../../include/gateway.ts';
 import type { Log } from '../../include/log.ts';
 import { Passwords } from '../base/passwords/passwords.ts';
+import { logAcceptErrors } from '../rpc/connections/network-error.ts';
 import type { ConnectionsMax } from '../rpc/connections/quota.ts';
 import { unixPath } from '../rpc/connections/unix-path.ts';
 import { CallMeters } from './calls/call-meters.ts';
@@ -134,6 +135,7 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     await stop();
     throw error;
   });
+  for (const server of servers) logAcceptErrors(server, log);
   const logStart = place.number === 0 ? log.info : log.debug; // avoids one line per thread
   for (const [slot, { host, isShared = false }] of options.listens.entries()) {
     const path = unixPath(host);

@@ -119,6 +119,8 @@ function openOrReplaceWal(
   const { id: nodeId, cluster, logKept = LOG_RETENTION, clock, log } = options;
   const walOptions: WalOptions = {
     ...callbacks,
+    onRemovalFailed: (path, { message: reason }) =>
+      log.warn('old WAL segment not removed', { path, reason }),
     clusterId: cluster.clusterId,
     nodeId,
     disk,

@@ -73,11 +73,15 @@ export async function runInForeground(
 /** Logs a fatal error and ends the process or, in a worker, the thread. */
 export function exitOnFatal(cause: unknown, log: Log): void {
   const code = exitCodeOf(cause);
-  const reason = messageOf(cause);
-  if (code === ServerExitCode.Removed) log.error('node stopped for good', { reason });
-  else
-    log.error('node failed', { reason, stack: cause instanceof Error ? cause.stack : undefined });
-  process.exit(code);
+  try {
+    const reason = messageOf(cause);
+    if (code === ServerExitCode.Removed) log.error('node stopped for good', { reason });
+    else
+      log.error('node failed', { reason, stack: cause instanceof Error ? cause.stack : undefined });
+  } finally {
+    // If a handler of uncaught exceptions throws, Node.js exits with 7, which here means Removed.
+    process.exit(code);
+  }
 }
 
 function exitCodeOf(cause: unknown): ServerExitCode {

@@ -87,6 +87,7 @@ export class Credentials {
     } catch (cause) {
       const reason = messageOf(cause);
       this.#log.error('new credentials refused, the old ones go on', { reason });
+      this.#poller.retryLater();
       return;
     }
     this.#log.info('credentials read again', { files: this.#poller.paths.join(' ') });

@@ -2,12 +2,16 @@
 
 import { statSync } from 'node:fs';
 
+/** Polls after which files that could not be used are read again, although they are unchanged. */
+export const RETRY_POLLS = 60;
+
 /** Tracks whether a set of files has changed since it was last read. */
 export class FilePoller {
   readonly paths: readonly string[];
   /** Fingerprints of the files at the last read and at the last poll. */
   #read: string;
   #seen: string;
+  #pollsUntilRetry = Number.POSITIVE_INFINITY;
 
   /** Construct this before reading the files for the first time. */
   constructor(paths: readonly string[]) {
@@ -21,9 +25,16 @@ export class FilePoller {
     const seen = this.#fingerprint();
     const isStable = seen === this.#seen;
     this.#seen = seen;
-    if (!isStable || seen === this.#read) return false;
+    this.#pollsUntilRetry -= 1;
+    if (!isStable || (seen === this.#read && this.#pollsUntilRetry > 0)) return false;
     this.#read = seen;
+    this.#pollsUntilRetry = Number.POSITIVE_INFINITY;
     return true;
+  }
+
+  /** Records that the files could not be used. The cause may be temporary. */
+  retryLater(): void {
+    this.#pollsUntilRetry = RETRY_POLLS;
   }
 
   /** Returns a fingerprint that changes when a file is replaced or written. */

@@ -18,7 +18,7 @@ const node = await startNode({
   version: 'older',
   protocolVersion: Number(protocolVersion),
   clock: createSystemClock(),
-  log: createServerLog(Number(id), 'info', 'json'),
+  log: createServerLog(Number(id), 'info', 'json', process.stdout),
   onFatal: (cause) => {
     throw cause;
   },

@@ -1,7 +1,18 @@
-/** A member keeps serving through ordinary trouble around it: signals, logs and leaked connections. */
+/** A member keeps serving through ordinary trouble: signals, full logs and leaked connections. */
 
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
+import { connect } from 'node:net';
 import t from 'tap';
-import { startCluster } from './processes.ts';
+import { Child } from '../child.ts';
+import { freePorts } from '../free-ports.ts';
+import { COMMAND } from '../program.ts';
+import { needs } from '../requirements.ts';
+import { nextPoll, until } from '../wait.ts';
+import { createCluster, startCluster } from './processes.ts';
+
+const SERVE = ['serve', '--id=0', '--conf=nodes.conf'];
 
 t.test('SIGUSR1 does not open the debugger', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
@@ -10,4 +21,55 @@ t.test('SIGUSR1 does not open the debugger', async (t) => {
   await cluster.client().put('key', 'value');
   t.match(await cluster.stop(0), { code: 0 });
   t.notMatch(node.errorOutput, /debugger|inspector/i);
+});
+
+t.test('a member serves and stops cleanly although its log is on a full disk', async (t) => {
+  for (const flags of [[], ['--log-file=/dev/full']]) {
+    const cluster = await createCluster(t, { size: 1 });
+    const options = { cwd: cluster.directory, logPath: '/dev/full' };
+    const node = new Child([...COMMAND, ...SERVE, ...flags], options).endWith(t);
+    const client = cluster.client();
+    await node.until(() => client.put('key', 'value').catch(() => false), { pause: nextPoll });
+    t.match(await node.stop('SIGTERM'), { code: 0 });
+  }
+});
+
+t.test('leaked connections leave descriptors for files and peers', needs('prlimit'), async (t) => {
+  const FILES_MAX = 400;
+  const [port] = await freePorts(1);
+  const cluster = await createCluster(t, { size: 2, attributes: { 0: `client=${port}` } });
+  const node = await cluster.start(0);
+  await node.logged('gateway started');
+  execFileSync('prlimit', [`--pid=${node.pid}`, `--nofile=${FILES_MAX}`]);
+  const client = cluster.client([0]);
+  await client.status();
+
+  const sockets = [];
+  t.teardown(() => sockets.map((socket) => socket.destroy()));
+  for (let count = 0; count < FILES_MAX; count += 1) {
+    const socket = connect(port, '127.0.0.1').on('error', () => {});
+    sockets.push(socket);
+    socket.write('GET /version HTTP/1.1\r\nHost: a\r\n\r\n');
+    await Promise.race([once(socket, 'data'), once(socket, 'close')]).catch(() => {});
+  }
+  t.match(await node.logged('connection refused'), { reason: /limit of 400 open files/ });
+  t.ok(readdirSync(`/proc/${node.pid}/fd`).length <= 0.8 * FILES_MAX);
+  await t.rejects(cluster.client([0], 500).status(), /limit of 400 open files/);
+
+  await cluster.start(1);
+  await client.defragment();
+  await until(() =>
+    client.get('key').then(
+      () => true,
+      () => false,
+    ),
+  );
+  for (const socket of sockets) socket.destroy();
+  await until(() =>
+    cluster
+      .client()
+      .put('key', 'value')
+      .catch(() => false),
+  );
+  t.ok(node.isRunning);
 });

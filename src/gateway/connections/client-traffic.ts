@@ -6,6 +6,7 @@ import {
   GATEWAY_CONNECTIONS_PER_ADDRESS_MAX,
 } from '../../../include/gateway.ts';
 import type { KvorumError } from '../../../include/rpc.ts';
+import { checkDescriptor } from '../../rpc/connections/descriptors.ts';
 import {
   type ConnectionCounts,
   ConnectionQuota,
@@ -41,7 +42,7 @@ export class ClientTraffic {
   /** Tracks a connection until it closes. @returns an error if it exceeds a connection limit */
   add(socket: Socket): KvorumError | undefined {
     const address = socket.remoteAddress ?? 'unknown';
-    const rejection = this.#quota.acquire(address);
+    const rejection = checkDescriptor(socket, 'client') ?? this.#quota.acquire(address);
     if (rejection !== undefined) {
       this.refusedCount += 1;
       return rejection;

@@ -6,8 +6,9 @@
 import { readdirSync } from 'node:fs';
 import type { MetricFamily } from '../../../include/metrics.ts';
 import type { Clock } from '../../base/clock.ts';
+import { residentBytes } from '../../base/memory-use.ts';
 import { counter, gauge } from '../../base/metrics.ts';
-import { readProcSelf, statusBytes } from '../../base/proc-self.ts';
+import { readFileLimit, statusBytes } from '../../base/proc-self.ts';
 
 /** Returns this process's metrics. Linux-only metrics are omitted on other systems. */
 export function processFamilies(clock: Pick<Clock, 'wallMs'>): MetricFamily[] {
@@ -18,7 +19,7 @@ export function processFamilies(clock: Pick<Clock, 'wallMs'>): MetricFamily[] {
       'User and system CPU time in seconds.',
       (user + system) / 1_000_000,
     ),
-    gauge('process_resident_memory_bytes', 'Resident memory in bytes.', process.memoryUsage.rss()),
+    gauge('process_resident_memory_bytes', 'Resident memory in bytes.', residentBytes()),
     gauge(
       'process_start_time_seconds',
       'Process start time in seconds since the Unix epoch.',
@@ -48,9 +49,4 @@ function countOpenFiles(): number | undefined {
   } catch {
     return undefined;
   }
-}
-
-function readFileLimit(): number | undefined {
-  const limit = /^Max open files +(\d+)/m.exec(readProcSelf('limits'))?.[1];
-  return limit === undefined ? undefined : Number(limit);
 }

@@ -152,9 +152,7 @@ class LmdbBase implements LmdbFileBase {
 
   readonly write = async (records: SharedRecords): Promise<void> => {
     try {
-      checkSameFile(this.#path, this.#identity);
-      this.#writer ??= new LmdbWriter(this.#path);
-      this.#lastCommitMs = await this.#commit(this.#writer, records);
+      this.#lastCommitMs = await this.#commit(records);
     } catch (cause) {
       if (cause instanceof StoreError) throw cause;
       const text = messageOf(cause);
@@ -215,7 +213,7 @@ class LmdbBase implements LmdbFileBase {
    * Checks address space and reserves disk space first, because LMDB must not run out of either.
    * @returns the commit's milliseconds
    */
-  async #commit(writer: LmdbWriter, records: SharedRecords): Promise<number> {
+  async #commit(records: SharedRecords): Promise<number> {
     const { count, sizeBytes, tailBytes } = records;
     const { dbSizeBytes, dbSizeInUseBytes } = this.size();
     const addedBytes = transactionBytesMax(
@@ -227,11 +225,15 @@ class LmdbBase implements LmdbFileBase {
     );
     const endBytes = dbSizeBytes + addedBytes;
     checkMapGrowth(this.#path, this.#mapBytes, endBytes);
-    await this.#retryOnFullDisk(() => reserve(this.#path, endBytes));
+    await this.#retryOnFullDisk(async () => {
+      checkSameFile(this.#path, this.#identity);
+      this.#writer ??= await new LmdbWriter(this.#path).started();
+      await reserve(this.#path, endBytes);
+    });
     const revisionsBytes = this.#revisionsBytes;
     const otherBytes = dbSizeInUseBytes - revisionsBytes;
     const use = { pageBytes: this.#pageBytes, revisionsBytes, otherBytes };
-    const write = (): Promise<number> => writer.write(records);
+    const write = (): Promise<number> => this.#writer!.write(records);
     const isLarge = needsWriteBack(estimateFlushBytes(use, records));
     return isLarge ? withWriteBack(this.#path, write) : write();
   }

@@ -72,7 +72,7 @@ export function createLmdbLocation(
 
   const install = async (): Promise<void> => {
     await replaceStoreFile(incomingFile, file);
-    await rm(incoming, { recursive: true, force: true });
+    await removeLeftover(incoming);
     await syncDirectory(dataDir);
   };
 
@@ -88,8 +88,8 @@ export function createLmdbLocation(
   };
 
   const open = async (): Promise<ByteMap> => {
-    await rm(incoming, { recursive: true, force: true });
-    await rm(copyDirectoryOf(file), { recursive: true, force: true });
+    await removeLeftover(incoming);
+    await removeLeftover(copyDirectoryOf(file));
     await mkdir(directory, { recursive: true, mode: DIRECTORY_MODE });
     beginOpening(file);
     let trees = openLmdbTrees(file);
@@ -104,10 +104,15 @@ export function createLmdbLocation(
     path: directory,
     open: () => withPath(directory, open),
     createIncoming: () => withPath(incoming, createIncoming),
-    discardIncoming: () => withPath(incoming, () => rm(incoming, { recursive: true, force: true })),
+    discardIncoming: () => removeLeftover(incoming),
     installIncoming: () => withPath(directory, install),
     confirm: () => confirmOpening(file),
   };
+}
+
+/** Never rejects: the next use of the directory removes it again, and reports a failure. */
+function removeLeftover(directory: string): Promise<void> {
+  return rm(directory, { recursive: true, force: true }).catch(() => {});
 }
 
 /** Starts bulk-loading a file. @param openMap opens the file once it is complete */

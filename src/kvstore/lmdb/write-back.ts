@@ -49,7 +49,9 @@ export function needsWriteBack(sizeBytes: number, platform = process.platform): 
  */
 export async function withWriteBack<T>(path: string, write: () => Promise<T>): Promise<T> {
   // Closing this descriptor releases none of LMDB's locks, which are on the lock file.
-  const file = await open(path, 'r+');
+  const file = await open(path, 'r+').catch(() => undefined);
+  // Write-back only spreads the load, and the write syncs by itself.
+  if (file === undefined) return write();
   const writing = write();
   const ended = Promise.allSettled([writing]);
   const syncRepeatedly = async (): Promise<void> => {

@@ -21,8 +21,8 @@ import { joinLmdbTrees, type LmdbTrees, type Tree } from './trees.ts';
 /** The thread's start data: the path and identity of a file that the parent thread has open. */
 export type LmdbWriterData = { readonly path: string; readonly identity: string | undefined };
 
-/** A request to the thread: the records to write, or undefined to close the file. */
-export type LmdbWriteRequest = SharedRecords | undefined;
+/** A request to the thread: the records to write, a ping, or undefined to close the file. */
+export type LmdbWriteRequest = SharedRecords | 'ping' | undefined;
 
 /** The thread's reply: the commit's milliseconds, or the error with its LMDB or system code. */
 export type LmdbWriteReply = { readonly message: string; readonly code: unknown } | number;
@@ -70,6 +70,7 @@ void releaseOnRequest(emptyPool);
 let scratch = createScratch(SCRATCH_BYTES);
 const report = (what: LmdbWriteReply): void => parentPort?.postMessage(what);
 parentPort?.on('message', (request: LmdbWriteRequest) => {
+  if (request === 'ping') return report(0);
   if (request === undefined) {
     pooledPagesMax = 0;
     void file.root.close().then(() => report(0));

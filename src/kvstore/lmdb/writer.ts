@@ -7,6 +7,7 @@
 
 import type { Worker } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
+import { messageOf } from '../../base/errors.ts';
 import { startThread } from '../../base/thread.ts';
 import type { SharedRecords } from '../map/slabs.ts';
 import { identifyFile } from './file-identity.ts';
@@ -35,6 +36,18 @@ export class LmdbWriter {
     });
     this.#worker.on('error', (error) => this.#fail(error));
     this.#worker.on('exit', () => this.#fail(new Error('the writer thread has exited')));
+  }
+
+  /**
+   * Resolves when the thread has opened the file.
+   * @throws Node's code for a thread that cannot start, whichever step failed
+   */
+  async started(): Promise<this> {
+    await this.#send('ping').catch((cause: unknown) => {
+      const error = new Error(`cannot start the writer thread: ${messageOf(cause)}`, { cause });
+      throw Object.assign(error, { code: 'ERR_WORKER_INIT_FAILED' });
+    });
+    return this;
   }
 
   /**

@@ -111,7 +111,8 @@ function restrictToOwner(path: string): void {
 function listen(path: string): Promise<Server> {
   const server = createServer((socket) => socket.destroy());
   return new Promise((resolve, reject) => {
-    server.once('error', reject);
+    // A later error is a failed accept, which does not affect the lock.
+    server.on('error', reject);
     server.listen({ path }, () => {
       // The lock must not keep the process alive.
       server.unref();

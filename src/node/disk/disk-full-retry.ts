@@ -9,6 +9,9 @@
  *
  * While an operation waits for space, the node rejects client writes (ErrorCode.NoSpace), but still
  * serves reads, replies to peers and ticks. After close, a full disk fails the operation.
+ *
+ * An operation that could not begin, for lack of file descriptors or kernel memory, has changed
+ * nothing and is retried too. If that lasts, the disk counts as stalled.
  */
 
 import type { Log } from '../../../include/log.ts';
@@ -25,6 +28,17 @@ const DISK_FULL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
 /** Returns whether an error means that the disk is full or the user's disk quota is exceeded. */
 export function isDiskFullError(error: unknown): boolean {
   return DISK_FULL_CODES.includes(codeOf(error));
+}
+
+const SHORTAGE_CODES: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
+
+/** The system calls that leave a file's pages as they were if they fail. */
+const HARMLESS_CALLS: readonly unknown[] = ['open', 'read', 'stat', 'fstat'];
+
+function isShortage(error: Error | null): boolean {
+  if (codeOf(error) === 'ERR_WORKER_INIT_FAILED') return true;
+  const call = (error as NodeJS.ErrnoException | null)?.syscall;
+  return SHORTAGE_CODES.includes(codeOf(error)) && HARMLESS_CALLS.includes(call);
 }
 
 /** Retries a node's disk operations while the disk is full. */
@@ -50,7 +64,16 @@ export class DiskFullRetry {
   /** Runs an operation, retrying for as long as it fails because the disk is full. */
   run(attempt: Attempt, done: DiskDone): void {
     let isBlocked = false;
+    let isDelayed = false;
     const settled: DiskDone = (error) => {
+      if (isShortage(error) && !this.#isClosed) {
+        const remedy = 'check the limits on open files, threads and memory';
+        if (!isDelayed)
+          this.#log.warn('disk operation delayed', { reason: error?.message, remedy });
+        isDelayed = true;
+        this.#scheduleRetry(() => attempt(settled));
+        return;
+      }
       if (isDiskFullError(error) && !this.#isClosed) {
         if (!isBlocked) this.#recordBlocked(error);
         isBlocked = true;
@@ -102,10 +125,13 @@ export class DiskFullRetry {
   }
 }
 
-/** Wraps a disk so that create, write and rename wait for space. The `Now` operations do not. */
+/** Wraps a disk so that read, create, write and rename are retried, but no `Now` operation. */
 export function withDiskFullRetry(disk: Disk, diskRetry: DiskFullRetry): Disk {
   return {
     ...disk,
+    read: (path, target, offset, done) => {
+      diskRetry.run((settled) => disk.read(path, target, offset, settled), done);
+    },
     create: (path, done) => {
       let createdFile = -1;
       diskRetry.run(

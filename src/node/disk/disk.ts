@@ -4,7 +4,7 @@
  * The `Now` operations are synchronous and are meant for start-up, when nothing else runs. The
  * others are asynchronous and take a callback. Both give the same guarantee: a write, rename or
  * removal that completes without an error survives a power failure. Callers never retry a failed
- * operation, except when the disk is full (disk/disk-full-retry.ts).
+ * write, except when the disk is full (disk/disk-full-retry.ts).
  *
  * On Linux, files are opened with O_DSYNC. A durable write then takes one trip to the thread pool,
  * whereas write plus fdatasync would take two (docs/internals/decisions.md). Other platforms need
@@ -12,9 +12,10 @@
  */
 
 import * as fs from 'node:fs';
-import { open, stat, statfs, unlink } from 'node:fs/promises';
+import { open, rename, stat, statfs, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { callbackify } from 'node:util';
+import { codeOf } from '../../base/errors.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
 import { syncDirectory, syncDirectoryNow } from '../../base/sync-directory.ts';
 import { isDsyncDurable } from '../../base/synced-writes.ts';
@@ -57,6 +58,7 @@ export type Disk = {
   readonly create: (path: string, done: (error: Error | null, file: FileId) => void) => void;
   readonly write: (file: FileId, chunks: readonly Buffer[], offset: number, done: DiskDone) => void;
   readonly rename: (from: string, to: string, done: DiskDone) => void;
+  /** Also succeeds if the file is already gone. */
   readonly remove: (path: string, done: DiskDone) => void;
   /**
    * Measures the file system that holds the store's file. Resolves to undefined if that fails.
@@ -100,12 +102,8 @@ export function createSystemDisk(syncs = true, platform = process.platform): Dis
       fs.open(path, O_RDWR | O_CREAT | O_TRUNC | sync, FILE_MODE, done);
     },
     write: syncsAfterWrite ? writeAndSync : write,
-    rename: (from, to, done) => {
-      fs.rename(from, to, (error) => {
-        if (error !== null) done(error);
-        else callbackify(syncDirectory)(dirname(to), done);
-      });
-    },
+    rename: (from, to, done) =>
+      callbackify(() => syncDirectory(dirname(to), () => rename(from, to)))(done),
     remove: (path, done) => callbackify(removeGradually)(path, done),
     measureSpace,
   };
@@ -207,11 +205,14 @@ function without(chunks: readonly Buffer[], written: number): readonly Buffer[] 
 
 /** Unlinks a file at once, then frees its blocks gradually: all members trim their WAL together. */
 async function removeGradually(path: string): Promise<void> {
-  const file = await open(path, O_RDWR);
+  const file = await open(path, O_RDWR).catch((cause: unknown) => {
+    if (codeOf(cause) !== 'ENOENT') throw cause;
+  });
+  // An earlier attempt may have failed between the unlink and its sync.
+  if (file === undefined) return syncDirectory(dirname(path));
   try {
-    await unlink(path);
     // Sync before truncating, so that a crash cannot leave a partial file under this name.
-    await syncDirectory(dirname(path));
+    await syncDirectory(dirname(path), () => unlink(path));
     await freeGradually(file);
   } finally {
     await file.close();

@@ -85,6 +85,7 @@ export class Jwt {
       } catch (cause) {
         if (!(cause instanceof NodeFault)) throw cause;
         log.error('new keys of tokens refused, the old ones go on', { reason: cause.message });
+        this.#files.retryLater();
         return;
       }
       log.info('keys of tokens read again', { files: this.#files.paths.join(' ') });

@@ -15,7 +15,11 @@ import {
   STORE_CONFIRM_MS,
 } from '../../../include/node.ts';
 import type { Clock } from '../../base/clock.ts';
+import { codeOf, messageOf } from '../../base/errors.ts';
 import type { Store } from '../../kvstore/store.ts';
+
+/** Milliseconds after a system error until the scrub continues. */
+const RETRY_MS = 10_000;
 
 /** What a Scrub needs from its member. */
 export type ScrubOptions = {
@@ -47,6 +51,7 @@ export class Scrub {
   #readBytes = 0;
   #count = 0;
   #endedMs = 0;
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ScrubOptions) {
     this.#options = options;
@@ -69,6 +74,7 @@ export class Scrub {
       void store.confirm();
     }
     if (scrubMs === 0 || nowMs < this.#beginMs || store.corruption() !== undefined) return;
+    if (nowMs < this.#pausedUntilMs) return;
     const dueBytes = ((nowMs - this.#beginMs) / 1_000) * SCRUB_BYTES_PER_SECOND;
     let stepBytes = Math.min(dueBytes - this.#readBytes, SCRUB_STEP_BYTES_MAX);
     while (stepBytes > 0) {
@@ -88,7 +94,11 @@ export class Scrub {
       return next === undefined ? 0 : readBytes;
     } catch (cause) {
       if (cause instanceof StoreCorruption) return 0;
-      throw cause;
+      // A file that cannot be opened or read is no proof of corruption. A flush reports a lost one.
+      if (codeOf(cause) === undefined) throw cause;
+      this.#options.log.warn('scrub interrupted', { reason: messageOf(cause) });
+      this.#pausedUntilMs = this.#options.clock.nowMs() + RETRY_MS;
+      return 0;
     }
   }
 

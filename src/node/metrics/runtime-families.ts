@@ -2,7 +2,12 @@
 
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { LOOP_SECONDS_BOUNDS, type MetricFamily } from '../../../include/metrics.ts';
-import { anonymousBytes, collectionKindOf, threadMemorySamples } from '../../base/memory-use.ts';
+import {
+  anonymousBytes,
+  collectionKindOf,
+  residentBytes,
+  threadMemorySamples,
+} from '../../base/memory-use.ts';
 import { gauge, Histogram, histogram } from '../../base/metrics.ts';
 
 /** The kinds of garbage collection, with their label values. */
@@ -44,7 +49,7 @@ export function measureRuntime(): RuntimeMeter {
           'the whole process. The ballast uses no physical memory.',
         [
           ...threadMemorySamples(),
-          { labels: [['kind', 'resident']], value: process.memoryUsage.rss() },
+          { labels: [['kind', 'resident']], value: residentBytes() },
           { labels: [['kind', 'anonymous']], value: anonymousBytes() },
         ],
       ),

@@ -8,6 +8,7 @@ import type { Log } from '../../../include/log.ts';
 import type { NodeId, SnapshotMeta } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/errors.ts';
 import type { SnapshotWriter, Store } from '../../kvstore/store.ts';
 import type { SnapshotReceiver } from '../../rpc/snapshots/receiver.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
@@ -19,7 +20,6 @@ export type ReceivingMember = {
     readonly log: Log;
     readonly clock: Clock;
     readonly metrics: NodeMetrics;
-    readonly onFatal: (cause: unknown) => void;
   };
   readonly raft: { readonly leader: NodeId };
   readonly store: Pick<Store, 'importSnapshot'>;
@@ -73,7 +73,9 @@ export class IncomingSnapshots {
         const writer = this.#writer;
         this.#end();
         log.warn('snapshot broken off', { from, reason: error.message });
-        writer?.abort().catch(this.#member.options.onFatal);
+        writer?.abort().catch((cause: unknown) => {
+          log.warn('partial snapshot not removed', { reason: messageOf(cause) });
+        });
       },
     };
   }

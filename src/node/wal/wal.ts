@@ -52,6 +52,8 @@ import { decodeSpan, type Spans } from './spans.ts';
 export type WalOptions = RecoverOptions & {
   /** Called when all appends up to this ticket are on disk. Never called from within append. */
   readonly onSynced: (ticket: number) => void;
+  /** Called if an obsolete segment could not be removed. The next marker causes another attempt. */
+  readonly onRemovalFailed?: (path: string, cause: Error) => void;
   /** Called once if the disk fails. Nothing more will be synced, and the node must stop. */
   readonly onFatal: (fault: NodeFault) => void;
 };
@@ -117,6 +119,8 @@ export class Wal {
   #pendingBytes = 0;
   /** The segment whose deletion is in flight. */
   #removing: Segment | undefined;
+  /** The marker at which a deletion failed. */
+  #failedRemovalBase: SnapshotMeta | undefined;
   #state: WalState = WalState.Open;
   #onClosed: (() => void) | undefined;
   readonly #onWritten = (error: Error | null): void => this.#groupWritten(error);
@@ -484,14 +488,22 @@ export class Wal {
   /** Deletes obsolete segments one at a time, oldest first, so that a crash leaves no gap. */
   #removeSegments(): void {
     if (this.#removing !== undefined || !this.#mayUseDisk) return;
-    const segment = removableSegment(this.#segments, this.#written.base);
-    if (segment === undefined) return;
+    const { base } = this.#written;
+    const segment = removableSegment(this.#segments, base);
+    if (segment === undefined || base === this.#failedRemovalBase) return;
     this.#removing = segment;
     this.#segments.shift();
     assert(this.#segments.length > 0, 'the open segment is never removed', segment.path);
     this.#disk.remove(segment.path, (error) => {
       this.#removing = undefined;
-      if (error !== null) return this.#fail(error, 'a WAL segment could not be removed');
+      // The directory is no longer the member's, so its next write would go astray too.
+      if (error instanceof NodeFault)
+        return this.#fail(error, 'a WAL segment could not be removed');
+      if (error !== null) {
+        this.#segments.unshift(segment);
+        this.#failedRemovalBase = base;
+        this.#options.onRemovalFailed?.(segment.path, error);
+      }
       this.#removeSegments();
       if (this.#isCloseRequested) this.#pump();
     });

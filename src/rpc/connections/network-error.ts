@@ -1,5 +1,7 @@
 /** Translates socket error codes into messages that say what to do. */
 
+import type { Server } from 'node:net';
+import type { Log } from '../../../include/log.ts';
 import { messageOf } from '../../base/errors.ts';
 import { TLS_ERROR_MESSAGES, tlsCode } from '../../tls/error-messages.ts';
 
@@ -41,4 +43,11 @@ export function describeNetworkError(cause: unknown, otherwise: string): string 
   if (code !== undefined)
     return MESSAGES.get(code) ?? TLS_ERROR_MESSAGES.get(tlsCode(cause)) ?? code;
   return messageOf(cause);
+}
+
+/** Logs the failed accepts of a listening server. Without a listener, one would end the thread. */
+export function logAcceptErrors(server: Server, log: Log): void {
+  server.on('error', (cause) => {
+    log.error('accept failed', { reason: describeNetworkError(cause, 'unknown') });
+  });
 }

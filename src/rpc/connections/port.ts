@@ -11,8 +11,9 @@ import { TLS_HANDSHAKES_MAX } from '../../../include/tls.ts';
 import type { Clock } from '../../base/clock.ts';
 import { type AcceptedConnection, TlsAcceptor } from '../../tls/acceptor.ts';
 import type { PortTls } from '../../tls/member-tls.ts';
+import { checkDescriptor } from './descriptors.ts';
 import { KEEP_ALIVE_MS } from './dial.ts';
-import { describeNetworkError } from './network-error.ts';
+import { describeNetworkError, logAcceptErrors } from './network-error.ts';
 import { remoteName, remoteOf } from './remote-name.ts';
 import { listenOptions } from './unix-path.ts';
 
@@ -35,7 +36,7 @@ export type PortOptions = {
     remote: string,
     accepted: AcceptedConnection | undefined,
   ) => void;
-  /** The TLS acceptor rejected a connection. */
+  /** A connection was rejected by the TLS acceptor, or for lack of file descriptors. */
   readonly onFailed: (error: KvorumError, remote: string) => void;
 };
 
@@ -52,7 +53,11 @@ export class Port {
     this.#net.maxConnections = options.openMax + REJECTED_LINGERING_MAX + TLS_HANDSHAKES_MAX;
     this.#acceptor = this.#createAcceptor();
     this.#net.on('connection', (socket) => {
-      if (this.#acceptor !== undefined) this.#acceptor.accept(socket);
+      const rejection = checkDescriptor(socket, 'peer');
+      if (rejection !== undefined) {
+        options.onFailed(rejection, remoteOf(socket));
+        socket.destroy();
+      } else if (this.#acceptor !== undefined) this.#acceptor.accept(socket);
       else options.onConnection(socket, remoteOf(socket), undefined);
     });
   }
@@ -68,9 +73,7 @@ export class Port {
       this.#net.listen(listenOptions(address, port, isDualStack), resolve);
     });
     this.#net.removeAllListeners('error');
-    this.#net.on('error', (cause) => {
-      this.#options.log.error('accept failed', { reason: describeNetworkError(cause, 'unknown') });
-    });
+    logAcceptErrors(this.#net, this.#options.log);
     const bound = this.#net.address();
     return bound !== null && typeof bound === 'object' ? bound.port : port;
   }

@@ -9,7 +9,7 @@
  * (`adoptLocal`).
  *
  * Limits: CONNECTIONS_MAX, CONNECTIONS_PER_ADDRESS_MAX and CONNECTIONS_RESERVED; HELLO_TIMEOUT_MS;
- * a first frame of HELLO_LENGTH_MAX.
+ * DESCRIPTORS_RESERVED; a first frame of HELLO_LENGTH_MAX.
  */
 
 import type { Duplex } from 'node:stream';
@@ -50,6 +50,7 @@ import { decodeReport, isReportType } from '../codecs/report.ts';
 import type { FlushQueue } from '../frames/flush-queue.ts';
 import { bypassesClientTls, checkTlsRole } from './check-tls-role.ts';
 import { Connection, type OnClose, type OnFrame } from './connection.ts';
+import { checkDescriptor } from './descriptors.ts';
 import { checkIncomingHello, type Introducer, makesRequests, readHello } from './handshake.ts';
 import {
   CLIENT_LIMITS,
@@ -163,6 +164,8 @@ export class Server {
   readonly #peerSlots: PeerSlots;
   /** Peer connections that have not sent their introduction yet. */
   readonly #unintroduced: WeakSet<Connection> = new WeakSet();
+  /** The error for a client, if the connection has a descriptor that is reserved for peers. */
+  readonly #peersOnly: WeakMap<Connection, KvorumError | undefined> = new WeakMap();
   /** The traffic of closed connections by member; that of non-members is under NO_NODE. */
   readonly #closedTraffic: Map<NodeId, Traffic> = new Map();
   #ticker: Timer | undefined = undefined;
@@ -190,6 +193,7 @@ export class Server {
       openMax: this.#openMax,
       onConnection: (stream, remote, accepted) => {
         const connection = this.adopt(stream, remote);
+        this.#peersOnly.set(connection, checkDescriptor(stream, 'client'));
         connection.accepted = accepted;
         connection.portTls = tls;
         if (accepted?.rejection !== undefined) connection.reject(accepted.rejection);
@@ -355,7 +359,10 @@ export class Server {
     checkIncomingHello(hello, clusterId, nodeId, wasRemoved, clusterVersion?.());
     this.#checkRole(connection, hello);
     if (makesRequests(hello)) {
-      const rejection = this.#quota.acquire(addressOf(connection));
+      const isClient = hello.role === ConnectionRole.Client;
+      const rejection =
+        (isClient ? this.#peersOnly.get(connection) : undefined) ??
+        this.#quota.acquire(addressOf(connection));
       if (rejection !== undefined) throw rejection;
     } else {
       this.#peerSlots.acquire(hello.role, hello.nodeId, connection);

@@ -11,12 +11,10 @@
 import { writeSync, writevSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { descriptorOf } from './descriptors.ts';
 
-/** A socket with Node's internal handle and this file's byte counter. */
-type PlainSocket = Socket & {
-  readonly _handle?: { readonly fd?: number } | null;
-  [DIRECT_BYTES]?: number;
-};
+/** A socket with this file's byte counter. */
+type PlainSocket = Socket & { [DIRECT_BYTES]?: number };
 
 /** Counts the bytes written directly, which the socket's `bytesWritten` omits. */
 const DIRECT_BYTES = Symbol('passed bytes');
@@ -38,7 +36,7 @@ const TEXT_LENGTH_MAX = scratch.length / 3;
  */
 export function writeAtOnce(stream: Duplex, parts: readonly Buffer[]): number {
   if (!canWriteDirectly(stream)) return 0;
-  const fd = stream._handle?.fd ?? -1;
+  const fd = descriptorOf(stream);
   if (fd < 0 || parts.length > PARTS_MAX) return 0;
   try {
     const taken = parts.length === 1 ? writeSync(fd, parts[0]!) : writevSync(fd, parts);

@@ -109,7 +109,11 @@ export class Backups {
     const thread = this.#thread;
     const isSameTerm = thread?.feed === this.#feed && thread.term === member.raft.term;
     if (thread === undefined) {
-      if (isLeader && this.#clock.nowMs() >= this.#restartMs) this.#startThread(this.#feed);
+      try {
+        if (isLeader && this.#clock.nowMs() >= this.#restartMs) this.#startThread(this.#feed);
+      } catch (cause) {
+        this.#onThreadFailed(cause);
+      }
     } else if (!thread.isStopping && !(isLeader && isSameTerm)) {
       void this.#stopThread(thread);
     }
@@ -152,10 +156,7 @@ export class Backups {
       else if (message.kind === 'error') this.#setError(message.task, message.error);
       else this.#log[message.level](message.event, message.fields);
     });
-    worker.on('error', (cause) => {
-      this.#setError('upload', reasonOf(cause));
-      this.#restartMs = this.#clock.nowMs() + RESTART_MS;
-    });
+    worker.on('error', (cause) => this.#onThreadFailed(cause));
     const ended = new Promise<void>((resolve) => {
       worker.once('exit', () => {
         this.#thread = undefined;
@@ -163,6 +164,11 @@ export class Backups {
       });
     });
     this.#thread = { worker, feed, term, startedMs: this.#clock.nowMs(), ended, isStopping: false };
+  }
+
+  #onThreadFailed(cause: unknown): void {
+    this.#setError('upload', reasonOf(cause));
+    this.#restartMs = this.#clock.nowMs() + RESTART_MS;
   }
 
   #setError(task: BackupTask, error: string): void {

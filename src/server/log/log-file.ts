@@ -11,6 +11,7 @@ import type { Log } from '../../../include/log.ts';
 import { type LogRotation, ServerError } from '../../../include/server.ts';
 import { codeTextOf } from '../../base/errors.ts';
 import { rotateLogSync } from '../../base/log-rotation.ts';
+import { reportLogFailure } from './log-stream.ts';
 
 /** An append-only log file. */
 export class LogFile {
@@ -44,12 +45,9 @@ export class LogFile {
       this.#sizeBytes += bytes.length;
       while (offset < bytes.length) offset += writeSync(this.#descriptor, bytes, offset);
     } catch (cause) {
-      // Report the first dropped line on stderr, which may still be read.
       if (this.#droppedLines === 0) {
         const reason = `cannot write to ${this.path} (${codeTextOf(cause)})`;
-        process.stderr.write(
-          `${reason}: lines are dropped until it is reopened or has space again\n`,
-        );
+        reportLogFailure(`${reason}: lines are dropped until it is reopened or has space again`);
       }
       this.#droppedLines += 1;
     }
@@ -66,9 +64,7 @@ export class LogFile {
         if (!existsSync(this.path)) this.#reopenFile();
       }
     } catch (cause) {
-      process.stderr.write(
-        `cannot rotate ${this.path} (${codeTextOf(cause)}): check its directory\n`,
-      );
+      reportLogFailure(`cannot rotate ${this.path} (${codeTextOf(cause)}): check its directory`);
     }
   }
 

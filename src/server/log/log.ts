@@ -13,6 +13,7 @@ import { printableLines } from '../../base/printable.ts';
 import { createLevelledLog, type LevelledLog } from '../../node/member/levelled-log.ts';
 import { LogFile } from './log-file.ts';
 import { createLineFormat } from './log-lines.ts';
+import { LogStream } from './log-stream.ts';
 
 // Repeats some events in etcd's wording, for scripts that read the log of `kvorum etcd`. Container
 // images and test libraries wait for these lines without a time limit.
@@ -37,9 +38,6 @@ function withEtcdMessages(log: Log): Log {
   return { debug: log.debug, info, warn: log.warn, error };
 }
 
-/** A log destination: a stream, or the descriptor of stdout or stderr. */
-export type LogDestination = DestinationStream | 1 | 2;
-
 /** A server's open log. */
 export type ServerLog = {
   readonly log: LevelledLog;
@@ -52,7 +50,9 @@ export function openServerLog(nodeId: NodeId, config: LogConfig): ServerLog {
   const { level, style, output, moreOutputs = [] } = config;
   const streams = [output, ...moreOutputs].map((each): DestinationStream => {
     if (typeof each === 'object') return new LogFile(each.path, each.rotation);
-    return pino.destination({ dest: each === 'stderr' ? 2 : 1, sync: true });
+    return new LogStream(each === 'stderr' ? 2 : 1, (droppedLines) =>
+      log.warn('log lines dropped', { droppedLines }),
+    );
   });
   const write = (line: string): void => {
     for (const stream of streams) stream.write(line);
@@ -69,10 +69,9 @@ export function createServerLog(
   nodeId: NodeId,
   level: LogLevel,
   style: LogStyle,
-  place: LogDestination = 1,
+  stream: DestinationStream,
   hasEtcdMessages = false,
 ): LevelledLog {
-  const stream = typeof place === 'number' ? pino.destination({ dest: place, sync: true }) : place;
   const log = style === 'json' ? jsonLog(nodeId, stream) : lineLog(nodeId, style, stream);
   return createLevelledLog(hasEtcdMessages ? withEtcdMessages(log) : log, level, Date.now);
 }

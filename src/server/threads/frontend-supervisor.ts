@@ -9,6 +9,7 @@ import type { Worker } from 'node:worker_threads';
 import type { Log, LogFields } from '../../../include/log.ts';
 import { ServerError } from '../../../include/server.ts';
 import { type Backoff, backoffMs } from '../../base/backoff.ts';
+import { messageOf } from '../../base/errors.ts';
 import { End, ThreadConnections } from '../../rpc/connections/memory-pair.ts';
 import {
   type ConnectMessage,
@@ -129,7 +130,11 @@ export class ThreadSupervisor implements FrontendThread {
     await new Promise((resolve) => setTimeout(resolve, againMs));
     this.#failedCount += 1;
     if (this.#isStopping) return;
-    this.#thread = this.#start();
-    await this.open().catch((cause: Error) => this.#restart(cause.message));
+    try {
+      this.#thread = this.#start();
+      await this.open();
+    } catch (cause) {
+      await this.#restart(messageOf(cause));
+    }
   }
 }

@@ -258,7 +258,7 @@ function asyncOperations(state: State): Pick<Disk, AsyncOperation> {
     remove: (path, done) => {
       run(
         state,
-        () => removeFile(state, path),
+        () => state.cachedNames.delete(path),
         () => syncNames(state),
         done,
       );

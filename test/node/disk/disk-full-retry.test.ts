@@ -35,6 +35,29 @@ t.test('an operation that fails on a full disk is retried until it succeeds', as
   }
 });
 
+t.test(
+  'a read that lacks a descriptor is retried, but not a write that lacks memory',
+  async (t) => {
+    const { clock, room, events } = createRoom();
+    const failure = (code, syscall) => Object.assign(codeOf(code), { syscall });
+    const outcomes = [failure('EMFILE', 'open'), failure('ENOMEM', 'read'), null];
+    const disk = withDiskFullRetry(
+      {
+        read: (_path, _target, _offset, done) => done(outcomes.shift()),
+        write: (_file, _chunks, _offset, done) => done(failure('ENOMEM', 'write')),
+      },
+      room,
+    );
+    const done = [];
+    disk.read('segment', Buffer.alloc(1), 0, (error) => done.push(error));
+    t.notOk(room.isFull);
+    clock.advance(1_000);
+    disk.write(1, [], 0, (error) => done.push(error.code));
+    t.strictSame(done, [null, 'ENOMEM']);
+    t.strictSame(events, ['disk operation delayed']);
+  },
+);
+
 t.test('any other failure is never retried', async (t) => {
   const { clock, room } = createRoom();
   const outcomes = [codeOf('ENOSPC'), codeOf('EIO'), null];

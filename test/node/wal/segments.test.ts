@@ -115,6 +115,31 @@ t.test('a segment whose entries were all overwritten is removed', async (t) => {
   t.strictSame(show(reopen(disk, log, SMALL).recovered.entries), show(entries(1, 1, 2)));
 });
 
+t.test(
+  'a segment that cannot be removed is reported, and goes first at the next marker',
+  async (t) => {
+    const fault = createDisk();
+    const [attempts, reported] = [[], []];
+    const remove = (path, done) => {
+      if (attempts.push(path) === 1) done(new Error('EIO'));
+      else fault.disk.remove(path, done);
+    };
+    const disk = { ...fault, disk: { ...fault.disk, remove } };
+    const { log: first } = grow(disk);
+    const log = reopen(disk, first, { ...SMALL, onRemovalFailed: (path) => reported.push(path) });
+    const { segmentCount } = log.wal;
+    log.wal.markCompacted(meta(30));
+    log.wal.append(hardState(1, 40), entries(41, 1), true);
+    fault.finishAll();
+    t.strictSame([attempts.length, reported, log.faults], [1, attempts, []]);
+    t.ok(log.wal.segmentCount >= segmentCount);
+    log.wal.markCompacted(meta(41));
+    fault.finishAll();
+    t.equal(attempts[1], attempts[0]);
+    t.equal(log.wal.segmentCount, 1);
+  },
+);
+
 t.test('overwriting an old suffix keeps the segments before it', async (t) => {
   const { disk, log } = grow(createDisk(), 0);
   log.wal.append(hardState(2), entries(15, 10, 2, 2000), true);
@@ -159,15 +184,6 @@ t.test('a temporary segment left by a crash is deleted at start-up', async (t) =
   const { recovered } = reopen(disk, log, SMALL);
   t.equal(recovered.entries.length, 40);
   t.notOk(disk.paths().includes(draft));
-});
-
-t.test('a failed removal is fatal', async (t) => {
-  const { disk, log } = grow();
-  log.wal.markCompacted(meta(40));
-  disk.failAfter(0);
-  disk.finishAll();
-  t.match(log.faults, [{ kind: FaultKind.DiskFailed }]);
-  t.equal(log.faults.length, 1);
 });
 
 t.test('a marker can be added when the current group or chunk is full', async (t) => {
