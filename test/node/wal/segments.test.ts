@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import t from 'tap';
-import { FaultKind, type SnapshotMeta, WAL_GROUP_BYTES_MAX } from '../../../include/node.ts';
+import { type SnapshotMeta, WAL_GROUP_BYTES_MAX } from '../../../include/node.ts';
 import { createDisk, DIRECTORY, entries, hardState, openLog, reopen, show } from './log-fixture.ts';
 
 const SMALL = { segmentBytes: 32 * 1024 };
