@@ -201,8 +201,8 @@ export type Watcher = AsyncIterable<WatchEvents> & {
   readonly created: Promise<number>;
   /**
    * Resolves with a revision up to which all events have been received. It is delayed while the
-   * buffer is full, so keep iterating. With `progressNotify`, the revision is also yielded in
-   * order.
+   * buffer is full, so keep iterating. If the program takes no batch for 5 s, it resolves with the
+   * newest buffered revision. With `progressNotify`, the revision is also yielded in order.
    */
   readonly progress: () => Promise<number>;
   readonly close: () => Promise<void>;

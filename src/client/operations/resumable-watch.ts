@@ -152,8 +152,7 @@ export class ResumableWatch implements WatchListener<Link> {
   /** Resumes after `hold` or `pause`. */
   resume(): void {
     this.#isResumed = this.#isPausing;
-    const isHeld = this.#link === undefined && this.#call === undefined && !this.#hasEnded;
-    if (isHeld) this.#create();
+    if (this.#isHeld) this.#create();
   }
 
   /**
@@ -164,6 +163,16 @@ export class ResumableWatch implements WatchListener<Link> {
     const pending: ProgressRequest = { resolve, reject, call: undefined };
     this.#progressRequests = [...this.#progressRequests, pending];
     this.#requestProgress(pending);
+  }
+
+  /** If the watch is held, answers its progress requests with the revision that it has reached. */
+  settleHeldProgress(): void {
+    if (!this.#isHeld) return;
+    for (const pending of this.#progressRequests) this.#onProgress(pending, this.#next - 1);
+  }
+
+  get #isHeld(): boolean {
+    return this.#link === undefined && this.#call === undefined && !this.#hasEnded;
   }
 
   /**

@@ -20,6 +20,9 @@ const RESUME_BYTES = WATCH_BUFFER_BYTES / 2;
 /** Milliseconds between the requests that keep a token in use while its watch is suspended. */
 const TOKEN_USE_MS = 1_000;
 
+/** Milliseconds for which `progress` waits for a program that takes nothing from a full buffer. */
+export const PROGRESS_STALL_MS = 5_000;
+
 type BufferedBatch = { readonly batch: WatchEvents; readonly sizeBytes: number };
 
 type PendingRead = {
@@ -87,11 +90,21 @@ export class IterableWatch implements Watcher, WatchSink {
         reject(this.#error ?? closedError());
         return;
       }
+      // A program that awaits this inside its loop would otherwise wait for itself.
+      let oldest = this.#buffered.peek();
+      const timer = this.#options.router.clock.every(PROGRESS_STALL_MS, () => {
+        if (oldest === this.#buffered.peek()) this.#watch.settleHeldProgress();
+        oldest = this.#buffered.peek();
+      });
       const onProgress = (revision: number): void => {
+        timer.cancel();
         if (this.#yieldsProgress) this.onBatch({ revision, events: [] });
         resolve(revision);
       };
-      this.#watch.progress(onProgress, reject);
+      this.#watch.progress(onProgress, (error) => {
+        timer.cancel();
+        reject(error);
+      });
     });
   }
 

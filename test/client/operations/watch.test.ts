@@ -10,6 +10,7 @@ import {
 import { NO_NODE } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { connect } from '../../../src/client/connect.ts';
+import { PROGRESS_STALL_MS } from '../../../src/client/operations/watcher.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 import { until } from '../../wait.ts';
 import { connectTo, startFakeNode, statusOf } from '../fake-node.ts';
@@ -259,6 +260,21 @@ t.test('an unread watch is suspended and resumes without gaps or duplicates', as
   );
   const second = watches.created[1]?.body.startRevision ?? 0;
   t.ok(second - 8 <= heldMax, `${second - 8} revisions were kept, at most ${heldMax}`);
+});
+
+t.test('progress does not wait for ever for the loop that awaits it', async (t) => {
+  const { watches, node } = await startWatched(t);
+  const clock = new ManualClock();
+  const watcher = connectTo(t, [node], {}, { clock }).watch('a');
+  const { incoming, body } = await watches.untilCreated(1);
+  for (const revision of [8, 9, 10]) {
+    const events = [putAt(revision, Buffer.alloc(WATCH_BUFFER_BYTES * 0.6))];
+    incoming.sendEvents(body.watchId, { revision, events, isFragment: false });
+  }
+  await watches.untilCancelled(1);
+  const progress = watcher.progress();
+  clock.advance(PROGRESS_STALL_MS);
+  t.equal(await progress, 9, 'the revision that did not fit is not covered');
 });
 
 t.test('a revision larger than the buffer limit is yielded in one batch', async (t) => {
