@@ -116,20 +116,27 @@ export const UNARY_CALLS_MAX = 16_384;
 
 /**
  * Bytes queued for a client at which its watches are paused. Events that the node has already sent
- * are still accepted, up to twice this amount.
+ * are still accepted, up to twice this amount. Lower once half of UNREAD_BYTES_MAX is used.
  */
 export const STREAM_QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Bytes of unread responses on a connection at which the gateway applies backpressure: it starts no
- * new reads for the connection and cancels those in flight, until the client catches up.
+ * Bytes of unread responses to a connection's reads at which further reads wait. Bytes that wait for
+ * a stream's own flow-control window count only once half of UNREAD_BYTES_MAX is used, and then
+ * delay only large responses.
  */
 export const OUTBOX_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
+ * Milliseconds after which the reads that wait because of OUTBOX_BYTES_MAX fail with Unavailable, if
+ * the connection has had room for none of them.
+ */
+export const OUTBOX_WAIT_MS_MAX = 20_000;
+
+/**
  * Maximum bytes of unread responses across a gateway's clients, excluding the largest backlog (one
- * response may be RANGE_BYTES_MAX). Beyond it, the gateway disconnects the client that has gone
- * longest without reading. Scales with memory (two shares).
+ * response may be RANGE_BYTES_MAX). Beyond it, the gateway ends the stream or connection that has
+ * gone longest without reading. Scales with memory (two shares).
  */
 export const UNREAD_BYTES_MAX = 256 * 1024 * 1024;
 

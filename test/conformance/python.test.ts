@@ -1,26 +1,15 @@
 /** Debian's Python clients for v3 and v2 get the same results from kvorum as from etcd. */
 
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { Child } from '../child.ts';
-import { findProgram, needsAll, type SkipOptions } from '../requirements.ts';
+import { needsLibrary, PYTHON } from './python.ts';
 import { startEtcd, startGateways } from './servers.ts';
-
-/** The interpreter that can import Debian's Python packages. */
-const PYTHON = '/usr/bin/python3';
 
 const SCRIPT = join(import.meta.dirname, 'python-clients.py');
 
 async function run(library: string, endpoint: string): Promise<string> {
   return (await new Child([PYTHON, SCRIPT, library, ...endpoint.split(':')]).outcome()).output;
-}
-
-function needsLibrary(library: string): SkipOptions {
-  return needsAll({
-    etcd: findProgram('etcd') !== undefined,
-    [`python3-${library}`]: spawnSync(PYTHON, ['-c', `import ${library}`]).status === 0,
-  });
 }
 
 /** Enables authentication with root and with ann, who may read and write `a`. */

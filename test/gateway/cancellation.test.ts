@@ -33,15 +33,16 @@ const HEADERS: readonly Header[] = [
 const keys = { key: Buffer.from('k/'), range_end: Buffer.from('k0') };
 const BODY = envelope(encode(RangeRequest, { ...RangeRequest.create(), ...keys }));
 
-/** The maximum flow-control window. */
+/** The initial and the maximum flow-control window. */
+const NARROW = 65_535;
 const WIDE = 0x7fff_ffff;
 
-/** Opens a client with the given window size. */
+/** Opens a client with wide stream windows. @param windowBytes the window of the connection */
 function open(port: number, windowBytes: number): RawClient {
-  const setting = Buffer.concat([Buffer.from([0, 4]), u32(windowBytes)]);
+  const setting = Buffer.concat([Buffer.from([0, 4]), u32(WIDE)]);
   const client = new RawClient(port);
   client.send(PREFACE, frame(H2Frame.Settings, 0, 0, setting));
-  if (windowBytes > 0) client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - 65_535)));
+  if (windowBytes > NARROW) client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - NARROW)));
   return client;
 }
 
@@ -142,31 +143,33 @@ t.test('range reads are cancelled when their call ends', async (t) => {
   });
 });
 
-t.test('ranges pause for a client with a zero window, and others are served', async (t) => {
-  const started = await start(t);
-  const { port, toldBytes } = started;
-  const before = toldBytes();
-  const client = open(port, 0);
-  t.teardown(() => client.socket.destroy());
-  const streams = ask(client, WAITING);
-  const other = new GrpcClient(`127.0.0.1:${port}`);
-  t.teardown(() => other.close());
-  await until(() => toldBytes() - before >= ANSWER_BYTES);
-  await until(async () => (await underWay(started)) <= 0);
-  const { kvs } = await other.call(KVService.Range, keys);
-  t.equal(kvs.length, KEYS);
-  const told = toldBytes() - before;
-  t.ok(told < (WAITING * ANSWER_BYTES) / 2, `${told} bytes were sent`);
+t.test(
+  'ranges pause for a connection whose window is used up, and others are served',
+  async (t) => {
+    const started = await start(t);
+    const { port, toldBytes } = started;
+    const before = toldBytes();
+    const client = open(port, NARROW);
+    t.teardown(() => client.socket.destroy());
+    const streams = ask(client, WAITING);
+    const other = new GrpcClient(`127.0.0.1:${port}`);
+    t.teardown(() => other.close());
+    await until(() => toldBytes() - before >= ANSWER_BYTES);
+    await until(async () => (await underWay(started)) <= 0);
+    const { kvs } = await other.call(KVService.Range, keys);
+    t.equal(kvs.length, KEYS);
+    const told = toldBytes() - before;
+    t.ok(told < (WAITING * ANSWER_BYTES) / 2, `${told} bytes were sent`);
 
-  // Once the client opens its windows, every response arrives.
-  client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - 65_535)));
-  client.send(...streams.map((stream) => frame(H2Frame.WindowUpdate, 0, stream, u32(WIDE))));
-  for (const stream of streams) {
-    const isEnd = (each: { streamId: number; type: number; flags: number }): boolean =>
-      each.streamId === stream && each.type === H2Frame.Headers && (each.flags & 1) !== 0;
-    await client.until(isEnd);
-  }
-  const ofBodies = client.frames.filter(({ type }) => type === H2Frame.Data);
-  const bytes = ofBodies.reduce((sum, { payload }) => sum + payload.length, 0);
-  t.ok(bytes > WAITING * KEYS * VALUE_BYTES, `${bytes} bytes were received`);
-});
+    // Once the client opens its window, every response arrives.
+    client.send(frame(H2Frame.WindowUpdate, 0, 0, u32(WIDE - NARROW)));
+    for (const stream of streams) {
+      const isEnd = (each: { streamId: number; type: number; flags: number }): boolean =>
+        each.streamId === stream && each.type === H2Frame.Headers && (each.flags & 1) !== 0;
+      await client.until(isEnd);
+    }
+    const ofBodies = client.frames.filter(({ type }) => type === H2Frame.Data);
+    const bytes = ofBodies.reduce((sum, { payload }) => sum + payload.length, 0);
+    t.ok(bytes > WAITING * KEYS * VALUE_BYTES, `${bytes} bytes were received`);
+  },
+);

@@ -22,6 +22,8 @@ export type Call<Response = unknown> = {
   readonly queuedBytes: number;
   /** Tracks the unread responses of all calls on this connection. */
   readonly outbox: Outbox;
+  /** Declares the responses to be those of reads. Absent if the outbox counts every response. */
+  readonly markAsRead?: (() => void) | undefined;
   /** The node requests pending for this call. */
   readonly pendingRequests: PendingRequests;
   /** Sends a response and ends the call with OK. */
@@ -67,6 +69,15 @@ export function statusOfError(error: unknown): RpcStatus {
   if (error instanceof RpcError) return error.status;
   if (error instanceof KvorumError) return statusOf(error.code, error.message);
   throw error;
+}
+
+/** Resolves when the queued responses have been sent, or the call has ended. */
+export async function drained(call: Call<never>): Promise<void> {
+  if (call.queuedBytes === 0 || call.isEnded) return;
+  await new Promise<void>((resolve) => {
+    call.onDrain = resolve;
+    call.onEnded = resolve;
+  });
 }
 
 /** Ends a call with the status for `error`. */

@@ -47,6 +47,12 @@ export type NodeClientOptions = MemberClientOptions & {
   readonly stateVersion?: StateVersionMemory | undefined;
 };
 
+/** The caller of a read that is subject to backpressure. */
+export type Reader = Pick<
+  Call,
+  'outbox' | 'pendingRequests' | 'principal' | 'origin' | 'markAsRead'
+>;
+
 /** A client for one node. */
 export class NodeClient extends MemberClient {
   readonly clusterId: bigint;
@@ -135,31 +141,35 @@ export class NodeClient extends MemberClient {
   }
 
   /**
-   * Sends a read whose response may be large, with backpressure. The read starts once the client
-   * has consumed earlier responses, and restarts if too many unread bytes accumulate meanwhile. If
-   * the call ends, neither callback is called.
+   * Sends a read whose response may be large, with backpressure. The connection's outbox may
+   * delay it, repeat it or reject it. If the call ends, neither callback is called.
    */
   read<Type extends RequestType>(
     request: { readonly type: Type } & Requests[Type],
     resolve: (reply: Replies[Type]) => void,
     reject: (error: KvorumError) => void,
-    caller: Pick<Call, 'outbox' | 'pendingRequests' | 'principal' | 'origin'>,
+    caller: Reader,
   ): void {
     const { outbox, pendingRequests } = caller;
     if (pendingRequests.isEnded) return;
-    const settled = (deliver: () => void): void => {
+    caller.markAsRead?.();
+    const succeed = (reply: Replies[Type]): void => {
       pendingRequests.delete(drop);
-      outbox.settled(read, deliver);
+      resolve(reply);
+    };
+    const fail = (error: KvorumError): void => {
+      pendingRequests.delete(drop);
+      reject(error);
     };
     const begin = (): (() => void) =>
       this.#start<Type>(
         request,
         caller,
-        (reply) => settled(() => resolve(reply)),
-        (error) => settled(() => reject(error)),
+        (reply) => outbox.settled(read, () => succeed(reply), reply),
+        (error) => outbox.settled(read, () => fail(error)),
         GATEWAY_TIMEOUT_MS,
       );
-    const read = { place: NOT_IN_BAG, begin, abort: () => {} };
+    const read = { place: NOT_IN_BAG, begin, abort: () => {}, fail };
     const drop = (): void => outbox.drop(read);
     pendingRequests.add(drop);
     outbox.add(read);

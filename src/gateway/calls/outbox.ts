@@ -1,22 +1,51 @@
 /**
- * Applies backpressure to reads, based on the response bytes that clients have not consumed.
+ * Bounds the response bytes that clients have not consumed, so that a stream that waits for its
+ * client delays no other stream.
  *
- * A read starts only while its connection has less than OUTBOX_BYTES_MAX unread. If the backlog
- * reaches that size, in-flight reads are cancelled and restarted later. A connection therefore
- * holds at most that limit plus one maximum-size response, however many requests it sends. After a
- * stall, it resumes with a window of one read, which grows by one per completed read.
+ * Watches and other open-ended streams pause themselves, at `streamBytesMax`. Reads cannot, because
+ * the size of a response is not known in advance. A connection's Outbox paces them, in three states:
  *
- * All connections together may hold UNREAD_BYTES_MAX plus one maximum-size response. Beyond that,
- * the connection that has gone longest without reading is closed.
+ * - Congested: OUTBOX_BYTES_MAX of its reads' responses wait for the connection itself, not for a
+ *   stream's window. No further response could be sent, so reads in flight are cancelled and all
+ *   wait. They resume with a window of one read, which grows by one per completed read.
+ * - Rationed: that many bytes wait for any reason, and the gateway is short of memory. Reads still
+ *   run, and responses up to `rationBytes` are sent. A larger one is dropped and read again later.
+ * - Otherwise every read starts at once.
  *
  *   add --> waiting --begin--> in flight --settled--> done
- *              ^-----hold back-----'
+ *            ^   ^---congested---'   | rationed
+ *            '------- oversized <----'
+ *
+ * All streams together may hold UNREAD_BYTES_MAX plus one maximum-size response. Beyond that, the
+ * stream that has gone longest without reading is ended.
  */
 
-import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
+import {
+  OUTBOX_BYTES_MAX,
+  OUTBOX_WAIT_MS_MAX,
+  STREAM_QUEUED_BYTES_MAX,
+  UNREAD_BYTES_MAX,
+} from '../../../include/gateway.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { Bag, type BagItem } from '../../base/bag.ts';
-import type { Clock } from '../../base/clock.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
 import type { Accounts } from '../fairness/scheduler.ts';
+
+/** Milliseconds between checks of the waiting reads. Other connections may have freed memory. */
+const TICK_MS = 500;
+
+/** Only a backlog above this fraction of the gateway's limit can be exempt as the largest. */
+const LARGE_FRACTION = 1 / 64;
+
+/** The fraction of the remaining memory that one stream may take once memory is short. */
+const RATION_FRACTION = 1 / 64;
+
+/** Bytes that an object of a reply counts for, in addition to its keys and values. */
+const OBJECT_BYTES = 32;
+
+const NOT_READING =
+  `kvorum: the request waited ${OUTBOX_WAIT_MS_MAX / 1_000} s for the client to read earlier ` +
+  'responses on this connection; read or cancel those calls, then retry';
 
 /** A read request that is subject to backpressure. */
 export type Read = BagItem & {
@@ -24,10 +53,19 @@ export type Read = BagItem & {
   readonly begin: () => () => void;
   /** The cancel function, while the read is in flight. */
   abort: () => void;
+  /** Ends a read that has waited too long. */
+  readonly fail: (error: KvorumError) => void;
 };
 
-/** The response backlog and pending reads of one client connection. */
-export class Outbox {
+/** A holder of unread bytes: an HTTP/2 stream, or the Outbox of a connection without streams. */
+export type Unread = {
+  readonly queuedBytes: number;
+  /** Discards the bytes and ends the calls that they belong to. */
+  readonly evict: () => void;
+};
+
+/** The unread responses and pending reads of one client connection. */
+export class Outbox implements Unread {
   /** The id under which the node knows the connection (client-notices.ts). */
   readonly connectionId: number | undefined;
   /** The connection's accounts in the fair queues. */
@@ -36,11 +74,18 @@ export class Outbox {
   readonly #disconnect: () => void;
   readonly #inFlight: Bag<Read> = new Bag();
   #waiting: Set<Read> = new Set();
+  /** Reads whose response was dropped while the connection was rationed. */
+  readonly #oversized: Set<Read> = new Set();
   #window = Number.POSITIVE_INFINITY;
-  #queuedBytes = 0;
+  /** Unread bytes of reads' responses, and the part of them that waits for the connection. */
+  #responseBytes = 0;
+  #congestedBytes = 0;
+  /** Runs while reads wait. */
+  #ticker: Timer | undefined = undefined;
+  #stalledMs = 0;
   #isClosed = false;
-  /** When the client last consumed bytes or last had no backlog. */
-  readMs = 0;
+  /** The backlog of a connection without streams. */
+  queuedBytes = 0;
 
   /** @param disconnect closes the connection */
   constructor(all: Outboxes, disconnect: () => void, socket?: object) {
@@ -49,62 +94,90 @@ export class Outbox {
     this.#disconnect = disconnect;
   }
 
-  /** Response bytes waiting for the client. */
-  get queuedBytes(): number {
-    return this.#queuedBytes;
+  /** The backlog at which an open-ended stream must pause. */
+  get streamBytesMax(): number {
+    return this.#all.isShortOfMemory ? this.#all.rationBytes : STREAM_QUEUED_BYTES_MAX;
   }
 
-  /** Sets the size of the backlog, and pauses or resumes reads accordingly. */
+  /** Sets the backlog of a connection without streams, where every byte delays all later ones. */
   setQueuedBytes(bytes: number): void {
-    if (this.#isClosed || bytes === this.#queuedBytes) return;
-    const deltaBytes = bytes - this.#queuedBytes;
-    if (deltaBytes < 0 || this.#queuedBytes === 0) this.readMs = this.#all.clock.nowMs();
-    this.#queuedBytes = bytes;
-    this.#all.changed(this, deltaBytes);
-    if (this.#isFull) this.#pause();
-    else if (deltaBytes < 0) this.#resume();
+    if (this.#isClosed || bytes === this.queuedBytes) return;
+    const deltaBytes = bytes - this.queuedBytes;
+    this.queuedBytes = bytes;
+    this.changed(this, deltaBytes, deltaBytes, deltaBytes);
+  }
+
+  /**
+   * Records a change in a backlog, and pauses or resumes reads accordingly. Counts may be negative.
+   *
+   * @param responseBytes the part of `deltaBytes` that belongs to responses of reads
+   * @param congestedBytes the change in such bytes that wait only for the connection
+   */
+  changed(holder: Unread, deltaBytes: number, responseBytes: number, congestedBytes: number): void {
+    this.#responseBytes += responseBytes;
+    this.#congestedBytes += congestedBytes;
+    if (deltaBytes !== 0) this.#all.changed(holder, deltaBytes);
+    if (this.#isCongested) this.#pause();
+    else if (responseBytes < 0 || congestedBytes < 0) this.#resume();
   }
 
   /** Adds a read. It starts immediately unless backpressure applies. */
   add(read: Read): void {
-    if (this.#waiting.size === 0 && this.#mayBegin) return this.#begin(read);
+    if (this.#isClosed) return;
+    const hasTurn = this.#waiting.size === 0 && this.#inFlight.size < this.#window;
+    // A small read must not queue behind large ones whose responses will be dropped.
+    if (!this.#isCongested && (hasTurn || this.#isRationed)) return this.#begin(read);
     this.#waiting.add(read);
+    this.#startTicker();
   }
 
-  /** Completes a read. @param deliver delivers its result to the client */
-  settled(read: Read, deliver: () => void): void {
+  /**
+   * Completes a read, unless it must be repeated later.
+   *
+   * @param deliver delivers its result to the client
+   * @param reply the node's reply; undefined for an error
+   */
+  settled(read: Read, deliver: () => void, reply?: object): void {
     this.#inFlight.delete(read);
-    this.#window += 1;
-    deliver(); // may fill the outbox, which resets the window
+    const isRationed = this.#isRationed;
+    if (isRationed && bytesLeft(reply, this.#all.rationBytes) < 0) {
+      this.#oversized.add(read);
+      this.#startTicker();
+      this.#pause();
+    } else {
+      if (!isRationed) this.#stalledMs = 0;
+      this.#window += 1;
+      deliver(); // may congest the connection, which resets the window
+    }
     this.#resume();
   }
 
   /** Cancels a read whose call has ended. */
   drop(read: Read): void {
     if (this.#inFlight.delete(read)) read.abort();
-    else this.#waiting.delete(read);
+    else if (!this.#waiting.delete(read)) this.#oversized.delete(read);
     this.#resume();
   }
 
   /** Releases the backlog after the connection has closed. */
   close(): void {
-    this.#waiting.clear();
+    this.#takeWaiting();
     this.setQueuedBytes(0);
     this.#isClosed = true;
   }
 
   /** Closes the connection to free memory for others. */
-  disconnect(): void {
+  evict(): void {
     this.close();
     this.#disconnect();
   }
 
-  get #isFull(): boolean {
-    return this.#queuedBytes >= OUTBOX_BYTES_MAX;
+  get #isCongested(): boolean {
+    return this.#congestedBytes >= OUTBOX_BYTES_MAX;
   }
 
-  get #mayBegin(): boolean {
-    return !this.#isClosed && !this.#isFull && this.#inFlight.size < this.#window;
+  get #isRationed(): boolean {
+    return this.#responseBytes >= OUTBOX_BYTES_MAX && this.#all.isShortOfMemory;
   }
 
   #begin(read: Read): void {
@@ -113,36 +186,81 @@ export class Outbox {
   }
 
   #resume(): void {
-    if (this.#waiting.size === 0) return;
-    for (const read of this.#waiting) {
-      if (!this.#mayBegin) return;
-      this.#waiting.delete(read);
+    if (this.#oversized.size > 0 && !this.#isRationed) this.#beginSome(this.#oversized);
+    if (this.#waiting.size > 0) this.#beginSome(this.#waiting);
+  }
+
+  #beginSome(reads: Set<Read>): void {
+    for (const read of reads) {
+      if (this.#isClosed || this.#isCongested || this.#inFlight.size >= this.#window) return;
+      reads.delete(read);
       this.#begin(read);
     }
   }
 
   #pause(): void {
     this.#window = 1;
-    if (this.#inFlight.size === 0) return;
+    if (this.#inFlight.size === 0 || this.#isClosed) return;
     const inFlight = this.#inFlight.all();
     for (const read of inFlight) {
       this.#inFlight.delete(read);
       read.abort();
     }
     this.#waiting = new Set([...inFlight, ...this.#waiting]);
+    this.#startTicker();
   }
+
+  #startTicker(): void {
+    this.#ticker ??= this.#all.clock.every(TICK_MS, () => this.#tick());
+  }
+
+  /** Fails the waiting reads once none has been served for OUTBOX_WAIT_MS_MAX. */
+  #tick(): void {
+    this.#resume();
+    this.#stalledMs += TICK_MS;
+    const isWaiting = this.#waiting.size + this.#oversized.size > 0;
+    if (isWaiting && this.#stalledMs < OUTBOX_WAIT_MS_MAX) return;
+    for (const read of this.#takeWaiting()) {
+      read.fail(new KvorumError(ErrorCode.SlowReader, NOT_READING));
+    }
+  }
+
+  #takeWaiting(): Read[] {
+    const reads = [...this.#oversized, ...this.#waiting];
+    this.#oversized.clear();
+    this.#waiting.clear();
+    this.#ticker?.cancel();
+    this.#ticker = undefined;
+    this.#stalledMs = 0;
+    return reads;
+  }
+}
+
+/** Subtracts the approximate size of a reply from `bytes`. Stops once the result is negative. */
+function bytesLeft(value: unknown, bytes: number): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return bytes - value.length;
+  if (typeof value !== 'object' || value === null) return bytes;
+  let left = bytes - OBJECT_BYTES;
+  for (const part of Array.isArray(value) ? value : Object.values(value)) {
+    if (left < 0) break;
+    left = bytesLeft(part, left);
+  }
+  return left;
 }
 
 /** Enforces the limit on unread bytes across a gateway's connections. */
 export class Outboxes {
-  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly clock: Pick<Clock, 'every'>;
   readonly idOf: ((socket: object) => number | undefined) | undefined;
-  readonly #nonEmpty: Set<Outbox> = new Set();
+  /** Ordered by when the client last read from them, oldest first. */
+  readonly #holders: Set<Unread> = new Set();
+  /** The few holders among which to look for the largest. */
+  readonly #large: Set<Unread> = new Set();
   readonly #unreadBytesMax: number;
   #queuedBytes = 0;
 
   constructor(
-    clock: Pick<Clock, 'nowMs'>,
+    clock: Pick<Clock, 'every'>,
     unreadBytesMax: number = UNREAD_BYTES_MAX,
     idOf?: Outboxes['idOf'],
   ) {
@@ -156,21 +274,35 @@ export class Outboxes {
     return this.#queuedBytes;
   }
 
-  /** Records that an outbox's backlog changed by `deltaBytes`, which may be negative. */
-  changed(outbox: Outbox, deltaBytes: number): void {
-    this.#queuedBytes += deltaBytes;
-    if (outbox.queuedBytes === 0) this.#nonEmpty.delete(outbox);
-    else this.#nonEmpty.add(outbox);
-    if (deltaBytes > 0 && this.#queuedBytes > this.#unreadBytesMax) this.#disconnectSlowest();
+  /** Whether half of the limit is used. The other half lets streams pause instead of being ended. */
+  get isShortOfMemory(): boolean {
+    const halfBytes = this.#unreadBytesMax / 2;
+    return this.#queuedBytes > halfBytes && this.#freeBytes < halfBytes;
   }
 
-  #disconnectSlowest(): void {
-    let mostBytes = 0;
-    let slowest: Outbox | undefined;
-    for (const each of this.#nonEmpty) {
-      mostBytes = Math.max(mostBytes, each.queuedBytes);
-      if (slowest === undefined || each.readMs < slowest.readMs) slowest = each;
+  /** What one stream may add once memory is short. It shrinks, so that smaller responses fit. */
+  get rationBytes(): number {
+    return Math.max(0, this.#freeBytes) * RATION_FRACTION;
+  }
+
+  /** Records that a backlog changed by `deltaBytes`, which may be negative. */
+  changed(holder: Unread, deltaBytes: number): void {
+    this.#queuedBytes += deltaBytes;
+    if (deltaBytes < 0) this.#holders.delete(holder);
+    if (holder.queuedBytes > 0) this.#holders.add(holder);
+    if (holder.queuedBytes > this.#unreadBytesMax * LARGE_FRACTION) this.#large.add(holder);
+    else this.#large.delete(holder);
+    if (deltaBytes < 0 || this.#queuedBytes <= this.#unreadBytesMax) return;
+    for (const slowest of this.#holders) {
+      if (this.#freeBytes >= 0) return;
+      slowest.evict();
     }
-    if (this.#queuedBytes - mostBytes > this.#unreadBytesMax) slowest?.disconnect();
+  }
+
+  /** What is left of the limit, not counting the largest backlog. */
+  get #freeBytes(): number {
+    let mostBytes = 0;
+    for (const { queuedBytes } of this.#large) mostBytes = Math.max(mostBytes, queuedBytes);
+    return this.#unreadBytesMax - this.#queuedBytes + mostBytes;
   }
 }

@@ -113,6 +113,10 @@ export class GrpcCall implements Call, StreamListener {
     return this.#stream.queuedBytes;
   }
 
+  markAsRead(): void {
+    this.#stream.isRead = true;
+  }
+
   metadata(name: string): string | undefined {
     return this.#head.metadata.get(name);
   }

@@ -49,6 +49,8 @@ export type Exchange = {
   readonly queuedBytes: number;
   /** Tracks the unread responses of this connection. */
   readonly outbox: Outbox;
+  /** Declares the response to be that of a read. Absent if the outbox counts every response. */
+  readonly markAsRead?: () => void;
   listener: ExchangeListener | undefined;
   /**
    * Caches the coming response for identical requests, for as long as the node's StateVersion is

@@ -38,7 +38,7 @@ import { HeaderBlock } from './header-block.ts';
 import { HEADER_LIST_BYTES_MAX, HpackError, HpackReader } from './hpack.ts';
 import { areRequestHeaders } from './request-headers.ts';
 import { Sender } from './sender.ts';
-import { adjustSendWindow, Http2Stream, type StreamOwner } from './stream.ts';
+import { Http2Stream, type StreamOwner } from './stream.ts';
 import { WindowProbe } from './window-probe.ts';
 
 /** Receives a frame whose payload is a view of the socket's chunk. Returns false to stop. */
@@ -191,10 +191,6 @@ export class Http2Connection implements StreamOwner {
 
   sendReset(stream: Http2Stream, code: number): void {
     this.#sender.reset(stream.id, code);
-  }
-
-  onQueued(bytes: number): void {
-    this.outbox.setQueuedBytes(this.outbox.queuedBytes + bytes);
   }
 
   onEnded(stream: Http2Stream): void {
@@ -364,7 +360,7 @@ export class Http2Connection implements StreamOwner {
         throw new ConnectionError(H2Error.FlowControl, 'SETTINGS_INITIAL_WINDOW_SIZE is too large');
       const increment = value - this.#sender.streamWindow;
       this.#sender.streamWindow = value;
-      for (const stream of this.#streams.values()) adjustSendWindow(stream, increment);
+      for (const stream of this.#streams.values()) stream.adjustSendWindow(increment);
     } else if (name === H2Setting.MaxFrameSize) {
       if (value < FRAME_BYTES_MAX || value > 0xff_ffff) {
         throw new ConnectionError(H2Error.Protocol, 'SETTINGS_MAX_FRAME_SIZE is out of range');

@@ -12,6 +12,7 @@ import {
   H2Error,
   H2Flag,
   H2Frame,
+  SOCKET_PAUSE_BYTES,
   SOCKET_QUEUED_BYTES_MAX,
   WINDOW_BYTES_DEFAULT,
   WINDOW_BYTES_MAX,
@@ -59,9 +60,9 @@ export class Sender {
     this.#isScheduled = false;
     if (this.#isClosed) return;
     this.#output.flush();
-    if (this.#isSocketFull || this.#socket.writableLength <= SOCKET_QUEUED_BYTES_MAX) return;
-    this.#isSocketFull = true;
-    this.#socket.pause(); // stop reading from a client that does not read
+    const { writableLength } = this.#socket;
+    if (writableLength > SOCKET_QUEUED_BYTES_MAX) this.#isSocketFull = true;
+    if (writableLength > SOCKET_PAUSE_BYTES) this.#socket.pause();
   }
 
   /** Writes buffered frames and stops sending. */
@@ -81,20 +82,22 @@ export class Sender {
 
   /** Sends as much as is allowed and returns the byte count. A blocked stream is resumed later. */
   data(stream: Http2Stream, bytes: Buffer): number {
-    const capacity = this.#isSocketFull ? 0 : Math.min(this.#window, stream.sendWindow);
-    const count = Math.max(0, Math.min(bytes.length, capacity));
-    for (let at = 0; at < count; at += this.#frameBytesMax) {
-      const end = Math.min(count, at + this.#frameBytesMax);
-      const part = end - at === bytes.length ? bytes : bytes.subarray(at, end);
+    const allowed = Math.min(bytes.length, this.#window, stream.sendWindow);
+    let count = 0;
+    // What the socket cannot take stays with the stream, where it counts as unread.
+    while (count < allowed && !this.#isSocketFull) {
+      const end = Math.min(allowed, count + this.#frameBytesMax);
+      const part = end - count === bytes.length ? bytes : bytes.subarray(count, end);
+      count = end;
       this.#output.frame(H2Frame.Data, 0, stream.id, part.length);
       this.#output.bytes(part);
       this.#guard.onResponseFrame(part.length);
+      if (this.#output.pendingBytes > SOCKET_QUEUED_BYTES_MAX) this.flush();
     }
     this.#window -= count;
     stream.sendWindow -= count;
     if (count < bytes.length) this.#blocked.add(stream);
-    if (this.#output.pendingBytes > SOCKET_QUEUED_BYTES_MAX) this.flush();
-    else this.#schedule();
+    this.#schedule();
     return count;
   }
 

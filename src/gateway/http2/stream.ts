@@ -9,7 +9,7 @@
  */
 
 import { Ring } from '../../base/ring.ts';
-import type { Outbox } from '../calls/outbox.ts';
+import type { Outbox, Unread } from '../calls/outbox.ts';
 import { ConnectionError, H2Error, WINDOW_BYTES_MAX } from './frames.ts';
 import type { Header } from './hpack.ts';
 
@@ -32,15 +32,13 @@ export type StreamOwner = {
   readonly sendData: (stream: Http2Stream, bytes: Buffer) => number;
   readonly sendEnd: (stream: Http2Stream) => void;
   readonly sendReset: (stream: Http2Stream, code: number) => void;
-  /** Reports a change in the number of queued bytes, which may be negative. */
-  readonly onQueued: (bytes: number) => void;
   /** Reports that the stream will send nothing more. */
   readonly onEnded: (stream: Http2Stream) => void;
   readonly outbox: Outbox;
 };
 
 /** An HTTP/2 stream. */
-export class Http2Stream {
+export class Http2Stream implements Unread {
   readonly id: number;
   readonly headers: readonly Header[];
   listener: StreamListener | undefined = undefined;
@@ -56,12 +54,17 @@ export class Http2Stream {
   queuedBytes = 0;
   /** When the request headers were read. */
   openedMs = 0;
+  /** Whether the response is that of a read, which the outbox paces. Set before the first write. */
+  isRead = false;
 
   readonly #owner: StreamOwner;
   /** Queued buffers. Allocated lazily, since most responses are sent immediately. */
   #waiting: Ring<Buffer> | undefined = undefined;
   /** Bytes of the first queued buffer that have been sent. */
   #sentBytes = 0;
+  /** The queued bytes that the outbox knows of, and how many of them the send window allowed. */
+  #reportedBytes = 0;
+  #reportedSendableBytes = 0;
   /** The pending end of the stream: a trailer block, or `true` for no trailers. */
   #end: Buffer | true | undefined = undefined;
 
@@ -99,7 +102,7 @@ export class Http2Stream {
     this.#waiting ??= new Ring();
     this.#waiting.push(sent === 0 ? bytes : bytes.subarray(sent));
     this.queuedBytes += bytes.length - sent;
-    this.#owner.onQueued(bytes.length - sent);
+    this.#report();
   }
 
   /** Ends the response after all queued bytes, with trailers if given. */
@@ -124,12 +127,27 @@ export class Http2Stream {
     this.listener?.onClosed();
   }
 
+  /** Resets the stream to free memory, or closes the connection if that is what does not read. */
+  evict(): void {
+    if (this.sendWindow > 0) return this.outbox.evict();
+    this.reset(H2Error.EnhanceYourCalm);
+    this.listener?.onClosed();
+  }
+
+  /** Adjusts the send window by `bytes`, which may be negative. @throws ConnectionError */
+  adjustSendWindow(bytes: number): void {
+    this.sendWindow += bytes;
+    if (this.sendWindow > WINDOW_BYTES_MAX) {
+      throw new ConnectionError(H2Error.FlowControl, 'stream flow-control window overflow');
+    }
+    this.#report();
+  }
+
   /** Sends as many queued bytes as are allowed now. */
   resume(): void {
     if (this.isEnded || this.queuedBytes === 0) return;
-    const before = this.queuedBytes;
     const isDone = this.#sendWaiting();
-    this.#owner.onQueued(this.queuedBytes - before);
+    this.#report();
     if (!isDone || this.isEnded) return;
     if (this.#end !== undefined) this.#sendEnd(this.#end);
     else this.listener?.onDrain();
@@ -152,6 +170,18 @@ export class Http2Stream {
     return true;
   }
 
+  /** Reports the queued bytes to the outbox. Those beyond the send window delay no other stream. */
+  #report(): void {
+    const { queuedBytes, isRead } = this;
+    if (queuedBytes === 0 && this.#reportedBytes === 0) return;
+    const sendableBytes = isRead ? Math.min(queuedBytes, Math.max(0, this.sendWindow)) : 0;
+    const deltaBytes = queuedBytes - this.#reportedBytes;
+    const congestedBytes = sendableBytes - this.#reportedSendableBytes;
+    this.#reportedBytes = queuedBytes;
+    this.#reportedSendableBytes = sendableBytes;
+    this.outbox.changed(this, deltaBytes, isRead ? deltaBytes : 0, congestedBytes);
+  }
+
   #sendEnd(trailer: Buffer | true): void {
     if (trailer === true) this.#owner.sendEnd(this);
     else this.#owner.sendHeaders(this, trailer, true);
@@ -160,18 +190,9 @@ export class Http2Stream {
 
   #finish(): void {
     this.isEnded = true;
-    const left = this.queuedBytes;
     this.queuedBytes = 0;
-    if (left > 0) this.#owner.onQueued(-left);
+    this.#report();
     this.#waiting = undefined;
     this.#owner.onEnded(this);
-  }
-}
-
-/** Adjusts a stream's send window by `bytes`, which may be negative. @throws ConnectionError */
-export function adjustSendWindow(stream: Http2Stream, bytes: number): void {
-  stream.sendWindow += bytes;
-  if (stream.sendWindow > WINDOW_BYTES_MAX) {
-    throw new ConnectionError(H2Error.FlowControl, 'stream flow-control window overflow');
   }
 }

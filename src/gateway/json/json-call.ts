@@ -108,6 +108,10 @@ export class JsonCall implements Call, ExchangeListener {
     return this.#exchange.queuedBytes;
   }
 
+  markAsRead(): void {
+    this.#exchange.markAsRead?.();
+  }
+
   metadata(name: string): string | undefined {
     return this.#exchange.header(`grpc-metadata-${name}`) ?? this.#exchange.header(name);
   }

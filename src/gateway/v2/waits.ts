@@ -7,7 +7,6 @@
  * client disconnects.
  */
 
-import { STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
 import { V2_WAIT_EVENTS_MAX, type V2Event, type V2WaitRequest } from '../../../include/kvstore.ts';
 import type { ForwardedPrincipal, V2Reply } from '../../../include/rpc.ts';
 import { V2Wait, type V2WaitSink } from '../../client/operations/v2-wait.ts';
@@ -118,8 +117,8 @@ function wait(
 
 /** Calls `resume` once the client's backlog is small enough. */
 function whenDrained(exchange: Exchange, resume: () => void): void {
-  const { listener } = exchange;
-  if (listener === undefined || exchange.queuedBytes < STREAM_QUEUED_BYTES_MAX) return resume();
+  const { listener, outbox } = exchange;
+  if (listener === undefined || exchange.queuedBytes <= outbox.streamBytesMax) return resume();
   const onDrain = (): void => {
     exchange.listener = listener;
     resume();

@@ -1,7 +1,7 @@
 /** etcd's Election service: runs leader elections on behalf of clients. */
 
 import { GrpcCode } from '../../../include/gateway.ts';
-import { EventKind, NO_RANGE_END } from '../../../include/kvstore.ts';
+import { EventKind, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import type { KeyValue } from '../../etcd/schema/mvccpb.ts';
@@ -12,9 +12,10 @@ import {
   type LeaderKey,
   type LeaderResponse,
 } from '../../etcd/schema/v3election.ts';
-import { type Call, RpcError } from '../calls/call.ts';
+import { type Call, drained, RpcError } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { lastingPrincipal } from '../calls/token-user.ts';
 import { pairOf } from './kv-responses.ts';
 import {
   admitted,
@@ -102,25 +103,23 @@ function resign(contender: Contender, { key, rev }: LeaderKey): Promise<ReplyHea
 }
 
 /** Streams the current leader, each value that it proclaims, and each new leader. */
-async function observe(
-  contender: Contender,
-  name: Buffer,
-  call: Call<LeaderResponse>,
-): Promise<void> {
+async function observe(first: Contender, name: Buffer, call: Call<LeaderResponse>): Promise<void> {
   const prefix = prefixOf(Buffer.from(name));
+  const { node } = first;
   const send = (header: ReplyHeader['revision'], kv: KeyValue): void =>
-    call.send({ header: contender.node.headerAt(header), kv });
+    call.send({ header: node.headerAt(header), kv });
+  const principal = await lastingPrincipal(node, call);
+  const contender = { ...first, principal };
   for (let isResumed = false; !call.isEnded; isResumed = true) {
-    const reply = await readOldest(contender, prefix, isResumed ? admitted(call) : call);
+    const caller = isResumed ? { ...admitted(call), principal } : call;
+    const reply = await readOldest(contender, prefix, caller);
     const found = reply.kvs[0];
     const { revision } = reply;
     const key = found?.key;
     if (found !== undefined) send(revision, pairOf(found));
     const end = key === undefined ? prefixEnd(prefix) : NO_RANGE_END;
-    const watch = watchFrom(contender, Buffer.from(key ?? prefix), end, revision + 1, isResumed);
-    call.onEnded = () => void watch.close();
-    if (call.isEnded) await watch.close();
-    for await (const { events } of watch) {
+    const start = Buffer.from(key ?? prefix);
+    for await (const events of pacedEvents(contender, start, end, revision + 1, isResumed, call)) {
       const put = events.find((event) => event.kind === EventKind.Put);
       if (key === undefined && put === undefined) continue;
       if (key === undefined) break; // the first candidate: the outer loop reads it
@@ -129,6 +128,29 @@ async function observe(
       const proclaimed = deletion < 0 ? events : events.slice(0, deletion);
       for (const { kv } of proclaimed) send(kv.modRevision, pairOf(kv));
       if (deletion >= 0) break;
+    }
+  }
+}
+
+/** Yields a range's events until the call ends. It has no watch while the client is behind. */
+async function* pacedEvents(
+  contender: Contender,
+  key: Buffer,
+  rangeEnd: Buffer,
+  startRevision: number,
+  isResumed: boolean,
+  call: Call<never>,
+): AsyncGenerator<readonly WatchEvent[]> {
+  const isBehind = (): boolean => call.queuedBytes > call.outbox.streamBytesMax;
+  for (let next = startRevision; ; ) {
+    if (isBehind()) await drained(call);
+    if (call.isEnded) return;
+    const watch = watchFrom(contender, key, rangeEnd, next, isResumed || next > startRevision);
+    call.onEnded = () => void watch.close();
+    for await (const { events, revision } of watch) {
+      yield events;
+      next = revision + 1;
+      if (isBehind()) break;
     }
   }
 }

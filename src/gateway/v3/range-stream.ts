@@ -12,15 +12,17 @@ import {
   SortOrder,
   SortTarget,
 } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, KvorumError, type RangeReply } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, type RangeReply } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { keyAfter } from '../../base/key-prefix.ts';
 import { decode } from '../../etcd/protobuf/decode.ts';
 import { encodeFieldHead } from '../../etcd/protobuf/encode.ts';
 import { WireReader } from '../../etcd/protobuf/wire.ts';
 import { type RangeResponse, RangeStreamResponse } from '../../etcd/schema/kv.ts';
 import { KeyValue } from '../../etcd/schema/mvccpb.ts';
-import { type Call, OK, RpcError } from '../calls/call.ts';
-import type { NodeClient } from '../calls/node-client.ts';
+import { type Call, drained, OK, RpcError } from '../calls/call.ts';
+import type { NodeClient, Reader } from '../calls/node-client.ts';
+import { lastingPrincipal } from '../calls/token-user.ts';
 import { rangeResponse } from './kv-responses.ts';
 
 /**
@@ -43,13 +45,21 @@ export async function streamRange(
 ): Promise<void> {
   checkStreamable(whole);
   let left = whole.limit > 0 ? whole.limit : Number.POSITIVE_INFINITY;
-  const read = (rest: NodeRangeRequest): Promise<RangeReply> =>
+  const read = (rest: NodeRangeRequest, reader: Reader): Promise<RangeReply> =>
     new Promise((resolve, reject) => {
       const limit = Math.min(left, STREAM_PAGE_PAIRS_MAX);
       const body = { ...rest, limit, pageBytes: STREAM_PAGE_BYTES };
-      node.read({ type: FrameType.Range, body }, resolve, reject, call);
+      node.read({ type: FrameType.Range, body }, resolve, reject, reader);
     });
-  const first = await read(whole);
+  const [principal, first] = await Promise.all([lastingPrincipal(node, call), read(whole, call)]);
+  const { origin, outbox, pendingRequests } = call;
+  const readLater = (rest: NodeRangeRequest): Promise<RangeReply> =>
+    read(rest, { principal, origin, outbox, pendingRequests }).catch(async (error) => {
+      // The time limit is for a client that waits, not for one that has paused this stream.
+      if (!hasCode(error, ErrorCode.SlowReader) || call.queuedBytes === 0) throw error;
+      await drained(call);
+      return readLater(rest);
+    });
   const revision = whole.revision > 0 ? whole.revision : first.revision;
   const later = { ...whole, revision, serializable: true, uncounted: true };
   for (let page = first; !call.isEnded; ) {
@@ -65,7 +75,8 @@ export async function streamRange(
     const isClientBehind = call.queuedBytes > 0;
     sendPage(call, rangeResponse(undefined, { kvs, more: false, count: 0 }), messages);
     if (isClientBehind) await drained(call);
-    page = await read({ ...later, key: keyAfter(lastKey) });
+    if (call.isEnded) return;
+    page = await readLater({ ...later, key: keyAfter(lastKey) });
   }
 }
 
@@ -99,14 +110,4 @@ function sendPage(
   if (messages === undefined) return call.send({ range_response: response });
   const head = encodeFieldHead(RangeStreamResponse, 'range_response', response, messages.length);
   call.sendEncoded?.(RangeStreamResponse.create(), head, messages);
-}
-
-/** Resolves when the queued responses have been sent. Rejects if the call ends first. */
-async function drained(call: Call<never>): Promise<void> {
-  if (call.queuedBytes === 0) return;
-  await new Promise<void>((resolve) => {
-    call.onDrain = resolve;
-    call.onEnded = resolve;
-  });
-  if (call.isEnded) throw new KvorumError(ErrorCode.Stopped);
 }

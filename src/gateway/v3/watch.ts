@@ -1,13 +1,12 @@
 /** etcd's Watch service: streams on which clients create and cancel watches and get events. */
 
 import {
-  STREAM_QUEUED_BYTES_MAX,
   statusOf,
   WATCH_REQUEST_BYTES,
   WATCH_WAITING_BYTES_MAX,
 } from '../../../include/gateway.ts';
-import { CLUSTER, EventKind, type Identity, type WatchEvent } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, KvorumError, LoginMethod } from '../../../include/rpc.ts';
+import { EventKind, type Identity, type WatchEvent } from '../../../include/kvstore.ts';
+import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { FIRST_KEY } from '../../base/key-prefix.ts';
 import { Ring } from '../../base/ring.ts';
 import { encodeField } from '../../etcd/protobuf/encode.ts';
@@ -21,6 +20,7 @@ import {
 import { type Call, failCall, type Receiver } from '../calls/call.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
+import { findTokenUser } from '../calls/token-user.ts';
 import { pairOf } from './kv-responses.ts';
 import { Backlog, ServedWatch, type WatchOwner } from './served-watch.ts';
 
@@ -174,10 +174,11 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
   }
 
   backlog(): Backlog {
-    const { queuedBytes } = this.#call;
-    if (queuedBytes <= STREAM_QUEUED_BYTES_MAX) return Backlog.Small;
+    const { queuedBytes, outbox } = this.#call;
+    const bytesMax = outbox.streamBytesMax;
+    if (queuedBytes <= bytesMax) return Backlog.Small;
     this.#isBehind = true;
-    return queuedBytes <= 2 * STREAM_QUEUED_BYTES_MAX ? Backlog.Large : Backlog.Full;
+    return queuedBytes <= 2 * bytesMax ? Backlog.Large : Backlog.Full;
   }
 
   // ---- requests ----
@@ -228,20 +229,12 @@ class WatchCall implements Receiver<WatchRequest>, WatchOwner {
    * creation, so it succeeds if the creation does. A failure is reported by the creation.
    */
   #resolveToken(): void {
-    const { principal } = this.#call;
     if (this.tokenUser !== undefined || this.#isResolvingToken) return;
-    if (principal === undefined || principal === CLUSTER || !('token' in principal)) return;
     this.#isResolvingToken = true;
-    this.#node.send(
-      { type: FrameType.Login, body: { method: LoginMethod.Token, token: principal.token } },
-      ({ user, authRevision }) => {
-        this.tokenUser = { user, authRevision, isVouchedFor: true };
-      },
-      () => {
-        this.#isResolvingToken = false;
-      },
-      this.#call,
-    );
+    findTokenUser(this.#node, this.#call, (user) => {
+      this.tokenUser = user;
+      this.#isResolvingToken = false;
+    });
   }
 
   /** Returns an error that can be detected without the node. Such a rejection uses up no ID. */

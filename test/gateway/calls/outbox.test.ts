@@ -1,13 +1,19 @@
 /** Backpressure on reads, and the limit on unread response bytes across connections. */
 
 import t from 'tap';
-import { OUTBOX_BYTES_MAX, UNREAD_BYTES_MAX } from '../../../include/gateway.ts';
+import {
+  OUTBOX_BYTES_MAX,
+  OUTBOX_WAIT_MS_MAX,
+  UNREAD_BYTES_MAX,
+} from '../../../include/gateway.ts';
+import { ErrorCode } from '../../../include/rpc.ts';
 import { NOT_IN_BAG } from '../../../src/base/bag.ts';
 import { Outbox, Outboxes, type Read } from '../../../src/gateway/calls/outbox.ts';
+import { ManualClock } from '../../rpc/manual-clock.ts';
 
 /** Opens a connection, and tracks its reads that were started and not cancelled. */
 function open(all: Outboxes) {
-  const state = { isCut: false };
+  const state = { isCut: false, errors: [] as number[] };
   const outbox = new Outbox(all, () => {
     state.isCut = true;
   });
@@ -22,6 +28,7 @@ function open(all: Outboxes) {
         return () => void underWay.splice(underWay.indexOf(read), 1);
       },
       abort: () => {},
+      fail: ({ code }) => void state.errors.push(code),
     };
     outbox.add(read);
     return read;
@@ -33,7 +40,17 @@ function open(all: Outboxes) {
   return { state, outbox, underWay, begun, add, answer };
 }
 
-const still = { nowMs: () => 0 };
+const still = new ManualClock();
+
+/** Adds a stream whose response waits for the stream's own window. Returns a function to read it. */
+function pauseStream(outbox: Outbox, bytes: number): () => void {
+  const stream = { queuedBytes: bytes, evict: () => {} };
+  outbox.changed(stream, bytes, bytes, 0);
+  return () => {
+    stream.queuedBytes = 0;
+    outbox.changed(stream, -bytes, -bytes, 0);
+  };
+}
 
 t.test('all reads start immediately while there is no backlog', async (t) => {
   const { underWay, add, answer } = open(new Outboxes(still));
@@ -83,11 +100,9 @@ t.test('no read starts on a closed connection', async (t) => {
 });
 
 t.test('over the total limit, the longest-stalled client is disconnected', async (t) => {
-  let nowMs = 0;
-  const all = new Outboxes({ nowMs: () => nowMs });
+  const all = new Outboxes(still);
   const [reader, sleeper, other] = [open(all), open(all), open(all)];
   for (const { outbox } of [reader, sleeper]) outbox.setQueuedBytes(UNREAD_BYTES_MAX / 2);
-  nowMs = 1;
   reader.outbox.setQueuedBytes(UNREAD_BYTES_MAX / 2 - 1);
   other.outbox.setQueuedBytes(3 * UNREAD_BYTES_MAX);
   t.notOk(sleeper.state.isCut, 'one maximum-size response is allowed on top');
@@ -98,4 +113,47 @@ t.test('over the total limit, the longest-stalled client is disconnected', async
   sleeper.outbox.setQueuedBytes(1_000);
   sleeper.outbox.close();
   t.equal(sleeper.outbox.queuedBytes, 0, 'a closed outbox is empty');
+});
+
+t.test('waiting reads fail once the connection has had room for none of them', async (t) => {
+  const clock = new ManualClock();
+  const { state, outbox, add, answer } = open(new Outboxes(clock));
+  outbox.setQueuedBytes(OUTBOX_BYTES_MAX);
+  for (let count = 0; count < 3; count += 1) add();
+  clock.advance(OUTBOX_WAIT_MS_MAX * 0.9);
+  outbox.setQueuedBytes(0);
+  answer(OUTBOX_BYTES_MAX);
+  clock.advance(OUTBOX_WAIT_MS_MAX * 0.9);
+  t.strictSame(state.errors, [], 'a slow client is served');
+  clock.advance(OUTBOX_WAIT_MS_MAX * 0.1);
+  t.strictSame(state.errors, [ErrorCode.SlowReader, ErrorCode.SlowReader]);
+  t.equal(clock.alarmCount, 0);
+});
+
+t.test('while memory is short, paused responses delay only large ones', async (t) => {
+  const clock = new ManualClock();
+  const all = new Outboxes(clock);
+  const { state, outbox, underWay, add } = open(all);
+  const isSent = (bytes: number): boolean => {
+    let isDelivered = false;
+    const deliver = (): void => {
+      isDelivered = true;
+    };
+    outbox.settled(underWay.shift()!, deliver, { kvs: [{ value: Buffer.alloc(bytes) }] });
+    return isDelivered;
+  };
+  const isServed = (bytes: number): boolean => add() && isSent(bytes);
+  pauseStream(outbox, UNREAD_BYTES_MAX);
+  t.ok(isServed(OUTBOX_BYTES_MAX), 'the largest backlog does not count');
+  const readOther = pauseStream(open(all).outbox, UNREAD_BYTES_MAX * 0.6);
+  t.notOk(isServed(OUTBOX_BYTES_MAX));
+  for (let count = 0; count < 4; count += 1) {
+    t.ok(isServed(1_000));
+    clock.advance(OUTBOX_WAIT_MS_MAX / 4);
+  }
+  t.strictSame(state.errors, [ErrorCode.SlowReader], 'small reads do not extend the time limit');
+  t.notOk(isServed(OUTBOX_BYTES_MAX));
+  readOther();
+  clock.advance(OUTBOX_WAIT_MS_MAX / 4);
+  t.ok(isSent(OUTBOX_BYTES_MAX), 'it is read again once another connection has freed memory');
 });

@@ -398,3 +398,26 @@ t.test('a draining connection finishes open streams and refuses new ones', async
   );
   await client.closed();
 });
+
+t.test(
+  'a response that the socket cannot take counts as unread, and keeps no request out',
+  async (t) => {
+    const response = Buffer.alloc(64 * 1024 * 1024);
+    const ids: number[] = [];
+    const { port, outboxes } = await serve(t, (stream) => {
+      if (ids.push(stream.id) === 1) stream.write(response);
+    });
+    const client = new RawClient(port);
+    t.teardown(() => client.socket.destroy());
+    client.socket.pause();
+    const widen = (id: number) => frame(H2Frame.WindowUpdate, 0, id, u32(response.length));
+    const setting = Buffer.concat([
+      Buffer.of(0, H2Setting.InitialWindowSize),
+      u32(response.length),
+    ]);
+    client.send(OPENING, frame(H2Frame.Settings, 0, 0, setting), widen(0), headersFrame(1));
+    t.ok((await until(() => outboxes.queuedBytes)) > response.length / 2);
+    client.send(headersFrame(3));
+    t.equal(await until(() => ids[1]), 3);
+  },
+);

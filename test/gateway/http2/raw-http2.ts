@@ -109,6 +109,7 @@ export class RawClient {
 export type RawServer = {
   readonly port: number;
   readonly connections: ReadonlySet<Http2Connection>;
+  readonly outboxes: Outboxes;
 };
 
 /** Starts a server. */
@@ -141,7 +142,8 @@ export async function serve(
     for (const connection of connections) connection.destroy();
     server.close();
   });
-  return { port: address !== null && typeof address === 'object' ? address.port : 0, connections };
+  const port = address !== null && typeof address === 'object' ? address.port : 0;
+  return { port, connections, outboxes };
 }
 
 const RESPONSE: Buffer = writeHeaderBlock([[':status', '200']]);

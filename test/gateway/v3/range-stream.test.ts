@@ -6,6 +6,7 @@ import { encode } from '../../../src/etcd/protobuf/encode.ts';
 import { AuthService } from '../../../src/etcd/schema/auth.ts';
 import { KVService, RangeRequest, RangeStreamResponse } from '../../../src/etcd/schema/kv.ts';
 import { STREAM_PAGE_BYTES, STREAM_PAGE_PAIRS_MAX } from '../../../src/gateway/v3/range-stream.ts';
+import { digestOf } from '../../../src/node/identity/token-expiry.ts';
 import { envelope, GrpcClient, grpcHeaders } from '../../conformance/grpc-client.ts';
 import {
   addUser,
@@ -21,11 +22,11 @@ const PAGE_KEYS = 4;
 const KEY_COUNT = 3 * PAGE_KEYS + 1;
 const ALL = { key: Buffer.from('k/'), range_end: Buffer.from('k0') };
 
-async function start(t) {
+async function start(t, nodeOptions = {}) {
   const { port, endpoint, client, member } = await startInProcess(
     t,
     { secret: GATEWAY_SECRET },
-    { secret: GATEWAY_SECRET },
+    { secret: GATEWAY_SECRET, ...nodeOptions },
   );
   const grpc = new GrpcClient(`127.0.0.1:${port}`);
   t.teardown(() => grpc.close());
@@ -152,4 +153,15 @@ t.test('every page needs the permission of the caller', async (t) => {
   await laterPages({ token });
   await root.changeAuth(revoke('ann', 'k/', 'k0'));
   t.strictSame(await finish(), { code: '7', pageCount: 2 });
+});
+
+t.test('a stream outlives its token', async (t) => {
+  const { port, endpoint, grpc, member } = await start(t, { gate: { tokenTtlMs: 2_000 } });
+  await addUser(await enableAuth(t, [endpoint]), 'ann', 'k/', 'k0');
+  const { token } = await grpc.call(AuthService.Authenticate, { name: 'ann', password: PASSWORD });
+  const finish = startStalled(t, port, { token });
+  await until(() => member.store.auth.tokenUser(digestOf(token)) === undefined);
+  t.strictSame(await finish(), { code: '0', pageCount: 3 });
+  const body = envelope(encode(RangeRequest, { ...RangeRequest.create(), ...ALL }));
+  t.match(await grpc.ask('/etcdserverpb.KV/RangeStream', body, { token }), { code: '16' });
 });

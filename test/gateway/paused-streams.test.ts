@@ -1,0 +1,115 @@
+/** Paused streams that exceed the gateway's memory, and paused watches of the native protocol. */
+
+import t, { type Test } from 'tap';
+import { LIMITS } from '../../include/limits.ts';
+import { MEMORY_BASE_BYTES } from '../../include/memory.ts';
+import { memoryBudget } from '../../src/base/memory.ts';
+import { KVService } from '../../src/etcd/schema/kv.ts';
+import { ElectionService } from '../../src/etcd/schema/v3election.ts';
+import { WatchCreateRequest, WatchService } from '../../src/etcd/schema/watch.ts';
+import { Outboxes } from '../../src/gateway/calls/outbox.ts';
+import { H2Error } from '../../src/gateway/http2/frames.ts';
+import { PacedClient } from '../conformance/paced-client.ts';
+import { until } from '../wait.ts';
+import { startInProcess } from './in-process.ts';
+
+const limits = { ...LIMITS, memoryBytes: MEMORY_BASE_BYTES };
+const { unreadBytesMax } = memoryBudget(limits);
+
+const MIB = 1024 * 1024;
+const COUNT = 24;
+const VALUE = Buffer.alloc(MIB / 4);
+const BIG = { key: Buffer.from('big/'), range_end: Buffer.from('big0') };
+
+const times = <T>(length: number, make: () => T): T[] => Array.from({ length }, make);
+
+/** Starts a gateway with the least memory, before 6 MiB of values. */
+async function start(t: Test) {
+  const { port, client: native } = await startInProcess(t, { limits });
+  for (let slot = 0; slot < COUNT; slot += 1) await native.put(`big/${slot}`, VALUE);
+  await native.put('small', 'on');
+  const client = new PacedClient(`127.0.0.1:${port}`);
+  t.teardown(() => client.close());
+  let peakBytes = 0;
+  const { changed } = Outboxes.prototype;
+  Outboxes.prototype.changed = function (...args) {
+    changed.apply(this, args);
+    peakBytes = Math.max(peakBytes, this.queuedBytes);
+  };
+  t.teardown(() => Object.assign(Outboxes.prototype, { changed }));
+  const get = async () => (await client.call(KVService.Range, { key: Buffer.from('small') })).count;
+  return { client, native, get, peakBytes: () => peakBytes };
+}
+
+t.test('paused ranges wait for memory, and small reads pass them', async (t) => {
+  const { client, get, peakBytes } = await start(t);
+  const paused = times(12, () => client.start(KVService.Range, BIG));
+  await until(() => peakBytes() > unreadBytesMax / 2 + COUNT * VALUE.length);
+  for (let round = 0; round < 10; round += 1) t.equal(await get(), 1);
+  const counts = await Promise.all(paused.map(async (call) => (await call.next()).kvs.length));
+  t.strictSame(new Set(counts), new Set([COUNT]));
+  t.ok(peakBytes() < unreadBytesMax, `${peakBytes()} bytes were unread`);
+});
+
+t.test('paused RangeStreams and watches hold less once memory is short', async (t) => {
+  const { client, get, peakBytes } = await start(t);
+  const create_request = { ...WatchCreateRequest.create(), ...BIG, start_revision: 2 };
+  const watches = times(10, () => client.open(WatchService.Watch).send({ create_request }));
+  const ranges = times(10, () => client.start(KVService.RangeStream, BIG));
+  await until(() => peakBytes() > unreadBytesMax / 2);
+  for (let round = 0; round < 10; round += 1) t.equal(await get(), 1);
+  for (const call of watches) {
+    let count = 0;
+    while (count < COUNT) count += (await call.next()).events.length;
+    t.equal(count, COUNT);
+  }
+  for (const pages of await Promise.all(ranges.map((call) => call.rest()))) {
+    t.equal(pages.flatMap(({ range_response }) => range_response.kvs).length, COUNT);
+  }
+});
+
+t.test('a paused observer holds a bounded backlog and misses no value', async (t) => {
+  const { client, peakBytes } = await start(t);
+  const name = Buffer.from('election');
+  const { leader } = await client.call(ElectionService.Campaign, { name });
+  const paused = client.start(ElectionService.Observe, { name });
+  await paused.next();
+  const numbers = Array.from({ length: 12 }, (_, number) => number);
+  for (const number of numbers) {
+    await client.call(ElectionService.Proclaim, { leader, value: Buffer.alloc(MIB, number) });
+  }
+  for (const number of numbers) t.equal((await paused.next()).kv.value[0], number);
+  t.ok(peakBytes() < 8 * MIB, `${peakBytes()} bytes were unread`);
+});
+
+t.test('beyond the limit, the stream paused longest ends, and not its connection', async (t) => {
+  const { client, native, get, peakBytes } = await start(t);
+  const put = { key: Buffer.from('k'), value: Buffer.alloc(MIB), prev_kv: true };
+  await native.put('k', put.value);
+  // The response to a write cannot be produced again later.
+  const paused = [];
+  while (paused.length < (1.25 * unreadBytesMax) / MIB) {
+    paused.push(client.start(KVService.Put, put));
+    await paused.at(-1).started;
+  }
+  t.equal(await get(), 1);
+  t.equal(paused[0].stream.rstCode, H2Error.EnhanceYourCalm);
+  t.equal((await paused.at(-1).next()).prev_kv.value.length, MIB);
+  t.ok(peakBytes() <= unreadBytesMax + MIB, `${peakBytes()} bytes were unread`);
+});
+
+t.test('a native client calls from a watch loop while other watches are paused', async (t) => {
+  const { native } = await start(t);
+  for (let slot = COUNT; slot < 2 * COUNT; slot += 1) await native.put(`big/${slot}`, VALUE);
+  const watchers = times(3, () => native.watch('big/', { prefix: true, startRevision: 2 }));
+  const quiet = native.watch('small');
+  for (const watcher of watchers) {
+    const keys = [];
+    for await (const { events, revision } of watcher) {
+      await native.range('big/1', { prefix: true });
+      t.ok((await quiet.progress()) >= revision);
+      if (keys.push(...events.map(({ kv }) => `${kv.key}`)) === 2 * COUNT) break;
+    }
+    t.equal(new Set(keys).size, 2 * COUNT);
+  }
+});
