@@ -69,7 +69,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'client/recipes/{transact,work-queue}',
     'commands/{etcdctl/aliases,etcdctl/scripts,limits,line/user-input,process}',
     'commands/backups/{snapshot/encrypted,snapshot/snapshot,transfer/transfer}',
-    'gateway/{any-request,cancellation,streams,users,http/release}',
+    'gateway/{any-request,cancellation,paused-streams,streams,users,http/release}',
     'gateway/{ui/live,ui/pages,v2/keys,v2/pages}',
     'gateway/v3/{watch-order,request-fields}',
     'kvstore/{long-keys,lmdb/corruption,lmdb/key-corruption,map/long-keys,map/sorted-entries}',
