@@ -31,7 +31,7 @@ import {
   isIncomplete,
   machineOf,
   needsReset,
-  restoreSteps,
+  planRestore,
   resumeSteps,
   type Step,
   step,
@@ -370,12 +370,21 @@ function rebuildOption({ caller, histories }: Case, seating: Seating, source: So
     loses: [later, known, COMPACTED].filter(Boolean).join(' '),
   };
   if (isArchive(source)) {
-    const title = `Restore ${source.location}`;
-    return { action: 'restore', title, ...effect, steps: restoreSteps(caller, seating, source) };
+    const { steps, voterCount } = planRestore(caller, seating, source);
+    const title = `Restore ${source.location}${describeResize(seating, voterCount)}`;
+    return { action: 'restore', title, ...effect, steps };
   }
   const from = isLive(source) ? `member ${source.nodeId}` : source.location;
   const title = `Force a new cluster from ${from}`;
   return { action: 'force', title, ...effect, steps: forceSteps(caller, seating, source) };
+}
+
+/** Returns a clause about the size of a restored cluster, unless that is known to stay the same. */
+function describeResize({ seats }: Seating, voterCount: number): string {
+  const before = seats.filter((seat) => !isLearner(seat)).length;
+  const size = `, with ${voterCount} ${voterCount === 1 ? 'voter' : 'voters'}`;
+  if (before === 0) return `${size}; no source shows how many the cluster had`;
+  return voterCount === before ? '' : `${size} instead of ${before}`;
 }
 
 /** Members before 0.4 do not report the term of their last entry, which orders the logs. */

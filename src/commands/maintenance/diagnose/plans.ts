@@ -160,8 +160,11 @@ function copyBackStep({ asideName }: Caller, seat: Seat): Step {
   return step('run', `Put the set-aside copy of ${place(seat)} back in place.`, [seat], commands);
 }
 
+/** The steps of a restore, and how many voters the cluster has after their commands. */
+type RestoreSteps = { readonly steps: readonly Step[]; readonly voterCount: number };
+
 /** Returns the steps that restore a snapshot or a backup on the members' machines. */
-export function restoreSteps(given: Caller, seating: Seating, archive: Source): Step[] {
+export function planRestore(given: Caller, seating: Seating, archive: Source): RestoreSteps {
   const { seats, strays, displaced } = seating;
   const known = [...seats, ...strays];
   const seen = known.filter((seat) => !isUnseen(seat));
@@ -175,10 +178,11 @@ export function restoreSteps(given: Caller, seating: Seating, archive: Source): 
   const added = rest.filter((seat) => !isUnseen(seat));
   if (chosen.length === 0) {
     const start = shellLine(['kvorum', 'serve', '--data-dir', { variable: 'DATA_DIR' }]);
-    return [
+    const steps = [
       step('run', 'Restore a single node.', [], restoreLines(given, archive, undefined, [])),
       step('start', 'Start it, and then add members.', [], [start]),
     ];
+    return { steps, voterCount: 1 };
   }
   const members = chosen.map(({ record }) => record);
   const lines = members.map(({ id, address, port }) => `${id} ${address} ${port}`);
@@ -186,7 +190,7 @@ export function restoreSteps(given: Caller, seating: Seating, archive: Source): 
   const caller = { ...given, conf };
   const cluster = { ids: [clusterText(conf.clusterId)], members };
   const written = [writeConfLine(RESTORED_CONF, members)];
-  return [
+  const steps = [
     ...stopSteps([...seen, ...displaced]),
     ...(fits || isEtcd ? [] : [step('run', 'List the members on each machine.', chosen, written)]),
     ...chosen.flatMap((seat) => [
@@ -204,6 +208,8 @@ export function restoreSteps(given: Caller, seating: Seating, archive: Source): 
     ...replaceSteps(rest.filter(isUnseen)),
     ...demoteSteps(fits ? [] : chosen),
   ];
+  const voterCount = [...chosen, ...added].filter((seat) => !isLearner(seat)).length;
+  return { steps, voterCount: Math.max(1, voterCount) };
 }
 
 /** Returns the seats of the caller's nodes.conf, if it has the roles and every seen voter. */
