@@ -40,8 +40,17 @@ export type Conflict = {
   readonly history: number;
 };
 
-/** Evidence that an empty member's cluster has existed before, and what to do about it. */
-export type FoundingObstacle = { readonly reason: string; readonly remedy: string };
+/** A problem of a member, and what to do about it. Each is a sentence without its full stop. */
+export type Explanation = { readonly reason: string; readonly remedy: string };
+
+/** Evidence that an empty member's cluster has existed before. */
+export type FoundingObstacle = Explanation;
+
+/** The metric whose labels explain why a member does not serve yet. */
+export const WAIT_METRIC = 'kvorum_member_waiting_info';
+
+/** The metric whose labels explain the risk of a bootstrap list that the cluster has outgrown. */
+export const OUTDATED_LIST_METRIC = 'kvorum_bootstrap_list_outdated_info';
 
 /** A history from which a directory was forced or restored. */
 export type Ancestor = {

@@ -26,6 +26,8 @@ const RARE_LABELS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^kvorum_quota_(counting|exceeded)/, ['mode', 'prefix']],
   [/^kvorum_quota_/, ['prefix', 'resource']],
   [/^kvorum_foreign_node_info$/, ['address', 'foreign_id', 'history']],
+  [/^kvorum_member_waiting_info$/, ['kind', 'reason', 'remedy']],
+  [/^kvorum_bootstrap_list_outdated_info$/, ['reason', 'remedy']],
   [/^kvorum_certificate_end_seconds$/, ['to']],
   [/^kvorum_learner_lag_/, ['learner']],
   [/^kvorum_disk_/, []],

@@ -103,7 +103,7 @@ async function startRun(
   const discard = (reason: string): Promise<void> =>
     stop({ handsOver: false }, () => setAside(options, machine, directory, reason));
   const raft = createCore(options, storage, machine.random);
-  const peerWaitMs = await peerWaitOf(options, raft);
+  const peerWait = await peerWaitOf(options, raft);
   const place = listenAddressOf(options, raft.configuration);
   const network = createNetwork(options, machine, storage, place);
   const runtime = machine.measureRuntime();
@@ -125,7 +125,7 @@ async function startRun(
     ],
     isDiskFull: () => diskRetry.isFull,
     space: new DiskSpace({ raft, store, clock, log, measure: spaceMeterOf(disk, directory) }),
-    peerWaitMs,
+    ...peerWait,
     onRemoved: (reason) => {
       if (stopped !== undefined) return;
       log.error('removed from the cluster', { dataDir: directory.path });
@@ -168,18 +168,21 @@ function discardHandlerOf(
 }
 
 /** Returns how long a member waits for its peers, if it is about to found a history. */
-async function peerWaitOf(options: NodeOptions, raft: Raft): Promise<number | undefined> {
+async function peerWaitOf(
+  options: NodeOptions,
+  raft: Raft,
+): Promise<Pick<MemberOptions, 'peerWaitMs' | 'foundingObstacle'>> {
   const isEmpty = lastIndex(raft) === 0 && isMember(raft.configuration, raft.id);
   const isJustRestored = options.isAutoRestored && raft.configuration.incarnations === undefined;
   const isFounding = isEmpty || isJustRestored || options.forcesNewCluster;
-  if (!hasIncarnations(options) || !isFounding) return undefined;
+  if (!hasIncarnations(options) || !isFounding) return {};
   const mayFound = isEmpty && raft.claim?.isRejoining !== true;
   const obstacle = mayFound ? await options.findFoundingObstacle?.() : undefined;
   if (obstacle !== undefined) {
     options.log.warn('not founding a new cluster', obstacle);
-    return Number.POSITIVE_INFINITY;
+    return { peerWaitMs: Number.POSITIVE_INFINITY, foundingObstacle: obstacle };
   }
-  return options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS);
+  return { peerWaitMs: options.isStandalone ? 0 : (options.foundingWaitMs ?? FOUNDING_WAIT_MS) };
 }
 
 /**

@@ -12,6 +12,7 @@ import type { Node, NodeOptions } from '../node/node.ts';
 import type { OpenStream } from '../rpc/connections/dial.ts';
 import type { RootLogin } from './bootstrap/enable-auth.ts';
 import type { MemberIdentity } from './bootstrap/join.ts';
+import { checkBootstrapList, outdatedListFamily } from './bootstrap/outdated-list.ts';
 import { dataDirAround } from './etcd-import/layout.ts';
 import { staleDatabaseFamily } from './etcd-import/stale-database.ts';
 import { KeptEvents } from './log/kept-events.ts';
@@ -65,7 +66,11 @@ export async function openNode(
   const backups =
     config.backup &&
     new (await import('./backup/backups.ts')).Backups(config.backup, config.dataDir, log);
+  let started: Node | undefined;
   const collectMetrics = () => [
+    outdatedListFamily(
+      started && checkBootstrapList(config.bootstrap, started.member.raft.configuration),
+    ),
     staleDatabaseFamily(start.staleDatabase),
     ...(backups?.families() ?? []),
   ];
@@ -80,6 +85,7 @@ export async function openNode(
     },
     dial === undefined ? { disk } : { disk, openStream: dial },
   );
+  started = node;
   kept?.begin();
   backups?.start(node);
   return {

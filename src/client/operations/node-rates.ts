@@ -6,6 +6,7 @@ import {
   MetricKind,
   type MetricLabel,
 } from '../../../include/metrics.ts';
+import type { Explanation } from '../../../include/node.ts';
 
 /** A node's metrics at one point in time. */
 export type NodeSample = {
@@ -39,6 +40,12 @@ export function labelsOf(sample: NodeSample, name: string, label: string): reado
   return samples.flatMap(({ labels }) =>
     labels.filter(([each]) => each === label).map(([, value]) => value),
   );
+}
+
+/** Returns what the labels of a metric explain, if it has a sample. */
+export function explanationOf(sample: NodeSample, name: string): Explanation | undefined {
+  const [reason, remedy] = ['reason', 'remedy'].map((label) => labelsOf(sample, name, label)[0]);
+  return reason === undefined || remedy === undefined ? undefined : { reason, remedy };
 }
 
 /** Returns the number of observations that a histogram recorded between two samples. */

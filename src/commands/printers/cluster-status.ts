@@ -1,7 +1,14 @@
 /** Prints the cluster's status, one row per node, including nodes that did not respond. */
 
 import type { BackupView } from '../../../include/dashboard.ts';
-import { type Configuration, type ConflictKind, NO_NODE } from '../../../include/node.ts';
+import {
+  type Configuration,
+  type ConflictKind,
+  type Explanation,
+  NO_NODE,
+  OUTDATED_LIST_METRIC,
+  WAIT_METRIC,
+} from '../../../include/node.ts';
 import type { Placement } from '../../../include/placement.ts';
 import type { StandingReply } from '../../../include/rpc.ts';
 import { listAlarms } from '../../base/alarms.ts';
@@ -9,7 +16,12 @@ import { printJson } from '../../base/go-json.ts';
 import { fullPlacement, usesPlacement, voterRecords, zoneWarnings } from '../../base/placement.ts';
 import { printable } from '../../base/printable.ts';
 import type { DiscoveredNode } from '../../client/operations/discovery.ts';
-import { labelsOf, type NodeSample, numberOf } from '../../client/operations/node-rates.ts';
+import {
+  explanationOf,
+  labelsOf,
+  type NodeSample,
+  numberOf,
+} from '../../client/operations/node-rates.ts';
 import { roundTripsOf, type StatusRow, statusRows } from '../../client/operations/status-rows.ts';
 import { describeConflict } from '../../node/standing/conflicts.ts';
 import {
@@ -48,6 +60,8 @@ type Row = StatusRow &
     readonly isRejoining: true | undefined;
     readonly foreignNodes: readonly ForeignNode[] | undefined;
     readonly hasStaleEtcdDatabase: true | undefined;
+    readonly wait: Explanation | undefined;
+    readonly outdatedBootstrapList: Explanation | undefined;
   };
 
 /** A node of another history that a member refuses. */
@@ -57,7 +71,7 @@ type ForeignNode = { readonly address: string; readonly history: string };
  * Prints the status: a table for `simple` and `table`, otherwise one object or block per node.
  *
  * @param standings in the order of `nodes`
- * @returns the next step after a table, for stderr, unless the table itself names one
+ * @returns the advice after a table, for stderr
  */
 export function printClusterStatus(
   output: Output,
@@ -83,6 +97,8 @@ export function printClusterStatus(
       isRejoining: isRejoining || undefined,
       foreignNodes: sample && foreignNodesOf(sample),
       hasStaleEtcdDatabase: (sample && numberOf(sample, STALE_DATABASE_METRIC) === 1) || undefined,
+      wait: sample && explanationOf(sample, WAIT_METRIC),
+      outdatedBootstrapList: sample && explanationOf(sample, OUTDATED_LIST_METRIC),
       ...placement,
     };
   });
@@ -113,7 +129,29 @@ export function printClusterStatus(
   if (hasConflict) output('Run `kvorum diagnose` for the next step.\n');
   output(formatWarnings(rows.filter((row) => row.hasStaleEtcdDatabase).map(describeStale)));
   if (backup !== undefined) output(describeBackup(backup));
-  return hasConflict ? undefined : nextStep(nodes);
+  const advice = [
+    ...explainNodes(rows, 'Waiting', ({ wait }) => wait),
+    ...explainNodes(rows, 'Warning', ({ outdatedBootstrapList }) => outdatedBootstrapList),
+    hasConflict ? undefined : nextStep(nodes),
+  ];
+  return advice.filter(Boolean).join('\n') || undefined;
+}
+
+/** Returns one line per distinct explanation, with the nodes that gave it. */
+function explainNodes(
+  rows: readonly Row[],
+  lead: string,
+  select: (row: Row) => Explanation | undefined,
+): string[] {
+  const texts = rows.map((row) => describeExplanation(select(row)));
+  return [...new Set(texts.filter(Boolean))].map((text) => {
+    const ids = rows.filter((_, slot) => texts[slot] === text).map(({ id = 0 }) => hexId(id));
+    return `${lead}: node ${ids.join(', ')}: ${text}`;
+  });
+}
+
+function describeExplanation(explanation: Explanation | undefined): string | undefined {
+  return explanation && printable(`${explanation.reason}: ${explanation.remedy}`);
 }
 
 /** Returns what to do about the most serious problem of the nodes, if they have one. */
@@ -185,6 +223,8 @@ function fieldsOf(row: Row, backup: BackupView | undefined): string {
     IsRejoining: row.isRejoining,
     ForeignNode: row.foreignNodes?.map(describeForeign),
     HasStaleEtcdDatabase: row.hasStaleEtcdDatabase,
+    Wait: describeExplanation(row.wait),
+    OutdatedBootstrapList: describeExplanation(row.outdatedBootstrapList),
     Leader: row.leader,
     RaftTerm: row.term,
     RaftAppliedIndex: row.applied,

@@ -67,7 +67,8 @@ const TICK_GAP_MS_MAX = TICKS_SLEPT_MAX * TICK_MS + DEADLINE_CHECK_MS;
 /** Election timeouts for which a leader without space tells clients to retry. */
 const HANDOVER_ELECTIONS_MAX = 5;
 
-const CORRUPT_WAIT_REMEDY =
+/** What to do if a corrupt member has no leader. */
+export const CORRUPT_WAIT_REMEDY =
   'start the other members. If one has lost its data, start it with an empty data directory';
 
 const FIT: FitnessReport = {
@@ -217,7 +218,7 @@ export class Fitness {
   /** Stops a member from campaigning as soon as it is corrupt, instead of at the next tick. */
   checkCorruption(): void {
     const { raft } = this.#options;
-    if (!raft.isAbstaining && this.#isBarred()) core.setCampaignDisabled(raft, true);
+    if (!raft.isAbstaining && this.isBarred()) core.setCampaignDisabled(raft, true);
   }
 
   #assess(nowMs: number): void {
@@ -242,7 +243,7 @@ export class Fitness {
 
   #abstain(isFit: boolean, elapsedMs: number): void {
     const { raft, log } = this.#options;
-    const isBarred = this.#isBarred();
+    const isBarred = this.isBarred();
     if (isFit || isBarred || raft.leader !== NO_NODE) this.#leaderlessMs = 0;
     const waitMsMax = LAST_RESORT_ELECTIONS * this.#electionMs;
     const hasFitter = !isFit && voterIds(raft).some((id) => this.#isFitter(id));
@@ -267,7 +268,7 @@ export class Fitness {
   }
 
   /** Returns whether this member is corrupt, and the others could elect a leader without it. */
-  #isBarred(): boolean {
+  isBarred(): boolean {
     const { raft, isCorrupt } = this.#options;
     if (!isCorrupt()) return false;
     // The others may lack an uncommitted configuration, and then still vote under the previous one.

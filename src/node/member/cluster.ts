@@ -11,6 +11,7 @@ import { Admission } from '../standing/admission.ts';
 import { ForeignNodes } from '../standing/foreign-nodes.ts';
 import { IncarnationGuard } from '../standing/incarnation-guard.ts';
 import { Standing } from '../standing/standing.ts';
+import { createWaits, type Waits } from '../standing/waits.ts';
 import type { MemberLoop } from './options.ts';
 
 /** Membership and leadership. */
@@ -24,6 +25,7 @@ export type Cluster = {
   readonly foreignNodes: ForeignNodes;
   readonly incarnationGuard: IncarnationGuard;
   readonly admission: Admission;
+  readonly waits: Waits;
 };
 
 /** Creates a member's view of its cluster. */
@@ -84,15 +86,8 @@ export function createCluster(
     roster,
     random,
   });
-  return {
-    membership,
-    transfers,
-    priority,
-    learnerLag,
-    firstElection,
-    standing,
-    foreignNodes,
-    incarnationGuard,
-    admission,
-  };
+  const { foundingObstacle } = options;
+  const waits = createWaits({ ...common, standing, foundingObstacle, fitness: health.fitness });
+  const leadership = { membership, transfers, priority, learnerLag, firstElection };
+  return { ...leadership, standing, foreignNodes, incarnationGuard, admission, waits };
 }

@@ -2,7 +2,12 @@
 
 import type { Limits } from '../../../include/limits.ts';
 import type { MetricFamily } from '../../../include/metrics.ts';
-import type { LogRetention, MaintenanceSettings, Roster } from '../../../include/node.ts';
+import type {
+  FoundingObstacle,
+  LogRetention,
+  MaintenanceSettings,
+  Roster,
+} from '../../../include/node.ts';
 import type { ReplyHeader } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Random } from '../../base/random.ts';
@@ -56,6 +61,8 @@ export type MemberOptions = {
   readonly flushBudgetBytesMin?: number | undefined;
   /** Milliseconds that a founding member waits for its peers, or Infinity; else undefined. */
   readonly peerWaitMs?: number | undefined;
+  /** Why that wait has no end. */
+  readonly foundingObstacle?: FoundingObstacle | undefined;
   /** No peer can reach this member, so none can hold data that it lacks. */
   readonly isStandalone?: boolean | undefined;
   /** The member was removed, or superseded for a reason, and must stop. May be repeated. */

@@ -28,7 +28,7 @@ import { type ZoneSources, zoneFamilies } from './zone-families.ts';
 
 type Sources = LatencySources &
   ZoneSources & {
-    readonly cluster: { readonly foreignNodes: { readonly family: () => MetricFamily } };
+    readonly cluster: Record<'foreignNodes' | 'waits', { readonly family: () => MetricFamily }>;
   };
 
 /** What the metrics read of a member. */
@@ -60,6 +60,7 @@ export function memberFamilies(member: MemberFigures, status: NodeStatus): Metri
     ...membershipFamilies(member, status),
     ...zoneFamilies(member),
     member.cluster.foreignNodes.family(),
+    member.cluster.waits.family(),
     featureFamily(member),
     ...diskFamilies(member),
     ...spaceFamilies(member),

@@ -9,7 +9,7 @@ export const CONFLICT_REMEDY =
   'keep every data directory, and run kvorum diagnose with all members to find the safest step';
 
 /** Returns why a member with this conflict has stopped. */
-export function describeConflict({ kind, peer }: Conflict): string {
+export function describeConflict({ kind, peer }: Pick<Conflict, 'kind' | 'peer'>): string {
   switch (kind) {
     case ConflictKind.Rival:
       return `node ${peer} showed that another cluster also lists this member`;

@@ -48,6 +48,7 @@ import {
   type OwnIncarnation,
 } from './own-incarnation.ts';
 import { hasBypassedChange, Position, positionOf } from './positions.ts';
+import { WAITS } from './waits.ts';
 
 /** Election timeouts without a leader after which a member that is not admitted logs why. */
 const WAIT_REPORT_TIMEOUTS = 3;
@@ -406,15 +407,9 @@ export class IncarnationGuard {
     const isWaiting = raft.silentTicks >= WAIT_REPORT_TIMEOUTS * raft.settings.electionTicks;
     if (isAdmitted || !isWaiting || this.#isWaitReported) return;
     this.#isWaitReported = true;
-    log.error('waiting for readmission', { reason: WAIT_REASON, remedy: WAIT_REMEDY });
+    log.error('waiting for readmission', WAITS.readmission);
   }
 }
 
 const REJOIN_REASON =
   'the data directory is new, lost its WAL or was rolled back, and may lack votes and entries';
-
-const WAIT_REASON = 'no leader: only a majority without this member can readmit it';
-
-const WAIT_REMEDY =
-  'start the other members. If a majority has lost its data, keep every data directory, and run ' +
-  'kvorum diagnose to find the member to start with --force-new-cluster or the backup to restore';

@@ -4,7 +4,7 @@
  * It learns the cluster id from a peer that dials it. With authentication enabled and without a
  * verified peer certificate, that id is what lets a server look up a member that has started.
  *
- * It also responds to the probes of other replicas (vacancy.ts).
+ * It also responds to the probes of other replicas (vacancy.ts), and tells clients why it waits.
  */
 
 import { NO_LOG } from '../../../include/log.ts';
@@ -53,11 +53,17 @@ export type RespondToProbe = (observations: PortObservations) => KvorumError;
 
 const NO_MEMBER: RespondToProbe = () => new KvorumError(ErrorCode.MemberNotFound);
 
-/** Opens the ports. @throws KvorumError BadEndpoint, BadCredentials (as rejection) */
+/**
+ * Opens the ports.
+ *
+ * @param describeWait returns why the server has no member yet; empty if that is not known
+ * @throws KvorumError BadEndpoint, BadCredentials (as rejection)
+ */
 export async function openVacantPort(
   listeners: readonly (MemberAddress & Partial<PeerListener>)[],
   settings: TlsNodeSettings | undefined,
   respond: RespondToProbe = NO_MEMBER,
+  describeWait: () => string = () => '',
 ): Promise<VacantPort> {
   const clock = createSystemClock();
   const flushQueue = new FlushQueue(clock);
@@ -65,10 +71,7 @@ export async function openVacantPort(
   let onPeer: (hello: Hello) => void = () => {};
   let firstPeer: Hello | undefined;
   let openedMs = Number.POSITIVE_INFINITY;
-  const observations = (): PortObservations => ({
-    listenedMs: clock.nowMs() - openedMs,
-    firstPeer,
-  });
+  const observations = () => ({ listenedMs: clock.nowMs() - openedMs, firstPeer });
   const createPort = (tls: PortTls | undefined): Port =>
     new Port({
       openMax: CONNECTIONS_RESERVED,
@@ -88,6 +91,7 @@ export async function openVacantPort(
           const hello = readHello(type, buffer, start, end);
           checkTlsRole(hello, accepted, { tls });
           if (isProbe(hello)) throw respond(observations());
+          rejectClient(hello, describeWait());
           connection.close();
           if (hello.role !== ConnectionRole.Peer || hello.targetId === NO_NODE) return;
           firstPeer ??= hello;
@@ -122,6 +126,11 @@ export async function openVacantPort(
       };
     });
   return { awaitPeer, observations, close };
+}
+
+function rejectClient({ role }: Hello, wait: string): void {
+  if (role === ConnectionRole.Client && wait !== '')
+    throw new KvorumError(ErrorCode.Unreachable, wait);
 }
 
 function isProbe({ role, nodeId }: Hello): boolean {

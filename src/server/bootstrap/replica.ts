@@ -37,9 +37,10 @@ export async function findReplicaIdentity(
   const [own] = advertisePeerUrls;
   const stored = readReplicaState(dataDir);
   const respond: RespondToProbe = (observations) => probeResponse(own, stored, observations);
-  const port = await openVacantPort([memberAddress(own)], tls, respond);
+  let wait = '';
+  const port = await openVacantPort([memberAddress(own)], tls, respond, () => wait);
   try {
-    for (let reported = ''; ; await sleep(RETRY_MS)) {
+    for (; ; await sleep(RETRY_MS)) {
       const probed = await probeReplicas(others, tls);
       // Read last, because a peer may have dialled during the probes.
       probed.unshift(readProbeResponse(own, respond(port.observations())));
@@ -57,8 +58,9 @@ export async function findReplicaIdentity(
         if (aside !== undefined) onNotice?.(`Moved the removed member's data to ${aside}\n`);
         return outcome;
       }
-      if (outcome !== reported) onNotice?.(`Waiting to join the cluster: ${outcome}\n`);
-      reported = outcome;
+      const reported = wait;
+      wait = `Waiting to join the cluster: ${outcome}`;
+      if (wait !== reported) onNotice?.(`${wait}\n`);
     }
   } finally {
     await port.close();

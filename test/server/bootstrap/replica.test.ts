@@ -16,6 +16,7 @@ import { openVacantPort } from '../../../src/server/bootstrap/await-peer.ts';
 import { writeReplicaState } from '../../../src/server/bootstrap/replica-state.ts';
 import { probeResponse } from '../../../src/server/bootstrap/vacancy.ts';
 import { type Server, startServer } from '../../../src/server/server.ts';
+import { runCommand } from '../../commands/fake-terminal.ts';
 import { freePorts } from '../../free-ports.ts';
 import { temporaryDirectory } from '../../temporary-directory.ts';
 import { until } from '../../wait.ts';
@@ -152,6 +153,11 @@ for (const removed of [0, 1]) {
     const reason = /no member is running; a removed member's data on .* run kvorum diagnose/;
     await until(() => reason.test(notices[0]!) || notices[0]!.includes('founding'));
     t.notMatch(notices[0], 'founding');
+    for (const command of ['status', 'diagnose']) {
+      const { out, err } = await runCommand([command, `--endpoints=${HOST}:${replicas[0]!.port}`]);
+      const said = `${out} ${err}`.replace(/\s+/g, ' ');
+      t.match(said, 'Waiting to join the cluster: no member is running', command);
+    }
     await last.close();
     // Both starts end once a cluster lists their addresses.
     const [first, second, own] = replicas;

@@ -139,8 +139,16 @@ function withoutData(facts: Facts): Decision {
   return {
     verdict: 'unknown',
     summary,
-    options: [inspect('Find the data', [step('manual', text)])],
+    options: [inspect('Find the data', [step('manual', text), ...waitSteps(facts)])],
   };
+}
+
+/** Returns what the running members themselves advise, once for each reason to wait. */
+function waitSteps({ sources }: Facts): Step[] {
+  const texts = sources.flatMap(({ running }) =>
+    running?.wait ? [`A member waits (${running.wait.reason}): ${running.wait.remedy}.`] : [],
+  );
+  return [...new Set(texts)].map((text) => step('manual', text));
 }
 
 /** Returns whether a directory is in use by a member that this diagnosis has not tried to ask. */
@@ -239,7 +247,8 @@ function recover(facts: Case, seating: Seating): Decision {
   }
   const summary = `${subject} has no leader, but a majority of its members is intact.`;
   const wait = repeatStep(facts, [seating], 'Check their network, disks and logs, and ask again.');
-  const first = needed[0] ?? inspect('Find out why the running members elect no leader', [wait]);
+  const steps = [...waitSteps(facts), wait];
+  const first = needed[0] ?? inspect('Find out why the running members elect no leader', steps);
   return { verdict: 'stopped', summary, options: [first, ...search, ...clearAlarms(seating)] };
 }
 

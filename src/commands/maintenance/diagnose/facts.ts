@@ -5,6 +5,7 @@ import type {
   Configuration,
   ConflictKind,
   DirectoryClaim,
+  Explanation,
   MemberRecord,
   NodeId,
 } from '../../../../include/node.ts';
@@ -32,6 +33,8 @@ export type Running = {
   readonly version: string;
   /** This member's active alarms. */
   readonly alarms: readonly string[];
+  /** Why it does not serve yet. Only root learns that. */
+  readonly wait?: Explanation | undefined;
 };
 
 /** One copy of a cluster's state. Ids are in hex, and empty if there is none or it is unknown. */

@@ -1,6 +1,7 @@
 /** The report of `kvorum diagnose` as text. Commands are never wrapped, so they can be copied. */
 
 import { printable } from '../../../base/printable.ts';
+import { describeConflict } from '../../../node/standing/conflicts.ts';
 import { wrap } from '../../terminal/wrap.ts';
 import type { Advice, Diagnosis, Option } from './advice.ts';
 import { endpointOf, type Findings, isLive, ownRecord, type Source } from './facts.ts';
@@ -97,6 +98,8 @@ function statesOf(source: Source, history: History | undefined): string[] {
     conflict === undefined
       ? role
       : `stopped by a conflict with member ${conflict.peer} (${conflict.kind})`,
+    conflict && describeConflict(conflict),
+    running?.wait && `waits: ${running.wait.reason}`,
     kind === 'directory' && source.isInUse ? 'in use' : undefined,
     isLive(source) && claim?.isRejoining ? 'rejoining' : undefined,
     ...(running?.alarms.map((alarm) => `alarm ${alarm}`) ?? []),

@@ -1,10 +1,16 @@
 /** Queries running members, and every member that they list. No request needs a quorum. */
 
 import type { OperatorClient } from '../../../../include/client.ts';
-import { type Configuration, NO_NODE } from '../../../../include/node.ts';
+import {
+  type Configuration,
+  type Explanation,
+  NO_NODE,
+  WAIT_METRIC,
+} from '../../../../include/node.ts';
 import { ErrorCode, KvorumError, type StatusReply, supports } from '../../../../include/rpc.ts';
-import { hasCode } from '../../../base/errors.ts';
+import { hasCode, ignoreRequestError } from '../../../base/errors.ts';
 import { DISCOVERED_MAX } from '../../../client/operations/discovery.ts';
+import { explanationOf } from '../../../client/operations/node-rates.ts';
 import { roleName } from '../../../client/operations/status-rows.ts';
 import { parseEndpoint } from '../../../client/routing/endpoint.ts';
 import { usesTls } from '../../../client/routing/transport.ts';
@@ -74,7 +80,9 @@ async function readMember(open: OpenMember, endpoint: string): Promise<Findings>
     const status = await client.status({ endpoint });
     const hasStanding = supports(status.protocolVersion, 'standing');
     const details = await (hasStanding ? readStanding(client, endpoint) : readMembership(client));
-    return { sources: [{ ...fromStatus(endpoint, status), ...details }], unreadable: [] };
+    const metrics = await client.metrics({ endpoint }).catch(ignoreRequestError);
+    const wait = metrics && explanationOf({ ...metrics, atMs: 0 }, WAIT_METRIC);
+    return { sources: [{ ...fromStatus(endpoint, status, wait), ...details }], unreadable: [] };
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
     const failure = await explain(cause, () => open(endpoint, true).status({ endpoint }));
@@ -98,7 +106,7 @@ async function explain(
   return { reason: isRunning ? NO_LOGIN : message, isRunning };
 }
 
-function fromStatus(location: string, status: StatusReply): Source {
+function fromStatus(location: string, status: StatusReply, wait: Explanation | undefined): Source {
   const { nodeId, leader, lastIndex, commitIndex, appliedIndex, revision, version } = status;
   const alarms = status.alarms.filter((alarm) => alarm.nodeId === nodeId);
   return {
@@ -118,6 +126,7 @@ function fromStatus(location: string, status: StatusReply): Source {
       leader: leader === NO_NODE ? undefined : leader,
       version,
       alarms: alarms.map(({ kind }) => ALARM_NAMES.get(kind) ?? String(kind)),
+      wait,
     },
   };
 }

@@ -94,7 +94,13 @@ const SOURCE: { readonly [Field in keyof Source]: Check } = {
   storeFault: text,
   isInUse: flag,
   running: optional(
-    record({ role: text, leader: optional(count), version: text, alarms: list(text) }),
+    record({
+      role: text,
+      leader: optional(count),
+      version: text,
+      alarms: list(text),
+      wait: optional(record({ reason: text, remedy: text })),
+    }),
   ),
   home: optional(record({ dataDir: text, nodeDir: text, launcher: oneOf('serve', 'etcd') })),
   timeline: text,

@@ -1,0 +1,103 @@
+/**
+ * Why a running member does not serve yet. The log, the metrics, `kvorum status` and
+ * `kvorum diagnose` all show these texts. The reasons to stop for good are in conflicts.ts.
+ */
+
+import type { MetricFamily } from '../../../include/metrics.ts';
+import { type Explanation, NO_NODE, WAIT_METRIC } from '../../../include/node.ts';
+import { gauge } from '../../base/metrics.ts';
+import { CORRUPT_WAIT_REMEDY, type Fitness } from '../maintenance/fitness.ts';
+import type { Transport } from '../peers/transport.ts';
+import { isMajorityIn } from '../raft/quorum.ts';
+import * as core from '../raft/raft.ts';
+import { isBelowFloor } from '../raft/state.ts';
+import type { Standing } from './standing.ts';
+
+/** The reasons whose text is always the same. The keys are values of the metric's label `kind`. */
+export const WAITS = {
+  founding: {
+    reason: 'it is about to found a cluster, and first lets its peers object',
+    remedy: 'wait a few seconds',
+  },
+  readmission: {
+    reason: 'no leader: only a majority without this member can readmit it',
+    remedy:
+      'start the other members. If a majority has lost its data, keep every data directory, and ' +
+      'run kvorum diagnose to find the member to start with --force-new-cluster or the backup to ' +
+      'restore',
+  },
+  'catch-up': {
+    reason: 'it serves no reads until it has caught up with the leader',
+    remedy: 'if its applied index does not grow, check its network and its disk',
+  },
+  corrupt: {
+    reason: 'no leader: its store is corrupt, so it cannot lead',
+    remedy: CORRUPT_WAIT_REMEDY,
+  },
+  quorum: {
+    reason: 'no leader: it reaches no majority of the voters',
+    remedy: 'start the other members, and check the network',
+  },
+  entries: {
+    reason: 'no leader: a peer has committed entries that this member lacks, so it cannot lead',
+    remedy: 'start the members that have the latest data',
+  },
+  disk: {
+    reason: 'no leader: its disk is full or stalled, so it campaigns only as a last resort',
+    remedy: 'free disk space or repair the disk, and start the other members',
+  },
+} as const satisfies Readonly<Record<string, Explanation>>;
+
+/** A reason to wait. */
+type Wait = Explanation & { readonly kind: keyof typeof WAITS | 'backup' };
+
+/** What decides whether a member waits. */
+type WaitFacts = {
+  readonly raft: core.Raft;
+  readonly standing: Pick<Standing, 'conflict' | 'isBehind' | 'own'>;
+  /** Why this empty member must not found a cluster, if it must not. */
+  readonly foundingObstacle: Explanation | undefined;
+  readonly fitness: Pick<Fitness, 'isBarred'>;
+  readonly transport: Pick<Transport, 'peers'>;
+};
+
+/** What one member waits for. */
+export type Waits = {
+  readonly current: () => Wait | undefined;
+  /** Returns the metric by which commands learn of it. */
+  readonly family: () => MetricFamily;
+};
+
+/** Creates the view of a member's waits. */
+export function createWaits(facts: WaitFacts): Waits {
+  return { current: () => waitOf(facts), family: () => waitFamily(waitOf(facts)) };
+}
+
+/** Returns why a member waits, or undefined if it serves, has a conflict or holds an election. */
+function waitOf(facts: WaitFacts): Wait | undefined {
+  const { raft, standing, foundingObstacle, fitness, transport } = facts;
+  const wait = (kind: keyof typeof WAITS): Wait => ({ kind, ...WAITS[kind] });
+  if (standing.conflict !== undefined) return undefined;
+  if (raft.leader !== NO_NODE) return standing.isBehind ? wait('catch-up') : undefined;
+  // A peer has shown data, so the advice to allow a new cluster would be harmful.
+  if (standing.own.isRejoining || !core.isSelfAdmitted(raft)) return wait('readmission');
+  if (raft.isAwaitingPeers) {
+    return foundingObstacle ? { kind: 'backup', ...foundingObstacle } : wait('founding');
+  }
+  if (fitness.isBarred()) return wait('corrupt');
+  const online = [
+    raft.id,
+    ...transport.peers().flatMap(({ id, isOnline }) => (isOnline ? id : [])),
+  ];
+  if (!isMajorityIn(raft.configuration, (id) => online.includes(id))) return wait('quorum');
+  if (isBelowFloor(raft)) return wait('entries');
+  return raft.isAbstaining ? wait('disk') : undefined;
+}
+
+function waitFamily(wait: Wait | undefined): MetricFamily {
+  return gauge(
+    WAIT_METRIC,
+    'Why this member does not serve yet, and what to do about it.',
+    wait === undefined ? [] : [{ labels: Object.entries(wait), value: 1 }],
+  );
+}

@@ -1,0 +1,51 @@
+/**
+ * Reports a bootstrap list that its cluster has outgrown. Members with empty disks found a cluster
+ * from that list, which takes only a majority of the list. If the cluster tolerates the loss of
+ * that many voters, such a loss leaves a second cluster beside it.
+ */
+
+import type { MetricFamily } from '../../../include/metrics.ts';
+import {
+  type Configuration,
+  type Explanation,
+  OUTDATED_LIST_METRIC,
+} from '../../../include/node.ts';
+import type { Bootstrap } from '../../../include/server.ts';
+import { gauge } from '../../base/metrics.ts';
+import { isAt } from '../../node/peers/roster.ts';
+
+/** By the kind of bootstrap. The other kinds found no cluster from a list of their own. */
+const REMEDIES = {
+  listed: 'from now on, start it with --listen, --client-port and --join, without --id or --conf',
+  new: 'set --initial-cluster-state=existing, and list all members in --initial-cluster',
+} as const;
+
+/** Returns the risk that a member's bootstrap list poses to this membership, if any. */
+export function checkBootstrapList(
+  bootstrap: Bootstrap,
+  { voters, roster }: Configuration,
+): Explanation | undefined {
+  if (bootstrap.kind !== 'listed' && bootstrap.kind !== 'new') return undefined;
+  const listed = bootstrap.cluster.nodes.filter(({ role }) => role === 'voter');
+  const remaining = listed.filter((node) =>
+    roster?.members.some((member) => member.id === node.id || isAt(member, node)),
+  );
+  const needed = Math.floor(listed.length / 2) + 1;
+  const tolerated = Math.floor((voters.length - 1) / 2);
+  if (needed > Math.min(tolerated, remaining.length)) return undefined;
+  const founders =
+    listed.length === 1 ? 'with an empty disk it' : `${needed} of them with empty disks`;
+  const reason =
+    `its bootstrap list has ${listed.length} of the cluster's ${voters.length} voters, so ` +
+    `${founders} would found a second cluster`;
+  return { reason, remedy: REMEDIES[bootstrap.kind] };
+}
+
+/** Returns the metric by which `kvorum status` learns of that risk. */
+export function outdatedListFamily(risk: Explanation | undefined): MetricFamily {
+  return gauge(
+    OUTDATED_LIST_METRIC,
+    "Present if a minority with empty disks could found a cluster from this member's flags.",
+    risk === undefined ? [] : [{ labels: Object.entries(risk), value: 1 }],
+  );
+}

@@ -1,0 +1,25 @@
+/** The warning about a bootstrap list that its cluster has outgrown. */
+
+import t from 'tap';
+import type { ClusterConfig } from '../../../include/node.ts';
+import { parseNodesConf } from '../../../src/node/peers/nodes-conf.ts';
+import { firstConfiguration } from '../../../src/node/peers/roster.ts';
+import { checkBootstrapList } from '../../../src/server/bootstrap/outdated-list.ts';
+
+function listOf(ids: string): ClusterConfig {
+  return parseNodesConf('', [...ids].map((id) => `${id} host-${id} 7001`).join('\n'));
+}
+
+function check(listed: string, voters: string) {
+  const bootstrap = { kind: 'new', cluster: listOf(listed), id: 0 } as const;
+  return checkBootstrapList(bootstrap, firstConfiguration(listOf(voters).nodes));
+}
+
+t.test('a list is reported only if a tolerated loss is a majority of it', async (t) => {
+  t.match(check('012', '01234'), { reason: /3 of the cluster's 5 voters, so 2 of them/ });
+  t.match(check('0', '012'), { remedy: /--initial-cluster-state=existing/ });
+  for (const voters of ['012', '013', '0123', '03456']) {
+    t.equal(check('012', voters), undefined, voters);
+  }
+  t.equal(check('0', '01'), undefined);
+});
