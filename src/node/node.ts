@@ -57,7 +57,7 @@ import { type DataDirectory, openDataDirectory } from './start/data-directory.ts
 import { planRollback } from './start/incarnation.ts';
 import { readLeaseOptions } from './start/read-lease-options.ts';
 import { reportStart } from './start/report-start.ts';
-import { checkClusterVersion, checkNotRemoved, removedFault } from './start/start-checks.ts';
+import { removedFault } from './start/start-checks.ts';
 import { closeStorage, type NodeStorage, openStorage, setAside } from './storage.ts';
 
 export type { MemberAddress, Node, NodeMachine, NodeOptions, StopOptions };
@@ -186,7 +186,7 @@ async function peerWaitOf(
 }
 
 /**
- * Opens the port if the node may start from this directory. Closes everything on failure.
+ * Opens the port. Closes everything on failure.
  *
  * @param parts stopped before the files close, because the WAL may be syncing a forced entry
  */
@@ -197,8 +197,6 @@ async function openNetwork(
   parts: readonly { readonly stop: () => void }[],
 ): Promise<void> {
   try {
-    checkNotRemoved(options, storage.store);
-    checkClusterVersion(options, storage.store);
     await network.open();
   } catch (cause) {
     for (const part of parts) part.stop();

@@ -1,6 +1,7 @@
 /** Opens and closes a node's files: the data directory, the WAL and the store. */
 
-import { FaultKind, LOG_RETENTION, LOG_START_READ_SHARE, NodeFault } from '../../include/node.ts';
+import { LOG_RETENTION, LOG_START_READ_SHARE } from '../../include/node.ts';
+import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
 import { withPlaceCheck } from './disk/directory-pin.ts';
 import { DiskFullRetry, withDiskFullRetry } from './disk/disk-full-retry.ts';
@@ -11,7 +12,7 @@ import type { DataDirectory } from './start/data-directory.ts';
 import { startForced } from './start/forced-start.ts';
 import { ensureIncarnation, isLostLog, isReplaceable, renewIfEmpty } from './start/incarnation.ts';
 import { reconcile } from './start/reconcile.ts';
-import { checkTermUsable } from './start/start-checks.ts';
+import { checkStart, checkTermUsable, RETURNED_COPY_REASON } from './start/start-checks.ts';
 import type { Recovered } from './wal/recover.ts';
 import { openWal, type Wal, type WalOptions } from './wal/wal.ts';
 
@@ -48,7 +49,9 @@ export async function openStorage(
     directory.checkInPlace();
     const disk = withDiskFullRetry(withPlaceCheck(machine.disk, directory.checkInPlace), diskRetry);
     const files = { directory, store };
-    checkReturnedCopy(options, machine, files);
+    const isReturnedCopy = directory.acceptReturnedCopy !== undefined;
+    checkStart(options, { ...directory, isReturnedCopy }, store);
+    demoteReturnedCopy(options, random, directory);
     const opened = openOrReplaceWal(options, { ...machine, disk }, files, { onSynced, onFatal });
     const { wal } = opened;
     const recovered = reconcile(wal, opened.recovered, store, directory);
@@ -75,32 +78,12 @@ export async function openStorage(
   return openStorage({ ...options, forcesNewCluster: false }, machine, onSynced, onFatal);
 }
 
-/**
- * Takes the vote from a running member's copy that was put back, until it is readmitted.
- *
- * @throws NodeFault LogRolledBack if no majority can readmit it, and the loss is not accepted
- */
-function checkReturnedCopy(
-  options: NodeOptions,
-  { random }: NodeMachine,
-  { directory, store }: Pick<NodeStorage, 'directory' | 'store'>,
-): void {
-  const { acceptReturnedCopy, path } = directory;
-  if (acceptReturnedCopy === undefined) return;
-  const reason = 'member/ was replaced by a copy of a member that had not stopped cleanly';
-  const isAllowed = options.forcesNewCluster
-    ? options.acceptsDataLoss === true
-    : isReplaceable(options, directory, store);
-  if (!isAllowed) {
-    const remedy =
-      'restore a snapshot, or check the copy with kvorum diagnose and start it once with ' +
-      '--force-new-cluster --accept-data-loss --bump-revision=1000000000 --mark-compacted';
-    const what = `${reason}, so it may lack acknowledged writes`;
-    throw new NodeFault(FaultKind.LogRolledBack, what, { path, remedy });
-  }
-  options.log.warn('data directory was rolled back', { reason });
+/** Takes the vote from a running member's copy that was put back, until it is readmitted. */
+function demoteReturnedCopy({ log }: NodeOptions, random: Random, directory: DataDirectory): void {
+  if (directory.acceptReturnedCopy === undefined) return;
+  log.warn('data directory was rolled back', { reason: RETURNED_COPY_REASON });
   directory.saveIncarnation(generateReplacement(random));
-  acceptReturnedCopy();
+  directory.acceptReturnedCopy();
 }
 
 /**

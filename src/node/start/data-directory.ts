@@ -108,6 +108,7 @@ export type DataDirectory = IncarnationStorage & {
 export type Identity = Pick<DataDirectoryOptions, 'clusterId' | 'nodeId' | 'bornId'>;
 
 const IDENTITY_NAME = 'identity';
+const INCARNATIONS_FORMAT = 'format 3';
 const PROMISE_NAME = 'promise';
 const IDENTITY_BYTES_MAX = 4096;
 const IDENTITY_PATTERN =
@@ -239,7 +240,7 @@ function openIdentityFile(
   readonly writeIdentity: () => void;
 } {
   let written = known && fs.readFileSync(join(path, IDENTITY_NAME), 'utf8');
-  let holdsIncarnations = written?.startsWith('format 3') ?? false;
+  let holdsIncarnations = written?.startsWith(INCARNATIONS_FORMAT) ?? false;
   let identity = known ?? given;
   const writeIdentity = (): void => {
     const text = identityText(identity, holdsIncarnations);
@@ -288,6 +289,12 @@ export function readIdentity(path: string): Identity | undefined {
     if (codeOf(error) === 'ENOENT') return undefined;
     throw unusableFault(path, error);
   }
+}
+
+/** Returns what `DataDirectory.holdsIncarnations` would be. @throws file system errors */
+export function hasIncarnationsFormat(path: string): boolean {
+  const file = join(path, IDENTITY_NAME);
+  return fs.existsSync(file) && fs.readFileSync(file, 'utf8').startsWith(INCARNATIONS_FORMAT);
 }
 
 /**

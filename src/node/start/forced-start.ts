@@ -23,7 +23,7 @@ import { bumpRevision, isBumped } from './bump-revision.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { checkForceable } from './force-checks.ts';
 import { type ForcedPlace, forceNewCluster, type Survivor } from './force-new-cluster.ts';
-import { checkClusterVersion, checkNotRemoved, type StartingNode } from './start-checks.ts';
+import type { StartingNode } from './start-checks.ts';
 
 /** The options of the node that a forced start uses. */
 export type ForcedStartOptions = StartingNode & {
@@ -56,8 +56,6 @@ export async function startForced(
 ): Promise<Recovered | undefined> {
   const { id, log, dataDir, bumpRevision: count = 0 } = options;
   const { recovered, wal, store } = files;
-  checkNotRemoved(options, store);
-  checkClusterVersion(options, store);
   const survivor = checkSurvivor(options, files, random);
   const { listedId } = options.forcedPlace ?? {};
   if (listedId !== undefined) files.directory.saveBornId(listedId);

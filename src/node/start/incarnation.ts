@@ -55,8 +55,8 @@ export function isLostLog(cause: unknown): cause is NodeFault {
 
 /** Returns whether the other members can readmit a member that has lost its WAL. */
 export function isReplaceable(
-  { id, cluster }: { readonly id: NodeId; readonly cluster: ClusterConfig },
-  directory: DataDirectory,
+  { id, cluster }: { readonly id: NodeId; readonly cluster: Pick<ClusterConfig, 'nodes'> },
+  directory: Pick<DataDirectory, 'holdsIncarnations'>,
   store: Store,
 ): boolean {
   // The store is flushed after the WAL, so in a young cluster it may not know the members yet.

@@ -7,13 +7,22 @@
  * does: that may be a crashed member's move to a new disk, so it opens as usual.
  */
 
-import { type BigIntStats, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  type BigIntStats,
+  existsSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 
 /** The `running` file of a held data directory. */
 export type RunningFile = {
   /** Whether the file was a returned copy when the directory was opened. */
   readonly isReturnedCopy: boolean;
+  /** Whether a run in this volume wrote it. A copy that is made of it is then a returned one. */
+  readonly isOfVolume: boolean;
   /** Replaces the file with that of this run. @throws file system errors */
   readonly write: () => void;
   /** Removes the file, unless it is a returned copy. @throws file system errors */
@@ -33,6 +42,7 @@ export function openRunningFile(directory: string, volume: string): RunningFile 
   };
   return {
     isReturnedCopy: isReturnedCopy(),
+    isOfVolume: existsSync(path) && readFileSync(path, 'utf8').startsWith(head),
     write: () => {
       rmSync(path, { force: true });
       writeFileSync(path, '', { mode: 0o600 });

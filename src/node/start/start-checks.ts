@@ -1,6 +1,10 @@
-/** Checks that refuse to start a node from a directory that is intact but must not be used. */
+/**
+ * Checks that refuse to start a node from a directory that is intact but must not be used. They
+ * change nothing, so `kvorum diagnose` runs them too.
+ */
 
 import {
+  type ClusterConfig,
   FaultKind,
   NodeFault,
   type NodeId,
@@ -11,6 +15,7 @@ import { PROTOCOL_VERSION } from '../../../include/rpc.ts';
 import type { Store } from '../../kvstore/store.ts';
 import { wasRemoved } from '../peers/roster.ts';
 import type { Recovered } from '../wal/recover.ts';
+import { isReplaceable } from './incarnation.ts';
 
 /** The node that is about to start. */
 export type StartingNode = {
@@ -19,13 +24,46 @@ export type StartingNode = {
   readonly protocolVersion?: number;
 };
 
-/** @throws NodeFault if the applied configuration shows that the node was removed */
-export function checkNotRemoved(options: StartingNode, store: Store): void {
-  if (wasRemoved(store.applied().configuration, options.id)) throw removedFault(options);
+/** How a node is started. */
+export type Start = StartingNode & {
+  readonly cluster: Pick<ClusterConfig, 'nodes'>;
+  readonly forcesNewCluster?: boolean | undefined;
+  readonly acceptsDataLoss?: boolean | undefined;
+};
+
+/** What the checks need to know of a directory's small files. */
+export type DirectoryFacts = {
+  readonly holdsIncarnations: boolean;
+  /** The files are a running member's copy that was put back (running-file.ts). */
+  readonly isReturnedCopy: boolean;
+};
+
+/** Why a returned copy has no vote. */
+export const RETURNED_COPY_REASON =
+  'member/ was replaced by a copy of a member that had not stopped cleanly';
+
+/**
+ * Runs the checks that precede the recovery of the WAL.
+ *
+ * @throws NodeFault MemberRemoved, DirectoryNewer, LogRolledBack
+ */
+export function checkStart(start: Start, directory: DirectoryFacts, store: Store): void {
+  if (wasRemoved(store.applied().configuration, start.id)) throw removedFault(start);
+  checkClusterVersion(start, store);
+  if (!directory.isReturnedCopy) return;
+  const isAllowed = start.forcesNewCluster
+    ? start.acceptsDataLoss === true
+    : isReplaceable(start, directory, store);
+  if (isAllowed) return;
+  const remedy =
+    'restore a snapshot, or check the copy with kvorum diagnose and start it once with ' +
+    '--force-new-cluster --accept-data-loss --bump-revision=1000000000 --mark-compacted';
+  const what = `${RETURNED_COPY_REASON}, so it may lack acknowledged writes`;
+  throw new NodeFault(FaultKind.LogRolledBack, what, { path: start.dataDir, remedy });
 }
 
 /** @throws NodeFault if the cluster version is newer than the node's protocol version */
-export function checkClusterVersion(
+function checkClusterVersion(
   { protocolVersion = PROTOCOL_VERSION, dataDir }: StartingNode,
   store: Store,
 ): void {

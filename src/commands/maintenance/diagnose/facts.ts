@@ -67,6 +67,8 @@ export type Source = {
   readonly walFault: string;
   /** Why the store cannot be used; empty if it can. */
   readonly storeFault: string;
+  /** Why a start with the usual flags would be refused, apart from those faults; or empty. */
+  readonly startFault: string;
   /** Whether a process runs on it. */
   readonly isInUse: boolean;
   readonly running: Running | undefined;
@@ -133,6 +135,7 @@ export const BLANK_SOURCE: Omit<Source, 'kind' | 'location'> = {
   conflict: undefined,
   walFault: '',
   storeFault: '',
+  startFault: '',
   isInUse: false,
   running: undefined,
   home: undefined,
@@ -155,6 +158,11 @@ export function historyText(history: number | undefined): string {
 /** Returns whether a member runs on a source, or could be started on it where it is. */
 export function isLive({ kind }: Source): boolean {
   return kind === 'member' || kind === 'directory';
+}
+
+/** Returns whether a member can start on a source's data as it is. */
+export function isIntact({ walFault, storeFault, startFault }: Source): boolean {
+  return walFault + storeFault + startFault === '';
 }
 
 /** Returns whether a source can only be restored. */

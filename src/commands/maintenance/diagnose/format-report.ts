@@ -105,6 +105,7 @@ function statesOf(source: Source, history: History | undefined): string[] {
     ...(running?.alarms.map((alarm) => `alarm ${alarm}`) ?? []),
     walFault,
     storeFault,
+    source.startFault && `a start is refused: ${source.startFault}`,
     isOther ? `its members: ${own}` : undefined,
     source.hasData || isEmpty(source) ? undefined : 'no client has written to it',
   ].filter((state): state is string => Boolean(state));

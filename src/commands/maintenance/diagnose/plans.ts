@@ -26,6 +26,7 @@ import {
   type Caller,
   clusterText,
   endpointOf,
+  isIntact,
   isServing,
   ownRecord,
   type Source,
@@ -102,7 +103,7 @@ export function resumeSteps(caller: Caller, seating: Seating): Step[] {
 export function needsReset({ source, isOwn, isVacant }: Seat): boolean {
   if (source === undefined) return false;
   // A running member repairs a corrupt store by itself. One without a WAL may refuse to start.
-  const isBroken = source.storeFault + source.walFault !== '' && !source.isInUse;
+  const isBroken = !isIntact(source) && !source.isInUse;
   return isBroken || (!isOwn && !isVacant);
 }
 

@@ -2,16 +2,22 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import type { Ancestor, Conflict } from '../../../../include/node.ts';
+import { type Ancestor, type Conflict, NO_INCARNATION } from '../../../../include/node.ts';
 import { isDirectoryLocked } from '../../../node/disk/directory-lock.ts';
 import type { OwnIncarnation } from '../../../node/standing/own-incarnation.ts';
-import { type Identity, readIdentity } from '../../../node/start/data-directory.ts';
+import {
+  hasIncarnationsFormat,
+  type Identity,
+  readIdentity,
+} from '../../../node/start/data-directory.ts';
 import { hasFiles } from '../../../node/start/directory-files.ts';
 import { readIncarnationFile } from '../../../node/start/incarnation-file.ts';
 import { TIMELINE_NAME } from '../../../node/start/restore.ts';
+import { openRunningFile } from '../../../node/start/running-file.ts';
 import { readAncestorsFile, readConflictFile } from '../../../node/start/standing-files.ts';
 import { inspectOwner } from '../../../node/wal/inspect.ts';
 import {
+  checkAnchor,
   databaseOf,
   dataDirAround,
   findOldNodeDir,
@@ -45,6 +51,13 @@ const ASIDE_PREFIX = 'set-aside-';
 
 /** What a directory may hold although no member has stored anything in it. */
 const UNUSED_NAMES = ['lost+found', 'lock', 'events', 'incarnation', 'replica', 'wal', 'member'];
+
+/** A start gives a returned copy a new incarnation, which no membership has recorded. */
+const REPLACEMENT: OwnIncarnation = {
+  incarnation: NO_INCARNATION,
+  isRejoining: true,
+  isUpgraded: false,
+};
 
 /** Reads a directory, given by its absolute path. Never rejects. */
 export async function readDirectory(path: string): Promise<Findings> {
@@ -91,6 +104,7 @@ async function guarded(location: string, read: () => Promise<Source>): Promise<F
 async function readOwn(home: Home): Promise<Source> {
   const { dataDir, nodeDir } = home;
   const blank: Source = { ...BLANK_SOURCE, kind: 'directory', location: dataDir, home };
+  if (home.launcher === 'etcd' && nodeDir !== nodeDirOf(dataDir)) checkAnchor(dataDir, nodeDir);
   if (isNodeDir(nodeDir) || hasFiles(join(nodeDir, 'wal'))) return readNodeDir(nodeDir, blank);
   if (existsSync(databaseOf(dataDir))) {
     throw new Error("it holds etcd's data, which kvorum has not imported yet");
@@ -114,19 +128,29 @@ async function readNodeDir(nodeDir: string, blank: Source): Promise<Source> {
     throw new Error('its identity file and its WAL are missing: restore the identity file');
   }
   const isInUse = await isDirectoryLocked(nodeDir);
-  const state = await readState(nodeDir, identity, isInUse);
+  const isReturnedCopy = !isInUse && startsAsReturnedCopy(nodeDir, blank);
+  const directory = { isReturnedCopy, holdsIncarnations: hasIncarnationsFormat(nodeDir) };
+  const state = await readState(nodeDir, identity, isInUse, directory);
   if (isInUse && state.walFault + state.storeFault !== '') {
     throw new Error('its member is changing it: query that member with --endpoints, or stop it');
   }
   const timelineFile = join(nodeDir, TIMELINE_NAME);
   const files = {
     identity,
-    own: readIncarnationFile(nodeDir)?.own,
+    own: isReturnedCopy ? REPLACEMENT : readIncarnationFile(nodeDir)?.own,
     conflict: readConflictFile(nodeDir),
     ancestors: readAncestorsFile(nodeDir),
     timeline: existsSync(timelineFile) ? readFileSync(timelineFile, 'utf8') : '',
   };
   return { ...blank, ...state, ...describeFiles(files), isInUse };
+}
+
+/** A set-aside copy starts only after it has been copied back, so it becomes a returned one. */
+function startsAsReturnedCopy(nodeDir: string, { kind, home }: Source): boolean {
+  const volume = dataDirAround(home!.nodeDir);
+  if (volume === undefined) return false;
+  const { isOfVolume, isReturnedCopy } = openRunningFile(nodeDir, volume);
+  return kind === 'set-aside' ? isOfVolume : isReturnedCopy;
 }
 
 /** Returns the facts that come from a directory's small files. */

@@ -16,6 +16,11 @@ import type { Disk } from '../../../node/disk/disk.ts';
 import { createConfigurations, latestConfiguration } from '../../../node/raft/configurations.ts';
 import { isStoreBlank } from '../../../node/standing/evidence.ts';
 import { holdsEntry } from '../../../node/start/reconcile.ts';
+import {
+  checkStart,
+  checkTermUsable,
+  type DirectoryFacts,
+} from '../../../node/start/start-checks.ts';
 import { inspectLog } from '../../../node/wal/inspect.ts';
 import type { Recovered } from '../../../node/wal/recover.ts';
 import type { LogOwner } from '../../../node/wal/segment-header.ts';
@@ -37,6 +42,7 @@ export type StoredState = Pick<
   | 'hasData'
   | 'walFault'
   | 'storeFault'
+  | 'startFault'
 >;
 
 /** A part of a directory, or why it cannot be used. */
@@ -52,6 +58,7 @@ export async function readState(
   nodeDir: string,
   owner: LogOwner,
   isInUse: boolean,
+  directory: DirectoryFacts,
 ): Promise<StoredState> {
   let file: ReadOnlyStore | undefined;
   try {
@@ -64,7 +71,7 @@ export async function readState(
       if (!(cause instanceof CorruptPageError)) throw cause;
       store = { fault: `the store is corrupt: ${cause.message}` };
     }
-    return stateOf(store, nodeDir, owner);
+    return stateOf(store, nodeDir, owner, undefined, directory);
   } finally {
     file?.close();
   }
@@ -80,9 +87,27 @@ export function stateOf(
   nodeDir: string,
   owner: LogOwner,
   disk?: Disk,
+  directory: DirectoryFacts = { holdsIncarnations: false, isReturnedCopy: false },
 ): StoredState {
   const applied = store.value?.applied() ?? NOTHING_APPLIED;
-  return combine(store, applied, readLog(nodeDir, owner, applied, disk));
+  const log = readLog(nodeDir, owner, applied, disk);
+  // A directory with data needs no member list. The checks precede the replay, as in a start.
+  const start = { id: owner.nodeId, dataDir: nodeDir, cluster: { nodes: [] } };
+  let startFault = '';
+  try {
+    if (store.value !== undefined) checkStart(start, directory, store.value);
+    if (log.value !== undefined) checkTermUsable(log.value, nodeDir);
+  } catch (cause) {
+    // This release cannot advise on the data of a newer one.
+    if (!(cause instanceof NodeFault) || cause.kind === FaultKind.DirectoryNewer) throw cause;
+    startFault = describeFault(cause, nodeDir);
+  }
+  return { ...combine(store, applied, log), startFault };
+}
+
+/** Omits the directory and the remedy, for which the report has its own places. */
+function describeFault({ message, remedy }: NodeFault, nodeDir: string): string {
+  return message.replace(`; ${remedy}`, '').replace(`${nodeDir}: `, '').replace(`${nodeDir}/`, '');
 }
 
 function readLog(
@@ -96,11 +121,15 @@ function readLog(
     return value === undefined ? { fault: 'the WAL is missing' } : { value, fault: '' };
   } catch (cause) {
     if (!(cause instanceof NodeFault) || cause.kind !== FaultKind.LogCorrupt) throw cause;
-    return { fault: cause.message.replace(`; ${cause.remedy}`, '').replace(`${nodeDir}/`, '') };
+    return { fault: describeFault(cause, nodeDir) };
   }
 }
 
-function combine(store: Part<Store>, applied: SnapshotMeta, log: Part<Recovered>): StoredState {
+function combine(
+  store: Part<Store>,
+  applied: SnapshotMeta,
+  log: Part<Recovered>,
+): Omit<StoredState, 'startFault'> {
   const { snapshot = applied, entries = [], hardState } = log.value ?? {};
   const hasGap = snapshot.index > applied.index;
   const start = hasGap || applied.index === 0 ? snapshot : applied;

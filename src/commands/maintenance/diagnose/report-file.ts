@@ -92,6 +92,7 @@ const SOURCE: { readonly [Field in keyof Source]: Check } = {
   ),
   walFault: text,
   storeFault: text,
+  startFault: optional(text),
   isInUse: flag,
   running: optional(
     record({

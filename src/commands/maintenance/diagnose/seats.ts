@@ -3,7 +3,7 @@
 import { MemberGoal, type MemberRecord } from '../../../../include/node.ts';
 import { isAdmitted } from '../../../node/raft/incarnations.ts';
 import { majorityOf } from '../../../node/raft/quorum.ts';
-import { endpointOf, isLive, isServing, ownRecord, type Source } from './facts.ts';
+import { endpointOf, isIntact, isLive, isServing, ownRecord, type Source } from './facts.ts';
 import { type History, isEmpty } from './histories.ts';
 
 /** A member's address, and the data that is there. */
@@ -75,8 +75,7 @@ function seatOf(history: History, source: Source): Seat | undefined {
   const record = (isKnownById ? byId : undefined) ?? atAddress ?? own;
   if (record === undefined) return undefined;
   const isOwn = belongs && record === byId;
-  const isIntact = source.walFault === '' && source.storeFault === '';
-  const canVote = isOwn && isIntact && isAdmitted(configuration!, record.id, source.claim);
+  const canVote = isOwn && isIntact(source) && isAdmitted(configuration!, record.id, source.claim);
   // An empty directory keeps the identity of the cluster that it last tried to join.
   const fits = source.clusterId === '' || (isSameCluster && source.nodeId === record.id);
   return { record, source, isOwn, isVacant: isEmpty(source) && fits, canVote };

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
 import type { JsonReport } from '../../../../src/commands/maintenance/diagnose/report-file.ts';
+import { openRunningFile } from '../../../../src/node/start/running-file.ts';
 import { RELEASE_NAMES, type ReleaseName, recordPath } from '../../../released/releases.ts';
 import { runCommand } from '../../fake-terminal.ts';
 import { startOneNode } from '../../one-node.ts';
@@ -83,6 +84,31 @@ for (const [layout, nodeDir] of [
     ]);
   });
 }
+
+t.test('a copy that a start would refuse is forced, with the flag that it needs', async (t) => {
+  const home = unpack(t, '0.5');
+  const [volume, member] = [join(home, 'etcd'), join(home, 'etcd/member')];
+  fs.mkdirSync(member, { recursive: true });
+  fs.renameSync(join(home, 'node-0'), join(member, 'kvorum'));
+  openRunningFile(join(member, 'kvorum'), volume).write();
+  const firstStart = async (): Promise<string | undefined> => {
+    const { options } = await diagnose(t, home, 'etcd');
+    return options.flatMap(({ steps }) => steps).find(({ action }) => action === 'start')
+      ?.commands[0];
+  };
+  t.match(await firstStart(), /--data-dir \S+$/, 'after a crash, it just starts');
+
+  const aside = join(volume, 'set-aside-1');
+  fs.mkdirSync(aside);
+  fs.renameSync(member, join(aside, 'member'));
+  fs.mkdirSync(member);
+  t.match(await firstStart(), /--force-new-cluster .* --accept-data-loss$/, 'set aside');
+
+  fs.cpSync(join(aside, 'member'), member, { recursive: true });
+  fs.rmSync(aside, { recursive: true });
+  t.match(await firstStart(), /--force-new-cluster .* --accept-data-loss$/, 'copied back');
+  t.match((await diagnose(t, home, 'etcd')).sources, [{ startFault: /^member\/ was replaced/ }]);
+});
 
 const STORE = 'node-0/store/store.lmdb';
 
