@@ -29,6 +29,23 @@ export type Schema<T> = {
   };
 };
 
+/** A schema that also declares the type of its input, which defaults or transforms make differ. */
+export type SchemaWithInput<T, Input> = Schema<T> & {
+  readonly '~standard': { readonly types?: { readonly input: Input } | undefined };
+};
+
+/** A value in which each part is either a schema's output, as it was read, or its input. */
+export type EditedValue<T, Input> =
+  | T
+  | Input
+  | (Input extends readonly (infer Item)[]
+      ? readonly EditedValue<Extract<T, readonly unknown[]>[number], Item>[]
+      : Input extends object
+        ? { [Name in keyof Input]: EditedValue<FieldOf<T, Name>, Input[Name]> }
+        : never);
+
+type FieldOf<T, Name> = T extends unknown ? T[Name & keyof T] : never;
+
 /** Options for JSON values. */
 export type JsonOptions<T> = {
   /** Validates each value before it is written and after it is read. Default: no validation. */
@@ -138,8 +155,9 @@ export type Collection<T> = {
    * `ttlSeconds` apply only when the key is created.
    *
    * JSON that `change` leaves alone is stored as it was, and the rest as by `put`. Fields that the
-   * schema does not know stay with the very object that `change` received, and with an object under
-   * the same field name outside any array. A new object in an array inherits nothing.
+   * schema does not know stay with their object and its copies; a new object in a list inherits
+   * none. To tell a copy from a new object, `change` may run up to three more times, also on a
+   * marked value. The result of its last run is stored.
    */
   readonly update: (
     key: string,
@@ -153,6 +171,22 @@ export type Collection<T> = {
   /** Returns a typed reference to a key, for the transaction builder. */
   readonly at: (key: string) => TypedKey<T>;
 };
+
+/** A collection with a schema, whose writes also take the schema's input. */
+export type SchemaCollection<T, Input> = Omit<Collection<T>, 'put' | 'create' | 'at' | 'update'> &
+  Pick<Collection<T | Input>, 'put' | 'create'> & {
+    readonly at: (key: string) => Omit<TypedKey<T | Input>, 'decode'> & Pick<TypedKey<T>, 'decode'>;
+    readonly update: {
+      (...args: Parameters<Collection<T>['update']>): Promise<Updated<T>>;
+      (
+        key: string,
+        change: (current: T | undefined) => EditedValue<T, Input> | Promise<EditedValue<T, Input>>,
+        options?: WriteOptions,
+      ): Promise<Updated<EditedValue<T, Input>>>;
+      // Repeated, because a call takes the first overload that fits, and inference the last.
+      (...args: Parameters<Collection<T>['update']>): Promise<Updated<T>>;
+    };
+  };
 
 /** Options for a live view. `timeoutMs` and `signal` apply only to the initial load. */
 export type ViewOptions = CallOptions & {

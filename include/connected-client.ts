@@ -15,7 +15,14 @@ import type {
   Watcher,
   WatchOptions,
 } from './client.ts';
-import type { Codec, Collection, JsonOptions, TypedKey } from './client-values.ts';
+import type {
+  Codec,
+  Collection,
+  JsonOptions,
+  SchemaCollection,
+  SchemaWithInput,
+  TypedKey,
+} from './client-values.ts';
 import type { DeleteRangeResult, KeyValue, PutResult, RangeResult } from './key-values.ts';
 import type { HeldLock, HoldOptions, Leadership, WaitOptions } from './recipes.ts';
 import type { WorkQueue, WorkQueueOptions } from './work-queue.ts';
@@ -41,13 +48,26 @@ export type ClientExtensions = AsyncDisposable & {
   /** Returns the keys under a prefix as a collection of UTF-8 strings. */
   readonly text: (prefix?: string) => Collection<string>;
   /** Returns the keys under a prefix as a collection of JSON values. */
-  readonly json: <T = unknown>(prefix?: string, options?: JsonOptions<T>) => Collection<T>;
+  readonly json: {
+    <T = unknown, Input = never>(
+      prefix: string | undefined,
+      options: { readonly schema: SchemaWithInput<T, Input> },
+    ): SchemaCollection<T, Input>;
+    // With the same type parameters, a stub's arguments are typed by their context.
+    <T = unknown, _Input = never>(prefix?: string, options?: JsonOptions<T>): Collection<T>;
+  };
   /** Returns the keys under a prefix as a collection of values in any other format. */
   readonly collection: <T>(prefix: string, codec: Codec<T>) => Collection<T>;
   /** Starts building a transaction whose results are typed. */
   readonly transaction: () => TransactionBuilder;
   /** Returns the work queue with this name. Its keys are stored under `name/`. */
-  readonly workQueue: <T = unknown>(name: string, options?: WorkQueueOptions<T>) => WorkQueue<T>;
+  readonly workQueue: {
+    <T = unknown, Input = never>(
+      name: string,
+      options: WorkQueueOptions<T> & { readonly schema: SchemaWithInput<T, Input> },
+    ): WorkQueue<T> & Pick<WorkQueue<T | Input>, 'add'>;
+    <T = unknown, _Input = never>(name: string, options?: WorkQueueOptions<T>): WorkQueue<T>;
+  };
   /** Waits until the lock with this name is acquired. See Lock. */
   readonly lock: (name: Bytes, options?: AcquireOptions) => Promise<HeldLock & AsyncDisposable>;
   /** Acquires a lock if it is free. Resolves with undefined if it is held. */
@@ -112,7 +132,7 @@ export type TransactionBuilder<Then extends unknown[] = [], Else extends unknown
   readonly whenHeld: (holder: Pick<HeldLock, 'key' | 'token'>) => TransactionBuilder<Then, Else>;
   readonly put: {
     <T>(
-      key: TypedKey<T>,
+      key: Omit<TypedKey<T>, 'decode'> & Pick<TypedKey<unknown>, 'decode'>,
       value: T,
       options?: Omit<PutOptions, keyof CallOptions>,
     ): TransactionBuilder<[...Then, PutResult], Else>;

@@ -5,6 +5,9 @@ import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import t, { type Test } from 'tap';
 import { PROTOCOL_VERSION } from '../../include/rpc.ts';
+import { jsonCodec } from '../../src/client/values/codecs.ts';
+import { createCollection } from '../../src/client/values/collection.ts';
+import { CELLS } from '../client/values/update-table.ts';
 import { type ProcessCluster, runCommand, startCluster } from '../cluster/processes.ts';
 import { exportedNames } from '../released/exported-names.ts';
 import { RELEASE_NAMES, type ReleaseName, releasesSince } from '../released/releases.ts';
@@ -47,6 +50,20 @@ async function useLibrary(t: Test, { library }: Unpacked, follower: string): Pro
   // Libraries before 0.4 have no code for a quota.
   const code = old.ErrorCode.QuotaExceeded ?? old.ErrorCode.NoSpace;
   await t.rejects(client.put('full/a', ''), { code, message: /"full\/"/ });
+}
+
+async function compareUpdates(t: Test, { directory }: Unpacked): Promise<void> {
+  const load = (file: string) => import(join(directory, 'src/client/values', file));
+  const old = { ...(await load('codecs.ts')), ...(await load('collection.ts')) };
+  const broken: string[] = [];
+  let rightCount = 0;
+  for (const { name, run } of CELLS) {
+    if ((await run(old)) !== 'right') continue;
+    rightCount += 1;
+    if ((await run({ createCollection, jsonCodec })) !== 'right') broken.push(name);
+  }
+  t.ok(rightCount > 0, `it is right in ${rightCount} of ${CELLS.length} cells`);
+  t.strictSame(broken, []);
 }
 
 async function useCommands(
@@ -206,5 +223,8 @@ for (const release of RELEASE_NAMES) {
     await t.test('its library works through a follower', (t) => useLibrary(t, unpacked, follower));
     await t.test('its command line works', (t) => useCommands(t, unpacked, cluster, release));
     await t.test('code written for its types compiles', (t) => checkTypes(t, unpacked));
+    if (releasesSince('0.3').includes(release)) {
+      await t.test('updates that were right still are', (t) => compareUpdates(t, unpacked));
+    }
   });
 }

@@ -21,7 +21,7 @@ import { backOff } from '../operations/retry.ts';
 import { runtimeOf } from '../operations/runtime.ts';
 import { checkType, type Fields, knownOptions, TYPES } from '../requests/argument-checks.ts';
 import { CALL_FIELDS, GET_FIELDS, VIEW_FIELDS } from '../requests/option-fields.ts';
-import { draftOf, typedKey } from './codecs.ts';
+import { applyChange, typedKey } from './codecs.ts';
 import { openLiveView } from './live-view.ts';
 import { byRevision } from './revisions.ts';
 
@@ -134,13 +134,14 @@ async function update<T>(
 ): Promise<Updated<T>> {
   const { client, key } = typed;
   const { lease: _lease, ttlSeconds: _ttlSeconds, ...call } = options;
+  const run = async (current: T | undefined): Promise<T> => {
+    call.signal?.throwIfAborted();
+    return await change(current);
+  };
   for (let conflictCount = 0; ; conflictCount += 1) {
     const pair = await client.get(key, call);
     const history = runtimeOf(client).history();
-    const { current, encode } = await draftOf(typed, codec, pair?.value);
-    call.signal?.throwIfAborted();
-    const value = await change(current);
-    const bytes = await encode(value);
+    const { value, bytes } = await applyChange(typed, codec, pair?.value, run);
     if (history.aborted) continue;
     if (pair?.value.equals(bytes)) return { value, revision: pair.modRevision };
     const expected = { modRevision: pair?.modRevision ?? 0 };

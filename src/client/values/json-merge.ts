@@ -1,96 +1,149 @@
 /**
  * Applies the change that `update` made to a decoded value to the stored JSON. Unchanged parts keep
- * their text, and with it the fields that a schema hides.
+ * their text, and with it their digits and the fields that a schema hides.
  *
- * Hidden fields stay with the very object that the application received, wherever it moves, and
- * with an object under the same field name outside any array. A new object in an array inherits
- * nothing.
+ * A part inherits from the very object that the application received, or from the one that a probe
+ * has traced it to (json-probes.ts). Otherwise it inherits from its place: a field from the field
+ * of that name, and a plain value in a list from the equal item of that list. An object inside a
+ * list has no place, so a new one inherits nothing.
  */
 
-import type { Source } from './json-source.ts';
-import { fieldOf, isContainer, isSameValue, type JsonRecord, stringify } from './json-values.ts';
+import { append, type Base, isAltered, isLeaf, NO_BASE, partOf, partsOf } from './json-base.ts';
+import {
+  fieldOf,
+  isContainer,
+  isRecord,
+  isSameValue,
+  type JsonRecord,
+  keyOf,
+  stringify,
+} from './json-values.ts';
 
-/** A stored part, and the value that it decodes to. A default has no source. */
-export type Base = { readonly source: Source | undefined; readonly value: unknown };
+/** The field names and list indexes that lead to a part. */
+export type Path = readonly (string | number)[];
+
+/** A part that the application returned but did not receive, and the stored part in its place. */
+export type NewPart = { readonly path: Path; readonly value: unknown; readonly place: Base };
 
 /** What a merge knows about the stored JSON. */
-export type Merge = {
+export type Knowledge = {
   /** The base of each object that the application received. */
   readonly origins: ReadonlyMap<unknown, Base>;
+  /** The base of new parts, by the JSON of their path. NO_BASE if a part is known to be no copy. */
+  readonly traced: ReadonlyMap<string, Base>;
   /** The stored integers that JavaScript rounds, by their rounded value. */
   readonly digits: ReadonlyMap<unknown, ReadonlySet<string>>;
-  /** Whether unchanged fields that the schema added are stored. */
+  /** The leaves that decoding has altered, by `traitOf`. */
+  readonly altered: ReadonlyMap<string, readonly Base[]>;
+  /** Whether a new object stores the unchanged fields that the schema added. */
   readonly storesDefaults: boolean;
 };
 
-const NO_BASE: Base = { source: undefined, value: undefined };
+/** The merged JSON, and the parts of it that may be copies. */
+export type Merged = {
+  /** Undefined if JSON omits such a value. */
+  text: string | undefined;
+  readonly newObjects: NewPart[];
+  /** New leaves that equal an altered one. They are written as they stand. */
+  readonly lookalikes: NewPart[];
+  /** The bases that the value inherits from. */
+  readonly used: Set<Base>;
+};
 
-/** Records where the objects in `given`, a second copy of the base's value, are stored. */
-export function traceOrigins(
-  base: Base,
-  given: unknown,
-  origins: Map<unknown, Base> = new Map(),
-): Merge['origins'] {
-  if (!isContainer(given) || origins.has(given)) return origins;
-  origins.set(given, base);
-  for (const [name, part] of Object.entries(given)) traceOrigins(partOf(base, name), part, origins);
-  return origins;
+type Merge = Knowledge & Merged;
+
+/** Merges `next`, which the application returned, into the stored JSON. */
+export function mergeJson(known: Knowledge, base: Base, next: unknown): Merged {
+  const merge: Merge = { ...known, text: '', newObjects: [], lookalikes: [], used: new Set() };
+  merge.text = mergeValue(merge, base, next, []);
+  return merge;
 }
 
-/** Returns the JSON for `next`, or undefined if JSON omits such a value. */
-export function mergeValue(
-  merge: Merge,
-  place: Base,
-  next: unknown,
-  isInArray: boolean = false,
-): string | undefined {
-  const base = baseOf(merge, place, next, isInArray);
-  if (base.source && isSameValue(base.value, next) && isIntact(merge, base, next, isInArray)) {
-    return base.source.text;
+/** Identifies a value together with the name of the field that holds it or its list. */
+export function traitOf(path: Path, value: unknown): string {
+  return `${path.findLast((step) => typeof step === 'string')} ${keyOf(value)}`;
+}
+
+function mergeValue(merge: Merge, place: Base, next: unknown, path: Path): string | undefined {
+  const traced = merge.traced.size > 0 ? merge.traced.get(JSON.stringify(path)) : undefined;
+  const origin = merge.origins.get(next) ?? traced;
+  const hasPlace = !isRecord(next) || path.every((step) => typeof step === 'string');
+  const base = origin ?? (hasPlace ? place : NO_BASE);
+  merge.used.add(base);
+  if (base.source && isLeaf(base)) {
+    if (isSameValue(base.value, next)) return base.source.text;
+    if (isContainer(next)) return mergeContainer(merge, NO_BASE, next, path, origin === undefined);
   }
-  if (Array.isArray(next)) {
-    return `[${[...next].map((item) => mergeValue(merge, NO_BASE, item, true) ?? 'null').join()}]`;
-  }
-  if (isContainer(next)) return mergeFields(merge, base, next, isInArray);
+  if (isContainer(next)) return mergeContainer(merge, base, next, path, origin === undefined);
   const [digits, other] = merge.digits.get(next) ?? [];
-  if (other === undefined) return digits ?? stringify(next);
-  throw new Error(
-    `JavaScript rounds ${digits} and ${other} to the same number, so update cannot move or ` +
-      'copy either: store such integers as strings',
-  );
+  if (digits !== undefined && other === undefined) return digits;
+  const isLookalike = other !== undefined || merge.altered.has(traitOf(path, next));
+  if (origin !== undefined || !isLookalike) return stringify(next);
+  merge.lookalikes.push({ path, value: next, place });
+  // Infinity may yet be traced to a stored number such as 1e400.
+  return JSON.stringify(next);
 }
 
-function mergeFields(merge: Merge, base: Base, next: JsonRecord, isInArray: boolean): string {
+function mergeContainer(
+  merge: Merge,
+  base: Base,
+  next: JsonRecord,
+  path: Path,
+  isNew: boolean,
+): string {
+  if (Array.isArray(next)) {
+    return mergeItems(merge, Array.isArray(base.value) ? base : NO_BASE, [...next], path);
+  }
+  if (isNew && path.length > 0) merge.newObjects.push({ path, value: next, place: base });
+  const storesDefaults = merge.storesDefaults && (isNew || base.source === undefined);
+  return mergeFields(merge, isRecord(base.value) ? base : NO_BASE, next, path, storesDefaults);
+}
+
+function mergeFields(
+  merge: Merge,
+  base: Base,
+  next: JsonRecord,
+  path: Path,
+  storesDefaults: boolean,
+): string {
   const parts: string[] = [];
+  let isChanged = false;
   for (const name of new Set([...(base.source?.fields?.keys() ?? []), ...Object.keys(next)])) {
     const [field, value] = [partOf(base, name), fieldOf(next, name)];
-    if (!merge.storesDefaults && !field.source && isSameValue(field.value, value)) continue;
-    const text = mergeValue(merge, field, value, isInArray);
+    if (!storesDefaults && !field.source && isSameValue(field.value, value)) continue;
+    const text = mergeValue(merge, field, value, [...path, name]);
+    isChanged ||= text !== field.source?.text;
     if (text !== undefined) parts.push(`${JSON.stringify(name)}:${text}`);
   }
-  return `{${parts.join()}}`;
+  return base.source && !isChanged ? base.source.text : `{${parts.join()}}`;
 }
 
-/** Returns the stored part that a value inherits from, if it is in the place of `place`. */
-function baseOf({ origins }: Merge, place: Base, next: unknown, isInArray: boolean): Base {
-  return origins.get(next) ?? (isInArray && isContainer(next) ? NO_BASE : place);
-}
-
-/** Returns false if a value that looks like its base has moved or new objects, or new defaults. */
-function isIntact(merge: Merge, base: Base, next: unknown, isInArray: boolean): boolean {
-  if (!isContainer(next)) return true;
-  if (baseOf(merge, base, next, isInArray).value !== base.value) return false;
-  return Object.entries(next).every(([name, part]) => {
-    const isDefault = part !== undefined && base.source?.fields?.has(name) === false;
-    if (isDefault && merge.storesDefaults) return false;
-    return isIntact(merge, partOf(base, name), part, isInArray || Array.isArray(next));
+function mergeItems(merge: Merge, base: Base, next: readonly unknown[], path: Path): string {
+  const old = [...partsOf(base).values()];
+  const isSame = isSameValue(base.value, next);
+  const equalItem = isSame ? undefined : finderOfEqualItems(old);
+  const texts = next.map((item, at) => {
+    const inPlace = old[at] ?? NO_BASE;
+    const isInPlace = isLeaf(inPlace) ? isSame : Array.isArray(item);
+    const place = isInPlace ? inPlace : (equalItem?.(item) ?? NO_BASE);
+    return mergeValue(merge, place, item, [...path, at]) ?? 'null';
   });
+  const isKept = old.every(({ source }, at) => source === undefined || source.text === texts[at]);
+  return base.source && isSame && isKept ? base.source.text : `[${texts.join()}]`;
 }
 
-/** Returns a field or an item. Items have no source if the schema added or dropped some. */
-function partOf({ source, value }: Base, name: string): Base {
-  if (!isContainer(value)) return NO_BASE;
-  const items = source?.items?.length === value.length ? source?.items : undefined;
-  const part = Array.isArray(value) ? items?.[Number(name)] : source?.fields?.get(name);
-  return { source: part, value: fieldOf(value, name) };
+/**
+ * Returns a function that finds each leaf of a list once, by its value. It leaves out a value that
+ * stands for several stored ones, or that is also the stored form of another item.
+ */
+function finderOfEqualItems(items: readonly Base[]): (value: unknown) => Base | undefined {
+  const leaves = items.filter((item) => item.source && isLeaf(item));
+  const texts = new Set(leaves.filter(isAltered).map(({ source }) => source?.text));
+  const equal = new Map<string, Base[]>();
+  for (const leaf of leaves) append(equal, keyOf(leaf.value), leaf);
+  for (const [key, bases] of equal) {
+    const isMixed = bases.some(({ source }) => source?.text !== bases[0]?.source?.text);
+    if (isMixed || texts.has(key)) equal.delete(key);
+  }
+  return (value) => (equal.size > 0 ? equal.get(keyOf(value))?.pop() : undefined);
 }

@@ -1,12 +1,12 @@
 /** Compares and serializes the values of JSON collections, including a schema's output. */
 
-import { isDeepStrictEqual } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 
 /** An object that JSON stores field by field. */
 export type JsonRecord = Readonly<Record<string, unknown>>;
 
 /** Returns true for an object that JSON stores field by field. */
-function isRecord(value: unknown): value is JsonRecord {
+export function isRecord(value: unknown): value is JsonRecord {
   return Object.prototype.toString.call(value) === '[object Object]' && !hasToJson(value);
 }
 
@@ -18,6 +18,26 @@ export function isContainer(value: unknown): value is JsonRecord {
 /** Returns a record's own field, so that a name such as `constructor` is only data. */
 export function fieldOf(record: JsonRecord, name: string): unknown {
   return Object.hasOwn(record, name) ? record[name] : undefined;
+}
+
+/** Returns a shallow copy of a record or an array, with each part replaced. */
+export function copyOf(
+  container: JsonRecord,
+  replace: (name: string, part: unknown) => unknown,
+): unknown {
+  if (Array.isArray(container)) return container.map((item, at) => replace(String(at), item));
+  const fields = Object.entries(container).map(([name, part]) => [name, replace(name, part)]);
+  return Object.setPrototypeOf(Object.fromEntries(fields), Object.getPrototypeOf(container));
+}
+
+/** Returns a text that equal values share, for use as the key of a map. */
+export function keyOf(value: unknown): string {
+  if (typeof value === 'string') return JSON.stringify(value);
+  if (typeof value !== 'object') return String(value);
+  if (hasToJson(value)) return `toJSON ${JSON.stringify(value)}`;
+  if (!isContainer(value)) return inspect(value, { depth: null });
+  const parts = Object.entries(value).map(([name, part]) => `${keyOf(name)}:${keyOf(part)}`);
+  return Array.isArray(value) ? `[${parts}]` : `{${parts}}`;
 }
 
 /** Compares two values. The order of fields and undefined fields do not matter. */
@@ -39,6 +59,12 @@ export function isSameValue(one: unknown, other: unknown): boolean {
 /** Like JSON.stringify, but throws for values that would silently become `null` or `{}`. */
 export function stringify(value: unknown): string | undefined {
   return JSON.stringify(value, rejectLossy);
+}
+
+/** Returns the JSON of a value, and throws if JSON omits it. */
+export function required(text: string | undefined, value: unknown): string {
+  if (text === undefined) throw new Error(`JSON cannot represent ${typeof value}`);
+  return text;
 }
 
 function hasToJson(value: unknown): boolean {

@@ -1,21 +1,28 @@
-/** An update changes only the JSON that the application changed. */
+/** An update changes only the JSON that the application changed. update-table.ts has more cases. */
 
+import assert from 'node:assert';
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { z } from 'zod';
 import type { Schema } from '../../../include/client-values.ts';
-import { draftOf, jsonCodec, typedKey } from '../../../src/client/values/codecs.ts';
+import { jsonCodec } from '../../../src/client/values/codecs.ts';
+import { createCollection } from '../../../src/client/values/collection.ts';
+import { writtenBy } from './update-table.ts';
 
 const BIG = '9007199254740993';
 
 async function updated<T>(
   text: string,
-  change: (old: T) => T,
+  change: (old: T) => unknown,
   schema?: Schema<T>,
 ): Promise<string> {
-  const codec = jsonCodec(schema);
-  const draft = await draftOf(typedKey(undefined as never, 'k', codec), codec, Buffer.from(text));
-  return String(await draft.encode(change(draft.current!)));
+  return (await writtenBy({ createCollection, jsonCodec }, text, change, schema)) ?? text;
 }
+
+const MS = z.number().transform((seconds) => seconds * 1_000);
+const ROUTES = z.array(z.object({ id: z.string(), n: z.number() }));
+const [A, B] = ['{"id":"a","n":1,"x":1}', '{"id":"b","n":1,"x":2}'];
 
 t.test('untouched fields keep their text', async (t) => {
   const schema = z.object({
@@ -51,39 +58,42 @@ t.test('a change is the input of the schema, and other fields stay as they are',
   );
 });
 
-t.test('hidden fields follow the received object, or a name outside arrays', async (t) => {
-  const person = z.object({ name: z.string(), home: z.object({ n: z.number() }).optional() });
-  const schema = z.object({ lead: person, team: z.array(person) });
-  type Value = z.infer<typeof schema>;
-  const [lead, ann, bob] = [
-    '{"name":"eve","x":0}',
-    '{"name":"ann","x":1,"home":{"n":1,"y":1}}',
-    '{"name":"bob","x":2}',
-  ];
-  const text = (first: string, ...team: string[]) => `{"lead":${first},"team":[${team}]}`;
-  const run = (change: (old: Value) => Partial<Value>) =>
-    updated(text(lead, ann, bob), (old) => ({ ...old, ...change(old) }), schema);
-  const [newAnn, newBob] = ['{"name":"ann","home":{"n":1}}', '{"name":"bob"}'];
+t.test(
+  'hidden fields follow the received object, its copy, or a name outside arrays',
+  async (t) => {
+    const person = z.object({ name: z.string(), home: z.object({ n: z.number() }).optional() });
+    const schema = z.object({ lead: person, team: z.array(person) });
+    type Value = z.infer<typeof schema>;
+    const [lead, ann, bob] = [
+      '{"name":"eve","x":0}',
+      '{"name":"ann","x":1,"home":{"n":1,"y":1}}',
+      '{"name":"bob","x":2}',
+    ];
+    const text = (first: string, ...team: string[]) => `{"lead":${first},"team":[${team}]}`;
+    const run = (change: (old: Value) => Partial<Value>) =>
+      updated(text(lead, ann, bob), (old) => ({ ...old, ...change(old) }), schema);
 
-  t.equal(await run(({ team }) => ({ team: team.toReversed() })), text(lead, bob, ann));
-  t.equal(await run(({ lead, team }) => ({ lead: team[1]!, team: [lead] })), text(bob, lead));
-  t.equal(await run(() => ({ lead: { name: 'joe' } })), text('{"name":"joe","x":0}', ann, bob));
-  t.equal(
-    await run(({ team }) => ({ team: [Object.assign(team[1]!, { name: 'rob' })] })),
-    text(lead, '{"name":"rob","x":2}'),
-  );
-  t.equal(
-    await run(({ team }) => ({ team: [{ name: 'joe' }, team[1]!] })),
-    text(lead, '{"name":"joe"}', bob),
-  );
-  t.equal(await run((old) => structuredClone(old)), text(lead, newAnn, newBob));
-  t.equal(
-    await run(({ team }) => ({ team: [Object.assign(team[0]!, { home: { n: 2 } })] })),
-    text(lead, '{"name":"ann","x":1,"home":{"n":2}}'),
-  );
-  const twins = z.array(z.object({}));
-  t.equal(await updated('[{"x":1},{"x":2}]', (old) => old.reverse(), twins), '[{"x":2},{"x":1}]');
-});
+    t.equal(await run(({ team }) => ({ team: team.toReversed() })), text(lead, bob, ann));
+    t.equal(await run(({ lead, team }) => ({ lead: team[1]!, team: [lead] })), text(bob, lead));
+    t.equal(await run(() => ({ lead: { name: 'joe' } })), text('{"name":"joe","x":0}', ann, bob));
+    t.equal(
+      await run(({ team }) => ({ team: [Object.assign(team[1]!, { name: 'rob' })] })),
+      text(lead, '{"name":"rob","x":2}'),
+    );
+    t.equal(
+      await run(({ team }) => ({ team: [{ name: 'joe' }, team[1]!] })),
+      text(lead, '{"name":"joe"}', bob),
+    );
+    t.equal(await run((old) => structuredClone(old)), text(lead, ann, bob));
+    t.equal(await run(({ team }) => ({ lead: { ...team[1]! } })), text(bob, ann, bob));
+    t.equal(
+      await run(({ team }) => ({ team: [Object.assign(team[0]!, { home: { n: 2 } })] })),
+      text(lead, '{"name":"ann","x":1,"home":{"n":2}}'),
+    );
+    const twins = z.array(z.object({}));
+    t.equal(await updated('[{"x":1},{"x":2}]', (old) => old.reverse(), twins), '[{"x":2},{"x":1}]');
+  },
+);
 
 t.test('large integers keep their digits wherever they move', async (t) => {
   t.equal(await updated<number[]>(`[${BIG},${BIG}]`, (old) => [0, ...old]), `[0,${BIG},${BIG}]`);
@@ -91,7 +101,9 @@ t.test('large integers keep their digits wherever they move', async (t) => {
   t.equal(await updated(`[{"id":${BIG}}]`, copy), `[{"id":${BIG},"n":1}]`);
   const alike = `[{"id":${BIG}},{"id":${Number(BIG)}}]`;
   t.equal(await updated<object[]>(alike, (old) => old.slice(0, 1)), `[{"id":${BIG}}]`);
-  await t.rejects(updated(alike, copy), /to the same number.*store such integers as strings/);
+  t.equal(await updated(alike, copy), alike.replaceAll('}', ',"n":1}'));
+  const bare = `[${BIG},${Number(BIG)}]`;
+  t.equal(await updated<number[]>(bare, (old) => [0, ...old]), bare.replace('[', '[0,'));
 });
 
 t.test('programs that were right with 0.3 store what they return, as they did', async (t) => {
@@ -114,7 +126,133 @@ t.test('programs that were right with 0.3 store what they return, as they did', 
   await check('migrates', '{"a":1}', migrating, { b: 2 });
   const either = z.union([object({ a: number }), z.strictObject({ b: number })]);
   await check('changes the variant', '{"a":1,"x":1}', either, { b: 2 });
+});
 
-  const sorting = z.array(object({ n: number })).transform((all) => all.sort((a, b) => a.n - b.n));
-  t.equal(await updated('[{"n":2,"x":2},{"n":1}]', (old) => old.slice(1), sorting), '[{"n":2}]');
+t.test('hidden fields stay with their item if the schema sorts or filters the list', async (t) => {
+  const list = z.array(z.object({ n: z.number(), ms: MS }));
+  const sorting = list.transform((all) => all.sort((a, b) => a.n - b.n));
+  const [one, two] = ['{"n":1,"ms":5,"x":1}', '{"n":2,"ms":6,"x":2}'];
+  const text = `[${two},${one}]`;
+  t.equal(await updated(text, (old) => old.slice(1), sorting), `[${two}]`);
+  t.equal(
+    await updated(text, (old) => old.map((item) => ({ ...item, n: -item.n })), sorting),
+    `[${one},${two}]`.replaceAll('"n":', '"n":-'),
+  );
+  const filtering = list.transform((all) => all.filter(({ n }) => n === 1));
+  t.equal(await updated(text, (old) => old, filtering), text);
+  t.equal(await updated(text, (old) => [...old, ...old], filtering), `[${one},${one}]`);
+});
+
+t.test('returning the argument writes nothing, whatever the schema adds', async (t) => {
+  const schema = z.object({
+    n: z.number(),
+    on: z.boolean().default(true),
+    id: z.string().default(randomUUID),
+  });
+  t.equal(await updated('{"n":1}', (old) => old, schema), '{"n":1}');
+  let id = '';
+  const change = (old: z.infer<typeof schema>): object => {
+    id = old.id;
+    return Object.assign(old, { n: 2 });
+  };
+  t.equal(await updated('{"n":1}', change, schema), `{"n":2,"id":"${id}"}`);
+});
+
+t.test('a transform that changes the type or adds a field is applied once', async (t) => {
+  const split = z.string().transform((text) => text.split(','));
+  const lists = z.array(z.object({ a: split, b: split }));
+  const setA = (old: object[]): object[] => old.map((item) => ({ ...item, a: 'p,q' }));
+  t.equal(await updated('[{"a":"x","b":"y,z"}]', setA, lists), '[{"a":"p,q","b":"y,z"}]');
+
+  const summing = z.object({ n: z.number(), ms: MS }).transform((o) => ({ ...o, sum: o.n + o.ms }));
+  const run = (change: object) =>
+    updated('{"n":1,"ms":5}', (old) => ({ ...old, ...change }), summing);
+  t.equal(await run({ n: 2 }), '{"n":2,"ms":5}');
+  await t.rejects(run({ sum: 0 }), /computes a field.*without the schema/);
+
+  const urls = z.array(z.object({ url: z.string().transform((host) => `https://${host}`) }));
+  const rebuild = (old: { url: string }[]): object[] => old.map(({ url }) => ({ url, n: 1 }));
+  t.equal(await updated('[{"url":"a"}]', rebuild, urls), '[{"url":"a","n":1}]');
+});
+
+t.test('a change inside a default stores the rest of that default', async (t) => {
+  const limits = z.object({ a: z.number(), b: z.number() }).default(() => ({ a: 1, b: 2 }));
+  const schema = z.object({ ms: MS, limits });
+  t.equal(
+    await updated('{"ms":5}', (old) => Object.assign(old.limits, { a: 3 }) && old, schema),
+    '{"ms":5,"limits":{"a":3,"b":2}}',
+  );
+});
+
+t.test('copies keep hidden fields in frozen values and in maps by name', async (t) => {
+  const frozen = z.array(ROUTES.element.readonly()).readonly();
+  t.equal(await updated(`[${A},${B}]`, (old) => [{ ...old[1] }], frozen), `[${B}]`);
+  const byName = z.record(z.string(), ROUTES.element);
+  t.equal(await updated(`{"a":${A}}`, ({ a }) => ({ c: { ...a } }), byName), `{"c":${A}}`);
+});
+
+t.test('the function runs again only for possible copies, and its last run counts', async (t) => {
+  type Routes = z.infer<typeof ROUTES>;
+  const runsOf = async (text: string, change: (old: Routes) => Routes): Promise<number> => {
+    const received: Routes[] = [];
+    await updated(text, (old) => received.push(structuredClone(old)) && change(old), ROUTES);
+    for (const old of [received[0], received.at(-1)]) t.strictSame(old, [{ id: 'a', n: 1 }]);
+    return received.length;
+  };
+  const spread = (old: Routes): Routes => old.map((item) => ({ ...item, n: 2 }));
+  t.equal(await runsOf('[{"id":"a","n":1}]', spread), 1);
+  t.equal(await runsOf(`[${A}]`, (old) => [Object.assign(old[0]!, { n: 2 })]), 1);
+  t.equal(await runsOf(`[${A}]`, (old) => [...old, { id: 'c', n: 2 }]), 1);
+  t.equal(await runsOf(`[${A}]`, spread), 3);
+
+  let id = '';
+  const renew = (old: Routes): Routes => {
+    id = randomUUID();
+    return [
+      { ...old[0]!, id },
+      { id, n: 1 },
+    ];
+  };
+  t.equal(
+    await updated(`[${A}]`, renew, ROUTES),
+    `[{"id":"${id}","n":1,"x":1},{"id":"${id}","n":1}]`,
+  );
+});
+
+t.test('deep comparisons in the function work, or the update is refused', async (t) => {
+  const isA = (item: unknown): boolean => isDeepStrictEqual(item, { id: 'a', n: 1 });
+  const run = (change: (old: object[]) => object[]) => updated(`[${A},${B}]`, change, ROUTES);
+  t.equal(await run((old) => old.filter((item) => !isA(item))), `[${B}]`);
+  t.equal(
+    await run((old) => [...old.filter((item) => !isA(item)), { id: 'c', n: 1 }]),
+    `[${B},{"id":"c","n":1}]`,
+  );
+  const given = { id: 'c', n: 1 };
+  t.equal(await run((old) => old.map((i) => (isA(i) ? given : i))), `[{"id":"c","n":1},${B}]`);
+  const refusal = { name: 'InvalidValueError', message: /cannot tell whether 0 is new.*in place/ };
+  await t.rejects(
+    run((old) => old.map((item) => (isA(item) ? { ...item, n: 2 } : item))),
+    refusal,
+  );
+  const asserting = (old: object[]): object[] => {
+    assert(isA(old[0]));
+    return [{ ...old[0] }];
+  };
+  await t.rejects(run(asserting), refusal);
+});
+
+t.test('a copy that a probe cannot trace is refused', async (t) => {
+  let runs = 0;
+  const unstable = (old: object[]): object[] => [{ ...old[runs++ % 2] }];
+  await t.rejects(updated(`[${A},${B}]`, unstable, ROUTES), /cannot tell/);
+  const joined = (old: object[]): object[] => [{ ...old[0], ...old[1] }];
+  await t.rejects(updated(`[${A},${B}]`, joined, ROUTES), /cannot tell/);
+  const negated = z.array(z.object({ on: z.boolean().transform((on) => !on) }));
+  const rebuild = (old: { on: boolean }[]): object[] => old.map(({ on }) => ({ on }));
+  await t.rejects(updated('[{"on":true}]', rebuild, negated), /cannot tell whether 0.on is/);
+});
+
+t.test('an error of the function reaches the caller as it is', async (t) => {
+  const error = new RangeError('mine');
+  t.equal(await updated('1', () => Promise.reject(error)).catch((thrown) => thrown), error);
 });
