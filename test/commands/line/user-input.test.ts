@@ -4,6 +4,7 @@ import { exec } from 'node:child_process';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { promisify } from 'node:util';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { bytesToText } from '../../../src/base/byte-text.ts';
 import { ImportReader } from '../../../src/commands/backups/transfer/import-reader.ts';
@@ -90,6 +91,8 @@ t.test('import writes nothing unless the whole input is valid', async (t) => {
     ['{"kvs":[{"key":"YQ=="},{"key":"Yg=="}]}', /--keys-only/],
     ['{"kvs":[{"key":"a b","value":""}]}', /expected key to be a base64 string/],
     [Buffer.from(LINES, 'utf16le'), /UTF-16 without a byte order mark/],
+    [gzipSync(good).subarray(0, -4), /gzipped input is corrupt or incomplete/],
+    [gzipSync(`${good}x`), /line 5001/],
   ] as const;
   for (const [input, err] of cases) {
     t.match(await run('import', input), { err });
@@ -101,6 +104,13 @@ t.test('import --encoding decodes a legacy encoding', async (t) => {
   await run('import --encoding windows-1252', latin1('{"key":"a","value":"caf\xe9 \x80"}'));
   t.strictSame(await takePairs(), ['a=café €']);
   t.match(await run('import --encoding x', ''), { exitCode: 128, err: /--encoding x: expected/ });
+});
+
+t.test('import reads gzipped input', async (t) => {
+  await run('import', LINES);
+  const plain = await takePairs();
+  t.match(await run('import', gzipSync(LINES)), { exitCode: 0, err: /imported 3 keys/ });
+  t.strictSame(await takePairs(), plain);
 });
 
 t.test('import --dry-run checks and counts, and writes nothing', async (t) => {

@@ -8,6 +8,7 @@
 
 import { messageOf } from '../../../base/errors.ts';
 import { findEncodingFault, SAVE_AS_UTF8, UserTextDecoder } from '../../../base/user-text.ts';
+import { decompressed } from './decompress.ts';
 import { inputError, type JsonObject, JsonObjects } from './json-objects.ts';
 import {
   type Members,
@@ -50,7 +51,7 @@ export class ImportReader {
 
   /** Yields the pairs of the input, some at a time. @throws CommandError */
   async *read(chunks: AsyncIterable<Buffer>): AsyncGenerator<readonly ImportedPair[]> {
-    for await (const chunk of chunks) yield this.#pairsOf(this.#decoder.write(chunk));
+    for await (const chunk of decompressed(chunks)) yield this.#pairsOf(this.#decoder.write(chunk));
     yield this.#pairsOf(this.#decoder.end());
     this.#objects.end();
     // etcd omits empty values, so importing such a file would blank every key in it.
