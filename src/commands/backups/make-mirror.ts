@@ -67,7 +67,7 @@ const REPORT_MS = 30_000;
 const DETAILS = `\
 Copies keys to the destination endpoints, then replicates their changes until Ctrl-C. Leases \
 are not copied, and other keys in the destination are kept. Prints the number of keys mirrored \
-so far every 30 seconds.`;
+so far every 30 seconds. Fails if the source compacts a change that is not yet mirrored.`;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>>;
 

@@ -8,8 +8,8 @@
 
 import type { Client, OperatorClient, Page } from '../../../../include/client.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
-import { whenAborted } from '../../line/interrupts.ts';
 import { checkEndState, freeingSpace, shrinking } from './fit-quotas.ts';
+import { followPrefix } from './follow-prefix.ts';
 import { patientPages } from './patient-pages.ts';
 import { retryTransient } from './retry.ts';
 import {
@@ -101,10 +101,9 @@ export class Mirror {
   }
 
   async #follow(startRevision: number, signal: AbortSignal): Promise<void> {
-    const { source, prefix } = this.#options;
-    const watcher = source.watch(prefix, { prefix: true, startRevision });
-    void whenAborted(signal).then(() => watcher.close());
-    for await (const { events } of watcher) {
+    const { source, prefix, onWarning } = this.#options;
+    const retrying = { serverName: 'the source', signal, onWarning };
+    for await (const events of followPrefix(source, prefix, startRevision, retrying)) {
       for (const revision of groupByRevision(events)) {
         await this.#add(
           revision.map((event) => this.#writeOf(event)),
