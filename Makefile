@@ -22,6 +22,7 @@
 #   make fuzz                fuzz every decoder; CASES=10000000 sets the number of cases
 #   make bench               benchmark kvorum and the installed etcd, or ETCD=path,path;
 #                            BENCH=--help lists the options
+#   make sizing              soak a size of the sizing guide in cgroups; SIZING=--size=small
 #   make lab                 build the Raft lab as a static site in LAB_DIR=target/lab
 #   make docs                regenerate the reference pages in docs/reference/ from the code
 #   make screenshots         regenerate the screenshots in the docs
@@ -56,6 +57,7 @@ T ?=
 UPDATE ?=
 ETCD ?=
 BENCH ?=
+SIZING ?=
 
 host_path := $(PATH)
 export PATH := $(CURDIR)/node_modules/.bin:$(PATH)
@@ -71,7 +73,7 @@ pages := build/ui.js build/lab.js
 laboratory := $(sources) $(shell find src/ui src/sim scripts -type f 2>/dev/null)
 
 .PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab docs screenshots
-.PHONY: client soak unlink-global lint fmt install uninstall deb dist image clean help
+.PHONY: client sizing soak unlink-global lint fmt install uninstall deb dist image clean help
 .DELETE_ON_ERROR:
 
 all: target/kvorum
@@ -176,6 +178,9 @@ fuzz: $(deps)
 
 bench: target/kvorum
 	node test/bench/main.ts --binary=target/kvorum $(if $(ETCD),--etcd='$(ETCD)') $(BENCH)
+
+sizing: target/kvorum
+	node test/bench/sizing.ts $(SIZING)
 
 docs: $(deps) $(pages)
 	node scripts/docs/main.ts

@@ -25,6 +25,24 @@ export const MEMORY_SHARE_BYTES_MIN: number = 16 * MIB;
  */
 export const MEMORY_PAIR_BYTES = 256;
 
+/**
+ * Bytes below the cgroup's limit or the machine's memory from which a member slows down heavy
+ * writers and maintenance. They absorb the garbage and the requests that are already on their way.
+ */
+export const MEMORY_SPARE_BYTES: number = 128 * MIB;
+
+/** Milliseconds between two measurements of a busy member's memory. */
+export const MEMORY_CHECK_MS = 50;
+
+/** Work of writes in the log, and bytes per flush, while memory is low. */
+export const MEMORY_LOW_BATCH_BYTES: number = MIB;
+
+/** Bytes of writes that may wait to enter the log while memory is low. More are rejected. */
+export const MEMORY_LOW_WAITING_BYTES: number = 8 * MIB;
+
+/** Milliseconds for which a snapshot or defragmentation waits for others while memory is low. */
+export const LARGE_TASK_WAIT_MS_MAX = 30_000;
+
 /** The limits of one server. Those in bytes are capped by the constant that is named. */
 export type MemoryBudget = {
   /** The memory that the limits were computed from. */

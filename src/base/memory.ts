@@ -37,7 +37,7 @@ export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): M
 }
 
 /** Returns the cgroup's limit or the machine's memory, whichever is less. */
-function detectMemoryBytes(): number {
+export function detectMemoryBytes(): number {
   // Without a limit, Node.js returns 0, undefined or about 2^64, depending on its version.
   return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
 }

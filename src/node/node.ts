@@ -26,16 +26,18 @@ import {
 import { ErrorCode, KvorumError, PROTOCOL_VERSION, supports } from '../../include/rpc.ts';
 import { isMember } from '../base/configuration.ts';
 import { hasCode, messageOf } from '../base/errors.ts';
-import { memoryBudget } from '../base/memory.ts';
+import { detectMemoryBytes, memoryBudget } from '../base/memory.ts';
+import { anonymousBytes } from '../base/memory-use.ts';
 import { createRandom, generateSeed, type Random } from '../base/random.ts';
 import { createLmdbLocation, storeFileOf } from '../kvstore/lmdb/store-directory.ts';
 import { STORE_LIMITS } from '../kvstore/state/store-state.ts';
 import { openStore } from '../kvstore/store.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
 import { StateVersion } from '../rpc/connections/state-version.ts';
-import { createSystemDisk, type Disk } from './disk/disk.ts';
-import { DiskSpace, type DiskSpaceOptions } from './disk/disk-space.ts';
+import { createSystemDisk } from './disk/disk.ts';
+import { DiskSpace } from './disk/disk-space.ts';
 import { handOver } from './handover.ts';
+import { MemoryPressure } from './maintenance/memory-pressure.ts';
 import { type LevelledLog, levelled } from './member/levelled-log.ts';
 import { Member } from './member/member.ts';
 import type { MemberOptions } from './member/options.ts';
@@ -53,7 +55,7 @@ import { nodeOf } from './peers/nodes-conf.ts';
 import { recordOf, rosterOfNodes } from './peers/roster.ts';
 import { createRaft, lastIndex, type Raft } from './raft/raft.ts';
 import { type Node, type StartRun, type StopOptions, startRestartable } from './restarts.ts';
-import { type DataDirectory, openDataDirectory } from './start/data-directory.ts';
+import { openDataDirectory } from './start/data-directory.ts';
 import { planRollback } from './start/incarnation.ts';
 import { readLeaseOptions } from './start/read-lease-options.ts';
 import { reportStart } from './start/report-start.ts';
@@ -99,7 +101,7 @@ async function startRun(
   const onSynced = (ticket: number): void => member?.synced(ticket);
   const disk = createMeasuredDisk(machine.disk, clock, metrics);
   const storage = await openStorage(options, { ...machine, disk }, onSynced, onFatal);
-  const { directory, diskRetry, wal, store } = storage;
+  const { directory, wal, store } = storage;
   const discard = (reason: string): Promise<void> =>
     stop({ handsOver: false }, () => setAside(options, machine, directory, reason));
   const raft = createCore(options, storage, machine.random);
@@ -123,8 +125,7 @@ async function startRun(
       ...runtime.families(),
       ...(options.collectMetrics?.() ?? []),
     ],
-    isDiskFull: () => diskRetry.isFull,
-    space: new DiskSpace({ raft, store, clock, log, measure: spaceMeterOf(disk, directory) }),
+    ...resourceMeters({ ...machine, disk }, storage, { raft, clock, log }),
     ...peerWait,
     onRemoved: (reason) => {
       if (stopped !== undefined) return;
@@ -208,11 +209,18 @@ async function openNetwork(
   }
 }
 
-function spaceMeterOf(
-  { measureSpace }: Disk,
-  { path }: DataDirectory,
-): DiskSpaceOptions['measure'] {
-  return measureSpace && (() => measureSpace(storeFileOf(path)));
+/** Returns the member options that watch the free disk space and memory. */
+function resourceMeters(
+  { disk: { measureSpace }, measureSpareBytes }: NodeMachine,
+  { directory, diskRetry, store }: NodeStorage,
+  { raft, clock, log }: Pick<MemberOptions, 'raft' | 'clock' | 'log'>,
+): Pick<MemberOptions, 'isDiskFull' | 'space' | 'pressure'> {
+  const measure = measureSpace && (() => measureSpace(storeFileOf(directory.path)));
+  return {
+    isDiskFull: () => diskRetry.isFull,
+    space: new DiskSpace({ raft, store, clock, log, measure }),
+    pressure: new MemoryPressure(measureSpareBytes, clock, log),
+  };
 }
 
 /** Returns the member options that come from flags and nodes.conf. */
@@ -277,6 +285,7 @@ function listenAddressOf(options: NodeOptions, { roster }: Configuration): Membe
 
 function createMachine({ limits }: NodeOptions): NodeMachine {
   const { responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget(limits);
+  const limitBytes = detectMemoryBytes();
   const storeLimits = { ...STORE_LIMITS, responseBytesMax, responsePairsMax, watchesBytesMax };
   return {
     random: createRandom(generateSeed()),
@@ -288,6 +297,7 @@ function createMachine({ limits }: NodeOptions): NodeMachine {
         storeLimits,
       ),
     openStream: openTcp,
+    measureSpareBytes: () => limitBytes - anonymousBytes(),
     measureRuntime,
   };
 }

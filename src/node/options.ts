@@ -112,6 +112,8 @@ export type NodeMachine = {
   readonly openStore: (path: string, diskRetry: DiskFullRetry) => Promise<Store>;
   /** Dials another member. */
   readonly openStream: OpenStream;
+  /** Returns the memory that the process may still take. */
+  readonly measureSpareBytes: () => number;
   /** Starts collecting runtime metrics. */
   readonly measureRuntime: () => RuntimeMeter;
 };

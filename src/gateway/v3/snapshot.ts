@@ -7,7 +7,7 @@
  */
 
 import { DIAL_TIMEOUT_MS } from '../../../include/client.ts';
-import { type EtcdRelease, STREAM_QUEUED_BYTES_MAX } from '../../../include/gateway.ts';
+import type { EtcdRelease } from '../../../include/gateway.ts';
 import type { Log } from '../../../include/log.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import { downloadSnapshot } from '../../client/operations/snapshot-download.ts';
@@ -18,6 +18,12 @@ import type { NodeClient } from '../calls/node-client.ts';
 
 /** Maximum chunk size per message, as in etcd. */
 const BLOB_BYTES_MAX = 32 * 1024;
+
+/**
+ * Unsent bytes at which the snapshot waits for its client. The buffers of a longer queue survive
+ * into V8's old generation, where tens of megabytes of them pile up.
+ */
+const QUEUED_BYTES_MAX = 128 * 1024;
 
 /** Streams a snapshot of the node's own state. */
 export function streamSnapshot(
@@ -54,7 +60,7 @@ async function sendDatabase(
       const remaining_bytes = Math.max(0, databaseBytes - sentBytes);
       call.send({ header: undefined, remaining_bytes, blob, version });
     }
-    while (!call.isEnded && call.queuedBytes >= STREAM_QUEUED_BYTES_MAX) {
+    while (!call.isEnded && call.queuedBytes >= QUEUED_BYTES_MAX) {
       await new Promise<void>((resolve) => {
         resume = resolve;
       });

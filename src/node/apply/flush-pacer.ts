@@ -64,6 +64,8 @@ export type FlushPacerOptions = {
   readonly store: Pick<Store, 'flushIfDue' | 'unflushedBytes' | 'lastCommitMs'>;
   readonly clock: Pick<Clock, 'nowMs' | 'after'>;
   readonly space: Pick<DiskSpace, 'isAmple'>;
+  /** While memory is low, the budget stays at its minimum. */
+  readonly pressure: { readonly isHigh: boolean };
   readonly metrics: Pick<NodeMetrics, 'flushes' | 'commits'>;
   /** Replaces both FLUSH_BUDGET_BYTES_MIN and FLUSH_BUDGET_BYTES_START. */
   readonly flushBudgetBytesMin?: number | undefined;
@@ -191,7 +193,8 @@ export class FlushPacer {
   }
 
   #setBudget(sizeBytes: number): void {
-    this.#budgetBytes = Math.max(this.#budgetBytesMin, Math.min(sizeBytes, UNFLUSHED_BYTES_MAX));
+    const bytesMax = this.#options.pressure.isHigh ? 0 : UNFLUSHED_BYTES_MAX;
+    this.#budgetBytes = Math.max(this.#budgetBytesMin, Math.min(sizeBytes, bytesMax));
   }
 
   /** The start of a flush does not stop writes: it counts as one retry interval. */

@@ -24,6 +24,7 @@ import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
+import type { MemoryPressure } from './memory-pressure.ts';
 import type { Throttle } from './throttle.ts';
 
 /** Milliseconds of copying per event-loop iteration, and of pause after it on a busy member. */
@@ -43,6 +44,7 @@ export type DefragmenterOptions = {
   readonly log: Log;
   readonly metrics: Pick<NodeMetrics, 'defragmentations' | 'flushes'>;
   readonly throttle: Throttle;
+  readonly pressure: Pick<MemoryPressure, 'runLargeTask'>;
   readonly space: Pick<DiskSpace, 'measureAvailable' | 'isLow'>;
   readonly maintenance: MaintenanceSettings;
   readonly isDiskFull: () => boolean;
@@ -120,7 +122,7 @@ export class Defragmenter {
 
   /** Runs one defragmentation for the waiting requests, or an automatic one if there are none. */
   async #run(): Promise<void> {
-    const { clock, log, metrics, onFatal } = this.#options;
+    const { clock, log, metrics, pressure, onFatal } = this.#options;
     const waiters = this.#waiters.splice(0);
     const isAutomatic = waiters.length === 0;
     const aborter = new AbortController();
@@ -128,7 +130,9 @@ export class Defragmenter {
     const beganMs = clock.nowMs();
     const monitor = clock.every(DEADLINE_CHECK_MS, () => void this.#monitorSpace(aborter));
     try {
-      const result = await this.#defragment(aborter.signal, isAutomatic);
+      const result = await pressure.runLargeTask(() =>
+        this.#defragment(aborter.signal, isAutomatic),
+      );
       const tookMs = Math.round(clock.nowMs() - beganMs);
       metrics.defragmentations.observe(tookMs / 1_000);
       log.info('store defragmented', { ...result, tookMs, isAutomatic });

@@ -29,9 +29,9 @@ export function createBackground(
   servedCount: () => number,
 ): Background {
   const { raft, wal, store, clock, log, metrics, transport, space, limits } = options;
-  const { maintenance, logKept, protocolVersion, isDiskFull, onFatal } = options;
+  const { pressure, maintenance, logKept, protocolVersion, isDiskFull, onFatal } = options;
   const throttle = new Throttle(clock, servedCount);
-  const task = { store, clock, metrics, throttle, isOpen };
+  const task = { store, clock, metrics, throttle, pressure, isOpen };
   const diskTask = { ...task, log, maintenance, space, isDiskFull, schedulePump };
   const health = new MemberMaintenance({ ...diskTask, raft, transport, proposer, flushPacer });
   return {

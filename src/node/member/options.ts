@@ -14,6 +14,7 @@ import type { Random } from '../../base/random.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { StateVersion } from '../../rpc/connections/state-version.ts';
 import type { DiskSpace } from '../disk/disk-space.ts';
+import type { MemoryPressure } from '../maintenance/memory-pressure.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
@@ -51,6 +52,7 @@ export type MemberOptions = {
   /** Returns whether the disk is full, in which case client writes are rejected. */
   readonly isDiskFull: () => boolean;
   readonly space: DiskSpace;
+  readonly pressure: MemoryPressure;
   readonly maintenance: MaintenanceSettings;
   /** Signals state changes to threads that cache responses. */
   readonly stateVersion: StateVersion;

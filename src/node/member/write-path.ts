@@ -1,6 +1,7 @@
 /** The part of a member that takes a write from its admission into the Raft log. */
 
 import { PIPELINE_WORK_MAX, REQUEST_WORK } from '../../../include/fairness.ts';
+import { MEMORY_LOW_BATCH_BYTES } from '../../../include/memory.ts';
 import type { Command, ErrorCode, OnceCommand } from '../../../include/rpc.ts';
 import { FlushPacer } from '../apply/flush-pacer.ts';
 import { V2Clock } from '../leases/v2-clock.ts';
@@ -34,7 +35,7 @@ export function createWritePath(
   check: CheckWrite,
 ): WritePath {
   const { raft, store, clock, transport, metrics, protocolVersion } = options;
-  const { space, flushBudgetBytesMin, onFatal } = options;
+  const { space, pressure, flushBudgetBytesMin, onFatal } = options;
   const proposals = new Proposals();
   const proposer = new Proposer({
     raft,
@@ -59,6 +60,7 @@ export function createWritePath(
     store,
     clock,
     space,
+    pressure,
     metrics,
     flushBudgetBytesMin,
     schedulePump,
@@ -68,8 +70,10 @@ export function createWritePath(
   const leader = { v2Clock, store, options };
   const queue = new WriteQueue({
     clock,
+    pressure,
     admit: (isHeld) =>
-      raft.uncommittedBytes + proposals.count * REQUEST_WORK < PIPELINE_WORK_MAX &&
+      raft.uncommittedBytes + proposals.count * REQUEST_WORK <
+        (pressure.isHigh ? MEMORY_LOW_BATCH_BYTES : PIPELINE_WORK_MAX) &&
       flushPacer.admit(raft.uncommittedBytes + proposals.count * WRITE_BYTES, isHeld),
     // These checks come after the wait, during which their outcome may change.
     propose: (responder, id, data, command) => {

@@ -10,6 +10,7 @@
  */
 
 import { REQUEST_WORK } from '../../../include/fairness.ts';
+import { MEMORY_LOW_WAITING_BYTES } from '../../../include/memory.ts';
 import {
   UNCOMMITTED_BYTES_MAX,
   WRITE_WAIT_MAX_MS,
@@ -36,6 +37,7 @@ export type ProposeWrite = (
 /** What a WriteQueue needs from its member. */
 export type WriteQueueOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
+  readonly pressure: { readonly isHigh: boolean };
   /** Returns whether a write may be proposed now: a new one, or one that has been held. */
   readonly admit: (isHeld: boolean) => boolean;
   readonly propose: ProposeWrite;
@@ -125,7 +127,10 @@ export class WriteQueue {
 
   get #isFull(): boolean {
     const { count, work } = this.#queue;
-    return count >= WRITES_WAITING_MAX || work - count * REQUEST_WORK >= UNCOMMITTED_BYTES_MAX;
+    const bytesMax = this.#options.pressure.isHigh
+      ? MEMORY_LOW_WAITING_BYTES
+      : UNCOMMITTED_BYTES_MAX;
+    return count >= WRITES_WAITING_MAX || work - count * REQUEST_WORK >= bytesMax;
   }
 
   #remove(flow: Flow<HeldWrite>, write: HeldWrite, onRemoved: OnRemoved): void {

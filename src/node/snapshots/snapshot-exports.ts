@@ -21,6 +21,7 @@ import {
 } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Store } from '../../kvstore/store.ts';
+import type { MemoryPressure } from '../maintenance/memory-pressure.ts';
 import type { Throttle } from '../maintenance/throttle.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import {
@@ -63,6 +64,7 @@ export type SnapshotExportsOptions = {
   readonly store: Store;
   readonly clock: Clock;
   readonly throttle: Throttle;
+  readonly pressure: Pick<MemoryPressure, 'runLargeTask'>;
   readonly metrics: NodeMetrics;
   readonly quotaBytes: number;
   /** Returns whether the store may be used now. */
@@ -112,12 +114,11 @@ export class SnapshotExports {
     }
     this.#streamCount += 1;
     try {
-      const reader = await this.open(BACKUP_LIMITS);
-      try {
-        await this.#send(reader, sink);
-      } finally {
-        reader.close();
-      }
+      await this.#options.pressure.runLargeTask(async () => {
+        if (!this.#options.isOpen()) throw storeClosed();
+        const reader = await this.open(BACKUP_LIMITS);
+        await this.#send(reader, sink).finally(() => reader.close());
+      });
     } finally {
       this.#streamCount -= 1;
     }

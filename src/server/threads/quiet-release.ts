@@ -3,11 +3,13 @@
  *
  * The rule: a process releases memory when it has been quiet for QUIET_CHECKS checks in a row, if
  * it has had load or has grown by GROWTH_BYTES since the last release. Under a moderate load, each
- * check only trims the allocator.
+ * check only trims the allocator. Near the memory limit, it is trimmed whatever the load.
  */
 
 import { randomInt } from 'node:crypto';
+import { MEMORY_SPARE_BYTES } from '../../../include/memory.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { detectMemoryBytes } from '../../base/memory.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 import { requestRelease, TURN_COUNT } from '../../base/release-memory.ts';
 import { trimAllocator } from './trim-allocator.ts';
@@ -33,6 +35,10 @@ export const GROWTH_BYTES: number = 8 * MIB;
 /** A larger process is not trimmed under load: it would pause, and then need the pages again. */
 export const TRIMMED_BYTES_MAX: number = 160 * MIB;
 
+/** Within this many bytes of its threshold, a process is checked every NEAR_CHECK_MS. */
+const NEAR_BYTES = 256 * MIB;
+const NEAR_CHECK_MS = 100;
+
 /** The process whose memory is released. */
 export type ReleasedProcess = {
   /** Returns the CPU time of all threads so far. */
@@ -47,8 +53,8 @@ export type ReleasedProcess = {
 /** Applies the rule to this process, which the server must own. Call it once. */
 export function releaseWhenQuiet(): void {
   if (!CAN_TUNE_V8) return;
-  // Members that start together on one machine should not release at the same moment.
-  followLoad(createSystemClock(), randomInt(CHECK_MS), {
+  const clock = createSystemClock();
+  const target: ReleasedProcess = {
     cpuMs: () => {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1_000;
@@ -56,7 +62,33 @@ export function releaseWhenQuiet(): void {
     sizeBytes: anonymousBytes,
     nextTurn: requestRelease,
     trim: trimAllocator,
-  });
+  };
+  // Members that start together on one machine should not release at the same moment.
+  followLoad(clock, randomInt(CHECK_MS), target);
+  trimAbove(clock, detectMemoryBytes() - MEMORY_SPARE_BYTES, target);
+}
+
+/**
+ * Trims a process that is larger than `thresholdBytes` each time that it has grown by GROWTH_BYTES.
+ * Under heavy writes, a third of it can be free pages, and a pause is better than being killed.
+ */
+export function trimAbove(
+  clock: Pick<Clock, 'after'>,
+  thresholdBytes: number,
+  target: Pick<ReleasedProcess, 'sizeBytes' | 'trim'>,
+): void {
+  let lowestBytes = 0;
+  const check = (): void => {
+    const sizeBytes = target.sizeBytes();
+    lowestBytes = Math.min(lowestBytes, sizeBytes);
+    if (sizeBytes > Math.max(thresholdBytes, lowestBytes + GROWTH_BYTES)) {
+      target.trim();
+      lowestBytes = target.sizeBytes();
+    }
+    const isNear = sizeBytes > thresholdBytes - NEAR_BYTES;
+    clock.after(isNear ? NEAR_CHECK_MS : CHECK_MS, check);
+  };
+  check();
 }
 
 /** Applies the rule to a process. */

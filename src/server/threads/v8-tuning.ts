@@ -38,13 +38,17 @@ export type Ballast = (typeof Ballast)[keyof typeof Ballast];
 
 const GROWTH_PERCENT = 15;
 
+/** The memory limit up to which a server has little memory. */
+const SMALL_MEMORY_BYTES = 512 * MIB;
+
 /**
  * Maximum sizes of young generations in bytes, counting both semi-spaces. A gateway holds more for
  * each request in flight: with half the size, 1,000 readers lose a tenth of their rate.
  */
 export const YOUNG_BYTES_MAX = { main: 4 * MIB, worker: 8 * MIB } as const;
 
-const YOUNG_BUFFERS_BYTES = 16 * MIB;
+/** New buffers between two scavenges. The smaller size is for a server with little memory. */
+const YOUNG_BUFFERS_BYTES = { usual: 16 * MIB, small: 4 * MIB } as const;
 
 /**
  * Flags that Node.js must be started with. V8 gets one helper thread instead of four, because the
@@ -64,8 +68,6 @@ export const WORKER_LIMITS: { readonly maxYoungGenerationSizeMb: number } = {
 
 const RUNTIME_FLAGS = [
   '--no-parallel-scavenge',
-  // V8 allows new buffers four times this size. In a running thread it has no other effect.
-  `--scavenger-max-new-space-capacity-mb=${YOUNG_BUFFERS_BYTES / 4 / MIB}`,
   '--no-allocation-site-pretenuring',
   '--external-memory-accounted-in-global-limit',
   `--heap-growing-percent=${GROWTH_PERCENT}`,
@@ -96,9 +98,13 @@ export function tuneV8(
   if (!CAN_TUNE_V8) return;
   void releaseOnRequest();
   clock.after(TUNING_DELAY_MS, () => {
-    setFlagsFromString(RUNTIME_FLAGS.join(' '));
+    const { memoryBytes, responseBytesMax } = memoryBudget(limits);
+    const buffersBytes = YOUNG_BUFFERS_BYTES[memoryBytes > SMALL_MEMORY_BYTES ? 'usual' : 'small'];
+    // V8 allows new buffers four times this size. In a running thread it has no other effect.
+    const buffersFlag = `--scavenger-max-new-space-capacity-mb=${buffersBytes / 4 / MIB}`;
+    setFlagsFromString([...RUNTIME_FLAGS, buffersFlag].join(' '));
     // Under `ulimit -v`, the store needs most of the spare address space.
-    keepBallast(Math.min(ballast, 2 * memoryBudget(limits).responseBytesMax, mappableBytes() / 16));
+    keepBallast(Math.min(ballast, 2 * responseBytesMax, mappableBytes() / 16));
   });
 }
 

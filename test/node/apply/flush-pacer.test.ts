@@ -19,6 +19,7 @@ const WRITE_BYTES = 400;
 /** A store whose flushes take `fixedMs` plus one millisecond per `bytesPerMs`. */
 function start(bytesPerMs: number, fixedMs = 0, flushBudgetBytesMin?: number) {
   const clock = new ManualClock();
+  const pressure = { isHigh: false };
   const state = { unflushedBytes: 0, isFlushing: false, pumps: 0, flushMs: [] as number[] };
   const flushIfDue = (_nowMs: number, dueBytes = 0): Promise<void> | undefined => {
     if (state.isFlushing || state.unflushedBytes < dueBytes) return undefined;
@@ -36,6 +37,7 @@ function start(bytesPerMs: number, fixedMs = 0, flushBudgetBytesMin?: number) {
     store: { flushIfDue, unflushedBytes: () => state.unflushedBytes, lastCommitMs: () => 0 },
     clock,
     space: { isAmple: true },
+    pressure,
     flushBudgetBytesMin,
     metrics: new NodeMetrics(),
     schedulePump: () => {
@@ -58,7 +60,7 @@ function start(bytesPerMs: number, fixedMs = 0, flushBudgetBytesMin?: number) {
     }
     return counts;
   };
-  return { clock, state, pacer, offer };
+  return { clock, state, pressure, pacer, offer };
 }
 
 t.test('writes that the store can keep up with are never delayed', async (t) => {
@@ -79,6 +81,18 @@ t.test('under overload, writes flow at the rate of the store and never stop', as
   t.ok(perMs > 9 && perMs < 11, `${perMs} writes per ms, where the store takes 10`);
   t.ok(Math.min(...counts) > 200, 'every 50 ms admit nearly half of the average or more');
   for (const tookMs of state.flushMs.slice(-5)) t.ok(Math.abs(tookMs - FLUSH_TARGET_MS) < 200);
+});
+
+t.test('while memory is low, flushes stay small and writes keep flowing', async (t) => {
+  const bytesPerMs = 20_000;
+  const { state, pressure, offer } = start(bytesPerMs);
+  const largestBytes = () => bytesPerMs * Math.max(...state.flushMs.slice(-3));
+  await offer(100, 10_000);
+  t.ok(largestBytes() > 4 * FLUSH_BUDGET_BYTES_MIN);
+  pressure.isHigh = true;
+  const counts = await offer(100, 10_000);
+  t.ok(largestBytes() < 2 * FLUSH_BUDGET_BYTES_MIN);
+  t.ok(Math.min(...counts) > 0);
 });
 
 t.test('slow syncs do not shrink flushes below the minimum', async (t) => {
@@ -176,6 +190,7 @@ t.test('a flush waits longer only while many writes arrive on an ample disk', as
     store: { flushIfDue, unflushedBytes: () => state.sizeBytes, lastCommitMs: () => 0 },
     clock,
     space,
+    pressure: { isHigh: false },
     metrics: new NodeMetrics(),
     schedulePump: () => {},
     onFatal: (cause) => t.error(cause),

@@ -3,6 +3,7 @@
 import t from 'tap';
 import { PIPELINE_WORK_MAX } from '../../../include/fairness.ts';
 import type { Identity } from '../../../include/kvstore.ts';
+import { MEMORY_LOW_WAITING_BYTES } from '../../../include/memory.ts';
 import { UNCOMMITTED_BYTES_MAX, WRITE_WAIT_MAX_MS } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
@@ -15,8 +16,9 @@ import { LoneMember } from '../lone-member.ts';
 const PUT = { type: FrameType.Put, body: putOf('a', 'v') } as const;
 
 function start() {
-  const state = { nowMs: 0, admitted: 0, events: [] as string[] };
+  const state = { nowMs: 0, admitted: 0, events: [] as string[], isHigh: false };
   const queue = new WriteQueue({
+    pressure: state,
     clock: { nowMs: () => state.nowMs },
     admit: () => {
       if (state.admitted === 0) return false;
@@ -58,6 +60,18 @@ t.test('clients take turns, and each keeps its order', async (t) => {
   b.write(2);
   t.strictSame(state.events, ['b2'], 'with an empty queue, a write does not wait');
 });
+
+t.test(
+  'while memory is low, fewer bytes wait, and the heaviest client loses a write',
+  async (t) => {
+    const { state, clientOf, admit } = start();
+    state.isHigh = true;
+    const heavy = clientOf('heavy');
+    for (const id of [1, 2]) heavy.write(id, Buffer.allocUnsafe(MEMORY_LOW_WAITING_BYTES / 2));
+    clientOf('light').write(1);
+    t.strictSame(admit(9), [`heavy2 failed: ${ErrorCode.TooManyRequests}`, 'light1', 'heavy1']);
+  },
+);
 
 t.test('a held write keeps the user that sent it', async (t) => {
   const { clientOf, admit } = start();

@@ -25,6 +25,8 @@ import { nextTick } from '../../wait.ts';
 import { clientOf } from '../admit/auth-fixture.ts';
 import { LoneMember } from '../lone-member.ts';
 
+const pressure = { runLargeTask: (task) => task() };
+
 const QUOTA_BYTES = 1_000_000_000;
 const APPLIED = { index: 1, term: 1, configuration: { voters: [], outgoing: [], learners: [] } };
 
@@ -61,6 +63,7 @@ function createExports(chunkMs = 0, sizeBytes = 1_000) {
     store: store as Store,
     clock,
     throttle: busy,
+    pressure,
     metrics: new NodeMetrics(),
     quotaBytes: QUOTA_BYTES,
     isOpen: () => state.isOpen,
@@ -294,7 +297,13 @@ t.test('with members of 0.2, a snapshot waits for the deletions of a transaction
     store.txn(txnOf([], [putOp('a'), delOp('k', 'l')]));
     account(store);
     const exports = new SnapshotExports({
-      ...{ store, clock, throttle: new Throttle(clock, () => 0), metrics: new NodeMetrics() },
+      ...{
+        store,
+        clock,
+        pressure,
+        throttle: new Throttle(clock, () => 0),
+        metrics: new NodeMetrics(),
+      },
       ...{ quotaBytes: QUOTA_BYTES, isOpen: () => true, onFatal: () => t.fail('fatal') },
     });
     const opening = exports.open(PEER_SNAPSHOT_LIMITS);
@@ -319,7 +328,13 @@ t.test('a snapshot waits for the removal of a v2 directory', async (t) => {
   store.v2.write(treeDelete('/d', { isRecursive: true }));
   account(store);
   const exports = new SnapshotExports({
-    ...{ store, clock, throttle: new Throttle(clock, () => 0), metrics: new NodeMetrics() },
+    ...{
+      store,
+      clock,
+      pressure,
+      throttle: new Throttle(clock, () => 0),
+      metrics: new NodeMetrics(),
+    },
     ...{ quotaBytes: QUOTA_BYTES, isOpen: () => true, onFatal: () => t.fail('fatal') },
   });
   const opening = exports.open(PEER_SNAPSHOT_LIMITS);

@@ -10,6 +10,7 @@ import {
   QUIET_CORES,
   TRIMMED_BYTES_MAX,
   TURN_MS,
+  trimAbove,
 } from '../../../src/server/threads/quiet-release.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 
@@ -40,6 +41,20 @@ function follow() {
   };
   return { state, run };
 }
+
+t.test('near its limit, a process is trimmed each time that it has grown', async (t) => {
+  const clock = new ManualClock();
+  const thresholdBytes = 2 * TRIMMED_BYTES_MAX;
+  const state = { sizeBytes: thresholdBytes, trimCount: 0 };
+  const trim = () => (state.trimCount += 1);
+  trimAbove(clock, thresholdBytes, { sizeBytes: () => state.sizeBytes, trim });
+  const counts = [0, 1, GROWTH_BYTES, 1].map((bytes) => {
+    state.sizeBytes += bytes;
+    clock.advance(1_000);
+    return state.trimCount;
+  });
+  t.strictSame(counts, [0, 1, 1, 2]);
+});
 
 t.test('a process releases once after its load', async (t) => {
   const { state, run } = follow();
