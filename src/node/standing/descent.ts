@@ -11,7 +11,7 @@ export type Fork<History> = {
   readonly history: History;
   /** The last entry that the copy took over. */
   readonly index: number | undefined;
-  /** The member that was forced has gone on in that history, so only a copy of it was forced. */
+  /** That history has gone on: only a copy of a member was forced, or a minority was restored. */
   readonly hasGoneOn?: boolean;
 };
 
