@@ -230,7 +230,8 @@ export class Network {
       ...first,
       otherListeners,
       clusterId,
-      bornId: this.#options.bornId,
+      // An added member learns it from its peers, after the port has opened.
+      bornId: () => member.cluster.standing.bornId,
       nodeId: selfId,
       ...(connectionsMax === undefined ? {} : { connectionsMax }),
       limits,

@@ -27,6 +27,8 @@ export type ForeignNode = {
   readonly address: string;
   /** It answered at the address of member `id`, and holds writes. */
   readonly occupiesMember: boolean;
+  /** It dialled this member as one of its own, and has a working majority. */
+  readonly claimsPlace: boolean;
 };
 
 /** The foreign nodes of one member. */
@@ -79,6 +81,12 @@ export class ForeignNodes {
   /** Returns whether another history with writes answers at a member's address. */
   occupy(member: NodeId): boolean {
     return this.list().some(({ id, occupiesMember }) => occupiesMember && id === member);
+  }
+
+  /** Returns whether several nodes of one history claim this member's place. */
+  claimPlace(history: Incarnation): boolean {
+    const callers = this.list().filter((node) => node.claimsPlace && node.history === history);
+    return new Set(callers.map(({ id }) => id)).size > 1;
   }
 
   /** Forgets what answered at a member's address, because the member itself has. */

@@ -44,13 +44,16 @@ export function meetForeignNode(
   const { raft, foreignNodes } = host;
   const { configuration } = raft;
   const occupiesMember = isDialled && !theirs.evidence.isBlank;
-  foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember });
+  const claimsPlace = !isDialled && theirs.evidence.hasMajority;
+  foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember, claimsPlace });
+  const hadMemberHere = claimsPlace && theirs.recorded !== NO_INCARNATION;
   const isAcrossRestore = areOfDifferentClusters(own, theirs);
   const isProvisional = isRestoreUnused(host);
   const meeting = {
     isAcrossRestore,
     isProvisional,
     isInMembersPlace: isDialled && isIdConfirmed && own.recorded !== NO_INCARNATION,
+    isInPeersCluster: hadMemberHere && foreignNodes.claimPlace(theirs.cluster),
     hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,
     isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.occupy(id)),
   };
@@ -65,7 +68,8 @@ export function meetForeignNode(
     const isReplaced = meeting.isInMembersPlace && descendsFrom(theirs, own);
     assert(verdict !== Verdict.Superseded || isReplaced, 'only a successor supersedes', peer);
     const isMajority = meeting.hasSeveralVoters && !meeting.isOutnumbered;
-    assert(isReplaced || !isMajority, 'a stranger never stops a majority of several voters', peer);
+    const isStranger = !isReplaced && !meeting.isInPeersCluster;
+    assert(!isStranger || !isMajority, 'a stranger never stops a majority of several voters', peer);
     const conflict = { kind: verdict, peer, history: theirs.cluster };
     host.stop(conflict);
     if (verdict === Verdict.Superseded) {

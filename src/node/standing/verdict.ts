@@ -2,8 +2,9 @@
  * Decides which of two histories gives way (docs/internals/recovery.md). Each side judges only
  * itself. Pure.
  *
- * Invariant: a history that has several voters and holds writes stops only for what answers at its
- * own members' addresses. Unless that is its successor, no majority of it is left by then.
+ * Invariant: a member of a history that has several voters and holds writes stops only for its
+ * successor, for histories that leave it no majority, or for a working majority in whose member's
+ * place it runs. A single node elsewhere never stops it.
  */
 
 import {
@@ -22,6 +23,11 @@ export type Side = { readonly cluster: Incarnation; readonly evidence: Evidence 
 export type Meeting = {
   /** The peer answered at the address and under the id of a member whose directory is recorded. */
   readonly isInMembersPlace: boolean;
+  /**
+   * Several members of the peer's working majority dial this member as one of their own, and have
+   * recorded a directory for it.
+   */
+  readonly isInPeersCluster: boolean;
   readonly hasSeveralVoters: boolean;
   /** Other histories answer at so many voters' addresses that the rest are no majority. */
   readonly isOutnumbered: boolean;
@@ -63,6 +69,7 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
     return hasMajority && meeting.isInMembersPlace ? Verdict.Superseded : Verdict.Continue;
   }
   if (relation === Relation.Unknown || own.evidence.isStopped) return Verdict.Continue;
+  if (hasTakenMinority(own, peer, meeting)) return Verdict.Rival;
   // The operator forced this member because the other history had lost its majority.
   if (descendsFrom(own, peer)) {
     const isWaiting = !own.evidence.hasMajority && !meeting.hasSeveralVoters;
@@ -80,4 +87,21 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
     ? isWorking && meeting.isOutnumbered
     : isWorking || isRefounded;
   return yields ? Verdict.Rival : Verdict.Continue;
+}
+
+/**
+ * Returns whether `own` began again from the initial member list, on a minority of the peer's
+ * members. Two majorities need a change of the members, so the history with more changes is the
+ * older one. The order is strict, so that the two never stop each other.
+ */
+function hasTakenMinority(
+  { evidence: own }: Side,
+  { evidence: peer }: Side,
+  meeting: Meeting,
+): boolean {
+  // A force is the operator's decision against the other members.
+  const isForced = own.ancestors.length > 0 && !meeting.isAcrossRestore;
+  // Of two histories, one without writes gives way, and needs no operator for that.
+  if (isForced || own.isBlank || peer.isBlank) return false;
+  return meeting.isInPeersCluster && peer.generation > own.generation;
 }

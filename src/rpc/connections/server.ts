@@ -92,8 +92,8 @@ export type ServerOptions = Listener & {
   /** Further ports, which serve the same roles as the first. */
   readonly otherListeners?: readonly Listener[];
   readonly clusterId: bigint;
-  /** For a restored cluster: the cluster id derived from its member list alone. */
-  readonly bornId?: bigint | undefined;
+  /** Returns the cluster id derived from a restored cluster's member list alone, or else 0. */
+  readonly bornId?: () => bigint;
   readonly nodeId: NodeId;
   /** Limits on client connections; defaults to CONNECTIONS_MAX and CONNECTIONS_PER_ADDRESS_MAX. */
   readonly connectionsMax?: ConnectionsMax;
@@ -392,12 +392,14 @@ export class Server {
 
   /**
    * Returns whether the caller is a member of this restored cluster that lost its data directory,
-   * and so knows only the cluster id derived from the member list.
+   * and so knows only the cluster id derived from the member list. A member of the cluster before
+   * the restore has that id too, and may know this machine under another node id.
    */
   #isLostMember({ role, version, clusterId, targetId }: Hello): boolean {
     const { bornId, nodeId } = this.#options;
     const mayRejoin = role === ConnectionRole.Peer && supports(version, 'incarnations');
-    return mayRejoin && clusterId === bornId && targetId === nodeId;
+    const isMeant = targetId === nodeId || supports(version, 'cluster-ids');
+    return mayRejoin && clusterId !== 0n && clusterId === bornId?.() && isMeant;
   }
 
   /** Shows the actual cluster id, in an introduction or for older peers in a HELLO, and closes. */

@@ -136,6 +136,35 @@ const foreignOf = (cluster, id) => memberOf(cluster, id).cluster.foreignNodes.li
 const conflictsOf = (cluster, ids) =>
   ids.flatMap((id) => memberOf(cluster, id).cluster.standing.conflict ?? []);
 
+t.test('a second cluster on two of five members stops, and keeps its writes', async (t) => {
+  const cluster = await startThree(t);
+  for (const _ of [3, 4]) await cluster.addVoter(cluster.client(ALL));
+  const [lost, intact] = [
+    [0, 1],
+    [2, 3, 4],
+  ];
+  await untilAdmitted(cluster, [...lost, ...intact]);
+  await stop(cluster, ...lost, ...intact);
+  for (const id of lost) wipe(cluster, id);
+  await cluster.startNode(0);
+  const client = cluster.client([0]);
+  await client.addMember({ address: '127.0.0.1', port: cluster.ports.get(1) });
+  await cluster.startNode(1);
+  await until(() => memberOf(cluster, 0).raft.configuration.voters.length === 2);
+  await client.put('k', 'second');
+  await read(cluster, 1, 'k');
+
+  for (const id of intact) await cluster.startNode(id);
+  await until(() => conflictsOf(cluster, lost).length === 2);
+  const { history } = memberOf(cluster, 2).cluster.standing;
+  for (const conflict of conflictsOf(cluster, lost))
+    t.match(conflict, { kind: ConflictKind.Rival, history });
+  await cluster.client(intact).put('other', '');
+  t.equal(await read(cluster, 2, 'k'), 'old');
+  t.strictSame(conflictsOf(cluster, intact), []);
+  for (const id of lost) t.equal(memberOf(cluster, id).store.revision(), 2, 'the write is kept');
+});
+
 t.test('a forgotten member with an unknown id is named, and stops no cluster', async (t) => {
   const cluster = await startThree(t);
   await stop(cluster, ...ALL);

@@ -27,6 +27,9 @@ const sole = {};
 const several = { hasSeveralVoters: true };
 const inPlace = { isInMembersPlace: true };
 const outnumbered = { ...several, isOutnumbered: true };
+const claimed = { ...several, isInPeersCluster: true };
+const grown = { ...serving, generation: 10 };
+const initial = { ...serving, generation: 6 };
 const restored = { isAcrossRestore: true };
 const provisional = { ...restored, isProvisional: true };
 
@@ -71,6 +74,30 @@ const meetings = {
   'two majorities of several voters meet': [
     [serving, several, Continue],
     [serving, several, Continue],
+  ],
+  'two wiped founders meet the majority of the five that their cluster had grown to': [
+    [grown, several, Continue],
+    [initial, claimed, Rival],
+  ],
+  'each of two majorities has recorded a member of the other': [
+    [grown, claimed, Continue],
+    [initial, claimed, Rival],
+  ],
+  'both have changed their members equally often': [
+    [grown, claimed, Continue],
+    [grown, claimed, Continue],
+  ],
+  'a restored minority with writes meets the majority': [
+    [grown, { ...several, ...restored }, Continue],
+    [{ ...forced, ...initial }, { ...claimed, ...restored }, Rival],
+  ],
+  'a minority with writes meets a majority without any': [
+    [{ ...grown, ...blank }, several, Rejoin],
+    [initial, claimed, Continue],
+  ],
+  'a forced cluster is dialled by a copy of its ancestor': [
+    [{ ...grown, ancestors: [{ history: 3, index: 5 }] }, several, Continue],
+    [{ ...initial, ancestors: [{ history: 3, index: 5 }] }, claimed, Continue],
   ],
   'neither side has a majority': [
     [{}, outnumbered, Continue],
@@ -139,7 +166,7 @@ for (const [name, [first, second]] of Object.entries(meetings)) {
 }
 
 t.test("no evidence stops several voters with writes from outside a member's place", async (t) => {
-  const choices = [serving, blank, unlisted, forced, { isStopped: true }];
+  const choices = [grown, blank, unlisted, forced, { isStopped: true }];
   const all = choices.reduce((sides, more) => sides.flatMap((s) => [s, { ...s, ...more }]), [{}]);
   const own = [{}, serving, unlisted, { ancestors: [{ history: 2, index: 5 }] }];
   const verdicts = own.flatMap((a) => all.map((b) => judgeRival(side(1, a), side(2, b), several)));
