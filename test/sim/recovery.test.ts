@@ -8,6 +8,7 @@ import t from 'tap';
 import { SimFailure } from '../../src/sim/run.ts';
 import { sumOf } from '../../src/sim/world/counters.ts';
 import { ACCIDENTS } from './recovery/accidents.ts';
+import { OPENINGS } from './recovery/openings.ts';
 import { UndetectableCase } from './recovery/properties.ts';
 import { type RecoveryOutcome, runRecovery } from './recovery/run.ts';
 
@@ -18,7 +19,7 @@ const SEEDS = 200;
 const EXPECTED_EVENTS = [
   ...['history founded', 'history restored', 'history forced', 'member joins a forced one'],
   ...['member joins', 'member removed', 'upgrade', 'volume returns'],
-  ...['learner joins', 'member joins a copy', 'forgotten machine returns'],
+  ...['learner joins', 'member joins a copy', 'forgotten machine returns', 'automatic restore'],
   ...[
     'cluster begins with a restore',
     'diagnosis with several timelines',
@@ -31,7 +32,7 @@ const EXPECTED_EVENTS = [
   ...['last copy destroyed by a fault', UndetectableCase.Unwitnessed, UndetectableCase.RolledBack],
 ];
 
-/** Seeds beyond SEEDS that have revealed a fault. */
+/** Seeds beyond SEEDS that have revealed a fault, without a variant. */
 const REGRESSIONS = new Map([
   [221, 'one of two restores of a backup has never run'],
   [331, 'only a set-aside copy shows that two histories are related'],
@@ -60,13 +61,13 @@ t.test('no combination of accidents violates a recovery rule', async (t) => {
   // Guard against vacuous runs, which would pass too.
   const counts = sumOf(outcomes.map((outcome) => outcome.counts));
   t.ok((counts['write acknowledged'] ?? 0) > 10 * SEEDS, 'writes are acknowledged');
-  for (const name of [...Object.keys(ACCIDENTS), ...EXPECTED_EVENTS]) {
+  for (const name of [...Object.keys({ ...ACCIDENTS, ...OPENINGS }), ...EXPECTED_EVENTS]) {
     t.ok((counts[name] ?? 0) > 0, `happens: ${name}`);
   }
 });
 
 t.test('a member stops when rollbacks have split its cluster', async (t) => {
-  const options = { accidents: ['rollback', 'copy runs instead'] };
+  const options = { accidents: ['rollback', 'copy runs instead'], variant: {} };
   for (const seed of [2, 12]) {
     const { counts } = await runRecovery(seed, options);
     t.ok((counts['log: member stopped serving'] ?? 0) > 0, `seed ${seed}`);
@@ -74,7 +75,8 @@ t.test('a member stops when rollbacks have split its cluster', async (t) => {
 });
 
 t.test('the advice holds in the seeds that once broke it', async (t) => {
-  for (const [seed, situation] of REGRESSIONS) await t.resolves(runRecovery(seed), situation);
+  for (const [seed, situation] of REGRESSIONS)
+    await t.resolves(runRecovery(seed, { variant: {} }), situation);
 });
 
 t.test('a seed gives the same run in any order', async (t) => {

@@ -14,7 +14,7 @@ import { flipLastGroup } from '../../../src/sim/disk/wal-corruption.ts';
 import { EventKind } from '../../../src/sim/world/host.ts';
 import type { Backups } from './backups.ts';
 import { type Copies, loggedKeysOf } from './copies.ts';
-import type { Machine } from './machine.ts';
+import type { Machine, Run } from './machine.ts';
 import {
   CHANGE_MS_MAX,
   changeCluster,
@@ -138,15 +138,18 @@ export const ACCIDENTS: Readonly<Record<string, Accident>> = {
 /** Takes a file system snapshot of each running machine, and a backup of one of them. */
 export function takeCopies({ site, images, backups }: Stage): void {
   const runs = site.runs.filter(({ machine }) => !site.staging.has(machine));
-  for (const run of runs) {
-    const volume = run.volume.copy();
-    // The original runs on, so the copy is older than the last run of its lineage.
-    volume.provenance.lastRun -= 0.5;
-    volume.provenance.loggedKeys = loggedKeysOf(run);
-    images.push({ machine: run.machine, volume });
-  }
+  for (const run of runs) images.push({ machine: run.machine, volume: takeImage(run) });
   const stores = runs.filter(({ volume }) => volume.storedKeys.length > 0);
   if (stores.length > 0) backups.takeSnapshot(site.pick(stores));
+}
+
+/** Returns a file system snapshot of a running machine. */
+export function takeImage(run: Run): Volume {
+  const volume = run.volume.copy();
+  // The original runs on, so the copy is older than the last run of its lineage.
+  volume.provenance.lastRun -= 0.5;
+  volume.provenance.loggedKeys = loggedKeysOf(run);
+  return volume;
 }
 
 /** Upgrades one machine that runs an earlier release. */
@@ -162,7 +165,7 @@ export async function upgradeOne(stage: Stage): Promise<void> {
 }
 
 /** Stops machines in a random way, changes each, and starts each of them now or later. */
-async function whileDown(
+export async function whileDown(
   { site, pending }: Stage,
   machines: readonly Machine[],
   change: (machine: Machine) => void,

@@ -60,15 +60,17 @@ export class Backups {
   readonly snapshots: Snapshot[] = [];
   readonly periods: Map<string, Period> = new Map();
   readonly target: Target;
+  readonly isContinuous: boolean;
+  /** Whether the members have `--backup-auto-restore`. */
+  autoRestores = false;
   readonly #site: Site;
-  readonly #isContinuous: boolean;
   readonly #files = new MemoryFiles();
   readonly #uploads: Map<Run, Upload> = new Map();
 
   /** @param isContinuous whether the members have `--backup-target`; staging never has */
   constructor(site: Site, isContinuous: boolean) {
     this.#site = site;
-    this.#isContinuous = isContinuous;
+    this.isContinuous = isContinuous;
     this.target = this.#files.open();
   }
 
@@ -85,7 +87,7 @@ export class Backups {
 
   /** Runs an uploader for as long as a member leads. Call it after each of its events. */
   follow(run: Run): void {
-    if (!this.#isContinuous || this.#site.staging.has(run.machine)) return;
+    if (!this.isContinuous || this.#site.staging.has(run.machine)) return;
     const member = run.member!;
     const isLeader = member.raft.role === Role.Leader;
     const upload = this.#uploads.get(run);
@@ -103,7 +105,7 @@ export class Backups {
   /** Returns a snapshot, or what a plain `backup restore` restores. */
   async pick(): Promise<Archive | undefined> {
     const site = this.#site;
-    const latest = this.#isContinuous && !site.oneIn(3) ? await this.read() : undefined;
+    const latest = this.isContinuous && !site.oneIn(3) ? await this.read() : undefined;
     if (typeof latest === 'object') return latest;
     return this.snapshots.length === 0 ? undefined : site.pick(this.snapshots);
   }

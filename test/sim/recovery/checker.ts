@@ -5,11 +5,13 @@ import { KvorumError } from '../../../include/rpc.ts';
 import type { Store } from '../../../src/kvstore/store.ts';
 import { wasRemoved } from '../../../src/node/peers/roster.ts';
 import { must } from '../../../src/sim/world/violation.ts';
+import { restoreAtFirstStart } from './auto-restore.ts';
 import type { Backups } from './backups.ts';
 import { Copies, loggedKeysOf } from './copies.ts';
-import { type History, hasData, nameOf } from './histories.ts';
+import { type History, hasData, nameOf, type State, stateAt } from './histories.ts';
 import type { Machine, Run, RunObserver } from './machine.ts';
 import { Majorities } from './majorities.ts';
+import { Prevailing } from './prevailing.ts';
 import { Progress } from './progress.ts';
 import { Property, UndetectableCase } from './properties.ts';
 import { Rivals } from './rivals.ts';
@@ -30,6 +32,7 @@ export class Checker implements RunObserver, WorkloadObserver {
   readonly progress: Progress;
   readonly #majorities: Majorities;
   readonly #rivals: Rivals;
+  readonly #prevailing: Prevailing;
   readonly #site: Site;
   readonly #openings: Opening[] = [];
   /** For each machine, the history in which it last held client data. */
@@ -45,12 +48,14 @@ export class Checker implements RunObserver, WorkloadObserver {
     this.copies = new Copies(site, this.tracker.excuses);
     this.progress = new Progress(site, progressMsMax);
     this.#rivals = new Rivals(site);
+    this.#prevailing = new Prevailing(site, progressMsMax);
   }
 
   /** Runs the checks that have a deadline. Returns whether one of the deadlines is still open. */
   poll(): boolean {
     const isRivalServing = this.#rivals.check();
-    return this.progress.check() || isRivalServing;
+    const isLacking = this.#prevailing.check();
+    return this.progress.check() || isRivalServing || isLacking;
   }
 
   /** Runs the checks at the end of a run. */
@@ -60,6 +65,10 @@ export class Checker implements RunObserver, WorkloadObserver {
       const member = run.member!;
       if (!member.isStopped && !member.isInstalling) this.tracker.compareHash(run, member.store);
     }
+  }
+
+  onStarting(run: Run): Promise<void> {
+    return restoreAtFirstStart(this.#site, this.backups, run);
   }
 
   onOpening({ volume, machine, force }: Run): void {
@@ -122,7 +131,9 @@ export class Checker implements RunObserver, WorkloadObserver {
       const rest = `${intact.length} of ${others.length} others are intact`;
       return `${machine.name} moves ${length} keys aside; ${rest}`;
     };
-    must(length === 0, Property.SetAside, detail);
+    // The backup target still has the keys of an automatic restore that no client has written to.
+    const isUnused = copy.isAutoRestored && !hasOwnWrites(copy.provenance.state);
+    must(length === 0 || isUnused, Property.SetAside, detail);
     this.#site.volumes.add(copy);
   }
 
@@ -158,12 +169,14 @@ export class Checker implements RunObserver, WorkloadObserver {
     this.copies.acknowledged(run, key);
     this.progress.acknowledged(run);
     this.#rivals.acknowledged(run);
+    this.#prevailing.acknowledged(run);
     this.#majorities.acknowledged(run);
   }
 
   onRead(run: Run, keyCount: number): void {
     const { machine, state, volume } = run;
     this.#rivals.answered(run);
+    this.#prevailing.answered(run);
     const held = this.#held.get(machine);
     if (keyCount > 0 || held === undefined || volume.provenance.memoryLoss?.kind !== 'empty')
       return;
@@ -209,6 +222,11 @@ export class Checker implements RunObserver, WorkloadObserver {
     const detail = (): string => `${run.machine.name} has ${nameOf(run.state)}`;
     must(isRemoved || isOldRelease(run), Property.Removal, detail);
   }
+}
+
+/** Returns whether a client has written since a state's history began. */
+function hasOwnWrites(state: State | undefined): boolean {
+  return state !== undefined && state.revision > stateAt(state, 0).revision;
 }
 
 /** Returns whether a forced directory lost its WAL before its store had the forced entry. */

@@ -42,6 +42,8 @@ export type Force = Pick<NodeOptions, 'forcedPlace'> & {
 
 /** The events of a process that the checker follows. */
 export type RunObserver = {
+  /** The process has started, and may fill an empty volume. */
+  readonly onStarting: (run: Run) => Promise<void>;
   /** The process is about to open its volume. */
   readonly onOpening: (run: Run) => void;
   /** Returns the store that the node is to use. */
@@ -276,7 +278,9 @@ export class Run {
   /** Chooses between the flags and the `identity` file, as a server's findIdentity does. */
   async #findIdentity(flags: Flags): Promise<MemberIdentity> {
     const { machine, process } = this;
-    const { site } = machine.options;
+    const { site, observer } = machine.options;
+    await observer.onStarting(this);
+    if (process.isDead) return new Promise(() => {});
     const known = machine.volume.identity;
     if (flags.kind === 'listed') {
       if (known?.bornId !== flags.cluster.clusterId) return flags;
@@ -326,6 +330,7 @@ export class Run {
       clock: { ...clock, wallMs: () => Math.floor(clock.wallMs()) },
       log: this.log(),
       listens: false,
+      isAutoRestored: this.volume.isAutoRestored,
       onFatal: (cause) => this.exit(cause),
       onRestored: (clusterId) => {
         if (isAdopting) return;

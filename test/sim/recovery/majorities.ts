@@ -1,20 +1,20 @@
 /**
  * Checks that a working majority of several members, which holds writes, stops for another history
- * only if that one has replaced it by a force. A copy at another address is never a reason.
+ * only if that one has replaced it by a force, or is the one whose members it has replaced. A copy
+ * at another address is never a reason. A majority that is still starting or electing does not stop
+ * for a history that its wiped members have begun.
  */
 
 import { ConflictKind, type Incarnation } from '../../../include/node.ts';
 import { majorityOf } from '../../../src/node/raft/quorum.ts';
 import { must } from '../../../src/sim/world/violation.ts';
-import type { History } from './histories.ts';
+import { type History, hasData } from './histories.ts';
 import type { Run } from './machine.ts';
+import { hasTakenPlaceIn } from './prevailing.ts';
 import { Property } from './properties.ts';
 import type { Site } from './site.ts';
 import { isOldRelease } from './undetectable.ts';
-import { REQUEST_PAUSE_MS } from './workload.ts';
-
-/** A majority counts as working for this long after a write. */
-const WORKING_MS = 1.5 * REQUEST_PAUSE_MS;
+import { SERVING_MS } from './workload.ts';
 
 /** The working majorities, and the conflicts of their members. */
 export class Majorities {
@@ -50,10 +50,15 @@ export class Majorities {
     this.#judged.add(run);
     if (conflict.kind !== ConflictKind.Rival && conflict.kind !== ConflictKind.Superseded) return;
     const { history } = state;
-    if (history.isCopy || history.isForked || isOldRelease(run) || !this.#isWorking(run)) return;
+    if (history.isCopy || history.isForked || isOldRelease(run)) return;
     const other = this.#numbered.get(conflict.history);
+    const isMinorityLost =
+      other !== undefined && hasTakenPlaceIn(other, history) && this.#keepsMajority(run);
+    if (!isMinorityLost && !this.#isWorking(run)) return;
     const isReason =
-      other !== undefined && (!other.isCopy || other.hasTakenOver) && other.descendsFrom(history);
+      other !== undefined &&
+      (!other.isCopy || other.hasTakenOver) &&
+      (other.descendsFrom(history) || (hasTakenPlaceIn(history, other) && lists(other, run)));
     const name =
       other === undefined ? 'no history' : `${other.isCopy ? 'the copy ' : ''}${other.name}`;
     const detail = (): string =>
@@ -61,11 +66,24 @@ export class Majorities {
     must(isReason, Property.KeepsServing, detail);
   }
 
+  /** Returns whether most of several voters have run on nothing but their history's data. */
+  #keepsMajority({ state, member }: Run): boolean {
+    const { voters, roster } = member!.raft.configuration;
+    const kept = this.#site.machines.filter(({ port, volume: { provenance } }) => {
+      const isVoter = roster?.members.some(
+        (each) => each.port === port && voters.includes(each.id),
+      );
+      const isSteady = !provenance.memoryLoss && !Number.isFinite(provenance.replacedSinceMs);
+      return isVoter && isSteady && provenance.state?.history === state!.history;
+    });
+    return voters.length > 1 && hasData(state) && kept.length >= majorityOf(voters.length);
+  }
+
   /** Returns whether a member is in contact with a leader that has just acknowledged a write. */
   #isWorking({ state, machine, startedMs }: Run): boolean {
     const site = this.#site;
     const write = this.#writes.get(state!.history);
-    if (write === undefined || site.world.nowMs - write.atMs > WORKING_MS) return false;
+    if (write === undefined || site.world.nowMs - write.atMs > SERVING_MS) return false;
     const { voters } = state!.configuration;
     const running = site.runs.filter(
       (run) => run.state?.history === state!.history && voters.includes(run.member!.raft.id),
@@ -74,4 +92,8 @@ export class Majorities {
     const contactMs = Math.max(startedMs, site.connectedSinceMs(machine, write.leader.machine));
     return !write.leader.process.isDead && contactMs < write.atMs && state!.atMs > contactMs;
   }
+}
+
+function lists({ newest }: History, { machine }: Run): boolean {
+  return newest.configuration.roster?.members.some(({ port }) => port === machine.port) === true;
 }

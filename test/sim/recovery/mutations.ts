@@ -1,10 +1,10 @@
 /**
  * Mutations of the recovery rules (docs/internals/recovery.md) and of the advice, each with the
  * runs that reveal it.
- * The mutation of rule 5 belongs to a trial (src/sim/faults/corruption-trials.ts).
+ * Another mutation of rule 5 belongs to a trial (src/sim/faults/corruption-trials.ts).
  */
 
-import { ConflictKind, Role } from '../../../include/node.ts';
+import { ConflictKind, MessageType, Role } from '../../../include/node.ts';
 import { diagnose, type Option } from '../../../src/commands/maintenance/diagnose/advice.ts';
 import { isArchive } from '../../../src/commands/maintenance/diagnose/facts.ts';
 import { changeIncarnations, incarnationRecord } from '../../../src/node/raft/raft.ts';
@@ -33,6 +33,19 @@ function withoutText(pattern: RegExp): RecoveryOptions {
       })),
     })),
   );
+}
+
+/** Returns a run in which founders are wiped, and a majority that dials them counts for nothing. */
+function withoutClaims(autoRestores: boolean): RecoveryOptions {
+  return {
+    isAdvised: false,
+    variant: { opening: 'minority wiped in an outgrown cluster', autoRestores },
+    mutationHooks: {
+      started: ({ member }) => {
+        member.cluster.foreignNodes.claimPlace = () => false;
+      },
+    },
+  };
 }
 
 /** The mutations, keyed by a description of the bug. */
@@ -160,6 +173,25 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
               throw foreignError(peer, member.raft.id);
             }
             handle(peer, sent, ...rest);
+          };
+        },
+      },
+    },
+  ],
+  ['rule 2: a wiped minority serves beside the majority', withoutClaims(false)],
+  ['rule 2: an automatically restored minority serves beside the majority', withoutClaims(true)],
+  [
+    'rule 5: an Append from the WAL carries no hash',
+    {
+      isAdvised: false,
+      variant: { opening: 'term used again after a rollback', tailEntriesMax: 1 },
+      mutationHooks: {
+        started: ({ member: { raft, options } }) => {
+          const { send } = options.transport;
+          options.transport.send = (message) => {
+            const isFromWal =
+              message.type === MessageType.Append && message.hashFromIndex < raft.log.startIndex;
+            send(isFromWal ? { ...message, context: 0 } : message);
           };
         },
       },

@@ -3,6 +3,8 @@
 /** The name of each property, as a failure reports it. */
 export const Property = {
   OneServes: 'two histories do not serve once their members can reach each other',
+  MajorityPrevails:
+    'after the loss of a minority, every member that serves has the writes of the majority',
   CopySurvives: 'an acknowledged write survives unless faults destroyed every copy',
   Progress: 'a majority of intact, connected directories makes progress',
   NoFork: 'a history keeps its committed entries',
@@ -31,6 +33,8 @@ export const UndetectableCase = {
   RolledBack: 'undetectable: a rolled-back directory votes before a better witness reaches it',
   OldRelease: 'undetectable: a directory is lost before an upgrade from 0.2 is complete',
   TakenOver: 'undetectable: an empty member joins a copy that lists its address',
+  Outgrown: 'undetectable: a second cluster has changed its members as often as the first',
+  NeverRan: 'undetectable: a member of a second cluster has never run in the first',
   Unordered: 'undetectable: a source does not name the history or branch that it continues',
 } as const;
 /** One of the values of UndetectableCase. */

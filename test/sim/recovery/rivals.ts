@@ -11,16 +11,14 @@ import { Role } from '../../../include/node.ts';
 import { PEER_SILENCE_MAX_MS, RECONNECT_MAX_MS } from '../../../include/rpc.ts';
 import { majorityOf } from '../../../src/node/raft/quorum.ts';
 import { incarnationRecord } from '../../../src/node/raft/raft.ts';
+import { generationOf } from '../../../src/node/standing/evidence.ts';
 import { must } from '../../../src/sim/world/violation.ts';
 import { type History, hasData, leadsTo, nameOf } from './histories.ts';
 import type { Run } from './machine.ts';
 import { Property } from './properties.ts';
 import type { Site } from './site.ts';
-import { isOldRelease } from './undetectable.ts';
-import { REQUEST_PAUSE_MS } from './workload.ts';
-
-/** A member counts as serving for this long after a response. */
-const SERVING_MS = 1.5 * REQUEST_PAUSE_MS;
+import { exchangeEvidence, isOldRelease } from './undetectable.ts';
+import { SERVING_MS } from './workload.ts';
 
 /** The time to drop a dead connection, to dial again and to stop. */
 const NOTICE_MS_MAX = PEER_SILENCE_MAX_MS + RECONNECT_MAX_MS + SERVING_MS + 500;
@@ -91,8 +89,11 @@ export class Rivals {
 
   /** Returns whether the rules stop one of the two. Otherwise they only refuse each other. */
   #mustYield(leader: Run, other: Run): boolean {
-    const { history } = leader.state!;
+    const { history, configuration: leaders } = leader.state!;
     const { history: own, configuration } = other.state!;
+    // Raft alone reveals a fork among the same members. Any other conflict needs evidence.
+    const hasSameMembers = history === own && generationOf(leaders) === generationOf(configuration);
+    if (!hasSameMembers && !exchangeEvidence(leader, other)) return false;
     if (history === own) return leader.dials(other) || other.dials(leader);
     if (own.descendsFrom(history)) return false;
     if (history.descendsFrom(own)) {

@@ -27,6 +27,7 @@ import { Backups } from './backups.ts';
 import { Checker } from './checker.ts';
 import { hasData } from './histories.ts';
 import { Machine, type MachineOptions } from './machine.ts';
+import { OPENINGS, type Opening } from './openings.ts';
 import { changeCluster, listMachines, report, STANDBY, waitFor } from './operator.ts';
 import { Property } from './properties.ts';
 import { Site } from './site.ts';
@@ -40,12 +41,23 @@ export type RecoveryOutcome = {
   readonly counts: Counts;
 };
 
+/** What a run has besides its random cluster and accidents. */
+export type Variant = {
+  readonly opening?: Opening | undefined;
+  /** The entries in memory. The WAL holds the others. */
+  readonly tailEntriesMax?: number | undefined;
+  /** Whether the members have a backup target and `--backup-auto-restore`. */
+  readonly autoRestores?: boolean;
+};
+
 /** Options for running a seed. */
 export type RecoveryOptions = Pick<RunOptions, 'mutationHooks' | 'linesMax'> & {
   /** The names of the accidents to enable; by default a random subset. */
   readonly accidents?: readonly string[];
   /** Whether the run ends with a disaster and its diagnosis; by default in a share of the seeds. */
   readonly isAdvised?: boolean;
+  /** By default, each seed has its own. */
+  readonly variant?: Variant;
   /** Replaces the production function. */
   readonly diagnose?: Diagnose;
   /** Replaces settings of all members. */
@@ -80,6 +92,9 @@ const BRANCHING = ['force', 'force', 'rollback', 'rollback', 'restore'];
 /** One seed in this many ends with a disaster and the advice of `kvorum diagnose`. */
 const ADVICE_ONE_IN = 3;
 
+/** One seed in this many begins with each opening. */
+const OPENING_ONE_IN = 8;
+
 /** Runs a seed, and replays it for each further option of its diagnosis. @throws SimFailure */
 export async function runRecovery(
   seed: number,
@@ -101,14 +116,34 @@ export async function runRecovery(
   };
 }
 
+/** Has its own generator, so that the rest of a seed does not depend on it. */
+function generateVariant(seed: number): Variant {
+  const { below } = createRandom(~seed >>> 0);
+  return {
+    opening: (Object.keys(OPENINGS) as Opening[])[below(OPENING_ONE_IN)],
+    tailEntriesMax: [1, 3, undefined][below(3)],
+    autoRestores: below(4) === 0,
+  };
+}
+
 /** @param optionSlot which option to follow, if the seed has a diagnosis */
 async function playSeed(seed: number, options: RecoveryOptions, optionSlot: number) {
   const world = new World(options.linesMax ?? LINES_MAX);
   const site = new Site(world, createRandom(seed));
   const isAdvised = options.isAdvised ?? site.oneIn(ADVICE_ONE_IN);
-  const backups = new Backups(site, isAdvised ? !site.oneIn(3) : site.oneIn(6));
+  const {
+    opening,
+    tailEntriesMax,
+    autoRestores = false,
+  } = options.variant ?? generateVariant(seed);
+  const backups = new Backups(site, (isAdvised ? !site.oneIn(3) : site.oneIn(6)) || autoRestores);
+  backups.autoRestores = autoRestores;
   const checker = new Checker(site, backups, PROGRESS_MS_MAX);
-  const logKept = { entriesMax: site.pick([5, 10_000]), bytesMax: 1024 * 1024 };
+  const kept = { entriesMax: site.pick([5, 10_000]), bytesMax: 1024 * 1024 };
+  // As in a server, a member with a backup target keeps its entries in memory.
+  const hasTail = tailEntriesMax !== undefined && !backups.isContinuous;
+  const tail = { tailEntriesMax, entriesMax: 10_000, walBytesMax: kept.bytesMax };
+  const logKept = { ...kept, ...(hasTail && tail) };
   const settings = {
     heartbeatMs: HEARTBEAT_MS,
     electionMs: ELECTION_MS,
@@ -133,6 +168,14 @@ async function playSeed(seed: number, options: RecoveryOptions, optionSlot: numb
   };
   const play = async (): Promise<void> => {
     await buildCluster(stage);
+    if (opening !== undefined) {
+      report(site, opening);
+      await OPENINGS[opening](stage);
+      if (!site.oneIn(3)) {
+        await endAccidents(stage);
+        await waitFor(site, CALM_MS_MAX, () => !isAwaited);
+      }
+    }
     await injectAccidents(stage, options.accidents);
     if (isAdvised) {
       if (site.oneIn(2)) await takeSecondSteps(stage);

@@ -7,6 +7,8 @@
 import { NO_NODE, type Term } from '../../../include/node.ts';
 import { RECONNECT_MAX_MS, supports } from '../../../include/rpc.ts';
 import type { Source } from '../../../src/commands/maintenance/diagnose/facts.ts';
+import { incarnationRecord } from '../../../src/node/raft/raft.ts';
+import { generationOf } from '../../../src/node/standing/evidence.ts';
 import type { Period } from './backups.ts';
 import { type History, hasData, leadsTo, type State } from './histories.ts';
 import type { Run } from './machine.ts';
@@ -23,6 +25,12 @@ export function isOldRelease({ protocolVersion, member }: Run): boolean {
   if (!supports(protocolVersion, 'incarnations')) return true;
   if (member === undefined || member.isStopped || member.isInstalling) return false;
   return member.store.isDowngrading() && !supports(member.store.clusterVersion(), 'incarnations');
+}
+
+/** Returns whether the releases of two members let them compare their histories. */
+export function exchangeEvidence(one: Run, other: Run): boolean {
+  const feature = one.clusterId === other.clusterId ? 'standing' : 'cluster-ids';
+  return [one, other].every((run) => !isOldRelease(run) && supports(run.protocolVersion, feature));
 }
 
 /** Returns whether a directory comes from 0.2, and its cluster has not recorded it since. */
@@ -42,6 +50,29 @@ export function isSilentReplacement(before: State, after: State): boolean {
 /** Returns whether a member that follows a copy had no data with which to tell it apart. */
 export function isTakenOver({ state }: Run): boolean {
   return !hasData(state) || state.history.isCopy;
+}
+
+/**
+ * Returns the case that excuses a process for serving beside a majority that lists its machine.
+ *
+ * @param state the last state that the majority has acknowledged
+ * @param members the processes of that history
+ */
+export function excuseSecondCluster(
+  run: Run,
+  { history, configuration }: State,
+  members: readonly Run[],
+): UndetectableCase | undefined {
+  const own = run.state;
+  if (isOldRelease(run)) return UndetectableCase.OldRelease;
+  if (own !== undefined && own.history === history && !history.isForked) return undefined;
+  if (!members.every((each) => exchangeEvidence(each, run))) return UndetectableCase.OldRelease;
+  if (own === undefined || own.history === history) return undefined;
+  if (generationOf(own.configuration) >= generationOf(configuration)) {
+    return UndetectableCase.Outgrown;
+  }
+  const { id } = configuration.roster!.members.find(({ port }) => port === run.machine.port)!;
+  return incarnationRecord(configuration, id) ? undefined : UndetectableCase.NeverRan;
 }
 
 /** Returns whether nothing shows that a source's history, or its branch, is the later one. */

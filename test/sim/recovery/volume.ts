@@ -76,6 +76,8 @@ export class Volume {
   identity: Identity | undefined;
   /** The content of the `timeline` file. */
   timeline = '';
+  /** Whether the `origin` file names an automatic restore. */
+  isAutoRestored = false;
   provenance: Provenance = blankProvenance();
   /** The process that has the store open sets it. */
   flushDelay: () => Promise<void> = () => Promise.resolve();
@@ -96,12 +98,18 @@ export class Volume {
   /** Copies the volume, as a file system snapshot does. */
   copy(): Volume {
     const copy = new Volume(this.#seed + 1);
-    copy.directory.load(this.directory.save());
-    copy.identity = this.identity;
-    copy.timeline = this.timeline;
+    copy.load(this);
     const { memoryLoss } = this.provenance;
     copy.provenance = { ...this.provenance, memoryLoss: memoryLoss && { ...memoryLoss } };
     return copy;
+  }
+
+  /** Takes over the files of another volume. */
+  load(other: Volume): void {
+    this.directory.load(other.directory.save());
+    this.identity = other.identity;
+    this.timeline = other.timeline;
+    this.isAutoRestored = other.isAutoRestored;
   }
 
   /** Opens the directory. @throws NodeFault DirectoryForeign */

@@ -30,6 +30,9 @@ export type WorkloadObserver = {
 /** Milliseconds between two rounds of requests. */
 export const REQUEST_PAUSE_MS = 400;
 
+/** A member counts as serving for this long after a response. */
+export const SERVING_MS = 1.5 * REQUEST_PAUSE_MS;
+
 /** Matches a key that the workload has written. */
 export const KEY_PATTERN = /key-\d+;/;
 

@@ -56,6 +56,8 @@ export async function followAdvice(
 ): Promise<number> {
   const { site } = stage;
   const { reachable, forgotten } = await strike(stage);
+  // The printed commands have no backup flags.
+  stage.backups.autoRestores = false;
   const workstation = new Workstation(site);
   let evidence = await gatherEvidence(stage, workstation, reachable);
   if (decide(evidence.facts).advice.summary.includes('one cluster at a time')) {
