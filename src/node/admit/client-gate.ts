@@ -90,7 +90,7 @@ export class ClientGate {
       this.#account(arrival, limiters);
       return serve(responder);
     }
-    const place = { connection: this, limiters, write: kind === 'writes' ? request : undefined };
+    const place = { connection: this, limiters, isWrite: kind === 'writes' };
     const isBehindOthers = clients.delayed.isBehindOthers(place);
     if (!isBehindOthers && this.#take(responder, arrival, limiters, true)) return serve(responder);
     if (this.#client.isGateway) return this.#reject(arrival, ErrorCode.RateLimited, this.#reason);

@@ -3,7 +3,7 @@
  *
  * A connection has one queue for each set of limits, and the queues take turns. A request therefore
  * waits only for the limits that apply to it, with one exception: a write never passes a waiting
- * write of its connection that may name the same key.
+ * write of its connection. It joins that write's queue, so that it holds up no reads of other keys.
  *
  * Limits: RATE_DELAY_MAX_MS, RATE_DELAYED_MAX and RATE_DELAYED_BYTES_MAX.
  */
@@ -13,12 +13,8 @@ import {
   RATE_DELAYED_BYTES_MAX,
   RATE_DELAYED_MAX,
 } from '../../../include/clients.ts';
-import type { ScanBounds } from '../../../include/kvstore.ts';
-import type { OwnRequest } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { Ring } from '../../base/ring.ts';
-import { boundsOfSpan, overlaps } from '../../kvstore/reads/key-range.ts';
-import { someRange } from '../../rpc/codecs/request-keys.ts';
 import type { Limiter } from './limiter.ts';
 
 /** Milliseconds between attempts. */
@@ -34,18 +30,15 @@ export type Attempt = (isOverdue: boolean) => boolean;
 export type Place = {
   readonly connection: object;
   readonly limiters: readonly Limiter[];
-  /** The request, if it writes. */
-  readonly write: OwnRequest | undefined;
+  readonly isWrite: boolean;
 };
-
-type Bounds = Pick<ScanBounds, 'from' | 'to'>;
 
 type Delayed = {
   readonly attempt: Attempt;
   readonly bytes: number;
   readonly dueMs: number;
-  /** Requests in other queues that it must not pass. */
-  after: readonly Delayed[];
+  /** A request in another queue that it must not pass. */
+  after: Delayed | undefined;
   isDone: boolean;
 };
 
@@ -54,8 +47,8 @@ type Queue = {
   readonly limiters: readonly Limiter[];
   readonly requests: Ring<Delayed>;
   newest: Delayed;
-  /** Encloses the keys of all writes that have been in the queue. */
-  written: Bounds | undefined;
+  /** While this waits, no other queue of the connection has a write. */
+  newestWrite: Delayed | undefined;
 };
 
 /** One member's delayed requests. */
@@ -78,7 +71,7 @@ export class DelayedRequests {
 
   /** Returns whether a new request must wait behind delayed ones. */
   isBehindOthers(place: Place): boolean {
-    return this.has(place.connection) && this.#queuesAhead(place, boundsOf(place)).length > 0;
+    return this.has(place.connection) && this.#queuesAhead(place).length > 0;
   }
 
   /** Delays a request. Returns false if too many are waiting. */
@@ -87,30 +80,38 @@ export class DelayedRequests {
     const own = this.#byConnection.get(connection) ?? [];
     const count = own.reduce((sum, { requests }) => sum + requests.count, 0);
     if (count >= RATE_DELAYED_MAX || this.#heldBytes >= RATE_DELAYED_BYTES_MAX) return false;
-    const written = boundsOf(place);
-    const [first, ...others] = this.#queuesAhead(place, written);
+    const [first, other = first] = this.#queuesAhead(place);
     const bytes = DELAYED_BYTES + sizeBytes;
     const dueMs = this.#clock.nowMs() + RATE_DELAY_MAX_MS;
-    const after = others.map((queue) => queue.newest);
+    const after = other === first ? undefined : other?.newest;
     const newest: Delayed = { attempt, bytes, dueMs, after, isDone: false };
-    const queue = first ?? { connection, limiters, requests: new Ring(), newest, written };
+    const queue = first ?? {
+      connection,
+      limiters,
+      requests: new Ring(),
+      newest,
+      newestWrite: undefined,
+    };
     if (first === undefined) this.#byConnection.set(connection, [...own, queue]);
     queue.requests.push(newest);
     queue.newest = newest;
-    if (written !== undefined) queue.written = enclose(queue.written, written);
+    if (place.isWrite) queue.newestWrite = newest;
     this.#queues.add(queue);
     this.#heldBytes += bytes;
     this.#timer ??= this.#clock.after(RETRY_MS, this.#run);
     return true;
   }
 
-  #queuesAhead({ connection, limiters }: Place, written: Bounds | undefined): Queue[] {
-    return (this.#byConnection.get(connection) ?? []).filter(
+  /** Returns the queue of the writes that a request must follow, and that of its limits, if any. */
+  #queuesAhead({ connection, limiters, isWrite }: Place): Queue[] {
+    const own = this.#byConnection.get(connection) ?? [];
+    const writing = isWrite ? own.filter(({ newestWrite }) => newestWrite?.isDone === false) : [];
+    const alike = own.filter(
       (queue) =>
-        (queue.limiters.length === limiters.length &&
-          queue.limiters.every((limiter, at) => limiter === limiters[at])) ||
-        (written !== undefined && queue.written !== undefined && overlaps(written, queue.written)),
+        queue.limiters.length === limiters.length &&
+        queue.limiters.every((limiter, at) => limiter === limiters[at]),
     );
+    return [...writing, ...alike];
   }
 
   readonly #run = (): void => {
@@ -118,8 +119,8 @@ export class DelayedRequests {
     // A queue that is served moves to the end of the set, where this loop meets it again.
     for (const queue of this.#queues) {
       const oldest = queue.requests.peek()!;
-      if (!oldest.after.every(({ isDone }) => isDone)) continue;
-      oldest.after = [];
+      if (oldest.after?.isDone === false) continue;
+      oldest.after = undefined;
       if (!oldest.attempt(nowMs >= oldest.dueMs)) continue;
       oldest.isDone = true;
       queue.requests.shift();
@@ -136,21 +137,4 @@ export class DelayedRequests {
     if (others.length > 0) this.#byConnection.set(queue.connection, others);
     else this.#byConnection.delete(queue.connection);
   }
-}
-
-/** Returns bounds that enclose the keys of a write. */
-function boundsOf({ write }: Place): Bounds | undefined {
-  let bounds: Bounds | undefined;
-  if (write === undefined) return bounds;
-  someRange(write, (key, rangeEnd) => {
-    bounds = enclose(bounds, boundsOfSpan({ key, rangeEnd }));
-    return false;
-  });
-  return bounds;
-}
-
-function enclose(one: Bounds | undefined, other: Bounds): Bounds {
-  if (one === undefined) return other;
-  const from = one.from.compare(other.from) < 0 ? one.from : other.from;
-  return { from, to: one.to && other.to && (one.to.compare(other.to) > 0 ? one.to : other.to) };
 }

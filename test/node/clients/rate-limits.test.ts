@@ -17,12 +17,15 @@ const VALUE = 'v'.repeat(100);
 
 const metricsOf = async (client: CoreClient) => metricsText((await client.metrics()).families);
 
-t.test('a native client is slowed, and the writes of a key keep their order', async (t) => {
+t.test('a native client is slowed, and its writes keep their order', async (t) => {
   const { client } = await startStage(t);
   await client.setRateLimit({ prefix: 'slow/' }, { requestsPerSecond: 20 });
+  await client.setRateLimit({ prefix: 'other/' }, { requestsPerSecond: 20 });
   const startedMs = performance.now();
   const replies = await Promise.all([
     ...Array.from({ length: 30 }, () => client.put('slow/a', '')),
+    client.put('done', ''),
+    client.put('other/a', ''),
     client.txn({ then: [{ put: 'slow/a' }, { put: 'free' }] }),
     client.put('free', ''),
     client.delete('', { prefix: true }),
@@ -31,18 +34,18 @@ t.test('a native client is slowed, and the writes of a key keep their order', as
   t.ok(replies.every(({ revision }, slot) => revision === replies[0]!.revision + slot));
 });
 
-t.test('a limit delays only the requests that it names, and no deletion of a key', async (t) => {
+t.test('a limit delays no other reads or clients, and no deletion of a key', async (t) => {
   const { client } = await startStage(t);
   await client.setRateLimit({ prefix: 'slow/' }, TINY);
   await client.setRateLimit({ prefix: 'brisk/' }, { requestsPerSecond: 20 });
   await client.put('slow/a', VALUE);
-  const held = client.put('slow/b', '');
-  await Promise.all([
-    client.get('free'),
-    client.put('free', ''),
-    ...Array.from({ length: 22 }, () => client.put('brisk/a', '')),
-  ]);
+  const held = Promise.all(['slow/b', 'free', 'brisk/a'].map((key) => client.put(key, '')));
   const other = clientOf(t, client.endpoints);
+  await Promise.all([
+    t.resolveMatch(client.range('free'), { count: 0 }),
+    other.put('unlimited', ''),
+    ...Array.from({ length: 22 }, () => client.get('brisk/a')),
+  ]);
   t.equal((await other.delete('slow/', { prefix: true })).deleted, 1);
   await client.deleteRateLimit({ prefix: 'slow/' });
   await t.resolves(held, 'it has waited all the time');
