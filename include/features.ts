@@ -51,6 +51,10 @@ const FEATURES = {
   'job-markers': 8,
   /** A watch can be marked as resumed. */
   'resumed-watch': 8,
+  /** Under a full quota, deleting a job pays for no other key while a marker of it remains. */
+  'orphaned-markers': 9,
+  /** A list of leases says whether it left some out. */
+  'partial-leases': 9,
 };
 
 /** Something that a protocol version added: a named feature, or a frame or entry type. */

@@ -7,7 +7,8 @@
  *
  * A write exceeds a quota if its net change raises the usage above a hard level, unless it would
  * add nothing without its job markers (job-markers.ts). Removing a marker therefore pays for no
- * other key. Otherwise a queue whose jobs add further jobs could grow without end.
+ * other key. Otherwise a queue whose jobs add further jobs could grow without end. For the same
+ * reason, removing a job pays for no other key while one of its markers remains.
  */
 
 import {
@@ -20,14 +21,14 @@ import {
 import { ErrorCode } from '../../../include/rpc.ts';
 import { printable } from '../../base/printable.ts';
 import { boundsOfPrefix, boundsOfSpan, overlaps } from '../reads/key-range.ts';
-import { isWithin } from '../reads/live-keys.ts';
+import { isWithin, liveRecord } from '../reads/live-keys.ts';
 import { scanSome } from '../reads/scan-some.ts';
 import { runAll, type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/steps.ts';
 import type { Amount, StoredQuota } from '../records/quotas.ts';
 import { hasLeaseKeys } from '../state/lease-table.ts';
 import { type QuotaTable, quotasOf } from '../state/quota-table.ts';
 import type { StoreState } from '../state/store-state.ts';
-import { isAdmittedMarker, jobOfMarker } from './job-markers.ts';
+import { isAdmittedMarker, jobOfMarker, markersOfJob } from './job-markers.ts';
 import { changeOf, pairBytes } from './quota-counters.ts';
 
 /** A write's change of a quota's usage: in full, and without job markers. */
@@ -52,13 +53,15 @@ export function* checkQuotasInSteps(
   const state = budget.state();
   const changes: Changes = new Map();
   const deleted: ScanBounds[] = [];
+  /** The keys that the write puts and does not delete afterwards. */
+  const kept: Buffer[] = [];
   for (const op of ops.toReversed()) {
     if (op.kind === OpKind.DeleteRange) deleted.push(boundsOfSpan(op.request));
     if (op.kind !== OpKind.Put) continue;
     const quotas = quotasOf(table, op.request.key);
-    if (quotas.length === 0) continue;
-    const isDeletedLater = deleted.some((bounds) => isWithin(bounds, op.request.key));
-    const net = changeOfPut(state, op.request, isDeletedLater);
+    if (quotas.length === 0 || isWithinAny(deleted, op.request.key)) continue;
+    kept.push(op.request.key);
+    const net = changeOfPut(state, op.request);
     const job = jobOfMarker(state, op.request.key);
     for (const quota of quotas) {
       if (job === undefined) addChange(changes, quota, net, net);
@@ -71,7 +74,7 @@ export function* checkQuotasInSteps(
   let message: string | undefined;
   for (const [quota, change] of changes) {
     if (excessOf(quota, change) === undefined) continue;
-    yield* subtractDeleted(budget, quota, change, deleted, ops);
+    yield* subtractDeleted(budget, quota, change, deleted, kept);
     const unit = excessOf(quota, change);
     if (unit === undefined) continue;
     quota.exceededCount += 1;
@@ -88,7 +91,7 @@ export function awaitsDeletion(state: StoreState, puts: readonly PutRequest[]): 
   for (const request of puts) {
     const quotas = quotasOf(state.quotaTable, request.key);
     if (quotas.length === 0) continue;
-    const growth = growthOf(changeOfPut(state, request, false));
+    const growth = growthOf(changeOfPut(state, request));
     for (const quota of quotas) addChange(changes, quota, growth, growth);
   }
   for (const [quota, change] of changes) {
@@ -104,10 +107,12 @@ function isBeingDeleted(state: StoreState, bounds: ScanBounds): boolean {
   );
 }
 
-function changeOfPut(state: StoreState, request: PutRequest, isDeletedLater: boolean): Amount {
-  const { key, value, ignoreValue } = request;
-  if (ignoreValue && !isDeletedLater) return NOTHING;
-  return changeOf(state, key, state.map.get(Table.Keys, key), isDeletedLater ? undefined : value);
+function isWithinAny(ranges: readonly ScanBounds[], key: Buffer): boolean {
+  return ranges.some((bounds) => isWithin(bounds, key));
+}
+
+function changeOfPut(state: StoreState, { key, value, ignoreValue }: PutRequest): Amount {
+  return ignoreValue ? NOTHING : changeOf(state, key, state.map.get(Table.Keys, key), value);
 }
 
 function growthOf({ keys, bytes }: Amount): Amount {
@@ -137,27 +142,33 @@ function excessOf(quota: StoredQuota, { net, charged }: Change): keyof Amount | 
 
 /**
  * Subtracts the keys that a transaction deletes from its change, until it fits. Ranges may overlap.
- * The keys that it also puts are in `change` already.
+ * The `kept` keys are in `change` already.
  */
 function* subtractDeleted(
   budget: StepBudget,
   quota: StoredQuota,
   change: Change,
   deleted: readonly ScanBounds[],
-  ops: readonly TxnOp[],
+  kept: readonly Buffer[],
 ): Steps<void> {
-  const putKeys = new Set(
-    ops.flatMap((op) => (op.kind === OpKind.Put ? [op.request.key.toString('latin1')] : [])),
-  );
+  const { prefix } = quota.levels;
+  const putKeys = new Set(kept.map((key) => key.toString('latin1')));
+  const remains = (marker: Buffer): boolean => {
+    budget.visitsLeft -= 1;
+    if (putKeys.has(marker.toString('latin1'))) return true;
+    return !isWithinAny(deleted, marker) && liveRecord(budget.state(), marker) !== undefined;
+  };
   const subtract = (key: Buffer, record: Buffer): void => {
     if (putKeys.has(key.toString('latin1'))) return;
     const sizeBytes = pairBytes(budget.state(), record);
     spendBytes(budget, sizeBytes);
     const freed = { keys: -1, bytes: -sizeBytes };
     add(change.net, freed);
-    if (jobOfMarker(budget.state(), key) === undefined) add(change.charged, freed);
+    const isMarker = jobOfMarker(budget.state(), key) !== undefined;
+    if (!isMarker && !markersOfJob(budget.state(), key, prefix).some(remains))
+      add(change.charged, freed);
   };
-  for (const bounds of disjointWithin(deleted, boundsOfPrefix(quota.levels.prefix))) {
+  for (const bounds of disjointWithin(deleted, boundsOfPrefix(prefix))) {
     let from: Buffer | undefined = bounds.from;
     while (from !== undefined && excessOf(quota, change) !== undefined) {
       from = scanSome(budget, Table.Keys, { ...bounds, from }, subtract);

@@ -8,7 +8,7 @@ import {
   Table,
   type TxnOp,
 } from '../../../include/kvstore.ts';
-import { ErrorCode, sinceVersion } from '../../../include/rpc.ts';
+import { ErrorCode, type Feature, sinceVersion } from '../../../include/rpc.ts';
 import {
   deleteQuotaRequest,
   setLimitRequest,
@@ -80,6 +80,29 @@ t.test('a full quota admits the markers of a job, and nothing in their place', a
   t.equal(write(delOp('a/claims/0/f-1')), 0);
   t.equal(write(putOp('a/claims/0/f-1', 'v'.repeat(100))), full);
   t.equal(write(delOp('a/jobs/0/f-1'), putOp('a/dead/0/f-1', '')), 0);
+});
+
+t.test('a job whose marker remains pays for no other key', async (t) => {
+  const [job, next] = [putOp('a/jobs/1', ''), putOp('a/jobs/2', '')];
+  const removal = delOp('a/jobs/1');
+  /** Returns the result of the last transaction, under a full quota that has one job. */
+  const last = async (feature: Feature, ...txns: TxnOp[][]) => {
+    const store = await openFull();
+    applied(store, store.raiseClusterVersion(sinceVersion(feature)));
+    const results = [[delOp('a/1'), job], ...txns].map((ops) =>
+      applied(store, store.txn(txnOf([], ops))),
+    );
+    return results.map((result) => (typeof result === 'number' ? result : 0)).at(-1);
+  };
+  const full = ErrorCode.QuotaExceeded;
+  for (const kind of ['claims', 'attempts', 'delays']) {
+    const [marker, unmark] = [putOp(`a/${kind}/1`, ''), delOp(`a/${kind}/1`)];
+    t.equal(await last('orphaned-markers', [removal, next, marker]), full);
+    t.equal(await last('orphaned-markers', [marker], [removal, next]), full);
+    t.equal(await last('orphaned-markers', [marker], [removal], [next]), full);
+    t.equal(await last('orphaned-markers', [marker], [removal, unmark, next]), 0);
+    t.equal(await last('job-markers', [marker], [removal, next]), 0, 'as release 0.5 decides');
+  }
 });
 
 t.test('every kind of deletion reads a bounded number of bytes per step', async (t) => {

@@ -86,9 +86,17 @@ export class QuotaModel {
     return 0;
   }
 
-  /** Takes back the changes of claims, except for growth that the quota does not admit. */
+  /**
+   * Takes back the changes of claims, except for growth that the quota does not admit, and the
+   * deletions of jobs whose claims remain.
+   */
   #withoutMarkerChanges(prefix: string, after: Pairs): Pairs {
     const pairs = new Map(after);
+    for (const [key, old] of this.#pairs) {
+      const claim = key.replace('a/jobs/', 'a/claims/');
+      const isOrphaned = claim !== key && after.has(claim) && !after.has(key);
+      if (isOrphaned && claim.startsWith(prefix)) pairs.set(key, old);
+    }
     for (const key of new Set([...this.#pairs.keys(), ...after.keys()])) {
       if (!key.startsWith('a/claims/')) continue;
       const [old, sizeBytes] = [this.#pairs.get(key), after.get(key)?.sizeBytes ?? 0];
