@@ -20,11 +20,7 @@ import { MemberGoal, type MemberRecord, type NodeId } from '../../../include/nod
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import { shownUrls } from '../../base/member-urls.ts';
-import {
-  type Intervals,
-  mergePermissions,
-  partsWithin,
-} from '../../kvstore/auth/key-permissions.ts';
+import { type Access, mergePermissions, partsWithin } from '../../kvstore/auth/key-permissions.ts';
 import { decodeAlarms, isAlarmsKey } from '../../kvstore/records/alarms.ts';
 import { readCounter, readLease } from '../../kvstore/records/key.ts';
 import { QUOTAS_KEY } from '../../kvstore/records/quotas.ts';
@@ -285,8 +281,8 @@ function permittedBy(role: Role, denials: readonly Role[]): Permission[] {
     filtersRanges: false,
   }));
   const { read, write } = mergePermissions([role, ...denied]);
-  const permissionsOf = (intervals: Intervals, type: PermissionType): Permission[] =>
-    partsWithin(intervals, EVERYTHING).map((keys) => ({ ...keys, type, isDenial: false }));
+  const permissionsOf = (access: Access, type: PermissionType): Permission[] =>
+    partsWithin(access, EVERYTHING).map((keys) => ({ ...keys, type, isDenial: false }));
   const permissions = [
     ...permissionsOf(read, PermissionType.Read),
     ...permissionsOf(write, PermissionType.Write),

@@ -1,12 +1,13 @@
 /**
- * Merges any number of permissions into the readable and the writable keys, each stored as sorted
- * intervals that neither overlap nor touch:
+ * Decides which keys a user's roles permit. The grants and the denials of each role are merged
+ * once, into sorted intervals that neither overlap nor touch:
  *
  *   from  [ b     m     x ]
  *   to    [ d     q     END ]      b <= key < d, ...
  *
- * A range is permitted if one interval contains all of it, whichever permissions formed that
- * interval. Lookup is by binary search. Keys are latin-1 strings, which sort like their bytes.
+ * A range is permitted if the grants of all roles together cover it and no denial touches it. Roles
+ * are not merged per user, because thousands of users may share a role with a thousand permissions.
+ * Lookup is by binary search. Keys are latin-1 strings, which sort like their bytes.
  */
 
 import {
@@ -27,18 +28,21 @@ const ZERO = '\0';
 type Interval = { readonly from: string; readonly to: string };
 
 /** Intervals that neither overlap nor touch, in order. */
-export type Intervals = readonly Interval[];
+type Intervals = readonly Interval[];
 
 /** A user's effective permissions. */
 export type KeyPermissions = {
-  readonly read: Intervals;
-  readonly write: Intervals;
+  readonly read: Access;
+  readonly write: Access;
   /** Whether one of the user's roles filters range reads to the readable keys. */
   readonly filtersRanges: boolean;
 };
 
 /** One role's merged grants and denials, for either reading or writing. */
 type Rules = { readonly permitted: Intervals; readonly denied: Intervals };
+
+/** The rules of all of a user's roles, for either reading or writing. */
+export type Access = readonly Rules[];
 
 /** Caches each role's rules. Entries cannot go stale, because a changed role is a new object. */
 const RULES = new WeakMap<Role, { readonly read: Rules; readonly write: Rules }>();
@@ -47,48 +51,59 @@ const RULES = new WeakMap<Role, { readonly read: Rules; readonly write: Rules }>
 export function mergePermissions(roles: readonly Role[]): KeyPermissions {
   const rules = roles.map(rulesOf);
   return {
-    read: mergeRules(rules.map(({ read }) => read)),
-    write: mergeRules(rules.map(({ write }) => write)),
+    read: rules.map(({ read }) => read),
+    write: rules.map(({ write }) => write),
     filtersRanges: roles.some(({ filtersRanges }) => filtersRanges),
   };
 }
 
-/** Returns whether the intervals contain all keys of a span. */
-export function covers(intervals: Intervals, keys: KeySpan): boolean {
+/** Returns whether all keys of a span are permitted. */
+export function covers(access: Access, keys: KeySpan): boolean {
   const { from, to } = intervalOf(keys);
-  const containing = intervals[upperBound(intervals, from) - 1];
-  return containing !== undefined && from < containing.to && to <= containing.to;
+  let end = reachFrom(access, from);
+  while (end !== undefined && end < to) end = reachFrom(access, end);
+  return end !== undefined;
 }
 
-/** Returns the parts of a span that are within the intervals, in order. */
-export function partsWithin(intervals: Intervals, keys: KeySpan): KeySpan[] {
-  const { from, to } = intervalOf(keys);
-  const parts: KeySpan[] = [];
-  for (
-    let slot = Math.max(0, upperBound(intervals, from) - 1);
-    slot < intervals.length;
-    slot += 1
-  ) {
-    const interval = intervals[slot]!;
-    if (interval.from >= to) break;
-    const part = {
-      from: interval.from > from ? interval.from : from,
-      to: interval.to < to ? interval.to : to,
-    };
-    if (part.from < part.to) parts.push(spanOf(part));
-  }
-  return parts;
+/** Returns the permitted parts of a span, in order. */
+export function partsWithin(access: Access, keys: KeySpan): KeySpan[] {
+  const span = intervalOf(keys);
+  const permitted = merge(access.flatMap((rules) => clip(rules.permitted, span)));
+  const denied = merge(access.flatMap((rules) => clip(rules.denied, span)));
+  return subtract(permitted, denied).map(spanOf);
 }
 
 /**
- * Returns the end of the interval that contains a key, as a `rangeEnd` (FROM_KEY if unbounded).
- * Returns undefined if no interval contains the key.
+ * Returns the end of a permitted interval that contains a key, as a `rangeEnd` (FROM_KEY if
+ * unbounded). Returns undefined if the key is not permitted.
  */
-export function endOfContainingInterval(intervals: Intervals, key: Buffer): Buffer | undefined {
-  const text = key.toString('latin1');
-  const containing = intervals[upperBound(intervals, text) - 1];
-  if (containing === undefined || text >= containing.to) return undefined;
-  return Buffer.from(containing.to === END ? ZERO : containing.to, 'latin1');
+export function endOfContainingInterval(access: Access, key: Buffer): Buffer | undefined {
+  const end = reachFrom(access, key.toString('latin1'));
+  return end === undefined ? undefined : Buffer.from(end === END ? ZERO : end, 'latin1');
+}
+
+/** Returns how far one grant reaches from a key before any denial, or undefined if none does. */
+function reachFrom(access: Access, key: string): string | undefined {
+  let granted = key;
+  let denial = END;
+  for (const { permitted, denied } of access) {
+    const grant = permitted[firstEndingAfter(permitted, key)];
+    if (grant !== undefined && grant.from <= key && grant.to > granted) granted = grant.to;
+    const next = denied[firstEndingAfter(denied, key)];
+    if (next !== undefined && next.from < denial) denial = next.from;
+  }
+  const end = denial < granted ? denial : granted;
+  return end > key ? end : undefined;
+}
+
+/** Returns the parts of the intervals that are within a span. Some may be empty. */
+function clip(intervals: Intervals, { from, to }: Interval): Interval[] {
+  return intervals
+    .slice(firstEndingAfter(intervals, from), firstEndingAfter(intervals, to) + 1)
+    .map((each) => ({
+      from: each.from > from ? each.from : from,
+      to: each.to < to ? each.to : to,
+    }));
 }
 
 function rulesOf(role: Role): { readonly read: Rules; readonly write: Rules } {
@@ -109,14 +124,6 @@ function rulesFor(permissions: readonly Permission[], type: PermissionType): Rul
     permitted: merge(matching.filter(({ isDenial }) => !isDenial).map(intervalOf)),
     denied: merge(matching.filter(({ isDenial }) => isDenial).map(intervalOf)),
   };
-}
-
-/** Merges the rules of several roles. Each role's intervals are sorted, which speeds the sort. */
-function mergeRules(rules: readonly Rules[]): Intervals {
-  if (rules.length === 1 && rules[0]!.denied.length === 0) return rules[0]!.permitted;
-  const permitted = merge(rules.flatMap((rule) => rule.permitted));
-  const denied = merge(rules.flatMap((rule) => rule.denied));
-  return denied.length === 0 ? permitted : subtract(permitted, denied);
 }
 
 /** Sorts intervals, and merges those that overlap or touch. */
@@ -148,12 +155,12 @@ function subtract(intervals: Intervals, others: Intervals): Intervals {
   return left;
 }
 
-/** Returns the first slot whose interval starts after `key`. */
-function upperBound(intervals: Intervals, key: string): number {
-  return countBefore(intervals, key, startsBy);
+/** Returns the slot of the interval that contains `key`, or else of the next one. */
+function firstEndingAfter(intervals: Intervals, key: string): number {
+  return countBefore(intervals, key, endsBy);
 }
 
-const startsBy = ({ from }: Interval, key: string): boolean => from <= key;
+const endsBy = ({ to }: Interval, key: string): boolean => to <= key;
 
 function intervalOf({ key, rangeEnd }: KeySpan): Interval {
   const from = key.toString('latin1');

@@ -26,9 +26,9 @@ import type { StoreAccess, StoreState } from '../state/store-state.ts';
 import { endSession } from '../writes/sessions.ts';
 import { AUTH_LIMITS, changeAuth, compareNames } from './change-auth.ts';
 import {
+  type Access,
   covers,
   endOfContainingInterval,
-  type Intervals,
   type KeyPermissions,
   mergePermissions,
   partsWithin,
@@ -148,12 +148,12 @@ function checkKeys(
 ): ErrorCode | 0 {
   if (typeof permissions === 'number') return permissions;
   if (permissions === ALL) return 0;
-  const isPermitted = intervalsOf(permissions, type).every((intervals) => covers(intervals, keys));
+  const isPermitted = accessFor(permissions, type).every((access) => covers(access, keys));
   return isPermitted ? 0 : ErrorCode.PermissionDenied;
 }
 
-/** Returns the interval sets that must each contain the requested keys. */
-function intervalsOf({ read, write }: KeyPermissions, type: PermissionType): readonly Intervals[] {
+/** Returns the kinds of access that must each permit the requested keys. */
+function accessFor({ read, write }: KeyPermissions, type: PermissionType): readonly Access[] {
   if (type === PermissionType.ReadWrite) return [read, write];
   return [type === PermissionType.Read ? read : write];
 }
@@ -167,10 +167,10 @@ function checkLease(
 ): ErrorCode | 0 {
   if (typeof permissions === 'number') return permissions;
   if (permissions === ALL || !hasLease(state, lease)) return 0;
-  for (const intervals of intervalsOf(permissions, type)) {
+  for (const access of accessFor(permissions, type)) {
     let key = firstVisibleKey(state, lease, Buffer.of(0));
     while (key !== undefined) {
-      const end = endOfContainingInterval(intervals, key);
+      const end = endOfContainingInterval(access, key);
       if (end === undefined) return ErrorCode.PermissionDenied;
       const isLast = boundsOf({ key, rangeEnd: end }).to === undefined;
       key = isLast ? undefined : firstVisibleKey(state, lease, end);
