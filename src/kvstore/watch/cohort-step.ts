@@ -14,7 +14,8 @@
  * wait for it.
  *
  * Limits: a step visits about CATCH_UP_STEP_REVISIONS_MAX changes or CATCH_UP_STEP_BYTES_MAX, and
- * up to twice that to reach the end of a revision.
+ * up to twice that to reach the end of a revision. A change counts once more per VISIT_GROUPS groups
+ * that it matches. One change is always delivered to all of its watches in one step.
  */
 
 import {
@@ -45,16 +46,23 @@ import {
 /** Up to this many revisions are read by point lookups, which cost as much as starting a scan. */
 const LOOK_UP_REVISIONS_MAX = 8;
 
+/** Collecting a change for this many groups costs about as much as visiting another change. */
+const VISIT_GROUPS = 4;
+
 /**
  * Delivers one step's worth of events to a cohort, starting at its position.
  * @param park receives each watch whose client is not reading; the watch has left the cohort and
  *   has its resume position set
+ * @returns whether a change matched many groups, so that few changes can cost a whole step
  */
-export function advance(state: StoreState, cohort: Cohort, park: (watch: Watch) => void): void {
-  new Step(state, cohort, park).run();
+export function advance(state: StoreState, cohort: Cohort, park: (watch: Watch) => void): boolean {
+  const step = new Step(state, cohort, park);
+  step.run();
+  return step.isWide;
 }
 
 class Step {
+  isWide = false;
   readonly #state: StoreState;
   readonly #cohort: Cohort;
   readonly #park: (watch: Watch) => void;
@@ -137,6 +145,8 @@ class Step {
     this.#visitedBytes += record.length;
     const found: Group[] = [];
     findGroups(cohort, storedKey(record).toString('latin1'), found);
+    this.#visited += Math.floor(found.length / VISIT_GROUPS);
+    this.isWide ||= found.length >= VISIT_GROUPS;
     if (found.length > 0) this.#collect(found, main, sub, record);
     return true;
   }

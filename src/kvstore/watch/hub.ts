@@ -145,11 +145,12 @@ class Hub {
     this.#releaseHeld(state);
     this.#skipUnwatched(state);
     const live = this.#live;
-    // Only a revision too large for one step is delivered or partitioned over several calls.
+    // Several calls are needed only for a revision too large for one step, or for many matches.
     while (live.main <= state.revision) {
       const { main } = live;
-      this.#advance(state, live, this.#parkLive);
+      const isWide = this.#advance(state, live, this.#parkLive);
       if (live.sub > 0 || live.main === main) return false;
+      if (isWide && live.main <= state.revision) return false;
     }
     return !this.#lagging.needsRevision(state.compactRevision);
   }
@@ -281,11 +282,12 @@ class Hub {
   }
 
   /** Delivers a cohort's next events, or holds back the watches that a deletion affects. */
-  #advance(state: StoreState, cohort: Cohort, park: (watch: Watch) => void): void {
+  #advance(state: StoreState, cohort: Cohort, park: (watch: Watch) => void): boolean {
     const deletion = state.deletions.find(({ main }) => main === cohort.main);
-    if (deletion === undefined) advance(state, cohort, park);
+    if (deletion === undefined) return advance(state, cohort, park);
     // A cohort may be partway through this revision from before a snapshot install. It then waits.
-    else if (cohort.sub === 0) this.#held.partition(state, cohort, deletion);
+    if (cohort.sub === 0) this.#held.partition(state, cohort, deletion);
+    return false;
   }
 
   #releaseHeld(state: StoreState): void {

@@ -17,6 +17,9 @@ import type { MemberLoop } from '../member/options.ts';
 import type { Responder } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 
+/** Results delivered per event-loop iteration. One event may end V2_WAITS_MAX waits. */
+const STEP_RESULTS_MAX = 1_000;
+
 /** The destination of wait results. */
 export type V2WaitSink = {
   /** Returns whether the client has too much unread output to receive more. */
@@ -37,6 +40,9 @@ export class ClientV2Waits {
   readonly #waiting: Map<number, Waiting> = new Map();
   /** Waits whose delivery was postponed by backpressure. */
   readonly #postponed: Set<Waiting> = new Set();
+  /** Results that wait for a later event-loop iteration. */
+  readonly #ready: Map<Waiting, V2Response> = new Map();
+  #resultsLeft = STEP_RESULTS_MAX;
 
   constructor(member: MemberLoop, sink: V2WaitSink) {
     this.#member = member;
@@ -105,8 +111,25 @@ export class ClientV2Waits {
     this.#waiting.set(request.watchId, waiting);
   }
 
-  /** Delivers a result. Authorizes again, because the user may have lost permission meanwhile. */
+  /** Delivers a result now, or in a later event-loop iteration if there have been many. */
   #deliver(waiting: Waiting, result: V2Response): void {
+    if (this.#resultsLeft === 0) return void this.#ready.set(waiting, result);
+    this.#resultsLeft -= 1;
+    if (this.#resultsLeft === 0) this.#member.options.clock.soon(this.#deliverReady);
+    this.#send(waiting, result);
+  }
+
+  readonly #deliverReady = (): void => {
+    this.#resultsLeft = STEP_RESULTS_MAX;
+    for (const [waiting, result] of this.#ready) {
+      if (this.#resultsLeft === 0) return;
+      this.#ready.delete(waiting);
+      this.#deliver(waiting, result);
+    }
+  };
+
+  /** Sends a result. Authorizes again, because the user may have lost permission meanwhile. */
+  #send(waiting: Waiting, result: V2Response): void {
     const { store } = this.#member;
     const { responder, request } = waiting;
     const type = FrameType.V2Wait;
@@ -131,6 +154,7 @@ export class ClientV2Waits {
   #forget(waiting: Waiting): void {
     this.#waiting.delete(waiting.request.watchId);
     this.#postponed.delete(waiting);
+    this.#ready.delete(waiting);
   }
 }
 

@@ -11,6 +11,9 @@ import type { TrackedWatches } from './tracked-watches.ts';
 /** Watches, samples or connections that are visited per event-loop iteration. */
 const STEP_ITEMS_MAX = 1_000;
 
+/** Watches that are recounted per iteration. Each is compared with up to RATE_LIMITS_MAX limits. */
+const STEP_RECOUNTS_MAX = 100;
+
 /** The description of a new connection. */
 export type NewConnection = Pick<TrackedConnection, 'address' | 'port' | 'protocol' | 'disconnect'>;
 
@@ -31,7 +34,9 @@ export class Clients {
     this.#clock = options.clock;
     this.load = new LoadMeter(options.clock.nowMs());
     this.delayed = new DelayedRequests(options.clock);
-    this.limits = new RateLimits(options, () => this.runInSteps(this.#recountWatches(), () => {}));
+    this.limits = new RateLimits(options, () =>
+      this.runInSteps(this.#recountWatches(), () => {}, STEP_RECOUNTS_MAX),
+    );
   }
 
   /** Lists a connection until it is deleted from `connections`. */
@@ -60,12 +65,16 @@ export class Clients {
   }
 
   /** Runs work that yields after each item, without delaying requests. It starts at once. */
-  runInSteps<Result>(work: Generator<void, Result>, then: (result: Result) => void): void {
-    for (let count = 0; count < STEP_ITEMS_MAX; count += 1) {
+  runInSteps<Result>(
+    work: Generator<void, Result>,
+    then: (result: Result) => void,
+    itemsMax: number = STEP_ITEMS_MAX,
+  ): void {
+    for (let count = 0; count < itemsMax; count += 1) {
       const step = work.next();
       if (step.done === true) return then(step.value);
     }
-    this.#clock.soon(() => this.runInSteps(work, then));
+    this.#clock.soon(() => this.runInSteps(work, then, itemsMax));
   }
 
   *#recountWatches(): Generator<void, void> {

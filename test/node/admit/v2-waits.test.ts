@@ -7,6 +7,7 @@ import { ClientV2Waits } from '../../../src/node/admit/v2-waits.ts';
 import type { Member } from '../../../src/node/member/member.ts';
 import { NO_FLOW_CONTROL } from '../../../src/node/respond/responder.ts';
 import { treePut } from '../../kvstore/v2/tree-requests.ts';
+import { until } from '../../wait.ts';
 import { LoneMember } from '../lone-member.ts';
 
 /** A client that records what it receives. */
@@ -65,6 +66,20 @@ t.test('a wait delivers one event and ends', async (t) => {
   t.equal(lone.member.store.v2.waitsCount(), 0);
   waiter.wait(1, '/a', { fromIndex: 1, eventsMax: 9 });
   t.equal(waiter.told.at(-1), '1 answer /a/b@1 /a/b@2', 'past events are in the response');
+});
+
+t.test('one event reaches thousands of waits, over several iterations', async (t) => {
+  const { waiter, set } = await start(t);
+  for (let watchId = 1; watchId <= 2_500; watchId += 1) waiter.wait(watchId, '/a');
+  waiter.told.length = 0;
+  await set('/a');
+  t.ok(waiter.told.length < 2_500);
+  waiter.waits.cancel(2_500);
+  await until(() => waiter.waits.count === 0);
+  t.strictSame(
+    waiter.told,
+    Array.from({ length: 2_499 }, (_, slot) => `${slot + 1} told /a@1`),
+  );
 });
 
 t.test('a backpressured client receives missed events after it drains', async (t) => {
