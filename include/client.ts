@@ -338,7 +338,10 @@ export type Client = Administration & {
     id: bigint,
     options?: LeaseTimeToLiveOptions,
   ) => Promise<LeaseTimeToLiveReply>;
-  /** Lists all leases by ascending id, from one node's local state, which may be stale. */
+  /**
+   * Lists the leases whose keys the user may read, by ascending id. The list comes from one node's
+   * local state, which may be stale.
+   */
   readonly leases: (options?: CallOptions) => Promise<LeaseListReply>;
   /** Grants a lease and keeps it alive. */
   readonly holdLease: (ttlSeconds: number, options?: LeaseGrantOptions) => Promise<HeldLease>;

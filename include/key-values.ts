@@ -3,6 +3,8 @@
  * include/kvstore.ts.
  */
 
+import type { ErrorCode } from './error-codes.ts';
+
 /**
  * Default maximum bytes of a replicated request, key and value included (--max-request-bytes). A
  * larger one fails with RequestTooLarge.
@@ -243,3 +245,15 @@ export const TXN_COPIED_BYTES_MAX = 32 * 1024 * 1024;
  * deeper one fails with TooManyOperations.
  */
 export const TXN_DEPTH_MAX = 16;
+
+/**
+ * A read that is too large for one event-loop iteration and runs in steps. A read of keys stays at
+ * the revision at which it started, whatever is applied meanwhile.
+ */
+export type LongRead<T> = {
+  /**
+   * Continues the read for a few milliseconds at most. Returns undefined if it must be called
+   * again, and Compacted if the revision has been compacted meanwhile.
+   */
+  readonly step: () => T | ErrorCode | undefined;
+};

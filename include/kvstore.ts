@@ -23,6 +23,7 @@ import type {
   CompactResult,
   DeleteRangeRequest,
   DeleteRangeResult,
+  LongRead,
   PutRequest,
   PutResult,
   RangeRequest,
@@ -36,6 +37,7 @@ import type {
   LeaseCheckpointRequest,
   LeaseGrantRequest,
   LeaseGrantResult,
+  LeaseList,
   LeaseRevokeRequest,
   LeaseRevokeResult,
 } from './lease.ts';
@@ -235,18 +237,6 @@ export type HashResult = {
 };
 
 /**
- * A read that is too large for one event-loop iteration and runs in steps. It keeps reading at the
- * revision at which it started, whatever is applied meanwhile.
- */
-export type LongRead<T> = {
-  /**
-   * Continues the read for a few milliseconds at most. Returns undefined if it must be called
-   * again, and Compacted if the revision has been compacted meanwhile.
-   */
-  readonly step: () => T | ErrorCode | undefined;
-};
-
-/**
  * One member's store, which applies committed entries and serves reads. Methods are synchronous
  * unless they return a promise.
  *
@@ -350,8 +340,18 @@ export type Store = {
   readonly visitLeases: (visit: (lease: Lease) => unknown, from?: bigint) => void;
   /** Returns how many of the first leases have at most `keysMax` keys in total. */
   readonly countLeasesWithin: (ids: readonly bigint[], keysMax: number) => number;
-  /** Returns the keys attached to a lease, in key order, up to the one that exceeds `bytesMax`. */
-  readonly leaseKeys: (id: bigint, bytesMax?: number) => readonly Buffer[];
+  /** Returns the keys attached to a lease, in key order. */
+  readonly leaseKeys: (id: bigint) => readonly Buffer[];
+  /** Like `leaseKeys`, in steps. Fails with ReplyTooLarge or PermissionDenied. */
+  readonly beginLeaseKeys: (
+    id: bigint,
+    bytesMax: number,
+    isReadable: (key: Buffer) => boolean,
+  ) => Buffer[] | ErrorCode | LongRead<Buffer[]>;
+  /** Lists the leases in steps. @param isReadable leaves out those with a key that it rejects */
+  readonly beginLeaseList: (
+    isReadable?: (key: Buffer) => boolean,
+  ) => LeaseList | ErrorCode | LongRead<LeaseList>;
   /** Returns the session with this id, or undefined if there is none. */
   readonly session: (id: number) => Session | undefined;
   /** Visits every session, in unspecified order. */

@@ -77,6 +77,14 @@ export type ExpireRequest = {
   readonly sessions: readonly { readonly session: number; readonly lastIndex: LogIndex }[];
 };
 
+/** The leases that a user may see: those without a key that the user may not read. */
+export type LeaseList = {
+  /** In ascending order. */
+  readonly ids: readonly bigint[];
+  /** Present if there are other leases. */
+  readonly isPartial?: true;
+};
+
 /** A stored lease. */
 export type Lease = {
   readonly id: bigint;

@@ -31,6 +31,7 @@ import type {
   LeaseCheckpointRequest,
   LeaseGrantRequest,
   LeaseGrantResult,
+  LeaseList,
   LeaseRevokeRequest,
   LeaseRevokeResult,
   PutRequest,
@@ -499,7 +500,7 @@ export type LeaseTimeToLiveReply = ReplyHeader & {
 };
 
 /** All leases in the responding node's local state, by ascending id. */
-export type LeaseListReply = ReplyHeader & { readonly ids: readonly bigint[] };
+export type LeaseListReply = ReplyHeader & LeaseList;
 
 /** Confirms that an auth change was applied. */
 export type AuthReply = ReplyHeader;

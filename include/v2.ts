@@ -21,6 +21,7 @@
  */
 
 import type { ErrorCode } from './error-codes.ts';
+import type { LongRead } from './key-values.ts';
 
 /** Maximum bytes of a v2 path, limited by the size of a B+tree page. A longer one is rejected. */
 export const V2_PATH_BYTES_MAX = 1_800;
@@ -228,6 +229,8 @@ export type V2Tree = {
    * called until Deletions.step has finished it. It is included in Deletions.count.
    */
   readonly isRemoving: () => boolean;
+  /** Does one step of the read that a write or an expiry must wait for. Returns true at its end. */
+  readonly prepare: () => boolean;
   /** Applies a write. Its `time` must be set and its path normalized. */
   readonly write: (request: V2WriteRequest) => V2Result;
   /**
@@ -241,6 +244,11 @@ export type V2Tree = {
    *   member's response limits (MemoryBudget); DataLoss
    */
   readonly read: (request: V2ReadRequest, clockMs: number) => V2Response | ErrorCode;
+  /** Like `read`, in steps. */
+  readonly beginRead: (
+    request: V2ReadRequest,
+    clockMs: number,
+  ) => V2Response | ErrorCode | LongRead<V2Response>;
   /**
    * Returns the matching events in the history. If there are none and no error, registers the
    * waiter, which is notified of the next match.

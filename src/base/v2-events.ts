@@ -37,14 +37,38 @@ export function encodeV2Event(event: V2Event): Buffer {
   return last.bytes;
 }
 
+/** Encodes an event as its head, and then one buffer per node. */
+export function* encodeV2EventParts(event: V2Event): Generator<Buffer> {
+  const head = allocate(EVENT_HEAD_BYTES);
+  putEventHead(head, event);
+  yield head.bytes;
+  yield* encodeNodeParts(event.node);
+  if (event.prevNode !== undefined) yield* encodeNodeParts(event.prevNode);
+}
+
+function* encodeNodeParts(node: V2Node): Generator<Buffer> {
+  const cursor = allocate(ownBytesOf(node));
+  putOwnFields(cursor, node);
+  yield cursor.bytes;
+  for (const child of node.nodes ?? []) yield* encodeNodeParts(child);
+}
+
+function allocate(sizeBytes: number): Cursor {
+  return { bytes: Buffer.allocUnsafe(sizeBytes), offset: 0, isMalformed: false };
+}
+
+function putEventHead(cursor: Cursor, { action, prevNode, isRefresh, timeMs }: V2Event): void {
+  const prevFlag = prevNode === undefined ? 0 : EventFlag.hasPrev;
+  putByte(cursor, V2_ACTIONS.indexOf(action));
+  putByte(cursor, prevFlag | (isRefresh ? EventFlag.isRefresh : 0));
+  putCounter(cursor, timeMs);
+}
+
 function encode(event: V2Event): Buffer {
   const { node, prevNode } = event;
   const sizeBytes = EVENT_HEAD_BYTES + bytesOf(node) + (prevNode ? bytesOf(prevNode) : 0);
-  const cursor: Cursor = { bytes: Buffer.allocUnsafe(sizeBytes), offset: 0, isMalformed: false };
-  const prevFlag = prevNode === undefined ? 0 : EventFlag.hasPrev;
-  putByte(cursor, V2_ACTIONS.indexOf(event.action));
-  putByte(cursor, prevFlag | (event.isRefresh ? EventFlag.isRefresh : 0));
-  putCounter(cursor, event.timeMs);
+  const cursor = allocate(sizeBytes);
+  putEventHead(cursor, event);
   putNode(cursor, node);
   if (prevNode !== undefined) putNode(cursor, prevNode);
   assert(
@@ -103,16 +127,26 @@ export function bytesOfV2Node(keyBytes: number, valueBytes: number): number {
   return NODE_HEAD_BYTES + 8 + 4 + keyBytes + valueBytes;
 }
 
-function bytesOf({ key, value, nodes, expirationMs }: V2Node): number {
+function bytesOf(node: V2Node): number {
+  let sizeBytes = ownBytesOf(node);
+  if (node.nodes !== undefined) for (const child of node.nodes) sizeBytes += bytesOf(child);
+  return sizeBytes;
+}
+
+function ownBytesOf({ key, value, nodes, expirationMs }: V2Node): number {
   let sizeBytes = NODE_HEAD_BYTES + utf8Length(key);
   if (expirationMs !== undefined) sizeBytes += 8;
   if (value !== undefined) sizeBytes += 4 + value.length;
-  if (nodes === undefined) return sizeBytes;
-  for (const node of nodes) sizeBytes += bytesOf(node);
-  return sizeBytes + 4;
+  return nodes === undefined ? sizeBytes : sizeBytes + 4;
 }
 
 function putNode(cursor: Cursor, node: V2Node): void {
+  putOwnFields(cursor, node);
+  if (node.nodes !== undefined) for (const child of node.nodes) putNode(cursor, child);
+}
+
+/** Encodes a node up to the count of its children. */
+function putOwnFields(cursor: Cursor, node: V2Node): void {
   const { key, value, nodes, expirationMs } = node;
   const { bytes } = cursor;
   putByte(
@@ -133,9 +167,7 @@ function putNode(cursor: Cursor, node: V2Node): void {
     bytes.set(value, cursor.offset);
     cursor.offset += value.length;
   }
-  if (nodes === undefined) return;
-  putUint32(cursor, nodes.length);
-  for (const child of nodes) putNode(cursor, child);
+  if (nodes !== undefined) putUint32(cursor, nodes.length);
 }
 
 function takeNode(cursor: Cursor, depth: number): V2Node {

@@ -4,6 +4,7 @@ import type { KeySpan, LongRead, RangeRequest, RangeResult, Store } from '../../
 import type { ErrorCode } from '../../include/rpc.ts';
 import { beginLongRead, guardRead } from './halt-on-corruption.ts';
 import { isSingleKey } from './reads/key-range.ts';
+import { readLeaseKeys, readLeaseList } from './reads/lease-reads.ts';
 import { range, readRange } from './reads/range.ts';
 import { beginSteps, runAll } from './reads/steps.ts';
 import { readTimes } from './reads/times.ts';
@@ -34,6 +35,14 @@ export function createReads(state: () => StoreState) {
       ),
     beginUsage: (request) =>
       beginLongRead(() => beginSteps(state, (pace) => readUsage(pace, request))),
+    leaseKeys: (id) =>
+      runAll(state(), (pace) => readLeaseKeys(pace, id, NO_LIMIT, () => true)) as Buffer[],
+    beginLeaseKeys: (id, bytesMax, isReadable) =>
+      beginLongRead(() =>
+        beginSteps(state, (pace) => readLeaseKeys(pace, id, bytesMax, isReadable)),
+      ),
+    beginLeaseList: (isReadable) =>
+      beginLongRead(() => beginSteps(state, (pace) => readLeaseList(pace, isReadable))),
     times: (request) => guardRead(() => readTimes(state(), request)),
     alarms: () => state().alarms,
   } satisfies Partial<Store>;

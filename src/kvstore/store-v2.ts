@@ -3,12 +3,14 @@
 import type { V2Tree } from '../../include/kvstore.ts';
 import { assert } from '../base/assert.ts';
 import { guardRead } from './halt-on-corruption.ts';
+import { runAll } from './reads/steps.ts';
 import type { StoreAccess } from './state/store-state.ts';
 import { findNode, nextExpiring } from './state/v2-table.ts';
 import { expireTree, writeTree } from './v2/change-tree.ts';
 import { type NotifyChange, removalStep, type TreeContext } from './v2/remove-nodes.ts';
 import { readTree } from './v2/tree.ts';
 import { V2Waits } from './v2/waits.ts';
+import { V2Reads } from './v2-reads.ts';
 
 /** The v2 tree, plus the methods that only the store calls. */
 export type StoreV2 = V2Tree & {
@@ -21,12 +23,14 @@ export type StoreV2 = V2Tree & {
 /** Creates the v2 tree of a store. */
 export function createV2({ state, change, entry }: StoreAccess): StoreV2 {
   const waits = new V2Waits(state);
+  const reads = new V2Reads(state);
   const notifyChange: NotifyChange = (event, removed) => waits.notify(event, removed);
   const isAwaited = (path: string): boolean => waits.has(path);
   const context = () => ({ state: state(), notifyChange, isAwaited });
   const isRemoving = (): boolean => state().v2.removal !== undefined;
   const settled = (): TreeContext => {
     assert(!isRemoving(), 'v2 entries and reads wait for a removal in progress');
+    while (!reads.advance());
     return context();
   };
   return {
@@ -34,7 +38,10 @@ export function createV2({ state, change, entry }: StoreAccess): StoreV2 {
     removalStep: () => change(() => removalStep(context())),
     write: entry((_state, request) => writeTree(settled(), request)),
     expire: entry((_state, request) => expireTree(settled(), request)),
-    read: (request, clockMs) => guardRead(() => readTree(settled().state, request, clockMs)),
+    prepare: () => reads.advance(),
+    read: (request, clockMs) =>
+      guardRead(() => runAll(settled().state, (budget) => readTree(budget, request, clockMs))),
+    beginRead: (request, clockMs) => reads.begin(request, clockMs),
     wait: (request, waiter) => guardRead(() => waits.add(request, waiter)),
     endWait: (waiter) => waits.remove(waiter),
     waitsCount: () => waits.count,
@@ -46,6 +53,9 @@ export function createV2({ state, change, entry }: StoreAccess): StoreV2 {
     isDirectory: (path) => findNode(state(), path)?.isDirectory === true,
     time: () => state().v2.time,
     index: () => state().v2.index,
-    storeReplaced: () => waits.replaced(),
+    storeReplaced: () => {
+      reads.replaced();
+      waits.replaced();
+    },
   };
 }

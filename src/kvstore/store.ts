@@ -26,7 +26,6 @@ import { createAuth } from './auth/store-auth.ts';
 import { Halt } from './halt-on-corruption.ts';
 import { leaseStages, readStages, runStages } from './prefetch.ts';
 import { countLeasesWithin } from './reads/lease-batch.ts';
-import { leaseKeys } from './reads/live-keys.ts';
 import { hashState } from './snapshots/hash.ts';
 import { SnapshotImport } from './snapshots/import.ts';
 import { SnapshotStream } from './snapshots/stream.ts';
@@ -106,7 +105,6 @@ export async function openStore(location: StoreLocation, limits = STORE_LIMITS):
     lease: (id) => findLease(store.state, id),
     visitLeases: (visit, from) => visitLeases(store.state, visit, from),
     countLeasesWithin: (ids, keysMax) => countLeasesWithin(store.state, ids, keysMax),
-    leaseKeys: (id, bytesMax) => leaseKeys(store.state, id, bytesMax),
     session: (id) => findSession(store.state, id),
     visitSessions: (visit) => visitSessions(store.state, visit),
     listSessions: (from) => listSessions(store.state, from),

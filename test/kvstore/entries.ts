@@ -1,6 +1,7 @@
 /** Drives a store as a member does: log entries and snapshots. */
 
 import type { LongRead, Store } from '../../include/kvstore.ts';
+import type { ErrorCode } from '../../include/rpc.ts';
 import { STORE_LIMITS } from '../../src/kvstore/state/store-state.ts';
 import { putOf, showAnswer } from './store-requests.ts';
 
@@ -43,6 +44,15 @@ export function applyPut(store: Store, key: string, value: string, lease = 0n): 
 /** Whether a read takes several steps, as opposed to being a response or an error code. */
 export function isLongRead<T>(begun: object | number | LongRead<T>): begun is LongRead<T> {
   return typeof begun === 'object' && 'step' in begun;
+}
+
+/** Runs all steps of a read. */
+export function finishRead<T extends object>(begun: T | ErrorCode | LongRead<T>): T | ErrorCode {
+  if (!isLongRead<T>(begun)) return begun;
+  for (;;) {
+    const result = begun.step();
+    if (result !== undefined) return result;
+  }
 }
 
 /** Returns the chunks of a store's snapshot. */

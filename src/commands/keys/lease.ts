@@ -53,13 +53,15 @@ const leaseTimeToLiveCommand = defineCommand({
 });
 
 const leaseListCommand = defineCommand({
-  summary: 'list all leases',
+  summary: 'list the leases whose keys you may read',
   usage: '[flags]',
   examples: ['kvorum lease list'],
   run: async (argv, context) => {
     rejectPositionals(argv, 2);
-    const { client, printer } = await openInvocation(context, argv, 'leaseList');
-    printer.leaseList(await client.leases().catch(failAsConnection));
+    const { client, printer, isEtcdctl } = await openInvocation(context, argv, 'leaseList');
+    const reply = await client.leases().catch(failAsConnection);
+    if (isEtcdctl && reply.isPartial) failAsConnection(new KvorumError(ErrorCode.PermissionDenied));
+    printer.leaseList(reply);
   },
 });
 

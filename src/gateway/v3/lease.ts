@@ -1,6 +1,6 @@
 /** etcd's Lease service. */
 
-import { FrameType } from '../../../include/rpc.ts';
+import { ErrorCode, FrameType, KvorumError } from '../../../include/rpc.ts';
 import { LeaseService } from '../../etcd/schema/lease.ts';
 import type { Methods } from '../calls/methods.ts';
 import type { NodeClient } from '../calls/node-client.ts';
@@ -30,6 +30,8 @@ export function addLease(methods: Methods, node: NodeClient): void {
   });
   methods.unaryAsync(LeaseService.LeaseLeases, async (_request, call) => {
     const reply = await node.request({ type: FrameType.LeaseList }, call);
+    // etcd requires read permission for the keys of all leases.
+    if (reply.isPartial) throw new KvorumError(ErrorCode.PermissionDenied);
     return { header: node.header(reply), leases: reply.ids.map((id) => ({ ID: id })) };
   });
   const keepAlives = new KeepAlives(node);

@@ -12,15 +12,12 @@ import {
   Table,
   type VisitPair,
 } from '../../../include/kvstore.ts';
-import { ALL_PAIRS, isEmptyRange } from '../map/pair-cursor.ts';
+import { isEmptyRange } from '../map/pair-cursor.ts';
 import type { Deletion } from '../records/deletion.ts';
 import { leaseOf } from '../records/key.ts';
-import { countLeaseKeys, hasLease, scanLeaseKeys } from '../state/lease-table.ts';
+import { countLeaseKeys } from '../state/lease-table.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { coversAll, overlaps } from './key-range.ts';
-import { PAIR_BYTES } from './pair-list.ts';
-
-const NO_LIMIT = Number.POSITIVE_INFINITY;
 
 /** Returns a key's current record, or undefined if the key does not exist. */
 export function liveRecord(state: StoreState, key: Buffer): Buffer | undefined {
@@ -70,24 +67,6 @@ export function countLive(state: StoreState, bounds: ScanBounds, countMax: numbe
     if (lease !== 0n) goneCount += countLeaseKeys(state, lease, counted);
   }
   return { count: count - goneCount, rest: rest ?? next?.from };
-}
-
-/**
- * Returns the keys attached to a lease, in key order, as views of the table's keys.
- * @param bytesMax the list ends with the key that exceeds this
- */
-export function leaseKeys(state: StoreState, id: bigint, bytesMax: number = NO_LIMIT): Buffer[] {
-  const keys: Buffer[] = [];
-  let sizeBytes = 0;
-  if (!hasLease(state, id)) return keys;
-  const ranges = state.deletions.filter(({ lease }) => lease === 0n);
-  scanLeaseKeys(state, id, ALL_PAIRS, (key) => {
-    if (ranges.some((deletion) => isWithin(deletion, key))) return true;
-    keys.push(key);
-    sizeBytes += key.length + PAIR_BYTES;
-    return sizeBytes <= bytesMax;
-  });
-  return keys;
 }
 
 /** Returns whether a key that is still in Keys was logically deleted at or before `revision`. */

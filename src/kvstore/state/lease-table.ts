@@ -20,6 +20,7 @@ import {
   Table,
 } from '../../../include/kvstore.ts';
 import type { Arena } from '../map/arena.ts';
+import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import { areCounters, readCounter, readLease, writeCounter, writeLease } from '../records/key.ts';
 import { NO_VALUE } from '../records/revision.ts';
 import type { StoreState } from './store-state.ts';
@@ -163,7 +164,7 @@ export function decodeLease(id: bigint, record: Buffer): Lease {
 }
 
 /** Returns the key in a key of LeaseKeys, as a view. */
-function attachedKey(pair: Buffer): Buffer {
+export function attachedKey(pair: Buffer): Buffer {
   return pair.subarray(LEASE_BYTES);
 }
 
@@ -179,6 +180,11 @@ function attachment(state: Pick<StoreState, 'arena'>, id: bigint, key: Buffer): 
   writeLease(state.arena.view, offset, id);
   state.arena.bytes.set(key, offset + LEASE_BYTES);
   return state.arena.piece();
+}
+
+/** Returns the bounds of a lease's pairs in LeaseKeys. */
+export function attachmentsOf(state: StoreState, id: bigint): ScanBounds {
+  return attachmentBounds(state, id, ALL_PAIRS);
 }
 
 /** Converts key bounds to LeaseKeys bounds. IDs sort as bytes, so lease -1 has no successor. */

@@ -12,6 +12,7 @@ import {
 } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import { bytesOfV2Node } from '../../base/v2-events.ts';
+import { type StepBudget, type Steps, spendBytes, yieldIfSpent } from '../reads/steps.ts';
 import type { StoreState } from '../state/store-state.ts';
 import { findNode, scanLevel, type V2Record } from '../state/v2-table.ts';
 
@@ -59,16 +60,17 @@ export function parentOf(path: string): string {
 }
 
 /** Serves a v2 read: returns the node at a path and its contents, except hidden nodes. */
-export function readTree(
-  state: StoreState,
+export function* readTree(
+  budget: StepBudget,
   { path, isRecursive }: V2ReadRequest,
   clockMs: number,
-): V2Response | ErrorCode {
+): Steps<V2Response | ErrorCode> {
+  const state = budget.state();
   const head = { index: state.v2.index, logIndex: state.applied.index };
   const record = findNode(state, path);
   if (record === undefined) return { ...head, refusal: missingPathError(state, path), events: [] };
   const node = record.isDirectory
-    ? collectDirectory(state, path, record, isRecursive)
+    ? yield* collectDirectory(budget, path, record, isRecursive)
     : toResponseNode(state, path, record);
   if (node === undefined) return ErrorCode.ReplyTooLarge;
   const timeMs = toWallClockMs(state.v2.time, clockMs);
@@ -82,12 +84,13 @@ function toWallClockMs(time: V2Time, clockMs: number): number {
 }
 
 /** Collects a directory and its contents level by level. Returns undefined if it is too large. */
-function collectDirectory(
-  state: StoreState,
+function* collectDirectory(
+  budget: StepBudget,
   path: string,
   record: V2Record,
   isRecursive: boolean,
-): V2Node | undefined {
+): Steps<V2Node | undefined> {
+  const state = budget.state();
   const top: OpenNode = { ...toResponseNode(state, path, record), nodes: [] };
   let above = new Map([[path, top]]);
   let leftBytes = Math.min(V2_RESPONSE_BYTES_MAX, state.limits.responseBytesMax);
@@ -97,13 +100,13 @@ function collectDirectory(
     const directories = new Map<string, OpenNode>();
     let parent = '';
     let siblings: V2Node[] | undefined;
-    scanLevel(state, path, level, (key, child) => {
+    const collect = (key: string, child: V2Record): void => {
       const slash = Math.max(1, key.lastIndexOf('/'));
       if (key.slice(0, slash) !== parent) {
         parent = key.slice(0, slash);
         siblings = above.get(parent)?.nodes;
       }
-      if (siblings === undefined || isHiddenName(key)) return true;
+      if (siblings === undefined || isHiddenName(key)) return;
       const node: OpenNode = {
         ...toResponseNode(state, key, child),
         nodes: child.isDirectory && isRecursive ? [] : undefined,
@@ -112,8 +115,19 @@ function collectDirectory(
       if (node.nodes !== undefined) directories.set(key, node);
       leftBytes -= bytesOfV2Node(key.length, child.value.length);
       leftNodes -= 1;
-      return isWithin();
-    });
+    };
+    let after = '';
+    do {
+      yield* yieldIfSpent(budget);
+      const visit = (key: string, child: V2Record): boolean => {
+        after = key;
+        collect(key, child);
+        budget.visitsLeft -= 1;
+        spendBytes(budget, child.value.length);
+        return budget.visitsLeft > 0 && isWithin();
+      };
+      scanLevel(state, path, level, visit, after);
+    } while (budget.visitsLeft <= 0 && isWithin());
     above = directories;
   }
   return isWithin() ? top : undefined;

@@ -23,10 +23,11 @@ import {
 } from '../../../include/rpc.ts';
 import { withoutUrls } from '../../base/member-urls.ts';
 import { withoutPlacement } from '../../base/placement.ts';
+import { isWriteType } from '../../rpc/codecs/command.ts';
 import { writeCommitted, writeError, writeRedirect } from '../../rpc/codecs/connection.ts';
 import { writeReply } from '../../rpc/codecs/reply.ts';
 import type { Connection } from '../../rpc/connections/connection.ts';
-import { isLargeReply, LargeReply, rangeBytes } from '../../rpc/connections/large-reply.ts';
+import { isLargeReply, LargeReply } from '../../rpc/connections/large-reply.ts';
 import { type AuditTrail, ConnectionAudit } from '../audit/connection-audit.ts';
 import type { Clients } from '../clients/clients.ts';
 import type { MemberLoop } from '../member/options.ts';
@@ -207,23 +208,35 @@ export class ClientResponder implements Responder {
     this.#writeReply(id, reply);
   }
 
-  #writeReply(id: number, reply: Reply): void {
-    if (reply.type === FrameType.Range && isLargeReply(reply.body)) {
-      this.account.responded(id, rangeBytes(reply.body));
-      const isGone = (): boolean => this.isGone(id);
-      const large = new LargeReply(this.connection, id, reply.body, isGone);
-      return this.#parts.readServer.addSteps(this, id, () => large.step());
-    }
+  #writeReply(id: number, own: Reply): void {
+    const reply = decodableBy(this.connection, own);
+    if (isLargeReply(reply)) return this.#writeLarge(id, reply);
     this.begin(id);
     const { writer } = this.connection;
     const beforeBytes = writer.pendingBytes;
     try {
-      writeReply(writer, id, decodableBy(this.connection, reply));
+      writeReply(writer, id, reply);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       writeError(writer, id, error.code, error.message);
     }
     this.account.responded(id, writer.pendingBytes - beforeBytes);
+  }
+
+  #writeLarge(id: number, reply: Reply): void {
+    const large = new LargeReply(this.connection, id, reply, () => this.isGone(id));
+    const step = (): boolean => {
+      const isDone = large.step();
+      if (isDone) this.account.responded(id, large.sizeBytes);
+      return isDone;
+    };
+    if (!isWriteType(reply.type)) return this.#parts.readServer.addSteps(this, id, step);
+    // A write cannot be held back like a read. Its reply must not wait for the client or for reads,
+    // where no limit on unread output would count it.
+    const run = (): void => {
+      if (!step()) this.#member.options.clock.soon(run);
+    };
+    run();
   }
 
   reject(id: number, code: ErrorCode, detail: string | undefined): void {
@@ -270,6 +283,10 @@ function decodableBy({ hello }: Connection, reply: Reply): Reply {
     const unplaced = withoutPlacement(reply.body.configuration);
     const configuration = supports(version, 'member-urls') ? unplaced : withoutUrls(unplaced);
     return { ...reply, body: { ...reply.body, configuration } } as Reply;
+  }
+  if (reply.type === FrameType.LeaseList && !supports(hello?.version ?? 0, 'partial-leases')) {
+    const { isPartial: _, ...body } = reply.body;
+    return { ...reply, body };
   }
   if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;
   if (supports(hello?.version ?? 0, 'stalled-alarm')) return reply;

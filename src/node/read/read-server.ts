@@ -101,9 +101,10 @@ export class ReadServer {
     schedulePump();
   }
 
-  /** Responds with the ids of all leases. */
+  /** Responds with the ids of the leases that the principal may see. */
   serveLeaseList(responder: Responder, id: number): void {
     serveLeaseList(this.#context, responder, id);
+    if (this.longReadCount > 0) this.#options.schedulePump();
   }
 
   /** Schedules `step` like a long read, one call at a time, until it returns true. */

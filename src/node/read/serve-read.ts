@@ -6,6 +6,7 @@
 import {
   type KeySpan,
   type LongRead,
+  NO_RANGE_END,
   PermissionType,
   type RangeRequest,
   type RangeResult,
@@ -15,6 +16,7 @@ import {
   type TxnResult,
   type UsageRequest,
   type V2ReadRequest,
+  type V2Response,
 } from '../../../include/kvstore.ts';
 import type { MemoryBudget } from '../../../include/memory.ts';
 import { RANGE_BYTES_MAX } from '../../../include/node.ts';
@@ -31,8 +33,8 @@ import {
 } from '../../../include/rpc.ts';
 import { reportAlarms } from '../../base/alarms.ts';
 import { checkV2Path, filteredParts } from '../../kvstore/auth/check-access.ts';
+import { guardRead } from '../../kvstore/halt-on-corruption.ts';
 import { hasKeyRange, isSingleKey } from '../../kvstore/reads/key-range.ts';
-import { PAIR_BYTES } from '../../kvstore/reads/pair-list.ts';
 import type { Store } from '../../kvstore/store.ts';
 import type { Lessor } from '../leases/lessor.ts';
 import type { PendingLeaseChanges } from '../leases/pending-lease-changes.ts';
@@ -94,16 +96,13 @@ export function serveRead(member: ReadContext, read: Read, round: Round | undefi
       return serveUsage(member, responder, id, request.body);
     case FrameType.V2Read:
       if (store.v2.isRemoving()) return serveAfterRemoval(member, read, round);
-      rejectOnCorruption(responder, id, () => serveV2(member, responder, id, request.body));
-      break;
+      return serveV2(member, read, request.body, round);
     case FrameType.LeaseKeepAlive:
       if (member.lessor.term !== read.term) return member.redirect(responder, id);
       rejectOnCorruption(responder, id, () => serveKeepAlive(member, responder, id, request.body));
       break;
     case FrameType.LeaseTimeToLive:
-      if (member.lessor.term !== read.term) return member.redirect(responder, id);
-      rejectOnCorruption(responder, id, () => serveTimeToLive(member, responder, id, request.body));
-      break;
+      return serveTimeToLive(member, read, request.body, round);
     case FrameType.AlarmList:
       respond(member, responder, id, request.type, reportAlarms(member.alarms()));
       break;
@@ -168,6 +167,12 @@ function checkSpans(
     if (refusal !== 0) return refusal;
   }
   return 0;
+}
+
+/** Returns a check of one key against the permissions at the time of each call. */
+function readableBy({ auth }: Store, { principal }: Responder): (key: Buffer) => boolean {
+  return (key) =>
+    auth.checkKeys(principal, PermissionType.Read, { key, rangeEnd: NO_RANGE_END }) === 0;
 }
 
 /** Wraps a multi-step read so that it is reauthorized whenever permissions change. */
@@ -255,20 +260,27 @@ function readTxn(
   else longReads.add(responder, id, begin, onEnd);
 }
 
-/** Rejects a range or a transaction. */
+/** Rejects a read that may have taken several steps. */
 function rejectRead(
   member: ReadContext,
   read: Read,
   round: Round | undefined,
   code: ErrorCode,
 ): void {
-  const detail = code === ErrorCode.ReplyTooLarge ? describeLimit(member.memory) : undefined;
+  const isTooLarge = code === ErrorCode.ReplyTooLarge;
+  const detail = isTooLarge ? describeLimit(read, member.memory) : undefined;
   read.responder.reject(read.id, code, detail);
   if (code !== ErrorCode.Cancelled) member.onResponded(read, round, true);
 }
 
 /** Returns the message for a response that is too large, with the limit and the remedy. */
-function describeLimit({ memoryBytes, responseBytesMax, responsePairsMax }: MemoryBudget): string {
+function describeLimit({ request }: Read, memory: MemoryBudget): string | undefined {
+  const { memoryBytes, responseBytesMax, responsePairsMax } = memory;
+  if (request.type === FrameType.V2Read) return undefined;
+  if (request.type === FrameType.LeaseTimeToLive) {
+    const what = `kvorum: the lease's keys exceed the response limit of ${responseBytesMax} bytes`;
+    return `${what}; request its TTL without keys`;
+  }
   const size = `more than ${responseBytesMax} bytes or ${responsePairsMax} keys`;
   const what = `kvorum: the response is too large: ${size}`;
   const reason = `which is the limit with ${memoryBytes} bytes of memory`;
@@ -276,22 +288,21 @@ function describeLimit({ memoryBytes, responseBytesMax, responsePairsMax }: Memo
   return `${what}, ${reason}; set a limit to read in pages${orMore}`;
 }
 
-/**
- * Responds with the ids of all leases in the local store, sorted. As in etcd, the principal needs
- * read permission for every key that is attached to any of them.
- */
+/** Responds with the ids of the leases in the local store whose keys the principal may read. */
 export function serveLeaseList(member: ReadContext, responder: Responder, id: number): void {
   if (member.isCorrupt()) return responder.reject(id, ErrorCode.CorruptCluster, undefined);
-  rejectOnCorruption(responder, id, () => {
-    const ids: bigint[] = [];
-    member.store.visitLeases((lease) => ids.push(lease.id));
-    for (const lease of ids) {
-      const denial = member.store.auth.checkLease(responder.principal, PermissionType.Read, lease);
-      if (denial !== 0) return responder.reject(id, denial, undefined);
-    }
-    ids.sort((a, b) => (a < b ? -1 : 1));
-    respond(member, responder, id, FrameType.LeaseList, { ids });
-  });
+  const { store, longReads } = member;
+  const { auth } = store;
+  const { principal } = responder;
+  const isRoot = auth.checkRoot(principal) === 0;
+  const begin = withReauthorization(
+    store,
+    () => (isRoot ? auth.checkRoot(principal) : auth.checkUser(principal)),
+    () => store.beginLeaseList(isRoot ? undefined : readableBy(store, responder)),
+  );
+  longReads.addLong(responder, id, begin, (list) =>
+    respond(member, responder, id, FrameType.LeaseList, list),
+  );
 }
 
 /** Hashes the key-value history, then responds. @param onHashed called before the response */
@@ -340,23 +351,30 @@ function serveAfterRemoval(member: ReadContext, read: Read, round: Round | undef
 }
 
 function serveV2(
-  { store, header, v2Clock }: ReadContext,
-  responder: Responder,
-  id: number,
+  member: ReadContext,
+  read: Read,
   request: V2ReadRequest,
+  round: Round | undefined,
 ): void {
+  const { store, header, v2Clock, longReads } = member;
   const { auth, v2 } = store;
-  const { path } = request;
-  if (auth.status().isEnabled && v2.isDirectory(path)) {
-    const denial = checkV2Path(auth, responder.principal, PermissionType.Read, path, true);
-    if (denial !== 0) return responder.reject(id, denial, undefined);
-  }
-  const result = v2.read(request, v2Clock.now().clockMs);
-  if (typeof result === 'number') return responder.reject(id, result, undefined);
-  const { clusterId, nodeId, revision, term } = header(store.revision());
-  const { index, logIndex, refusal, events } = result;
-  const body = { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
-  responder.respond(id, { type: FrameType.V2Read, body });
+  const { responder, id } = read;
+  const checkPath = (isDirectory: boolean): ErrorCode | 0 =>
+    checkV2Path(auth, responder.principal, PermissionType.Read, request.path, isDirectory);
+  const begin = () =>
+    (auth.status().isEnabled && guardRead(() => v2.isDirectory(request.path) && checkPath(true))) ||
+    v2.beginRead(request, v2Clock.now().clockMs);
+  longReads.add<V2Response>(responder, id, begin, (result) => {
+    if (typeof result === 'number') return rejectRead(member, read, round, result);
+    const { index, logIndex, refusal, events } = result;
+    // The permissions and the kind of node may have changed while the read waited.
+    const denial = auth.status().isEnabled ? checkPath(events[0]?.node.isDirectory === true) : 0;
+    if (denial !== 0) return rejectRead(member, read, round, denial);
+    const { clusterId, nodeId, revision, term } = header(store.revision());
+    const body = { clusterId, nodeId, revision, term, index, logIndex, refusal, events };
+    responder.respond(id, { type: FrameType.V2Read, body });
+    member.onResponded(read, round, false);
+  });
 }
 
 /**
@@ -383,21 +401,28 @@ function serveKeepAlive(
 
 function serveTimeToLive(
   member: ReadContext,
-  responder: Responder,
-  id: number,
+  read: Read,
   { id: lease, keys: hasKeys }: LeaseTimeToLiveRequest,
+  round: Round | undefined,
 ): void {
-  const { lessor, store } = member;
-  const { responseBytesMax } = member.memory;
-  const keys = hasKeys ? store.leaseKeys(lease, responseBytesMax) : [];
-  if (keys.reduce((sum, key) => sum + key.length + PAIR_BYTES, 0) > responseBytesMax) {
-    const what = `kvorum: the lease's keys exceed the response limit of ${responseBytesMax} bytes`;
-    return responder.reject(id, ErrorCode.ReplyTooLarge, `${what}; request its TTL without keys`);
-  }
-  respond(member, responder, id, FrameType.LeaseTimeToLive, {
-    id: lease,
-    ttlSeconds: lessor.secondsLeft(lease),
-    grantedTtlSeconds: store.lease(lease)?.ttlSeconds ?? 0,
-    keys,
-  });
+  const { lessor, store, longReads } = member;
+  const { responder, id } = read;
+  const onEnd = (keys: readonly Buffer[] | ErrorCode): void => {
+    if (typeof keys === 'number') return rejectRead(member, read, round, keys);
+    if (lessor.term !== read.term) return member.redirect(responder, id);
+    rejectOnCorruption(responder, id, () => {
+      respond(member, responder, id, FrameType.LeaseTimeToLive, {
+        id: lease,
+        ttlSeconds: lessor.secondsLeft(lease),
+        grantedTtlSeconds: store.lease(lease)?.ttlSeconds ?? 0,
+        keys,
+      });
+    });
+    member.onResponded(read, round, false);
+  };
+  if (!hasKeys) return onEnd([]);
+  // Each key is authorized again, because it may be attached while the list is being read.
+  const isReadable = readableBy(store, responder);
+  const begin = () => store.beginLeaseKeys(lease, member.memory.responseBytesMax, isReadable);
+  longReads.add(responder, id, begin, onEnd);
 }

@@ -49,6 +49,8 @@ export function isBlockedByDeletion(store: Store, logged: LoggedCommand): boolea
 export function prepareCommand(store: Store, logged: LoggedCommand): boolean {
   const write = unwrapCommand(logged);
   if (write.type === FrameType.QuotaActivate) return store.quotas.countStep(write.body.id);
+  if (write.type === FrameType.V2Write || write.type === FrameType.V2Expire)
+    return store.v2.prepare();
   if (write.type !== FrameType.Txn || !hasKeyRange(write.body)) return true;
   const principal = logged.type === FrameType.As ? logged.principal : undefined;
   if (isRetry(store, logged)) return true;

@@ -1,5 +1,6 @@
 /** The messages of leases, and the entries that the leader proposes about leases and sessions. */
 
+import type { LeaseList } from '../../../include/kvstore.ts';
 import * as f from './fields.ts';
 
 /** A requested TTL. A negative one is sent as 0; both mean the minimum. */
@@ -32,14 +33,34 @@ export const LEASE_TIME_TO_LIVE = f.record({
   keys: f.flag('keys', 'Return the attached keys'),
 });
 
-export const LEASE_TIME_TO_LIVE_REPLY = f.record({
+export const LEASE_TIMES = f.record({
   id: ID,
   ttlSeconds: f.i64('seconds left', 'Whole seconds; -1 if the lease does not exist'),
   grantedTtlSeconds: f.u64('seconds granted', '0 if the lease does not exist'),
-  keys: f.list('keys', f.sized('key'), 'None unless requested'),
 });
 
-export const LEASE_LIST_REPLY = f.record({ ids: f.list('leases', ID, 'In ascending order') });
+export const LEASE_TIME_TO_LIVE_REPLY = f.join(
+  LEASE_TIMES,
+  f.record({ keys: f.list('keys', f.sized('key'), 'None unless requested') }),
+);
+
+const PARTIAL = f.oneOf(
+  'partial',
+  [1],
+  'Present only if leases were left out, for a client of version 9 or later',
+);
+
+export const LEASE_LIST_END: f.Field<Pick<LeaseList, 'isPartial'>> = {
+  ...PARTIAL,
+  bytesMin: 0,
+  put: (writer, { isPartial }) => isPartial && PARTIAL.put(writer, 1),
+  read: (body) => (body.leftBytes > 0 && PARTIAL.read(body) ? { isPartial: true } : {}),
+};
+
+export const LEASE_LIST_REPLY = f.join(
+  f.record({ ids: f.list('leases', ID, 'In ascending order') }),
+  LEASE_LIST_END,
+);
 
 export const EXPIRE = f.record({
   leases: f.list(

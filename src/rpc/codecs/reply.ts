@@ -5,12 +5,10 @@
  * Decoded keys and values are views of the frame; copy them to keep them for long.
  */
 
-import { FrameType, type RangeReply, type Reply } from '../../../include/rpc.ts';
+import { FrameType, type Reply } from '../../../include/rpc.ts';
 import { BodyReader } from '../frames/body-reader.ts';
 import type { FrameWriter } from '../frames/writer.ts';
 import type { Codec } from './fields.ts';
-import { putRangeHead } from './key-value.ts';
-import { putHeader } from './reply-bodies.ts';
 import { REQUESTS } from './request-table.ts';
 
 const body = new BodyReader();
@@ -20,13 +18,6 @@ export function writeReply(writer: FrameWriter, id: number, reply: Reply): void 
   writer.begin(FrameType.Reply, id);
   (REQUESTS[reply.type].reply as Codec<Reply['body']>).put(writer, reply.body);
   writer.end();
-}
-
-/** Begins the reply to a range. The caller writes the pairs and ends the frame. */
-export function beginRangeReply(writer: FrameWriter, id: number, reply: RangeReply): void {
-  writer.begin(FrameType.Reply, id);
-  putHeader(writer, reply);
-  putRangeHead(writer, reply);
 }
 
 /**

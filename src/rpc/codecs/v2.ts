@@ -160,6 +160,12 @@ function readPath(body: BodyReader): string {
 
 /** Encodes the reply to a V2_WRITE, V2_READ or V2_WAIT after its header. */
 export function putV2Response(writer: FrameWriter, response: V2Response): void {
+  putV2Head(writer, response);
+  for (const event of response.events) writer.sized(encodeV2Event(event));
+}
+
+/** Encodes the fields of a v2 reply that precede its events. */
+export function putV2Head(writer: FrameWriter, response: V2Response): void {
   const { refusal, events } = response;
   writer.u64(response.index);
   writer.u64(response.logIndex);
@@ -169,7 +175,6 @@ export function putV2Response(writer: FrameWriter, response: V2Response): void {
     writer.sized(Buffer.from(refusal.cause));
   }
   writer.u32(events.length);
-  for (const event of events) writer.sized(encodeV2Event(event));
 }
 
 /** Writes a V2_WAIT_RESULT frame. @throws KvorumError ReplyTooLarge: nothing was written */

@@ -1,6 +1,9 @@
 /** `kvorum lease`: the output and exit code of each subcommand. */
 
 import t from 'tap';
+import { addUser, enableAuth, PASSWORD } from '../../node/admit/auth-fixture.ts';
+import { http, startStage } from '../../node/clients/stage.ts';
+import { runCommand } from '../fake-terminal.ts';
 import { startOneNode } from '../one-node.ts';
 
 t.test('lease', async (t) => {
@@ -72,4 +75,22 @@ t.test('lease', async (t) => {
     t.equal((await kept.ended).exitCode, 130);
     t.ok((await client.leaseTimeToLive(id)).ttlSeconds > 0);
   });
+});
+
+t.test("a restricted user gets the leases that it may see, or etcd's denial", async (t) => {
+  const { endpoint, gateways } = await startStage(t);
+  const root = await enableAuth(t, [endpoint]);
+  await addUser(root, 'ann', 'a');
+  const { token: authorization } = await root.logIn('ann', PASSWORD);
+  const flags = ['--endpoints', endpoint, '--user', `ann:${PASSWORD}`];
+  const list = (...program: string[]) => runCommand([...program, 'lease', 'list', ...flags]);
+  const listInJson = () => http(`${gateways[0]}/v3/lease/leases`, {}, { authorization });
+  const own = { exitCode: 0, out: 'found 1 leases\n0000000000000001\n' };
+  await root.put('a', '', { lease: (await root.grantLease(600, { id: 1n })).id });
+  t.match(await list('etcdctl'), own);
+  t.match(await listInJson(), /^200/);
+  await root.put('b', '', { lease: (await root.grantLease(600)).id });
+  t.match(await list(), own);
+  t.match(await list('etcdctl'), { out: /^$/, err: /etcdserver: permission denied/ });
+  t.match(await listInJson(), /^403 .*permission denied/);
 });

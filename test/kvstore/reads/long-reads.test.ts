@@ -13,7 +13,7 @@ import { ErrorCode } from '../../../include/rpc.ts';
 import { createRandom, type Random } from '../../../src/base/random.ts';
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
-import { account, isLongRead, STEPPED_LIMITS } from '../entries.ts';
+import { account, finishRead, isLongRead, STEPPED_LIMITS } from '../entries.ts';
 import { HOMES } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, rangeOp, showRange, showTxn, txnOf } from '../store-requests.ts';
 
@@ -147,9 +147,7 @@ t.test('a stepwise read fails with ReplyTooLarge once it exceeds its size limit'
   }
   for (const sortTarget of [SortTarget.Key, SortTarget.Value, SortTarget.Mod]) {
     const begun = store.beginRange(rangeOf('k', 'l', { sortTarget }), 5_000);
-    let result = isLongRead(begun) ? begun.step() : undefined;
-    while (isLongRead(begun) && result === undefined) result = begun.step();
-    t.equal(result, ErrorCode.ReplyTooLarge);
+    t.equal(isLongRead(begun) && finishRead(begun), ErrorCode.ReplyTooLarge);
   }
   await store.close();
 });

@@ -100,13 +100,13 @@ t.test('a user can do what the roles permit, and no admin operation', async (t) 
   t.strictSame(new Set(Object.values(all)), new Set(['ok']), JSON.stringify(all));
 });
 
-t.test('listing leases needs read permission for all their keys', async (t) => {
+t.test('a list of leases leaves out those with an unreadable key', async (t) => {
   const { root, ann } = await startWithAnn(t, 'a');
   const [own, other] = [await root.grantLease(600), await root.grantLease(600)];
   await root.put('a', '1', { lease: own.id });
   t.equal((await ann.leases()).ids.length, 2, 'a lease without keys needs none');
   await root.put('b', '1', { lease: other.id });
-  await t.rejects(ann.leases(), { code: ErrorCode.PermissionDenied });
+  t.hasStrict(await ann.leases(), { ids: [own.id], isPartial: true });
   t.equal((await root.leases()).ids.length, 2);
   await root.revokeLease(other.id);
   t.strictSame((await ann.leases()).ids, [own.id]);

@@ -1,8 +1,8 @@
-/** Range replies that are encoded over several event-loop iterations. */
+/** Replies that are encoded over several event-loop iterations. */
 
 import t, { type Test } from 'tap';
-import type { KeyValue } from '../../../include/kvstore.ts';
-import { ErrorCode, FrameType, type RangeReply } from '../../../include/rpc.ts';
+import { type KeyValue, OpKind, type TxnOpResult, type V2Node } from '../../../include/kvstore.ts';
+import { ErrorCode, FrameType, type RangeReply, type Reply } from '../../../include/rpc.ts';
 import { writeReply } from '../../../src/rpc/codecs/reply.ts';
 import { Connection } from '../../../src/rpc/connections/connection.ts';
 import { isLargeReply, LargeReply } from '../../../src/rpc/connections/large-reply.ts';
@@ -29,8 +29,10 @@ function replyOf(count: number, valueBytes = 10): RangeReply {
   return { clusterId: 1n, nodeId: 2, revision: 9, term: 3, kvs, more: true, count: count + 1 };
 }
 
+const asRange = (body: RangeReply): Reply => ({ type: FrameType.Range, body });
+
 function begin(connection: Connection, body: RangeReply): LargeReply {
-  return new LargeReply(connection, 5, body, () => connection.isClosed);
+  return new LargeReply(connection, 5, asRange(body), () => connection.isClosed);
 }
 
 t.test('a reply encoded in steps equals the reply encoded at once', async (t) => {
@@ -38,7 +40,7 @@ t.test('a reply encoded in steps equals the reply encoded at once', async (t) =>
     const { writer } = open(t);
     const connection = open(t);
     const body = replyOf(count);
-    t.ok(isLargeReply(body));
+    t.ok(isLargeReply(asRange(body)));
     const large = begin(connection, body);
     let steps = 1;
     while (!large.step()) steps += 1;
@@ -48,11 +50,52 @@ t.test('a reply encoded in steps equals the reply encoded at once', async (t) =>
   }
 });
 
+t.test('so does every other reply that grows with the store', async (t) => {
+  const range = replyOf(2_500);
+  const { kvs, revision } = range;
+  const deletion = { ...range, deleted: 3, prevKvs: kvs };
+  const results: TxnOpResult[] = [
+    { kind: OpKind.Put, result: { revision, prevKv: kvs[0] } },
+    { kind: OpKind.Range, result: range },
+    { kind: OpKind.DeleteRange, result: deletion },
+  ];
+  const nested = { kind: OpKind.Txn, result: { revision, succeeded: false, results } } as const;
+  const ids = kvs.map((_, slot) => BigInt(slot - 7));
+  const keys = kvs.map(({ key }) => key);
+  const nodeOf = (key: string, value?: Buffer, nodes?: V2Node[]): V2Node => {
+    const numbers = { modifiedIndex: 2, createdIndex: 1, expirationMs: value && 5 };
+    return { key, value, nodes, isDirectory: value === undefined, ...numbers };
+  };
+  const files = kvs.map(({ key, value }) => nodeOf(`/\u00e4/${key}`, value));
+  const node = nodeOf('/', undefined, [nodeOf('/\u00e4', undefined, files), nodeOf('/b')]);
+  const event = { action: 'get', timeMs: 4, node, prevNode: undefined, isRefresh: false } as const;
+  const tree = { index: 6, logIndex: 8, refusal: undefined, events: [event] };
+  const lease = { id: 1n, ttlSeconds: 2, grantedTtlSeconds: 3, keys };
+  const replies: Reply[] = [
+    asRange({ ...range, asMessages: true }),
+    { type: FrameType.DeleteRange, body: deletion },
+    { type: FrameType.Txn, body: { ...range, succeeded: true, results: [nested, results[0]!] } },
+    { type: FrameType.LeaseList, body: { ...range, ids } },
+    { type: FrameType.LeaseList, body: { ...range, ids, isPartial: true } },
+    { type: FrameType.LeaseTimeToLive, body: { ...range, ...lease } },
+    { type: FrameType.V2Read, body: { ...range, ...tree } },
+  ];
+  for (const reply of replies) {
+    const [{ writer }, connection] = [open(t), open(t)];
+    t.ok(isLargeReply(reply));
+    const large = new LargeReply(connection, 5, reply, () => false);
+    t.notOk(large.step());
+    while (!large.step());
+    writeReply(writer, 5, reply);
+    t.ok(takeBytes(connection.writer).equals(takeBytes(writer)), `type ${reply.type}`);
+  }
+});
+
 t.test('large values increase the number of steps', async (t) => {
-  t.notOk(isLargeReply(replyOf(2_000)));
-  t.notOk(isLargeReply(replyOf(1, 1_500_000)));
+  t.notOk(isLargeReply(asRange(replyOf(2_000))));
+  t.notOk(isLargeReply(asRange(replyOf(1, 1_500_000))));
   const body = replyOf(9, 1_500_000);
-  t.ok(isLargeReply(body));
+  t.ok(isLargeReply(asRange(body)));
   const connection = open(t);
   const large = begin(connection, body);
   let steps = 1;
@@ -98,7 +141,7 @@ t.test('a reply that exceeds the frame limit fails with ReplyTooLarge', async (t
 t.test('a cancelled reply stops encoding and returns Cancelled', async (t) => {
   const connection = open(t);
   let isGone = false;
-  const large = new LargeReply(connection, 5, replyOf(5_000), () => isGone);
+  const large = new LargeReply(connection, 5, asRange(replyOf(5_000)), () => isGone);
   large.step();
   isGone = true;
   t.ok(large.step());
