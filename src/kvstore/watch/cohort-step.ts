@@ -14,8 +14,8 @@
  * wait for it.
  *
  * Limits: a step visits about CATCH_UP_STEP_REVISIONS_MAX changes or CATCH_UP_STEP_BYTES_MAX, and
- * up to twice that to reach the end of a revision. A change counts once more per VISIT_GROUPS groups
- * that it matches. One change is always delivered to all of its watches in one step.
+ * up to twice that to reach the end of a revision. A change counts once more per VISIT_GROUPS
+ * groups that it matches. One change is always delivered to all of its watches in one step.
  */
 
 import {

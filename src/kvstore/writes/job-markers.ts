@@ -3,8 +3,8 @@
  * (client/recipes/job-keys.ts). A worker must write them before it can remove a job, so a quota
  * counts them but admits them even when it is full.
  *
- * A job has at most three markers, and no marker can be a job, because an ID is hexadecimal. Markers
- * that outlive their job keep its place in the quota (check-quotas.ts), so their number is bounded.
+ * A job has at most three markers, and no marker can be a job, because an ID is hexadecimal.
+ * Markers that outlive their job keep its place in the quota (check-quotas.ts), which bounds them.
  */
 
 import { type PutRequest, Table } from '../../../include/kvstore.ts';

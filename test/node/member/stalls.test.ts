@@ -3,12 +3,12 @@
 import t from 'tap';
 import { ROOT } from '../../../include/kvstore.ts';
 import { ErrorCode, FrameType, type Request } from '../../../include/rpc.ts';
-import type { Case } from './cases.ts';
+import type { Case } from './stall-cases.ts';
 import { largestStep } from './work-meter.ts';
 
 // The server's source must be loaded after the meter.
 const { REQUEST_TYPES, REQUESTS } = await import('../../../src/rpc/codecs/request-table.ts');
-const { CASES, STEP_WORK_MAX } = await import('./cases.ts');
+const { CASES, STEP_WORK_MAX } = await import('./stall-cases.ts');
 const { LargeMember, USER } = await import('./large-member.ts');
 
 const nameOf = (type: number) => Object.entries(FrameType).find(([, each]) => each === type)![0];
