@@ -166,9 +166,9 @@ export type SnapshotReader = {
   readonly sizes: readonly TableSize[];
   /**
    * Returns the next chunk of up to SNAPSHOT_CHUNK_BYTES, or undefined at the end. The caller owns
-   * the buffer. Takes about 1 ms.
+   * the buffer, and may supply one of that size. Takes about 1 ms.
    */
-  readonly next: () => Buffer | undefined;
+  readonly next: (buffer?: Buffer) => Buffer | undefined;
   /** Releases the snapshot, whether or not it was read to the end. */
   readonly close: () => void;
 };

@@ -293,7 +293,7 @@ class OpenStore {
     return {
       ...positionOf(view),
       sizes: view.sizes,
-      next: () => stream.next(),
+      next: (buffer) => stream.next(buffer),
       close: () => {
         stream.close();
         this.#exports.delete(stream);

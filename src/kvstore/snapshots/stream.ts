@@ -59,9 +59,8 @@ export class SnapshotStream {
    * Returns the next chunk, which the caller owns, or undefined at the end. Each chunk but the last
    * has SNAPSHOT_CHUNK_BYTES.
    */
-  next(): Buffer | undefined {
+  next(chunk: Buffer = Buffer.allocUnsafe(SNAPSHOT_CHUNK_BYTES)): Buffer | undefined {
     if (this.#isClosed) throw new KvorumError(ErrorCode.Stopped, 'kvorum: the snapshot is closed');
-    const chunk = Buffer.allocUnsafe(SNAPSHOT_CHUNK_BYTES);
     let used = this.#takeCarry(chunk);
     while (used < chunk.length && this.#table < SNAPSHOT_TABLES.length)
       used = this.#fill(chunk, used);

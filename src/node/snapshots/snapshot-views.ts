@@ -9,7 +9,12 @@
  * is under pressure, and is aborted according to its receiver's ViewLimits.
  */
 
-import type { SnapshotReader, Store, StoreSize } from '../../../include/kvstore.ts';
+import {
+  SNAPSHOT_CHUNK_BYTES,
+  type SnapshotReader,
+  type Store,
+  type StoreSize,
+} from '../../../include/kvstore.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 
@@ -72,6 +77,8 @@ export class SnapshotView {
   #firstFileBytes: number | undefined;
   #progressMs: number;
   #abortError: KvorumError | undefined;
+  /** Reused, because tens of megabytes of chunks would pile up before V8 frees any. */
+  readonly #buffer: Buffer = Buffer.allocUnsafeSlow(SNAPSHOT_CHUNK_BYTES);
   #isClosed = false;
 
   constructor(
@@ -96,13 +103,13 @@ export class SnapshotView {
   }
 
   /**
-   * Returns the next chunk, or undefined after the last.
+   * Returns the next chunk, which the next call overwrites, or undefined after the last.
    *
    * @throws KvorumError SnapshotFailed if the snapshot was aborted
    */
   next(): Buffer | undefined {
     this.throwIfAborted();
-    const chunk = this.#reader.next();
+    const chunk = this.#reader.next(this.#buffer);
     this.#progressMs = this.#clock.nowMs();
     if (chunk === undefined) this.close();
     return chunk;
