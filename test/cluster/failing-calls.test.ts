@@ -141,7 +141,9 @@ async function startMember(t) {
     const { code, signal } = await node.ended;
     const reason = node.lines.findLast(({ event }) => event === 'node failed')?.reason;
     const ending = `exit ${code ?? signal}: ${reason} ${node.errorOutput}`;
-    t.ok(code === 1 && allowed?.test(reason), ending);
+    // lmdb-js aborts if a commit fails while the exiting process terminates the writer thread.
+    const isAborted = signal === 'SIGABRT' && node.errorOutput.includes('napi_throw');
+    t.ok((code === 1 || (isAborted && allowed === DISK_FAILED)) && allowed?.test(reason), ending);
     return false;
   };
   await until(work);
