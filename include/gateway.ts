@@ -121,15 +121,15 @@ export const UNARY_CALLS_MAX = 16_384;
 export const STREAM_QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Bytes of unread responses to a connection's reads at which further reads wait. Bytes that wait for
- * a stream's own flow-control window count only once half of UNREAD_BYTES_MAX is used, and then
+ * Bytes of unread responses to a connection's reads at which further reads wait. Bytes that wait
+ * for a stream's own flow-control window count only once half of UNREAD_BYTES_MAX is used, and then
  * delay only large responses.
  */
 export const OUTBOX_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Milliseconds after which the reads that wait because of OUTBOX_BYTES_MAX fail with Unavailable, if
- * the connection has had room for none of them.
+ * Milliseconds after which the reads that wait because of OUTBOX_BYTES_MAX fail with Unavailable,
+ * if the connection has had room for none of them.
  */
 export const OUTBOX_WAIT_MS_MAX = 20_000;
 

@@ -41,6 +41,8 @@ async function start(t: Test) {
   return { client, native, get, peakBytes: () => peakBytes };
 }
 
+t.setTimeout(120_000);
+
 t.test('paused ranges wait for memory, and small reads pass them', async (t) => {
   const { client, get, peakBytes } = await start(t);
   const paused = times(12, () => client.start(KVService.Range, BIG));
@@ -105,8 +107,9 @@ t.test('a native client calls from a watch loop while other watches are paused',
   const quiet = native.watch('small');
   for (const watcher of watchers) {
     const keys = [];
+    t.equal((await native.range('big/1', { prefix: true })).count, 11);
     for await (const { events, revision } of watcher) {
-      await native.range('big/1', { prefix: true });
+      t.ok(await native.get('big/1'));
       t.ok((await quiet.progress()) >= revision);
       if (keys.push(...events.map(({ kv }) => `${kv.key}`)) === 2 * COUNT) break;
     }

@@ -3,7 +3,7 @@
  * client delays no other stream.
  *
  * Watches and other open-ended streams pause themselves, at `streamBytesMax`. Reads cannot, because
- * the size of a response is not known in advance. A connection's Outbox paces them, in three states:
+ * the size of a response is not known in advance. A connection's Outbox paces them:
  *
  * - Congested: OUTBOX_BYTES_MAX of its reads' responses wait for the connection itself, not for a
  *   stream's window. No further response could be sent, so reads in flight are cancelled and all
@@ -274,7 +274,7 @@ export class Outboxes {
     return this.#queuedBytes;
   }
 
-  /** Whether half of the limit is used. The other half lets streams pause instead of being ended. */
+  /** Whether half of the limit is used. The other half gives streams room to pause. */
   get isShortOfMemory(): boolean {
     const halfBytes = this.#unreadBytesMax / 2;
     return this.#queuedBytes > halfBytes && this.#freeBytes < halfBytes;

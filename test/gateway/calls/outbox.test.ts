@@ -42,7 +42,7 @@ function open(all: Outboxes) {
 
 const still = new ManualClock();
 
-/** Adds a stream whose response waits for the stream's own window. Returns a function to read it. */
+/** Adds a stream whose response waits for its own window. Returns a function to read it. */
 function pauseStream(outbox: Outbox, bytes: number): () => void {
   const stream = { queuedBytes: bytes, evict: () => {} };
   outbox.changed(stream, bytes, bytes, 0);
