@@ -65,10 +65,10 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   cluster: ['cluster/*', 'client/recipes/failover', 'server/bootstrap/join'],
   // Files that take more than about 4 s of CPU time, most of them to start many nodes or stores.
   integration: [
-    'client/{edge-cases,failure-handling,operations/watch,values/live-view}',
+    'client/{edge-cases,failure-handling,operations/watch,values/live-view,values/update-table}',
     'client/recipes/{transact,work-queue}',
     'commands/{etcdctl/aliases,etcdctl/scripts,limits,line/user-input,process}',
-    'commands/backups/{snapshot/encrypted,snapshot/snapshot,transfer/transfer}',
+    'commands/backups/{snapshot/encrypted,snapshot/snapshot,transfer/follow-prefix,transfer/transfer}',
     'gateway/{any-request,cancellation,paused-streams,streams,users,http/release}',
     'gateway/{ui/live,ui/pages,v2/keys,v2/pages}',
     'gateway/v3/{watch-order,request-fields}',
