@@ -85,8 +85,6 @@ export type PeerListener = DialAddress & {
 /** The options of a Network. */
 export type NetworkOptions = {
   readonly clusterId: bigint;
-  /** For a restored cluster, the cluster id derived from its member list alone. */
-  readonly bornId?: bigint | undefined;
   /** See NodeOptions. */
   readonly onRestored?: ((clusterId: bigint) => void) | undefined;
   readonly selfId: NodeId;

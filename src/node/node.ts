@@ -247,7 +247,7 @@ function memberSettings(options: NodeOptions) {
 function createNetwork(
   options: NodeOptions,
   { random, openStream }: NodeMachine,
-  { store, directory }: NodeStorage,
+  { store }: NodeStorage,
   place: MemberAddress,
 ): Network {
   const { id: selfId, cluster, clock, log, listens = true } = options;
@@ -255,7 +255,6 @@ function createNetwork(
   const { protocolVersion = PROTOCOL_VERSION, connectionsMax, limits } = options;
   return new Network({
     clusterId,
-    bornId: directory.bornId,
     onRestored: options.onRestored,
     protocolVersion,
     selfId,
