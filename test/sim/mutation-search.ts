@@ -41,7 +41,7 @@ export async function findCatchingSeed(
 /** Returns the function that runs a seed with a mutation, in the simulator that reveals it. */
 function mutatedRun(name: string): (seed: number) => Promise<unknown> {
   const recovery = RECOVERY_MUTATIONS.get(name);
-  if (recovery !== undefined) return (seed) => runRecovery(seed, recovery);
+  if (recovery !== undefined) return (seed) => runRecovery(seed, { variant: {}, ...recovery });
   const staged =
     LEASE_MUTATIONS.get(name) ?? DIRECTORY_MUTATIONS.get(name) ?? TRIAL_MUTATIONS.get(name);
   const mutationHooks =
