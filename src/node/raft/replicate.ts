@@ -152,8 +152,8 @@ function requestOlder(raft: Raft, progress: Progress): void {
 /**
  * Ends a read that Ready.entriesWanted asked for, and sends what flow control allows.
  *
- * @param entries the wanted entries, or the first of them. If the disk lacks them, call setDiskStart
- *   and then pass none
+ * @param entries the wanted entries, or the first of them. If the disk lacks them, call
+ *   setDiskStart and then pass none
  */
 export function entriesRead(raft: Raft, to: NodeId, entries: readonly Entry[]): void {
   const progress = raft.progress.get(to);

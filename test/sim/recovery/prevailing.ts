@@ -72,7 +72,7 @@ export class Prevailing {
     return this.#site.runs.filter(({ state }) => state?.history === history);
   }
 
-  /** Returns whether the promise holds between a process and the history that has reached a state. */
+  /** Returns whether the promise holds between a process and the history of a state. */
   #owes(run: Run, state: State): boolean {
     const site = this.#site;
     const { history, configuration } = state;

@@ -168,14 +168,7 @@ async function playSeed(seed: number, options: RecoveryOptions, optionSlot: numb
   };
   const play = async (): Promise<void> => {
     await buildCluster(stage);
-    if (opening !== undefined) {
-      report(site, opening);
-      await OPENINGS[opening](stage);
-      if (!site.oneIn(3)) {
-        await endAccidents(stage);
-        await waitFor(site, CALM_MS_MAX, () => !isAwaited);
-      }
-    }
+    if (opening !== undefined) await playOpening(stage, opening, () => !isAwaited);
     await injectAccidents(stage, options.accidents);
     if (isAdvised) {
       if (site.oneIn(2)) await takeSecondSteps(stage);
@@ -242,6 +235,16 @@ async function buildCluster(stage: Stage): Promise<void> {
   }
   if (site.oneIn(4)) await changeCluster(site, true, undefined, STANDBY);
   if (growth + leaving.length > 0 && site.oneIn(2)) takeCopies(stage);
+}
+
+/** Plays an opening. In most runs, the checks then have the time to judge its result alone. */
+async function playOpening(stage: Stage, name: Opening, isSettled: () => boolean): Promise<void> {
+  const { site } = stage;
+  report(site, name);
+  await OPENINGS[name](stage);
+  if (site.oneIn(3)) return;
+  await endAccidents(stage);
+  await waitFor(site, CALM_MS_MAX, isSettled);
 }
 
 /** Runs a few accidents of a few kinds, mixed with their second steps and with upgrades. */
