@@ -274,6 +274,17 @@ t.test("a force and a restore keep each member's role, zone and priority", async
   t.match(advise(sources[0]!).options[1]!.steps.at(-1)!.text, /learner on host-3 is now a voter/);
 });
 
+t.test('a restore keeps the number of voters, or says that it may not', async (t) => {
+  const configuration = configurationOf([0, 1, 2, 3, 4], 5);
+  const titleOf = (...ids: number[]): string | undefined => {
+    const { options } = advise(...ids.map((id) => directory(id, 9, { configuration })), backup(10));
+    return options.find(({ action }) => action === 'restore')?.title;
+  };
+  t.equal(titleOf(0, 1, 2, 3, 4), 'Restore /b');
+  t.equal(titleOf(0, 1, 2), 'Restore /b, with 3 voters instead of 5');
+  t.equal(titleOf(), 'Restore /b, with 1 voter; no source shows how many the cluster had');
+});
+
 t.test('a superseded directory is a rival only if it went on after the force', async (t) => {
   const ancestors = [{ history: FIRST, index: 9 }];
   const forced = member(0, 12, 0, {
