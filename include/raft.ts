@@ -281,7 +281,8 @@ export type Ready<M = Message> = {
   /** Ids passed to readIndex that failed (leadership lost, or no leader). Retry these reads. */
   readonly readsRefused: readonly number[];
   readonly snapshotsWanted: readonly SnapshotWanted[];
-  readonly entriesWanted: readonly EntriesWanted[];
+  /** Always set by the core. It is optional for programs that build a Ready themselves. */
+  readonly entriesWanted?: readonly EntriesWanted[];
   /** Transitions since the last Ready, for logs and waiting clients; usually empty. */
   readonly events: readonly RaftEvent[];
 };

@@ -433,7 +433,7 @@ export class Member implements MemberLoop {
     for (const grant of ready.reads) this.reads.grant(grant);
     for (const round of ready.readsRefused) this.#rejectRound(round);
     for (const wanted of ready.snapshotsWanted) this.#sendSnapshot(wanted.to);
-    for (const wanted of ready.entriesWanted)
+    for (const wanted of ready.entriesWanted ?? [])
       readForFollower(this, this.background.logTrim, wanted);
     for (const event of ready.events) {
       if (event.kind === 'leader' && event.leader !== NO_NODE) this.metrics.leaderChanges += 1;
