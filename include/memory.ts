@@ -34,7 +34,7 @@ export const MEMORY_SPARE_BYTES: number = 128 * MIB;
 /** Milliseconds between two measurements of a busy member's memory. */
 export const MEMORY_CHECK_MS = 50;
 
-/** Work of writes in the log, and bytes per flush, while memory is low. */
+/** Work of unanswered writes in the log at which a leader with low memory holds others back. */
 export const MEMORY_LOW_BATCH_BYTES: number = MIB;
 
 /** Bytes of writes that may wait to enter the log while memory is low. More are rejected. */

@@ -131,9 +131,10 @@ export class ConnectionDispatcher {
   }
 
   /** Accepts a connection that arrived at a listen address. */
-  readonly accept = (socket: Socket, { isSecure, acceptsPlain }: ListenAddress): void => {
+  readonly accept = (socket: Socket, address: ListenAddress): void => {
+    const { isSecure, acceptsPlain, isForMetrics } = address;
     socket.setKeepAlive(true, KEEP_ALIVE_MS);
-    const rejection = this.#options.traffic.add(socket);
+    const rejection = this.#options.traffic.add(socket, isForMetrics);
     if (rejection !== undefined) {
       // The protocol is not known yet, so the gateway cannot send an error.
       this.#rejections.add(rejection, remoteOf(socket));

@@ -115,8 +115,8 @@ export async function startGateway(options: GatewayOptions): Promise<Gateway> {
     methods: new Methods(leaderMonitor, meters),
     pages: metricsPages(operatorPages),
   });
-  const servers = options.listens.map(({ isForMetrics, ...address }) => {
-    const { accept } = isForMetrics === true ? metricsDispatcher : dispatcher;
+  const servers = options.listens.map((address) => {
+    const { accept } = address.isForMetrics === true ? metricsDispatcher : dispatcher;
     return createServer({ noDelay: true }, (socket) => accept(socket, address));
   });
   const stop = async (): Promise<void> => {

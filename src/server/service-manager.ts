@@ -12,6 +12,7 @@
  */
 
 import { spawn } from 'node:child_process';
+import type { Socket } from 'node:net';
 import type { Log } from '../../include/log.ts';
 import type { Clock } from '../base/clock.ts';
 
@@ -89,8 +90,11 @@ async function openSocketSender(path: string, failed: (cause: Error) => void): P
 function openShellSender(environment: Environment, failed: (cause: Error) => void): Send {
   const shell = spawn('/bin/sh', ['-c', NOTIFY_SCRIPT], {
     env: environment,
-    stdio: ['pipe', 'ignore', 'inherit'],
+    // Inheriting stderr would make it blocking, and with it the log if that shares its pipe.
+    stdio: ['pipe', 'ignore', 'pipe'],
   });
+  shell.stderr.on('data', (text) => failed(new Error(String(text).trim())));
+  (shell.stderr as Socket).unref();
   shell.on('error', failed);
   shell.stdin.on('error', failed);
   shell.unref();

@@ -43,7 +43,7 @@ const FAILING_CALLS = [
   [OPENS, 'EIO', DISK_FAILED],
   [REMOVALS, 'EIO', STORE_FAILED],
   [REMOVALS, 'ENOENT'],
-  [RENAMES, 'ENOSPC', STORE_FAILED],
+  [RENAMES, 'ENOSPC'],
   [RENAMES, 'EIO', DISK_FAILED],
   ['?mkdir,mkdirat,ftruncate,getdents64', 'EIO'],
   ['statx,statfs', 'ENOMEM'],
@@ -52,7 +52,7 @@ const FAILING_CALLS = [
   [WRITES, 'EIO', DISK_FAILED],
   ['fsync,fdatasync', 'EIO', DISK_FAILED],
   ['accept4', 'ENOMEM'],
-  [NEW_THREADS, 'EMFILE', STORE_FAILED],
+  [NEW_THREADS, 'EMFILE'],
 ];
 
 /** Files of the data directory, and the reason for which the member may stop without them. */

@@ -36,9 +36,10 @@ t.test('a member serves and stops cleanly although its log is on a full disk', a
 
 t.test('leaked connections leave descriptors for files and peers', needs('prlimit'), async (t) => {
   const FILES_MAX = 400;
-  const [port] = await freePorts(1);
+  const [port, metricsPort] = await freePorts(2);
+  const metricsUrl = `http://127.0.0.1:${metricsPort}`;
   const cluster = await createCluster(t, { size: 2, attributes: { 0: `client=${port}` } });
-  const node = await cluster.start(0);
+  const node = await cluster.start(0, [`--listen-metrics-urls=${metricsUrl}`]);
   await node.logged('gateway started');
   execFileSync('prlimit', [`--pid=${node.pid}`, `--nofile=${FILES_MAX}`]);
   const client = cluster.client([0]);
@@ -56,6 +57,7 @@ t.test('leaked connections leave descriptors for files and peers', needs('prlimi
   t.ok(readdirSync(`/proc/${node.pid}/fd`).length <= 0.8 * FILES_MAX);
   await t.rejects(cluster.client([0], 500).status(), /limit of 400 open files/);
 
+  t.equal((await fetch(`${metricsUrl}/livez`)).status, 200);
   await cluster.start(1);
   await client.defragment();
   await until(() =>

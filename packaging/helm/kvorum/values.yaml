@@ -136,7 +136,7 @@ priorityClassName: ""
 resources:
   requests:
     cpu: 100m
-    memory: 192Mi
+    memory: 384Mi
 
 # startupTimeoutSeconds is how long a pod may take to join, restore or recover before it restarts.
 startupTimeoutSeconds: 3600

@@ -39,10 +39,17 @@ export class ClientTraffic {
     this.#quota = new ConnectionQuota(max, counts);
   }
 
-  /** Tracks a connection until it closes. @returns an error if it exceeds a connection limit */
-  add(socket: Socket): KvorumError | undefined {
+  /**
+   * Tracks a connection until it closes.
+   *
+   * @param isForMetrics whether it came to a metrics port. A liveness probe there must not fail
+   *   because clients have used up their descriptors
+   * @returns an error if it exceeds a connection limit
+   */
+  add(socket: Socket, isForMetrics = false): KvorumError | undefined {
     const address = socket.remoteAddress ?? 'unknown';
-    const rejection = checkDescriptor(socket, 'client') ?? this.#quota.acquire(address);
+    const rejection =
+      checkDescriptor(socket, isForMetrics ? 'peer' : 'client') ?? this.#quota.acquire(address);
     if (rejection !== undefined) {
       this.refusedCount += 1;
       return rejection;

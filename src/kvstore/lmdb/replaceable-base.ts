@@ -178,15 +178,19 @@ export class ReplaceableBase implements MapBase {
     const old = this.#file;
     // While this is open, the rename does not free the old file's blocks.
     const handle = await open(this.#path, 'r+');
+    let isChanged = false;
     try {
-      await replaceStoreFile(copyPath, this.#path);
+      await replaceStoreFile(copyPath, this.#path, () => {
+        isChanged = true;
+      });
       this.#file = this.#adopt(openLmdbTrees(this.#path));
     } catch (cause) {
+      await handle.close().catch(() => {});
+      if (!isChanged) throw cause;
       const text = messageOf(cause);
       const what = `cannot replace the store ${this.#path} with its defragmented copy: ${text}`;
       const remedy = 'check the disk, then restart; no data was lost';
       this.#failure = new StoreError(`${what}; ${remedy}`, this.#path, { cause });
-      await handle.close();
       throw this.#failure;
     }
     this.#retired.set(old, this.#retire(old, handle));

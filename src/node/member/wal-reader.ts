@@ -1,14 +1,24 @@
 /** Reads the entries that have left memory from the WAL, for the followers that lack them. */
 
 import { type EntriesWanted, type Entry, NO_ENTRIES } from '../../../include/node.ts';
+import { codeOf } from '../../base/errors.ts';
 import * as core from '../raft/raft.ts';
 import type { LogTrim } from './log-trim.ts';
 import type { MemberLoop } from './options.ts';
 
 const REMEDY = 'check the disk; no data is lost, and the follower gets a snapshot instead';
 
+/** Attempts at a read that fails with a system error, and the milliseconds between them. */
+const RETRIES = { attemptsMax: 4, pauseMs: 1_000 } as const;
+
 /** Starts a read that the Raft core wants. */
-export function readForFollower(member: MemberLoop, trim: LogTrim, wanted: EntriesWanted): void {
+export function readForFollower(
+  member: MemberLoop,
+  trim: LogTrim,
+  wanted: EntriesWanted,
+  attempt = 1,
+): void {
+  if (member.isStopped) return;
   const { raft, metrics, options } = member;
   const { to, firstIndex, lastIndex } = wanted;
   const finish = (entries: readonly Entry[]): void => {
@@ -20,6 +30,14 @@ export function readForFollower(member: MemberLoop, trim: LogTrim, wanted: Entri
   if (firstIndex <= trim.walStartIndex) return finish(NO_ENTRIES);
   options.wal.read(firstIndex, (result) => {
     if (member.isStopped) return;
+    // Corrupt or missing entries are lost for good, but a disk's error may pass.
+    const mayPass = ![undefined, 'ENOENT'].includes(codeOf(result) as string | undefined);
+    if (mayPass && attempt < RETRIES.attemptsMax) {
+      options.clock.after(RETRIES.pauseMs, () =>
+        readForFollower(member, trim, wanted, attempt + 1),
+      );
+      return;
+    }
     if (result instanceof Error) {
       options.log.warn('old WAL entries unreadable', { reason: result.message, remedy: REMEDY });
       trim.giveUpWalEntries();

@@ -115,6 +115,7 @@ export class SnapshotExports {
     this.#streamCount += 1;
     try {
       await this.#options.pressure.runLargeTask(async () => {
+        if (sink.isClosed()) return;
         if (!this.#options.isOpen()) throw storeClosed();
         const reader = await this.open(BACKUP_LIMITS);
         await this.#send(reader, sink).finally(() => reader.close());

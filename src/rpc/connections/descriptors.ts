@@ -5,7 +5,7 @@
  * The system gives a new socket the lowest free descriptor (POSIX 2.14), so its number shows how
  * many are in use. The highest numbers are reserved, which needs no count across ports and threads:
  *
- *   0 ........ clients ........ | peers | files, threads and outgoing connections | limit
+ *   0 ........ clients ........ | peers, probes | files, threads and outgoing connections | limit
  */
 
 import type { Duplex } from 'node:stream';

@@ -37,7 +37,7 @@ export const TRIMMED_BYTES_MAX: number = 160 * MIB;
 
 /** Within this many bytes of its threshold, a process is checked every NEAR_CHECK_MS. */
 const NEAR_BYTES = 256 * MIB;
-const NEAR_CHECK_MS = 100;
+const NEAR_CHECK_MS = { changing: 100, idle: 1_000 } as const;
 
 /** The process whose memory is released. */
 export type ReleasedProcess = {
@@ -78,6 +78,7 @@ export function trimAbove(
   target: Pick<ReleasedProcess, 'sizeBytes' | 'trim'>,
 ): void {
   let lowestBytes = 0;
+  let lastBytes = 0;
   const check = (): void => {
     const sizeBytes = target.sizeBytes();
     lowestBytes = Math.min(lowestBytes, sizeBytes);
@@ -85,8 +86,9 @@ export function trimAbove(
       target.trim();
       lowestBytes = target.sizeBytes();
     }
-    const isNear = sizeBytes > thresholdBytes - NEAR_BYTES;
-    clock.after(isNear ? NEAR_CHECK_MS : CHECK_MS, check);
+    const nearMs = NEAR_CHECK_MS[sizeBytes === lastBytes ? 'idle' : 'changing'];
+    lastBytes = sizeBytes;
+    clock.after(sizeBytes > thresholdBytes - NEAR_BYTES ? nearMs : CHECK_MS, check);
   };
   check();
 }

@@ -22,12 +22,7 @@ t.setTimeout(280_000);
 const FAILED = { code: ErrorCode.DefragmentFailed };
 
 /** The calls from the rename to the sync that makes it durable. */
-const SWITCH = [
-  'rename store/defragment/store.lmdb',
-  'rm store/store.lmdb-lock',
-  'open store',
-  'sync store',
-];
+const SWITCH = ['rename store/defragment/store.lmdb', 'rm store/store.lmdb-lock', 'sync store'];
 
 async function openFragmented(t: Test) {
   const directory = temporaryDirectory(t);
@@ -179,6 +174,7 @@ t.test('a disk error before the switch fails only the defragmentation', async (t
     ...['mkdir store/defragment', 'open store/defragment/store.lmdb'],
     ...['open', 'write', 'read'].map((name) => `${name} store/defragment/journal`),
     ...['write', 'datasync'].map((name) => `${name} store/defragment/store.lmdb`),
+    'open store',
   ];
   for (const failing of calls) {
     const stop = interceptFileCalls(directory, (call) => {

@@ -46,6 +46,18 @@ t.test('a follower gets the entries that only the WAL holds', async (t) => {
   t.ok(events.includes('sending a snapshot'), 'an empty member gets a snapshot instead');
 });
 
+t.test('one failed read does not cost the entries', async (t) => {
+  const { member, events, catchUp } = await leaveBehind(t);
+  const { wal } = member.options;
+  wal.read = (_from, done) => {
+    delete wal.read;
+    setImmediate(done, Object.assign(new Error('i/o error'), { code: 'EIO' }));
+  };
+  await catchUp();
+  t.notOk(Object.hasOwn(wal, 'read'), 'a read has failed');
+  t.notOk(events.includes('sending a snapshot'));
+});
+
 t.test('a corrupt WAL is given up, and the follower gets a snapshot', async (t) => {
   const { cluster, member, events, catchUp } = await leaveBehind(t);
   const directory = join(cluster.directoryOf(member.raft.id), 'wal');
