@@ -48,11 +48,22 @@ export function isLeaf({ source, value }: Base): boolean {
   return Array.isArray(value) ? !source.items : !(isRecord(value) && source.fields);
 }
 
-/** Returns true for a leaf that would not be stored as it was if it were written again. */
+/** Returns true for a leaf whose stored value would change if it were written again. */
 export function isAltered({ source, value }: Base): boolean {
   if (source === undefined) return true;
-  if (typeof value === 'number') return source.text !== String(value);
+  if (typeof value === 'number') return decimalOf(source.text) !== decimalOf(String(value));
   return !isSameValue(JSON.parse(source.text), value);
+}
+
+/** Gives all spellings of a number, such as 2.50 and 25e-1, one form. Other text stays as it is. */
+function decimalOf(text: string): string {
+  const match = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text);
+  if (match === null) return text;
+  const [, sign, whole, fraction = '', exponent = '0'] = match;
+  const digits = `${whole}${fraction}`;
+  const [start, end] = [digits.search(/[^0]/), [...digits].findLastIndex((each) => each !== '0')];
+  if (start < 0) return '0';
+  return `${sign}${digits.slice(start, end + 1)}e${Number(exponent) + whole!.length - start}`;
 }
 
 /** Returns true for a stored field that the schema hides. */

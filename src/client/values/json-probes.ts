@@ -6,7 +6,8 @@
  * value, and sees where the marks arrive. Its result is never stored. Marks on the value of a real
  * run would change the outcome of deep comparisons, and structuredClone drops symbols.
  *
- * Resemblance decides only whether to probe and whether to refuse, never what is written.
+ * Resemblance alone never gives a part an origin: a mark must arrive there, in a run that agrees
+ * with the real one.
  */
 
 import {
@@ -42,6 +43,8 @@ export type Survey = {
 /** A marked value for the application's function. */
 export type Probe = {
   readonly given: unknown;
+  /** The marked leaves or field names. */
+  readonly marks: ReadonlyMap<unknown, Base>;
   /**
    * Reads the function's result. The returned function gives the base that a part of `next`, the
    * result of a real run, was copied from: NO_BASE if none, undefined if the two runs disagree.
@@ -83,10 +86,15 @@ export function survey(root: Base, digits: Knowledge['digits']): Survey {
   return { altered, objects, owners };
 }
 
+/** Returns true if a result still has every object that needs care. A copy then replaces none. */
+export function keepsAll(found: Survey, { used }: Merged): boolean {
+  return [...found.objects].every((base) => used.has(base));
+}
+
 /** Returns true if a new object may be a copy of one that needs care. */
-export function mayHaveCopies(found: Survey, { newObjects, used }: Merged): boolean {
-  const isAnyGone = [...found.objects].some((base) => !used.has(base));
-  return newObjects.some(
+export function mayHaveCopies(found: Survey, merged: Merged): boolean {
+  const isAnyGone = !keepsAll(found, merged);
+  return merged.newObjects.some(
     (part) => (isAnyGone && part.place === NO_BASE) || sharedFields(found, part).length > 0,
   );
 }
@@ -138,7 +146,7 @@ export function probeObjects(found: Survey, root: Base, fresh: unknown): Probe {
       return literals.has(keyOf(part.value)) ? NO_BASE : undefined;
     };
   };
-  return { given, read };
+  return { given, marks: bases, read };
 }
 
 /**
@@ -174,13 +182,25 @@ export function probeLeaves({ altered }: Survey, root: Base, fresh: unknown): Pr
     bases.set(marked, base);
     return marked;
   });
-  const read: Probe['read'] = (result) => (part, next) => {
-    const twin = twinOf(part.path, result, next);
-    const origin = bases.get(twin);
-    if (origin === undefined) return typeof twin === typeof part.value ? NO_BASE : undefined;
-    return origin.value === part.value ? origin : undefined;
+  const read: Probe['read'] = (result) => {
+    const unmarked = rewrite(NO_BASE, result, (_base, value) => bases.get(value)?.value ?? value);
+    const agreeing = new Map<unknown, boolean>();
+    return (part, next) => {
+      // Marks can change the order of a sort or the result of a search. The rest of the object that
+      // holds the leaf shows whether the probe has put the same thing there.
+      const path = part.path.slice(0, Math.max(0, part.path.findLastIndex(isName)));
+      const holder = twinOf(path, next, next);
+      if (!agreeing.has(holder))
+        agreeing.set(holder, isSameValue(holder, twinOf(path, unmarked, next)));
+      if (!agreeing.get(holder)) return undefined;
+      return bases.get(twinOf(part.path, result, next)) ?? NO_BASE;
+    };
   };
-  return { given, read };
+  return { given, marks: bases, read };
+}
+
+function isName(step: Path[number]): boolean {
+  return typeof step === 'string';
 }
 
 function nearby(value: number, count: number): number {

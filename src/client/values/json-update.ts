@@ -1,13 +1,18 @@
 /**
  * Runs the function of an `update` on stored JSON, and computes the text to store. The function
  * runs once, unless its result may hold copies (json-probes.ts). Then it also runs for one or two
- * probes, and once more afterwards, so that the last run is always the one that is stored.
+ * probes, and once more afterwards. That last run is stored, so that it agrees with whatever the
+ * function has left in its variables.
+ *
+ * A function with side effects may not repeat its first result. That result is then stored if it
+ * replaces nothing that needs care, and otherwise the update is refused.
  */
 
 import { type Base, NO_BASE, partsOf, traceOrigins } from './json-base.ts';
 import { type Knowledge, type Merged, mergeJson, type NewPart, traitOf } from './json-merge.ts';
 import {
   isTraceable,
+  keepsAll,
   mayHaveCopies,
   mayLoseFields,
   type Probe,
@@ -49,6 +54,9 @@ type Traced = Merged & { readonly untraced: readonly NewPart[] };
 /** Stands for the value of a text that the schema rejects. */
 const INVALID = Symbol('invalid');
 
+const HOW_TO_EDIT =
+  'modify the objects that the function receives in place, or replace the whole value with put';
+
 /** Returns the result of `change`, and the text to store: `stored` if nothing has changed. */
 export async function updateJson<T>(
   stored: string,
@@ -67,31 +75,53 @@ export async function updateJson<T>(
     const isUnchanged = before !== undefined && next === current && keyOf(next) === before;
     return { next, origins, isUnchanged };
   };
+  const probes: Probe[] = [];
   const runProbe = async (mark: typeof probeObjects): Promise<Tracer> => {
-    const { given, read } = mark(update.found, root, await parse(stored));
+    probes.push(mark(update.found, root, await parse(stored)));
+    const { given, read } = probes.at(-1)!;
     // A function that fails on the marks leaves every part untraced.
     return read(await change(given as T).catch(() => undefined));
   };
 
-  let run = await runChange();
-  if (run.isUnchanged) return { value: run.next, text: stored };
-  let merged = trace(update, run, false);
-  if (merged.text === root.source?.text && run.origins.has(run.next)) {
-    return { value: run.next, text: stored };
+  const finish = async (run: Run<T>): Promise<{ value: T; text: string }> => {
+    const text = await textOf(update, run, parse);
+    return { value: run.next, text: text === root.source?.text ? stored : text };
+  };
+  const hasLeaves = ({ lookalikes }: Merged): boolean =>
+    lookalikes.some((part) => isTraceable(update.found, part));
+
+  const first = await runChange();
+  if (first.isUnchanged) return { value: first.next, text: stored };
+  let merged = trace(update, first, false);
+  if (merged.text === root.source?.text && first.origins.has(first.next)) {
+    return { value: first.next, text: stored };
   }
-  if (mayHaveCopies(update.found, merged)) {
+  const hasObjects = mayHaveCopies(update.found, merged);
+  if (!hasObjects && !hasLeaves(merged)) return finish(first);
+
+  // Both are taken now, because further runs may modify objects that the first result shares.
+  const shape = shapeOf(first.next, probes);
+  const isSafe = keepsAll(update.found, merged);
+  const untraced = isSafe ? await finish(first).catch(() => undefined) : undefined;
+  if (hasObjects) {
     update.objects = await runProbe(probeObjects);
-    merged = trace(update, run, false);
+    merged = trace(update, first, false);
   }
-  if (merged.lookalikes.some((part) => isTraceable(update.found, part))) {
-    update.leaves = await runProbe(probeLeaves);
-  }
-  if (update.objects || update.leaves) {
-    update.earlier = new Set(merged.newObjects.map(({ value }) => value));
-    run = await runChange();
-  }
-  const text = await textOf(update, run, parse);
-  return { value: run.next, text: text === root.source?.text ? stored : text };
+  if (hasLeaves(merged)) update.leaves = await runProbe(probeLeaves);
+  update.earlier = new Set(merged.newObjects.map(({ value }) => value));
+  const last = await runChange().catch(() => undefined);
+  if (last !== undefined && shapeOf(last.next, probes) === shape) return finish(last);
+  if (untraced !== undefined) return untraced;
+  throw new Error(
+    'update ran the function again to trace its copies, and got another result: ' +
+      `remove its side effects, ${HOW_TO_EDIT}`,
+  );
+}
+
+/** Returns a text that shows the containers of a value and its marks, but no other leaves. */
+function shapeOf(value: unknown, probes: readonly Probe[]): string {
+  if (isContainer(value)) return `[${Object.values(value).map((part) => shapeOf(part, probes))}]`;
+  return probes.some(({ marks }) => marks.has(value)) ? 'mark' : '.';
 }
 
 /** Merges the result of a run, with the origins that the probes show. */
@@ -163,13 +193,13 @@ function refuseDoubts({ found, digits }: Update, merged: Traced, read: unknown):
       isContainer(part) ? fieldOf(part, String(name)) : undefined;
     return read !== INVALID && !isSameValue(path.reduce(step, read), value);
   };
+  const doubted = keepsAll(found, merged) ? [] : merged.untraced;
   const part =
-    merged.untraced.find((each) => mayLoseFields(found, each)) ?? merged.lookalikes.find(isDamaged);
+    doubted.find((each) => mayLoseFields(found, each)) ?? merged.lookalikes.find(isDamaged);
   if (part === undefined) return;
   throw new Error(
     `update cannot tell whether ${part.path.join('.') || 'the value'} is new or a copy that must ` +
-      'keep hidden fields, digits or the input of a transform: modify the objects that the ' +
-      'function receives in place, or replace the whole value with put',
+      `keep hidden fields, digits or the input of a transform: ${HOW_TO_EDIT}`,
   );
 }
 

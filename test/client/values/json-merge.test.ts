@@ -252,6 +252,31 @@ t.test('a copy that a probe cannot trace is refused', async (t) => {
   await t.rejects(updated('[{"on":true}]', rebuild, negated), /cannot tell whether 0.on is/);
 });
 
+t.test('a function with side effects loses no write, and stores no mark', async (t) => {
+  const pending = [{ id: 'c', n: 1 }];
+  const drain = (old) => [...old, ...pending.splice(0)];
+  t.equal(await updated(`[${A}]`, drain, ROUTES), `[${A},{"id":"c","n":1}]`);
+  const patch = {};
+  const assign = (old) => [Object.assign(patch, old[0], { n: 2 })];
+  await t.rejects(updated(`[${A}]`, assign, ROUTES), /got another result: remove its side effects/);
+});
+
+t.test('the spelling of a number causes no further run and no refusal', async (t) => {
+  let runs = 0;
+  const replace = (old) => ++runs && [...old.filter(({ n }) => n > 0), { n: 0 }];
+  t.equal(
+    await updated('[{"n":0.0},{"n":2.50},{"n":1e2}]', replace),
+    '[{"n":2.50},{"n":1e2},{"n":0}]',
+  );
+  t.equal(runs, 1);
+});
+
+t.test('marks that change the order of a sort never swap the digits of two items', async (t) => {
+  const text = '[{"id":"x","n":1234567890123456789},{"id":"y","n":1234567890123456790}]';
+  const rebuild = (old) => old.toSorted((a, b) => a.n - b.n).map(({ id, n }) => ({ id, n }));
+  await t.rejects(updated(text, rebuild), /cannot tell/);
+});
+
 t.test('an error of the function reaches the caller as it is', async (t) => {
   const error = new RangeError('mine');
   t.equal(await updated('1', () => Promise.reject(error)).catch((thrown) => thrown), error);
