@@ -43,8 +43,7 @@ export const USERS_MAX = 10_000;
 export const ROLES_MAX = 10_000;
 
 /**
- * Maximum roles per user. Merging the permissions of this many full roles takes 0.1 s, once after
- * each change. Ten roles of a hundred permissions take 2 ms. More fail with AuthFull.
+ * Maximum roles per user. Every permission check searches each of them. More fail with AuthFull.
  */
 export const USER_ROLES_MAX = 32;
 

@@ -7,6 +7,7 @@
  *
  * A range is permitted if the grants of all roles together cover it and no denial touches it. Roles
  * are not merged per user, because thousands of users may share a role with a thousand permissions.
+ * The exception is a long chain of touching grants: then each set of roles is merged once.
  * Lookup is by binary search. Keys are latin-1 strings, which sort like their bytes.
  */
 
@@ -47,6 +48,14 @@ export type Access = readonly Rules[];
 /** Caches each role's rules. Entries cannot go stale, because a changed role is a new object. */
 const RULES = new WeakMap<Role, { readonly read: Rules; readonly write: Rules }>();
 
+/** A node of the cache of merged rules. The path to it is a set of roles. */
+type Merged = { readonly next: WeakMap<Rules, Merged>; access?: Access };
+
+const MERGED: Merged = { next: new WeakMap() };
+
+/** A check follows this many touching grants before it uses the merged rules. */
+const HOPS_MAX = 8;
+
 /** Returns the union of what the roles permit, minus what any of them denies. */
 export function mergePermissions(roles: readonly Role[]): KeyPermissions {
   const rules = roles.map(rulesOf);
@@ -60,26 +69,49 @@ export function mergePermissions(roles: readonly Role[]): KeyPermissions {
 /** Returns whether all keys of a span are permitted. */
 export function covers(access: Access, keys: KeySpan): boolean {
   const { from, to } = intervalOf(keys);
-  let end = reachFrom(access, from);
-  while (end !== undefined && end < to) end = reachFrom(access, end);
-  return end !== undefined;
+  const end = permittedUpTo(access, from, to);
+  return end !== undefined && end >= to;
 }
 
 /** Returns the permitted parts of a span, in order. */
 export function partsWithin(access: Access, keys: KeySpan): KeySpan[] {
-  const span = intervalOf(keys);
-  const permitted = merge(access.flatMap((rules) => clip(rules.permitted, span)));
-  const denied = merge(access.flatMap((rules) => clip(rules.denied, span)));
-  return subtract(permitted, denied).map(spanOf);
+  return intervalsWithin(access, intervalOf(keys)).map(spanOf);
 }
 
 /**
- * Returns the end of a permitted interval that contains a key, as a `rangeEnd` (FROM_KEY if
+ * Returns the end of the permitted interval that contains a key, as a `rangeEnd` (FROM_KEY if
  * unbounded). Returns undefined if the key is not permitted.
  */
 export function endOfContainingInterval(access: Access, key: Buffer): Buffer | undefined {
-  const end = reachFrom(access, key.toString('latin1'));
+  const end = permittedUpTo(access, key.toString('latin1'), END);
   return end === undefined ? undefined : Buffer.from(end === END ? ZERO : end, 'latin1');
+}
+
+/** Returns where the permitted keys from `from` on end. It stops looking at `to`. */
+function permittedUpTo(access: Access, from: string, to: string): string | undefined {
+  let end = reachFrom(access, from);
+  for (let hops = 0; end !== undefined && end < to; hops += 1) {
+    const next = reachFrom(hops < HOPS_MAX ? access : merged(access), end);
+    if (next === undefined) break;
+    end = next;
+  }
+  return end;
+}
+
+/** Returns the same access as one set of rules. */
+function merged(access: Access): Access {
+  let node = MERGED;
+  for (const rules of access) {
+    if (!node.next.has(rules)) node.next.set(rules, { next: new WeakMap() });
+    node = node.next.get(rules)!;
+  }
+  node.access ??= [{ permitted: intervalsWithin(access, { from: '', to: END }), denied: [] }];
+  return node.access;
+}
+
+function intervalsWithin(access: Access, span: Interval): Intervals {
+  const permitted = merge(access.flatMap((rules) => clip(rules.permitted, span)));
+  return subtract(permitted, merge(access.flatMap((rules) => clip(rules.denied, span))));
 }
 
 /** Returns how far one grant reaches from a key before any denial, or undefined if none does. */

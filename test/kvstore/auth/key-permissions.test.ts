@@ -79,6 +79,29 @@ t.test('merged intervals permit the same keys as a check of each key', async (t)
   t.ok(coveredCount > 400, `${coveredCount} ranges were permitted`);
 });
 
+t.test('a long chain of touching grants is merged once per set of roles', async (t) => {
+  const keyOf = (slot: number): string => String(slot).padStart(3, '0');
+  const roles = [0, 1].map((half) => {
+    const slots = Array.from({ length: 200 }, (_, slot) => 2 * slot + half);
+    const rules = slots.map((slot) => `read ${keyOf(slot)} ${keyOf(slot + 1)}`);
+    const permissions = [...rules, 'deny read 300'].map(permissionOf);
+    return { name: `r${half}`, permissions, filtersRanges: false };
+  });
+  const { read } = mergePermissions(roles);
+  t.ok(covers(read, permissionOf('read 000 300')));
+  t.notOk(covers(read, permissionOf('read 000 301')));
+  t.equal(String(endOfContainingInterval(read, Buffer.from('301'))), '400');
+  let lookups = 0;
+  const counted = Object.assign([...read], {
+    [Symbol.iterator]: () => {
+      lookups += 1;
+      return read.values();
+    },
+  });
+  t.ok(covers(counted, permissionOf('read 000 300')));
+  t.ok(lookups <= 10, `${lookups} passes over the roles`);
+});
+
 /** The rules, the requested range, and its readable parts. */
 const CASES: readonly (readonly [name: string, rules: string[], asked: string, parts: string[]])[] =
   [
