@@ -51,6 +51,8 @@ const FEATURES = {
   'job-markers': 8,
   /** A watch can be marked as resumed. */
   'resumed-watch': 8,
+  /** A client expects a list of leases to be denied unless it is complete or marked as partial. */
+  'denied-leases': 8,
   /** Under a full quota, deleting a job pays for no other key while a marker of it remains. */
   'orphaned-markers': 9,
   /** A list of leases says whether it left some out. */

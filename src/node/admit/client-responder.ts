@@ -203,6 +203,11 @@ export class ClientResponder implements Responder {
 
   /** Sends a response. Safe to call after the connection has closed. */
   respond(id: number, reply: Reply): void {
+    if (reply.type === FrameType.LeaseList && reply.body.isPartial) {
+      const version = this.connection.hello?.version ?? 0;
+      if (supports(version, 'denied-leases') && !supports(version, 'partial-leases'))
+        return this.reject(id, ErrorCode.PermissionDenied, undefined);
+    }
     this.audit?.responded(id, reply);
     if (this.#peerId !== NO_NODE) this.#sendCommit();
     this.#writeReply(id, reply);

@@ -3,6 +3,7 @@ import {
   CLIENT_STALL_MAX_MS,
   ErrorCode,
   FrameType,
+  LoginMethod,
   type Request,
   WATCHER_STALL_MAX_MS,
 } from '../../../include/rpc.ts';
@@ -13,10 +14,10 @@ import { writeRequest } from '../../../src/rpc/codecs/request.ts';
 import { decodeWatchEvents } from '../../../src/rpc/codecs/watch.ts';
 import { putOf } from '../../kvstore/store-requests.ts';
 import { watchOf } from '../../kvstore/watch/watch-requests.ts';
-import { RawClient } from '../../rpc/raw-client.ts';
+import { CLIENT_HELLO, RawClient } from '../../rpc/raw-client.ts';
 import { startServer } from '../../rpc/test-server.ts';
 import { LoneMember } from '../lone-member.ts';
-import { addUser, enableAuth } from './auth-fixture.ts';
+import { addUser, enableAuth, PASSWORD } from './auth-fixture.ts';
 
 const MIB = 1024 * 1024;
 
@@ -56,6 +57,31 @@ t.test('with auth enabled, a client is the user that its certificate names', asy
   ask(client, 2, put('b', Buffer.from('1')));
   await client.heard(3);
   t.equal(client.lastError?.code, ErrorCode.PermissionDenied);
+});
+
+t.test('a partial list of leases is sent as each release expects it', async (t) => {
+  const lone = await LoneMember.start(t);
+  const root = await enableAuth(t, [lone.endpoint]);
+  await addUser(root, 'ann', 'a');
+  await root.put('b', '', { lease: (await root.grantLease(600)).id });
+  const user = { user: 'ann', password: PASSWORD, origin: '', wantsToken: false };
+  const list = async (version: number) => {
+    const port = Number(lone.endpoint.split(':')[1]);
+    const client = await RawClient.greet(port, { ...CLIENT_HELLO, version });
+    t.teardown(() => client.close());
+    ask(client, 1, { type: FrameType.Login, body: { method: LoginMethod.Password, ...user } });
+    await client.heard(2);
+    ask(client, 2, { type: FrameType.LeaseList });
+    await client.heard(3);
+    const { body } = client.frames[2]!;
+    const read = () => decodeReply(FrameType.LeaseList, body, 0, body.length).body.isPartial;
+    return client.lastError?.code ?? read();
+  };
+  t.strictSame(await Promise.all([7, 8, 9].map(list)), [
+    undefined,
+    ErrorCode.PermissionDenied,
+    true,
+  ]);
 });
 
 t.test('a client cannot send an internal command, even in a session', async (t) => {

@@ -1,6 +1,7 @@
 /** The kvorum side of a migration, using the native client. */
 
 import { type Client, type Operation, PAGE_BYTES } from '../../../../include/client.ts';
+import { ErrorCode, KvorumError } from '../../../../include/errors.ts';
 import type { WatchEvent } from '../../../../include/kvstore.ts';
 import { FIRST_KEY, keyAfter } from '../../../base/key-prefix.ts';
 import { whenAborted } from '../../line/interrupts.ts';
@@ -23,7 +24,11 @@ export function createKvorumSide(client: Client): Side {
       (await client.range(first, { rangeEnd: keyAfter(last), countOnly: true })).count,
     readPage: (start, revision) =>
       client.range(start, { fromKey: true, revision, pageBytes: PAGE_BYTES, uncounted: true }),
-    leases: async () => (await client.leases()).ids,
+    leases: async () => {
+      const { ids, isPartial } = await client.leases();
+      if (isPartial) throw new KvorumError(ErrorCode.PermissionDenied);
+      return ids;
+    },
     findLease: async (id) => {
       const lease = await client.leaseTimeToLive(id, { keys: true });
       if (lease.ttlSeconds < 0) return undefined;
