@@ -52,6 +52,8 @@ export function meetForeignNode(
   const meeting = {
     isAcrossRestore,
     isProvisional,
+    isRestored: host.standing.bornId !== 0n,
+    isAutoRestored: host.isAutoRestored === true,
     isInMembersPlace: isDialled && isIdConfirmed && own.recorded !== NO_INCARNATION,
     isInPeersCluster: hadMemberHere && foreignNodes.claimPlace(theirs.cluster),
     hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,

@@ -33,6 +33,10 @@ export type Meeting = {
   readonly isOutnumbered: boolean;
   /** The two have different cluster ids, so one of them was restored. */
   readonly isAcrossRestore: boolean;
+  /** This member's history began with a restore, or descends from one that did. */
+  readonly isRestored: boolean;
+  /** This member restored a backup by itself. */
+  readonly isAutoRestored: boolean;
   /** This member restored a backup by itself, and no client has written to it since. */
   readonly isProvisional: boolean;
 };
@@ -91,17 +95,23 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
 
 /**
  * Returns whether `own` began again from the initial member list, on a minority of the peer's
- * members. Two majorities need a change of the members, so the history with more changes is the
- * older one. The order is strict, so that the two never stop each other.
+ * members. Two majorities need a change of the members, which the older history has had. The order
+ * is strict, so that the two never stop each other.
  */
-function hasTakenMinority(
-  { evidence: own }: Side,
-  { evidence: peer }: Side,
-  meeting: Meeting,
-): boolean {
-  // A force is the operator's decision against the other members.
-  const isForced = own.ancestors.length > 0 && !meeting.isAcrossRestore;
+function hasTakenMinority(own: Side, peer: Side, meeting: Meeting): boolean {
   // Of two histories, one without writes gives way, and needs no operator for that.
-  if (isForced || own.isBlank || peer.isBlank) return false;
-  return meeting.isInPeersCluster && peer.generation > own.generation;
+  if (own.evidence.isBlank || peer.evidence.isBlank || isChosen(own, peer, meeting)) return false;
+  return meeting.isInPeersCluster && peer.evidence.generation > own.evidence.generation;
+}
+
+/**
+ * Returns whether an operator has put `own` in the peer's place, by a force or a manual restore. It
+ * may have been production for weeks when the old machines return. A restore that repeats the
+ * peer's own is how that cluster is founded, and so is no such decision.
+ */
+function isChosen(own: Side, peer: Side, meeting: Meeting): boolean {
+  const { isRestored, isAutoRestored, isAcrossRestore } = meeting;
+  // A restore records one ancestor, and each force adds one.
+  if (own.evidence.ancestors.length > Number(isRestored)) return true;
+  return isAcrossRestore ? isRestored && !isAutoRestored : descendsFrom(own, peer);
 }

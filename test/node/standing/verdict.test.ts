@@ -27,10 +27,12 @@ const sole = {};
 const several = { hasSeveralVoters: true };
 const inPlace = { isInMembersPlace: true };
 const outnumbered = { ...several, isOutnumbered: true };
-const claimed = { ...several, isInPeersCluster: true };
+const claimed = { ...several, isInPeersCluster: true, isRestored: false };
 const grown = { ...serving, generation: 10 };
 const initial = { ...serving, generation: 6 };
 const restored = { isAcrossRestore: true };
+const automatic = { ...claimed, ...restored, isRestored: true, isAutoRestored: true };
+const seeded = { ancestors: [{ history: 3, index: 5 }] };
 const provisional = { ...restored, isProvisional: true };
 
 // Each side has its evidence, what it knows of the meeting, and the expected verdict.
@@ -87,17 +89,37 @@ const meetings = {
     [grown, claimed, Continue],
     [grown, claimed, Continue],
   ],
-  'a restored minority with writes meets the majority': [
+  'an automatically restored minority with writes meets the majority': [
     [grown, { ...several, ...restored }, Continue],
-    [{ ...forced, ...initial }, { ...claimed, ...restored }, Rival],
+    [{ ...forced, ...initial }, automatic, Rival],
+  ],
+  'the old site returns to a cluster that an operator has restored': [
+    [grown, { ...several, ...restored }, Continue],
+    [{ ...forced, ...initial }, { ...automatic, isAutoRestored: false }, Continue],
+  ],
+  'the old site returns to a cluster that was forced after an automatic restore': [
+    [grown, { ...several, ...restored }, Continue],
+    [{ ...initial, ancestors: [...forced.ancestors, ...seeded.ancestors] }, automatic, Continue],
+  ],
+  'wiped founders of a restored cluster found another': [
+    [{ ...grown, ...seeded }, { ...several, ...restored, isRestored: true }, Continue],
+    [initial, { ...claimed, ...restored }, Rival],
+  ],
+  'wiped founders restore the file from which their cluster was created': [
+    [{ ...grown, ...seeded }, { ...several, isRestored: true }, Continue],
+    [{ ...initial, ...seeded }, { ...claimed, isRestored: true }, Rival],
+  ],
+  'the old site returns to a cluster that was forced with a new member list': [
+    [grown, several, Continue],
+    [{ ...forced, ...initial }, { ...claimed, isRestored: true }, Continue],
   ],
   'a minority with writes meets a majority without any': [
     [{ ...grown, ...blank }, several, Rejoin],
     [initial, claimed, Continue],
   ],
   'a forced cluster is dialled by a copy of its ancestor': [
-    [{ ...grown, ancestors: [{ history: 3, index: 5 }] }, several, Continue],
-    [{ ...initial, ancestors: [{ history: 3, index: 5 }] }, claimed, Continue],
+    [{ ...grown, ...seeded }, several, Continue],
+    [{ ...initial, ...seeded }, claimed, Continue],
   ],
   'neither side has a majority': [
     [{}, outnumbered, Continue],

@@ -50,6 +50,8 @@ export class History {
   beganMs = 0;
   /** Whether it was forced from a copy at another address, and so replaces nothing. */
   isCopy = false;
+  /** Whether its members restored a backup by themselves. */
+  isAutoRestored = false;
   /** Whether a copy has gained a member outside staging, where it passes for a successor. */
   hasTakenOver = false;
   /** Whether it was forced from a directory of 0.2, which cannot say what it was forced from. */
@@ -125,6 +127,21 @@ export function stateAt(state: State, index: LogIndex): State {
 /** Returns whether `later` is `earlier` or follows from it. */
 export function leadsTo(earlier: State, later: State): boolean {
   return stateAt(later, earlier.index) === earlier;
+}
+
+/** Counts the steps of all members up to a state: each joins as a learner, votes, and leaves. */
+export function countMemberSteps(state: State): number {
+  const idsOf = ({ configuration: { voters, outgoing, learners } }: State): number[] => [
+    ...voters,
+    ...outgoing,
+    ...learners,
+  ];
+  const known = new Set<number>();
+  for (let at: State | undefined = state; at !== undefined; at = at.parent) {
+    for (const id of idsOf(at)) known.add(id);
+  }
+  const present = new Set(idsOf(state));
+  return 3 * known.size - present.size - state.configuration.learners.length;
 }
 
 /** Returns whether a client has stored anything in a state. */

@@ -89,11 +89,14 @@ export class Prevailing {
 
 /**
  * Returns whether members that had lost the data of a history began another from the same member
- * list. A force is no such loss, because the operator declares the other members gone.
+ * list, in the way in which they start. With a force or another restore, the operator declares the
+ * other members gone.
  */
 export function hasTakenPlaceIn(later: History, history: History): boolean {
   const isSameList = later.bornId === history.bornId;
-  return later.number > history.number && later.origin !== 'forced' && isSameList;
+  const isRepeated = later.origin === 'restored' && later.clusterId === history.clusterId;
+  const isUnplanned = later.origin === 'founded' || later.isAutoRestored || isRepeated;
+  return later.number > history.number && isUnplanned && isSameList;
 }
 
 function lacks(run: Run, state: State): boolean {

@@ -11,9 +11,8 @@ import { Role } from '../../../include/node.ts';
 import { PEER_SILENCE_MAX_MS, RECONNECT_MAX_MS } from '../../../include/rpc.ts';
 import { majorityOf } from '../../../src/node/raft/quorum.ts';
 import { incarnationRecord } from '../../../src/node/raft/raft.ts';
-import { generationOf } from '../../../src/node/standing/evidence.ts';
 import { must } from '../../../src/sim/world/violation.ts';
-import { type History, hasData, leadsTo, nameOf } from './histories.ts';
+import { countMemberSteps, type History, hasData, leadsTo, nameOf } from './histories.ts';
 import type { Run } from './machine.ts';
 import { Property } from './properties.ts';
 import type { Site } from './site.ts';
@@ -89,10 +88,11 @@ export class Rivals {
 
   /** Returns whether the rules stop one of the two. Otherwise they only refuse each other. */
   #mustYield(leader: Run, other: Run): boolean {
-    const { history, configuration: leaders } = leader.state!;
+    const { history } = leader.state!;
     const { history: own, configuration } = other.state!;
     // Raft alone reveals a fork among the same members. Any other conflict needs evidence.
-    const hasSameMembers = history === own && generationOf(leaders) === generationOf(configuration);
+    const hasSameMembers =
+      history === own && countMemberSteps(leader.state!) === countMemberSteps(other.state!);
     if (!hasSameMembers && !exchangeEvidence(leader, other)) return false;
     if (history === own) return leader.dials(other) || other.dials(leader);
     if (own.descendsFrom(history)) return false;

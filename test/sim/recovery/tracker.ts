@@ -190,6 +190,7 @@ export class Tracker {
     const { world } = this.#site;
     const history = new History(origin, this.histories.length, run.volume.identity!, ancestor);
     history.beganMs = world.nowMs;
+    history.isAutoRestored = origin === 'restored' && run.volume.isAutoRestored;
     this.histories.push(history);
     world.counters.count(`history ${origin}`);
     world.trace.note(run.machine.name, `* begins the history ${history.name}`);

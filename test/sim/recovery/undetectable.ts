@@ -8,9 +8,8 @@ import { NO_NODE, type Term } from '../../../include/node.ts';
 import { RECONNECT_MAX_MS, supports } from '../../../include/rpc.ts';
 import type { Source } from '../../../src/commands/maintenance/diagnose/facts.ts';
 import { incarnationRecord } from '../../../src/node/raft/raft.ts';
-import { generationOf } from '../../../src/node/standing/evidence.ts';
 import type { Period } from './backups.ts';
-import { type History, hasData, leadsTo, type State } from './histories.ts';
+import { countMemberSteps, type History, hasData, leadsTo, type State } from './histories.ts';
 import type { Run } from './machine.ts';
 import { UndetectableCase } from './properties.ts';
 import type { Site } from './site.ts';
@@ -60,17 +59,17 @@ export function isTakenOver({ state }: Run): boolean {
  */
 export function excuseSecondCluster(
   run: Run,
-  { history, configuration }: State,
+  state: State,
   members: readonly Run[],
 ): UndetectableCase | undefined {
+  const { history, configuration } = state;
   const own = run.state;
   if (isOldRelease(run)) return UndetectableCase.OldRelease;
   if (own !== undefined && own.history === history && !history.isForked) return undefined;
   if (!members.every((each) => exchangeEvidence(each, run))) return UndetectableCase.OldRelease;
   if (own === undefined || own.history === history) return undefined;
-  if (generationOf(own.configuration) >= generationOf(configuration)) {
-    return UndetectableCase.Outgrown;
-  }
+  if (countMemberSteps(own) >= countMemberSteps(state)) return UndetectableCase.Outgrown;
+  if (own.history.isAutoRestored && !run.volume.isAutoRestored) return UndetectableCase.Joined;
   const { id } = configuration.roster!.members.find(({ port }) => port === run.machine.port)!;
   return incarnationRecord(configuration, id) ? undefined : UndetectableCase.NeverRan;
 }
