@@ -92,6 +92,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
 /** The longest files of their suites. If one started late, the run would end with idle cores. */
 const LONGEST = [
   'test/{differential/**/*,packaging/install*,sim/mutations,lifecycle/*}.test.ts',
+  'test/upgrade/previous-release.test.ts',
   'test/{released/stored-data,released/surface,sim/quick,commands/run}.test.ts',
 ];
 
