@@ -3,6 +3,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { JOB_GRACE_MS } from '../../src/commands/line/job.ts';
 import { Child } from '../child.ts';
 import { startOneNode } from '../commands/one-node.ts';
 import { PROGRAM } from '../program.ts';
@@ -112,6 +113,23 @@ t.test('Ctrl-C lets the job clean up, and ends its background processes', async 
   job.create('finish');
   t.match(await job.kvorum.ended, { code: 130 });
   t.match([job.read('output'), job.running().length], [/^clean\n$/, 0]);
+});
+
+t.test('SIGTERM reaches the child for which a shell defers its trap', async (t) => {
+  const job = await startJob(t, 'lock g', `trap 'sleep 0.2 && echo clean' TERM; step child`, [
+    'child',
+  ]);
+  t.match(await job.kvorum.stop('SIGTERM'), { code: 143 });
+  t.match([job.read('output'), job.running().length], [/clean/, 0]);
+});
+
+t.test('a Ctrl-C that the command has survived does not end what it starts', async (t) => {
+  const wait = `until [ -e interrupted ]; do sleep 0.05; done; sleep ${JOB_GRACE_MS / 1_000 + 2}`;
+  const script = `trap 'touch interrupted' INT; step started & ${wait}`;
+  const { kvorum, running } = await startJob(t, 'lock h', script, ['started']);
+  process.kill(-kvorum.pid, 'SIGINT');
+  t.match(await kvorum.ended, { code: 0 });
+  t.strictSame(running(), ['started']);
 });
 
 t.test('a second signal kills a job that ignores the first', async (t) => {

@@ -5,7 +5,7 @@
 
 import { join } from 'node:path';
 import t from 'tap';
-import type { CoreClient } from '../../include/client.ts';
+import type { OperatorClient } from '../../include/client.ts';
 import type { RateLimit } from '../../include/kvstore.ts';
 import { createCluster, startCluster } from '../cluster/processes.ts';
 import { freePorts } from '../free-ports.ts';
@@ -22,7 +22,7 @@ const KEYS = Array.from({ length: 200 }, (_, n) => String(n).padStart(3, '0'));
 const cluster = await createCluster(t, { size: 1 });
 const target = join(cluster.directory, 'backups');
 await cluster.start(0, ['--backup-target', target, '--backup-interval=100ms', '--bcrypt-cost=4']);
-const root = (await enableAuth(t, cluster.endpoints)) as CoreClient;
+const root = (await enableAuth(t, cluster.endpoints)) as OperatorClient;
 for (const user of ['ops', 'app']) await addUser(root, user, '\0', '\0');
 await addUser(root, 'nobody');
 await root.grantRole('ops', 'root');
@@ -30,7 +30,7 @@ await root.grantRole('ops', 'root');
 /** The destination of `migrate`, which stands in for etcd. */
 const [etcdPort] = await freePorts(1);
 const etcdCluster = await startCluster(t, { size: 1, attributes: { 0: `client=${etcdPort}` } });
-const etcd = etcdCluster.client() as CoreClient;
+const etcd = etcdCluster.client() as OperatorClient;
 
 function start(user: string, line: string, input = ''): RunningCommand {
   const environment = {

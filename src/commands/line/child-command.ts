@@ -6,8 +6,8 @@ import { onAbort } from '../../base/abort.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { CommandContext } from './context.ts';
-import { type JobStop, whileJobRuns } from './interrupts.ts';
-import { Job } from './job.ts';
+import { EXIT_INTERRUPTED, type JobStop, whileJobRuns } from './interrupts.ts';
+import { JOB_GRACE_MS, Job } from './job.ts';
 
 /** The command to run and its environment. */
 export type ChildOptions = {
@@ -56,7 +56,9 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
   try {
     child = start(options, job);
     child.once('exit', (code) => {
-      if (code === null || stop.interrupted.aborted) end();
+      // An interactive command survives Ctrl-C, so only a recent one explains an exit.
+      const isInterrupted = code === EXIT_INTERRUPTED || stop.sinceInterruptMs() < JOB_GRACE_MS;
+      if (code === null || isInterrupted) end();
     });
     if (stop.requested.aborted || stop.urgent.aborted) end();
     const failure = await waitForExit(child, words[0] ?? '');

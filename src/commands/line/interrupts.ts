@@ -29,8 +29,8 @@ export type JobStop = {
   readonly requested: AbortSignal;
   /** The job must end, and is killed if it takes too long. */
   readonly urgent: AbortSignal;
-  /** The job has received Ctrl-C. If its command exits, the other processes must end too. */
-  readonly interrupted: AbortSignal;
+  /** Returns the milliseconds since the job last received Ctrl-C; Infinity if it never has. */
+  readonly sinceInterruptMs: () => number;
 };
 
 /** Signals within this many milliseconds count as one: `timeout` and a hangup each send two. */
@@ -114,8 +114,8 @@ export async function whileJobRuns<T>(
 ): Promise<T> {
   const requested = new AbortController();
   const urgent = new AbortController();
-  const interrupted = new AbortController();
   const survived = interrupts === undefined ? handled : [];
+  let interruptMs = Number.NEGATIVE_INFINITY;
   let firstMs: number | undefined;
   let fatal: keyof typeof ENDING_SIGNALS | undefined;
   const request = (): void => {
@@ -125,7 +125,7 @@ export async function whileJobRuns<T>(
   };
   const onSignal = (name: keyof typeof ENDING_SIGNALS): void => {
     if (!survived.includes(name)) fatal ??= name;
-    if (name === 'SIGINT') interrupted.abort();
+    if (name === 'SIGINT') interruptMs = performance.now();
     else if (name === 'SIGTERM' || !survived.includes(name)) request();
   };
   // The terminal sends Ctrl-C to the job too, so an unhandled one may end this process at once.
@@ -137,7 +137,7 @@ export async function whileJobRuns<T>(
   const stop = {
     requested: requested.signal,
     urgent: urgent.signal,
-    interrupted: interrupted.signal,
+    sinceInterruptMs: () => performance.now() - interruptMs,
   };
   return run(stop).finally(() => {
     stopListening?.();
