@@ -6,8 +6,6 @@
  */
 
 import { type Configuration, ConflictKind } from '../../../../include/node.ts';
-import { isAt } from '../../../node/peers/roster.ts';
-import { isMajorityIn } from '../../../node/raft/quorum.ts';
 import {
   compareDescent,
   Descent,
@@ -16,7 +14,7 @@ import {
   sortByDescent,
 } from '../../../node/standing/descent.ts';
 import { generationOf } from '../../../node/standing/evidence.ts';
-import { isLive, isServing, ownRecord, type Source } from './facts.ts';
+import { isLive, isServing, type Source } from './facts.ts';
 
 /** The sources that hold one sequence of entries. */
 export type History = {
@@ -89,19 +87,12 @@ export function compareSources(of: History, a: Source, otherOf: History, b: Sour
 /** Returns whether an ancestor has gone on beside a history that was forced or restored from it. */
 function hasGoneOn(own: History, { history, index }: Fork<string>, other: History): boolean {
   if (history !== other.id) return false;
-  if (own.clusterId !== other.clusterId) return hasLostMinorityTo(other, own);
+  if (own.clusterId !== other.clusterId) {
+    // Only a restore on a minority stops for its ancestor (standing/verdict.ts).
+    return own.sources.some(({ conflict }) => conflict?.history === history);
+  }
   const id = own.configuration?.roster?.members[0]?.id;
   return other.sources.some((each) => each.nodeId === id && each.commitIndex > (index ?? Infinity));
-}
-
-/** Returns whether a restore runs in place of some members of a history that has its majority. */
-function hasLostMinorityTo({ configuration, sources }: History, restored: History): boolean {
-  if (configuration?.roster === undefined) return false;
-  const places = restored.sources.filter(isLive).flatMap((each) => ownRecord(each) ?? []);
-  const isInPlace = configuration.roster.members.some((one) => places.some((at) => isAt(one, at)));
-  const isKept = (id: number): boolean =>
-    sources.some((each) => isLive(each) && each.nodeId === id);
-  return isInPlace && (sources.some(isServing) || isMajorityIn(configuration, isKept));
 }
 
 /**

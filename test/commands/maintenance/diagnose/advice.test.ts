@@ -229,21 +229,20 @@ t.test('a forced copy does not come before the cluster that went on without it',
   t.equal(keptFirst(0, 1), 'B', 'unless it is that member itself');
 });
 
-t.test('a restored minority does not come before the majority that it belonged to', async (t) => {
+t.test('a restored minority does not come before the majority that stopped it', async (t) => {
   const ancestors = [{ history: FIRST, index: 9 }];
   const restored = { history: SECOND, clusterId: '00000000000000c2', ancestors };
-  const pair = [0, 1].map((id) => directory(id, 30, restored));
   const configuration = configurationOf([0, 1, 2, 3, 4], 5);
-  const keptFirst = (...old: Source[]): string | undefined => {
+  const old = [2, 3, 4].map((id) => member(id, 12, 2, { configuration }));
+  const keptFirst = (conflict: Source['conflict']): string | undefined => {
+    const pair = [0, 1].map((id) => directory(id, 30, { ...restored, conflict }));
     const facts = { sources: [...pair, ...old], unreadable: [], caller: CALLER };
     const { histories, advice } = diagnose(facts);
     const { keeps } = advice.options.find((option) => option.keeps)!;
     return histories.find(({ name }) => name === keeps)?.id;
   };
-  const stopped = [2, 3, 4].map((id) => directory(id, 12, { configuration }));
-  t.equal(keptFirst(...stopped), FIRST);
-  t.equal(keptFirst(member(3, 12, 2, { configuration })), FIRST, 'one member shows that it serves');
-  t.equal(keptFirst(...stopped.slice(1)), SECOND, 'unless the old history has lost its majority');
+  t.equal(keptFirst({ kind: ConflictKind.Rival, peer: 3, history: FIRST }), FIRST);
+  t.equal(keptFirst(undefined), SECOND, 'a manual restore does not stop, and remains the latest');
 });
 
 t.test('unseen members are started only beside a running one with the data', async (t) => {
