@@ -145,15 +145,11 @@ async function runLine(line: readonly string[], context: CommandContext): Promis
  */
 function withFormat(
   context: CommandContext,
-  { json, words }: NamedCommand,
+  { json }: NamedCommand,
   argv: Readonly<Record<string, unknown>>,
 ): CommandContext {
   if (json === undefined || argv['write-out'] !== 'json' || context.isEtcdctl) return context;
-  if (json === 'messages') return { ...context, terminal: withJsonMessages(context.terminal) };
-  throw new CommandError(
-    ExitCode.BadFeature,
-    `${words.join(' ')} has no JSON output: omit -w json`,
-  );
+  return { ...context, terminal: withJsonMessages(context.terminal) };
 }
 
 /** Returns the subcommand or else the command that a line names, if any. */

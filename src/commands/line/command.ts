@@ -40,10 +40,10 @@ export type Description<F extends Flags = Flags> = {
   /** The completions of the first argument. */
   readonly argumentChoices?: readonly string[];
   /**
-   * What `-w json` does in a command that has no JSON form of its own: it prints each line as a
-   * `message`, or is rejected. Default: the parent's.
+   * Set if `-w json` prints each line as a `message`, in a command that has no JSON form of its
+   * own. Default: the parent's.
    */
-  readonly json?: 'messages' | 'rejected' | undefined;
+  readonly json?: 'messages' | undefined;
   /** True if the command cannot run inside `kvorum shell`. */
   readonly isStandalone?: boolean;
 };

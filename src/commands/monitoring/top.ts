@@ -43,7 +43,6 @@ export const command: Command = defineCommand({
       coerce: durationFlag('interval'),
     },
   },
-  json: 'rejected',
   examples: ['kvorum top --interval 2s'],
   run: async (argv, context) => {
     rejectPositionals(argv);

@@ -29,7 +29,6 @@ export const command: Command = defineCommand({
   usage: '',
   details: DETAILS,
   flags: DEV_FLAGS,
-  json: 'rejected',
   examples: ['kvorum dev', 'kvorum dev --tls'],
   isStandalone: true,
   run: async (argv, context) => {

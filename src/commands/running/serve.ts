@@ -32,7 +32,6 @@ export const command: Command = defineCommand({
   usage: ['', '--id N', '--join host:port --listen host:port', '--config FILE'],
   details: DETAILS,
   flags: SERVE_FLAGS,
-  json: 'rejected',
   examples: ['kvorum serve --data-dir data', 'kvorum serve --id 0 --conf nodes.conf'],
   isStandalone: true,
   run: async (argv, context) => {

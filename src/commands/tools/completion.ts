@@ -84,7 +84,6 @@ export function completionScript(args: readonly string[], program = 'kvorum'): s
 export const command: Command = defineCommand({
   summary: 'print a shell completion script',
   usage: `${SHELLS.join('|')}`,
-  json: 'rejected',
   examples: ['source <(kvorum completion bash)', 'kvorum completion fish | source'],
   isStandalone: true,
   argumentChoices: SHELLS,

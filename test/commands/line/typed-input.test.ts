@@ -2,7 +2,6 @@
 
 import { join } from 'node:path';
 import t from 'tap';
-import { loadTable } from '../../../src/commands/table/commands.ts';
 import { startOneNode } from '../one-node.ts';
 
 const node = await startOneNode(t);
@@ -99,8 +98,12 @@ t.test('with -w json, every line is JSON or the flag is rejected', async (t) => 
     (await node.run(`etcdctl compaction 3 -w json --endpoints ${node.endpoint}`)).out,
     'compacted revision 3\n',
   );
-  for (const [name, command] of await loadTable()) {
-    if (!('json' in command) || command.json !== 'rejected') continue;
-    t.match(await node.run(`${name} -w json`), { exitCode: 4, err: /has no JSON output/ }, name);
+  // An alias may add the flag to every command.
+  for (const line of ['completion bash', 'serve --conf missing.conf', 'dev --conf missing.conf']) {
+    t.strictSame(await node.run(`${line} -w json`), await node.run(line), line);
   }
+  const top = node.start('top -w json');
+  await top.printed(node.endpoint);
+  top.interrupt();
+  t.equal((await top.ended).err, '');
 });
