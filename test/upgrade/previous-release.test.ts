@@ -19,6 +19,7 @@ const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
     /^app: (lease list -w (simple|json|fields)|leases\(\))$/,
     "another user's lease denied the whole list",
   ],
+  [/: (top|serve|dev|completion) .*-w json$/, '0.4 accepted the flag'],
 ];
 
 /** What has no case that succeeds, so that only its errors are compared. */
