@@ -36,6 +36,7 @@ export const UndetectableCase = {
   Outgrown: 'undetectable: a second cluster has changed its members as often as the first',
   NeverRan: 'undetectable: a member of a second cluster has never run in the first',
   Joined: 'undetectable: a member has joined a second cluster that others restored automatically',
+  HiddenFork: 'undetectable: stopped members differ in entries of the same index and term',
   Unordered: 'undetectable: a source does not name the history or branch that it continues',
 } as const;
 /** One of the values of UndetectableCase. */

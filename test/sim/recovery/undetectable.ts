@@ -9,7 +9,14 @@ import { RECONNECT_MAX_MS, supports } from '../../../include/rpc.ts';
 import type { Source } from '../../../src/commands/maintenance/diagnose/facts.ts';
 import { incarnationRecord } from '../../../src/node/raft/raft.ts';
 import type { Period } from './backups.ts';
-import { countMemberSteps, type History, hasData, leadsTo, type State } from './histories.ts';
+import {
+  countMemberSteps,
+  type History,
+  hasData,
+  leadsTo,
+  type State,
+  stateAt,
+} from './histories.ts';
 import type { Run } from './machine.ts';
 import { UndetectableCase } from './properties.ts';
 import type { Site } from './site.ts';
@@ -81,6 +88,12 @@ export function isUnordered(
   other: History | undefined,
 ): boolean {
   return own === other ? own?.isForked === true : source.kind === 'snapshot';
+}
+
+/** Returns whether two states are on different branches, although their terms agree. */
+export function isHiddenFork(one: State | undefined, other: State | undefined): boolean {
+  if (one === undefined || one.history !== other?.history || one.index > other.index) return false;
+  return !leadsTo(one, other) && stateAt(other, one.index).term === one.term;
 }
 
 /** Returns whether an old cluster opened its timeline again after a later one's last write. */

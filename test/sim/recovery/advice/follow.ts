@@ -18,7 +18,8 @@ import { heldKeysOf } from '../copies.ts';
 import { nameOf } from '../histories.ts';
 import type { Machine, Run } from '../machine.ts';
 import { report, waitFor } from '../operator.ts';
-import { Property } from '../properties.ts';
+import { Property, UndetectableCase } from '../properties.ts';
+import { isHiddenFork } from '../undetectable.ts';
 import { strike } from './disaster.ts';
 import { checkLeastLoss, checkStatedLoss } from './losses.ts';
 import { type Evidence, gatherEvidence, type Holding } from './sources.ts';
@@ -75,6 +76,10 @@ export async function followAdvice(
     checkWithoutOption(evidence, diagnosis);
     return 0;
   }
+  if (resumesHiddenFork(evidence, diagnosis, option)) {
+    site.world.counters.count(UndetectableCase.HiddenFork);
+    return options.length;
+  }
   report(site, `option followed: ${option.action}`);
   const steps = new Steps(stage, workstation, evidence.facts.caller);
   await follow({ ...evidence, stage, checker, diagnosis, option, steps }, slot === 0);
@@ -85,6 +90,19 @@ export async function followAdvice(
     await site.world.pause(undefined, RETURN_MS, EventKind.Fault);
   }
   return options.length;
+}
+
+/** Returns whether an option starts members whose logs differ in a way that no source shows. */
+function resumesHiddenFork(
+  { holdings }: Evidence,
+  { histories }: Diagnosis,
+  option: Option,
+): boolean {
+  const { sources = [] } = histories.find(({ name }) => name === option.keeps) ?? {};
+  const states = holdings
+    .filter(({ source }) => source.kind === 'directory' && sources.includes(source))
+    .map(({ volume }) => volume?.provenance.state);
+  return option.action === 'start' && states.some((a) => states.some((b) => isHiddenFork(a, b)));
 }
 
 /** Returns whether a machine has founded a cluster from a member list that no other has. */
