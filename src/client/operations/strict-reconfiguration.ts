@@ -37,10 +37,14 @@ export function checkReconfiguration(
     if (members.some((each) => each.address === address && each.port === port)) return undefined;
     const keepsQuorum = isLearner || started > (voters.length + 1) / 2;
     if (!keepsQuorum) return ErrorCode.NotEnoughStarted;
-    return voters.every(isConnected) ? undefined : ErrorCode.UnhealthyCluster;
+    // As in etcd 3.5.30, even a new learner counts here. etcd 3.4 requires every voter instead.
+    const isHealthy = voters.filter(isConnected).length > (voters.length + 1) / 2;
+    return isHealthy ? undefined : ErrorCode.UnhealthyCluster;
   }
   if ('promote' in change) {
-    if (voters.some(({ id }) => id === change.promote)) return ErrorCode.MemberNotLearner;
+    // etcd looks at a member's progress before its role.
+    const voter = voters.find(({ id }) => id === change.promote);
+    if (voter) return voter.isLearner ? ErrorCode.LearnerNotReady : ErrorCode.MemberNotLearner;
     return started + 1 > (voters.length + 1) / 2 ? undefined : ErrorCode.NotEnoughStarted;
   }
   const removed = 'remove' in change && voters.find(({ id }) => id === change.remove);

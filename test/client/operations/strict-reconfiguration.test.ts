@@ -11,7 +11,7 @@ import { envelope, GrpcClient } from '../../conformance/grpc-client.ts';
 import { startInProcess } from '../../gateway/in-process.ts';
 import { v2At } from '../../gateway/v2/ask.ts';
 
-const { NotEnoughStarted, UnhealthyCluster, MemberNotLearner } = ErrorCode;
+const { NotEnoughStarted, UnhealthyCluster, MemberNotLearner, LearnerNotReady } = ErrorCode;
 const VOTER = { add: { address: 'new', port: 1 } };
 const LEARNER = { add: { ...VOTER.add, isLearner: true } };
 
@@ -39,8 +39,10 @@ t.test('a future voter counts as a voter', async (t) => {
   const cases: readonly [string, MemberChange, ErrorCode | undefined][] = [
     ['VVv', VOTER, undefined],
     ['VVVF', VOTER, undefined],
-    ['VVVf', VOTER, UnhealthyCluster],
-    ['VVVf', LEARNER, UnhealthyCluster],
+    ['VVVf', VOTER, undefined],
+    ['VVVf', LEARNER, undefined],
+    ['VVvf', VOTER, UnhealthyCluster],
+    ['VVVff', LEARNER, UnhealthyCluster],
     ['VVf', VOTER, NotEnoughStarted],
     ['VVf', { add: { address: 'host-2', port: 1 } }, undefined],
     ['VVVf', { remove: 1 }, undefined],
@@ -49,7 +51,8 @@ t.test('a future voter counts as a voter', async (t) => {
     ['VVvf', { remove: 1 }, UnhealthyCluster],
     ['VVvf', { remove: 2 }, undefined],
     ['Vffl', { remove: 3 }, undefined],
-    ['VVVF', { promote: 3 }, MemberNotLearner],
+    ['VVVf', { promote: 1 }, MemberNotLearner],
+    ['VVVf', { promote: 3 }, LearnerNotReady],
     ['VVfL', { promote: 3 }, undefined],
     ['VffL', { promote: 3 }, NotEnoughStarted],
   ];
