@@ -2,6 +2,7 @@
 
 import type { Log } from '../../../include/log.ts';
 import { NO_NODE, type RaftEvent, Role } from '../../../include/node.ts';
+import { WAITS } from '../standing/waits.ts';
 
 /** The name of each role in logs and in `kvorum status`. */
 export const ROLE_NAMES: Readonly<Record<Role, string>> = {
@@ -31,9 +32,7 @@ export function logRaftEvent(log: Log, event: RaftEvent): void {
     }
     case 'term-refused': {
       const { from, term } = event;
-      const remedy =
-        `the term is too far ahead to result from elections; if node ${from} is healthy, ` +
-        'remove this member and add it again';
+      const remedy = `${WAITS.term.reason}; ${WAITS.term.remedy}`;
       return log.error('term refused', { from, term, remedy });
     }
     case 'transfer-aborted':

@@ -38,6 +38,10 @@ export const WAITS = {
     reason: 'no leader: it reaches no majority of the voters',
     remedy: 'start the other members, and check the network',
   },
+  term: {
+    reason: "a peer's term is too far ahead to result from elections",
+    remedy: 'if that peer is healthy, remove this member and add it again',
+  },
   entries: {
     reason: 'no leader: a peer has committed entries that this member lacks, so it cannot lead',
     remedy: 'start the members that have the latest data',
@@ -90,6 +94,7 @@ function waitOf(facts: WaitFacts): Wait | undefined {
     ...transport.peers().flatMap(({ id, isOnline }) => (isOnline ? id : [])),
   ];
   if (!isMajorityIn(raft.configuration, (id) => online.includes(id))) return wait('quorum');
+  if (raft.hasReportedTerm) return wait('term');
   if (isBelowFloor(raft)) return wait('entries');
   return raft.isAbstaining ? wait('disk') : undefined;
 }

@@ -2,7 +2,10 @@
 
 import { rmSync } from 'node:fs';
 import t from 'tap';
-import { WAITS } from '../../../../src/node/standing/waits.ts';
+import { MessageType, TERM_USABLE_MAX } from '../../../../include/node.ts';
+import { createMessage } from '../../../../src/node/raft/message.ts';
+import { step } from '../../../../src/node/raft/raft.ts';
+import { createWaits, WAITS } from '../../../../src/node/standing/waits.ts';
 import { GrowingCluster } from '../../../node/growing-cluster.ts';
 import { until } from '../../../wait.ts';
 import { runCommand } from '../../fake-terminal.ts';
@@ -26,6 +29,19 @@ t.test('both commands show the reason that the member has', async (t) => {
   t.equal((await runCommand(['status', ...endpoints])).err, '');
   for (const id of [1, 2]) await cluster.stopNode(id);
   await check('quorum', WAITS.quorum);
+
+  const { raft, cluster: parts, options } = cluster.nodes.get(0)!.member;
+  const peers = options.transport.peers();
+  const connected = createWaits({
+    raft,
+    standing: parts.standing,
+    foundingObstacle: undefined,
+    fitness: { isBarred: () => false },
+    transport: { peers: () => peers.map((peer) => ({ ...peer, isOnline: true })) },
+  });
+  t.equal(connected.current(), undefined);
+  step(raft, { ...createMessage(raft, MessageType.Heartbeat, 0), from: 1, term: TERM_USABLE_MAX });
+  t.same(connected.current(), { kind: 'term', ...WAITS.term });
 
   await cluster.stopNode(0);
   rmSync(cluster.directoryOf(0), { recursive: true });
