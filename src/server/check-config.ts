@@ -43,6 +43,12 @@ export async function checkConfig(config: ServerConfig): Promise<CheckedConfig> 
     const { checkBackupConfig } = await import('./backup/first-start.ts');
     warnings.push(...(await checkBackupConfig(config.backup)));
   }
+  if (config.backup?.restoresAtFirstStart && config.bootstrap.kind === 'join') {
+    warnings.push(
+      '--backup-auto-restore has no effect on a member that joins a cluster: if all members lose ' +
+        'their data, run kvorum backup restore',
+    );
+  }
   checkDataDir(config);
   await checkLogFiles(config);
   checkTls(config);

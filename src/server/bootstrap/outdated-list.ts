@@ -8,6 +8,8 @@ import type { MetricFamily } from '../../../include/metrics.ts';
 import {
   type Configuration,
   type Explanation,
+  type MemberRecord,
+  type NodeConfig,
   OUTDATED_LIST_METRIC,
 } from '../../../include/node.ts';
 import type { Bootstrap } from '../../../include/server.ts';
@@ -20,25 +22,39 @@ const REMEDIES = {
   new: 'set --initial-cluster-state=existing, and list all members in --initial-cluster',
 } as const;
 
+/** What either remedy costs. */
+const TRADE_OFF = 'It then only joins, so --backup-auto-restore no longer restores it';
+
 /** Returns the risk that a member's bootstrap list poses to this membership, if any. */
 export function checkBootstrapList(
   bootstrap: Bootstrap,
   { voters, roster }: Configuration,
 ): Explanation | undefined {
   if (bootstrap.kind !== 'listed' && bootstrap.kind !== 'new') return undefined;
-  const listed = bootstrap.cluster.nodes.filter(({ role }) => role === 'voter');
+  const current = roster?.members.filter(({ id }) => voters.includes(id)) ?? [];
+  const reason = describeOutgrown(bootstrap.cluster.nodes, current);
+  if (reason === undefined) return undefined;
+  return { reason, remedy: `${REMEDIES[bootstrap.kind]}. ${TRADE_OFF}` };
+}
+
+/** Describes how a minority of the voters could found a cluster from a list, if it could. */
+export function describeOutgrown(
+  nodes: readonly NodeConfig[],
+  voters: readonly MemberRecord[],
+): string | undefined {
+  const listed = nodes.filter(({ role }) => role === 'voter');
   const remaining = listed.filter((node) =>
-    roster?.members.some((member) => member.id === node.id || isAt(member, node)),
+    voters.some((voter) => voter.id === node.id || isAt(voter, node)),
   );
   const needed = Math.floor(listed.length / 2) + 1;
   const tolerated = Math.floor((voters.length - 1) / 2);
   if (needed > Math.min(tolerated, remaining.length)) return undefined;
   const founders =
     listed.length === 1 ? 'with an empty disk it' : `${needed} of them with empty disks`;
-  const reason =
-    `its bootstrap list has ${listed.length} of the cluster's ${voters.length} voters, so ` +
-    `${founders} would found a second cluster`;
-  return { reason, remedy: REMEDIES[bootstrap.kind] };
+  return (
+    `its bootstrap list has ${remaining.length} of the cluster's ${voters.length} voters, so ` +
+    `${founders} would found a second cluster`
+  );
 }
 
 /** Returns the metric by which `kvorum status` learns of that risk. */

@@ -119,6 +119,8 @@ t.test('the check prints warnings on stderr and succeeds', async (t) => {
   });
   const named = `${etcd()} --initial-cluster default=http://localhost:${peer} --check-config`;
   t.match(await runCommand(argsOf(named)), { ...VALID, err: /localhost was not resolved/ });
+  const joined = `${JOIN} --backup-target @backups --backup-auto-restore --check-config`;
+  t.match(await runCommand(argsOf(joined)), { ...VALID, err: /auto-restore has no effect/ });
 });
 
 t.test('settings that pass the check start a server, and pass again beside it', async (t) => {

@@ -2,11 +2,12 @@
 
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import type { MemberRecord } from '../../../../include/node.ts';
+import type { ClusterConfig, MemberRecord } from '../../../../include/node.ts';
 import { formatPoint } from '../../../backup/restore/point.ts';
 import { parseMemberUrl, shownUrls } from '../../../base/member-urls.ts';
 import { parseNodesConf } from '../../../node/peers/nodes-conf.ts';
 import { CONFLICT_NAME } from '../../../node/start/standing-files.ts';
+import { describeOutgrown } from '../../../server/bootstrap/outdated-list.ts';
 import { MEMBER_FILES } from '../../../server/bootstrap/replica-state.ts';
 import { type Caller, clusterText, endpointOf, type Home, type Source } from './facts.ts';
 import { isLearner } from './seats.ts';
@@ -101,13 +102,14 @@ function serveFlags(
   const { id, name, address, port, clientPort } = record;
   const endpoint = endpointOf(record);
   const isListed = conf?.nodes.some((node) => node.id === id && endpointOf(node) === endpoint);
-  if (isListed && ids.includes(clusterText(conf!.clusterId))) {
-    return ['--id', String(id), '--conf', conf!.path];
-  }
+  const voters = members.filter((each) => !isLearner({ record: each }));
+  // From an outgrown list, a minority with empty disks would found a second cluster.
+  const fits = ({ clusterId, nodes }: ClusterConfig): boolean =>
+    ids.includes(clusterText(clusterId)) && describeOutgrown(nodes, voters) === undefined;
+  if (isListed && fits(conf!)) return ['--id', String(id), '--conf', conf!.path];
   const own = ['--listen', endpoint, ...(clientPort ? ['--client-port', String(clientPort)] : [])];
   const mayBeSingle = !isEmpty && conf === undefined && id === 0 && clientPort !== undefined;
-  const single = mayBeSingle ? parseNodesConf('', `0 ${address} ${port}`).clusterId : undefined;
-  if (single !== undefined && ids.includes(clusterText(single))) return own;
+  if (mayBeSingle && fits(parseNodesConf('', `0 ${address} ${port}`))) return own;
   const peers = members.map(endpointOf).filter((each) => each !== endpoint);
   const role = isEmpty && isLearner({ record }) ? ['--learner'] : [];
   const joined = ['--join', peers.join() || endpoint, ...role];

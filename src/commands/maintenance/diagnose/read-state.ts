@@ -91,7 +91,8 @@ export function stateOf(
 ): StoredState {
   const applied = store.value?.applied() ?? NOTHING_APPLIED;
   const log = readLog(nodeDir, owner, applied, disk);
-  // A directory with data needs no member list. The checks precede the replay, as in a start.
+  // Only a returned copy's check reads the list, and kvorum etcd passes none either once the
+  // directory has an identity (findIdentity). The checks precede the replay, as in a start.
   const start = { id: owner.nodeId, dataDir: nodeDir, cluster: { nodes: [] } };
   let startFault = '';
   try {
