@@ -12,12 +12,12 @@
  */
 
 import { spawn } from 'node:child_process';
-import type { Socket } from 'node:net';
 import type { Log } from '../../include/log.ts';
 import type { Clock } from '../base/clock.ts';
 
 /** The shell ignores signals, so that it survives to report that the node is stopping. */
 const NOTIFY_SCRIPT = `
+  exec 2>&3 3>&-
   trap '' TERM INT HUP
   while read -r state; do systemd-notify "$state"; done
 `;
@@ -90,16 +90,16 @@ async function openSocketSender(path: string, failed: (cause: Error) => void): P
 function openShellSender(environment: Environment, failed: (cause: Error) => void): Send {
   const shell = spawn('/bin/sh', ['-c', NOTIFY_SCRIPT], {
     env: environment,
-    // Inheriting stderr would make it blocking, and with it the log if that shares its pipe.
-    stdio: ['pipe', 'ignore', 'pipe'],
+    // Stderr is passed as descriptor 3. Node.js makes a child's first three descriptors blocking,
+    // and with them the log if that shares their pipe.
+    stdio: ['pipe', 'ignore', 'ignore', 2],
   });
-  shell.stderr.on('data', (text) => failed(new Error(String(text).trim())));
-  (shell.stderr as Socket).unref();
+  const input = shell.stdin!;
   shell.on('error', failed);
-  shell.stdin.on('error', failed);
+  input.on('error', failed);
   shell.unref();
   return (state) => {
-    if (shell.stdin.writable) shell.stdin.write(`${state}\n`);
+    if (input.writable) input.write(`${state}\n`);
   };
 }
 
