@@ -227,8 +227,8 @@ class LmdbBase implements LmdbFileBase {
     checkMapGrowth(this.#path, this.#mapBytes, endBytes);
     await this.#retryOnFullDisk(async () => {
       checkSameFile(this.#path, this.#identity);
-      this.#writer ??= await new LmdbWriter(this.#path).started();
       await reserve(this.#path, endBytes);
+      this.#writer ??= await new LmdbWriter(this.#path).started();
     });
     const revisionsBytes = this.#revisionsBytes;
     const otherBytes = dbSizeInUseBytes - revisionsBytes;
