@@ -132,7 +132,8 @@ t.test("etcd's API shows a new voter as a voter while it awaits promotion", asyn
   const directory = temporaryDirectory(t);
   const places = await choosePlaces(['a', 'b', 'c']);
   const [first, second, third] = places as [Places, Places, Places];
-  await start(t, directory, first, []);
+  // As etcd does, a strict member would reject further additions until the second has started.
+  await start(t, directory, first, ['--strict-reconfig-check=false']);
   const add = async ({ peer }: Places, isLearner: boolean) => {
     const body = { peerURLs: [urlOf(peer)], isLearner };
     const { member } = await ask(first.client, 'cluster/member/add', body);
