@@ -34,6 +34,7 @@ const OBSERVER: RunObserver = {
   onUp: ignore,
   onSettled: ignore,
   onSetAside: ignore,
+  onStarting: async () => {},
   onStamped: ignore,
   onEnding: ignore,
   onExit: (_run, cause) => {
