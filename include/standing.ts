@@ -1,6 +1,7 @@
 /**
- * A member's standing: the evidence that it exchanges with its peers, and the conflicts that stop
- * it. The rules are in docs/internals/recovery.md. Exported by include/node.ts.
+ * A member's standing is whether its data can be trusted enough to serve: it serves, is behind, or
+ * has stopped for a conflict. This file has the evidence that members exchange to decide that, and
+ * the conflicts. The rules are in docs/internals/recovery.md. Exported by include/node.ts.
  *
  * A history is identified by Incarnations.cluster, together with the cluster id.
  */
@@ -89,6 +90,10 @@ export type Evidence = {
 export type ClusterIds = {
   /** Differs from the id in the sender's HELLO if it has dialled under `bornId`. */
   readonly clusterId: bigint;
-  /** For a restored cluster, the id that its member list implies; otherwise 0. */
+  /**
+   * The born id: the cluster id that a member with an empty directory computes from the member
+   * list. A restored cluster has another id, and keeps this one so that it can still reach its
+   * wiped members. 0 in a cluster whose id comes from its list.
+   */
   readonly bornId: bigint;
 };

@@ -1,10 +1,15 @@
 /**
- * The leader's part in incarnations: it gives the cluster its identity, records each member's data
- * directory, and replaces a record in the two steps that include/incarnation.ts describes.
+ * The leader's part in incarnations, the ids of data directories (include/incarnation.ts). It gives
+ * the cluster its history number, and records which directory may vote for each member.
  *
- * The first step also locks out the old directory, should it return. It is therefore taken only
- * after a majority without that member has committed an empty entry, and so has shown that it can
- * commit the step too.
+ * When a member returns with a new directory, the leader appends three entries, one at a time:
+ *
+ *   probe       an empty entry, which shows that a majority without the member can commit
+ *   exclusion   records the new directory as not admitted, so neither directory has a vote
+ *   admission   gives the new directory the vote, once it has caught up
+ *
+ * An exclusion takes effect when it is appended. Without the probe, it could lock out an old
+ * directory that was only unmounted, and that the cluster needs for its majority.
  */
 
 import type { Log } from '../../../include/log.ts';
@@ -51,7 +56,7 @@ export type AdmissionOptions = {
   readonly log: Log;
 };
 
-/** The empty entry that the leader appended when it met a member's new directory. */
+/** The empty entry that the leader appended when a member's new directory connected. */
 type Probe = { readonly incarnation: Incarnation; readonly index: LogIndex; readonly term: Term };
 
 /** Keeps the recorded incarnations up to date while this member leads. */
@@ -79,12 +84,14 @@ export class Admission {
     if (raft.role !== Role.Leader) return false;
 
     const current = raft.configuration.incarnations;
+    // Release 0.2 cannot decode a configuration with incarnations, so a downgrade removes them.
     if (store.isDowngrading() && !supports(store.clusterVersion(), 'incarnations')) {
       return current !== undefined && this.#change(undefined);
     }
     const lastIndex = core.lastIndex(raft);
     const changed = this.#changedRecords();
     if (changed.length === 0 || !versions.admitsFeature('incarnations')) {
+      // Either call may have appended an entry: a probe, or a higher cluster version.
       return core.lastIndex(raft) > lastIndex;
     }
     assert(core.isSelfAdmitted(raft), 'only an admitted directory admits others');
@@ -115,9 +122,11 @@ export class Admission {
     const { raft, transport } = this.#options;
     const online = [raft.id];
     for (const peer of transport.peers()) if (peer.isOnline) online.push(peer.id);
+    // A member that reconnects needs a new probe: the majority of the old one may be gone by then.
     for (const id of this.#probes.keys()) if (!online.includes(id)) this.#probes.delete(id);
     const counts = (id: NodeId): boolean =>
       online.includes(id) && raft.progress.get(id)?.isLearner === false;
+    // A configuration that cannot be committed would block every later one.
     if (!isMajorityIn(raft.configuration, counts)) return [];
     return online.flatMap((id) => {
       const record = nextRecord(raft, id);
@@ -126,13 +135,14 @@ export class Admission {
     });
   }
 
-  /** Returns whether a record excludes no directory, or may do so. Otherwise it probes. */
+  /** Returns whether a record may be appended now. For an exclusion, it first appends the probe. */
   #isSafe({ id, incarnation, isAdmitted }: IncarnationRecord): boolean {
     const { raft } = this.#options;
     const isExclusion = !isAdmitted && core.incarnationRecord(raft.configuration, id)?.isAdmitted;
     if (!isExclusion) return true;
     assert(raft.progress.get(id)?.isLearner === true, 'a new directory commits no probe', id);
     const probe = this.#probes.get(id);
+    // Another leader may have overwritten the probe of an earlier term.
     if (probe?.incarnation === incarnation && probe.term === raft.term) {
       assert(probe.index <= core.lastIndex(raft), 'a leader keeps the probes of its term', id);
       return probe.index <= core.commitIndex(raft);
@@ -143,7 +153,7 @@ export class Admission {
     return false;
   }
 
-  /** Logs a member's new record, and ends or checks what the cluster knew of its old store. */
+  /** Logs a member's new record. Disarms the alarms of a lost store, or checks a kept one. */
   #follow(record: IncarnationRecord, before: IncarnationRecord | undefined): void {
     const { raft, log, incarnationGuard, health } = this.#options;
     const { id: peer, incarnation, isAdmitted } = record;
@@ -156,9 +166,11 @@ export class Admission {
     );
     assert(isAdmitted || peer !== raft.id, 'a leader never excludes itself');
     const hasNewStore = incarnationGuard.hasStartedEmpty(peer);
+    // The NOSPACE alarm of a store that no longer exists would keep the cluster rejecting writes.
     if (incarnation !== before.incarnation && hasNewStore) health.disarmAlarmsOf(peer);
     if (!isAdmitted) return log.warn('member has a new data directory, catching it up', { peer });
     log.info('readmitting member', { peer });
+    // A kept store comes from a disk that has lost data, so its hash is compared early.
     if (!hasNewStore) health.requestCheck();
   }
 }
@@ -166,14 +178,17 @@ export class Admission {
 /** Returns the record that a member should get now, or undefined if it keeps its current one. */
 function nextRecord(raft: core.Raft, id: NodeId): IncarnationRecord | undefined {
   const claim = raft.progress.get(id)?.claim;
+  // The member has not connected yet, or its release has no incarnations.
   if (claim === undefined || claim.incarnation === NO_INCARNATION) return undefined;
   const { incarnation } = claim;
   const record = core.incarnationRecord(raft.configuration, id);
   if (record?.incarnation !== incarnation) {
+    // Admitted in one step only if it votes already: a member's first directory, or a sole voter's.
     return { id, incarnation, isAdmitted: core.isAdmitted(raft.configuration, id, claim) };
   }
   if (record.isAdmitted) return undefined;
-  // The member must hold the entry that excluded its old directory, and so all before it.
+  // The member must hold the exclusion, and so every entry that its old directory acknowledged.
+  // Otherwise its vote could elect a leader that lacks a committed entry.
   const status = core.raftStatus(raft);
   const isReady = hasCaughtUp(status, id, status.configurationIndex);
   return isReady ? { ...record, isAdmitted: true } : undefined;

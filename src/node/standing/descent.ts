@@ -3,7 +3,9 @@
  * backup timelines (docs/internals/recovery.md#which-data-is-the-latest). Peers, restores and
  * `kvorum diagnose` all decide with it. Pure.
  *
- * No clock takes part, and log positions count only within one history.
+ * A history is one cluster's sequence of committed entries. A force or a restore starts a new one,
+ * which descends from the old one, its ancestor. Log positions count only within one history,
+ * because after a fork both sides use the same indexes for different entries. No clock takes part.
  */
 
 /** A history that a copy was forced or restored from. */
@@ -48,7 +50,7 @@ export const Descent = {
   /** It took the other's place, but the other may have writes that it lacks. */
   Replaces: 'replaces',
   Replaced: 'replaced',
-  /** The facts do not tell. */
+  /** Neither is known to be later. */
   Unknown: 'unknown',
 } as const;
 /** One of the values of Descent. */
@@ -77,7 +79,7 @@ export function findLatest<T extends Copy>(copies: readonly T[]): T[] {
   return copies.filter((copy) => !copies.some((other) => isLater(compareDescent(other, copy))));
 }
 
-/** Sorts the latest first. Items that cannot be told apart keep their order. */
+/** Sorts the latest first. Items of equal rank keep their order. */
 export function sortByDescent<T>(items: readonly T[], compare: (a: T, b: T) => Descent): T[] {
   const ranks = new Map(
     items.map((item) => [item, items.filter((other) => isLater(compare(other, item))).length]),
@@ -88,9 +90,12 @@ export function sortByDescent<T>(items: readonly T[], compare: (a: T, b: T) => D
 /** Returns how `a` follows `b`, or undefined if nothing shows that it does. */
 function follows(a: Copy, b: Copy): Descent | undefined {
   const isSameHistory = Boolean(a.history) && a.history === b.history;
+  // An idle restore stands for its source, so that it ranks below a restore that has had a leader.
   const origin = b.isIdle && !a.isIdle ? b.ancestors.at(-1)?.history : b.history;
   const fork = isSameHistory ? undefined : a.ancestors.findLast((x) => x.history === origin);
+  // If `b` is one of several branches, the fork's index may refer to another branch.
   const tookAll = fork?.index !== undefined && b.lastIndex <= fork.index && !b.isForked;
+  // A forced copy or a restored minority must not outrank the cluster that kept serving.
   const replacement = b.isIdle || fork?.hasGoneOn ? undefined : Descent.Replaces;
   const succession = tookAll ? Descent.Contains : replacement;
   // A restore drill descends from production, but production ran last.
@@ -98,7 +103,7 @@ function follows(a: Copy, b: Copy): Descent | undefined {
     return a.replaces?.includes(b.timeline) ? succession : undefined;
   }
   if (!isSameHistory) return fork && succession;
-  // Nothing tells which branch of a forked history any other copy is on.
+  // Only a timeline records which branch of a forked history it is on.
   if ((a.isForked || b.isForked) && a.timeline !== b.timeline) return undefined;
   return continuesLog(a, b) ? Descent.Contains : undefined;
 }
@@ -111,5 +116,6 @@ function continuesLog(a: Copy, b: Copy): boolean {
   }
   if (a.lastIndex < b.lastIndex) return false;
   if (!a.isRevisionExact || !b.isRevisionExact) return true;
+  // A rolled-back cluster can use a term again. Only the revisions then show two different logs.
   return a.lastIndex === b.lastIndex ? a.revision === b.revision : a.revision! >= b.revision!;
 }

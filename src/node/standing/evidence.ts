@@ -1,4 +1,7 @@
-/** Derives from a member's state the evidence that it shows to its peers (include/standing.ts). */
+/**
+ * Computes the facts that a member sends to each peer in the handshake (Evidence in
+ * include/standing.ts). From them the peer decides whether it may keep serving.
+ */
 
 import type { Store } from '../../../include/kvstore.ts';
 import {
@@ -48,9 +51,10 @@ export function generationOf({ voters, outgoing, learners, roster }: Configurati
   return 3 * roster.nextId - new Set([...voters, ...outgoing]).size - 2 * learners.length;
 }
 
-/** Returns what this member knows of a peer. */
+/** Returns whether this member's configuration lists a peer, has removed it, or never had it. */
 export function relationTo(raft: core.Raft, peer: NodeId): Relation {
   const committed = committedConfiguration(raft);
+  // The peer exits when it learns of its removal, and an uncommitted one may still be overwritten.
   if (wasRemoved(committed, peer)) return Relation.Removed;
   const isListed = isMember(committed, peer) || isMember(raft.configuration, peer);
   return isListed ? Relation.Listed : Relation.Unknown;
@@ -75,6 +79,7 @@ export function isBlank(
   store: Pick<Store, 'revision' | 'auth' | 'v2' | 'quotas' | 'applied'>,
 ): boolean {
   const { index: applied } = store.applied();
+  // A store behind the log's start is about to install a snapshot, which may hold writes.
   return isStoreBlank(store) && applied >= core.startIndex(raft) && isUnusedAfter(raft, applied);
 }
 

@@ -1,4 +1,7 @@
-/** The nodes of other histories that a member has refused lately, for the log and the metrics. */
+/**
+ * The nodes of other histories that a member has refused lately. The log and a metric name them,
+ * and meeting.ts counts them, because a single one must not stop a working cluster.
+ */
 
 import type { Log } from '../../../include/log.ts';
 import { MEMBERS_MAX } from '../../../include/members.ts';
@@ -69,6 +72,7 @@ export class ForeignNodes {
   add(node: ForeignNode): void {
     const { id, address, occupiesMember } = node;
     const key = `${id} ${address}`;
+    // Nodes that dial in must not crowd out those at members' addresses, which decide a verdict.
     const isFull = this.list().length >= NODES_MAX && !occupiesMember;
     if (!this.#met.has(key)) {
       if (isFull) return;
@@ -83,7 +87,10 @@ export class ForeignNodes {
     return this.list().some(({ id, occupiesMember }) => occupiesMember && id === member);
   }
 
-  /** Returns whether several nodes of one history claim this member's place. */
+  /**
+   * Returns whether several nodes of one history dial this member as one of their own. A single one
+   * may be a forgotten machine.
+   */
   claimPlace(history: Incarnation): boolean {
     const callers = this.list().filter((node) => node.claimsPlace && node.history === history);
     return new Set(callers.map(({ id }) => id)).size > 1;

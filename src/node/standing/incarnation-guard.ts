@@ -1,7 +1,13 @@
 /**
- * Exchanges introductions with a member's peers, and acts on what they show: another history, a
- * removal, an earlier directory of this member, or entries that it lacks
- * (docs/internals/recovery.md).
+ * Checks every peer connection before it carries Raft messages. Raft assumes that no member loses
+ * its disk, so the handshake includes an introduction: the sender's incarnation (the id of its data
+ * directory), its history and its commit position (docs/internals/recovery.md).
+ *
+ *   The introduction shows                 This member
+ *   another history                        refuses the peer, and may stop (meeting.ts)
+ *   this member's removal                  exits
+ *   an earlier directory of this member    rejoins: it has no vote until the leader admits it
+ *   committed entries that it lacks        does not lead, or stops as rolled back (positions.ts)
  *
  * Invariant: all open connections to and from a peer lead to the one directory that the Raft core
  * has recorded for that peer, in this member's history. A member with a conflict has none.
@@ -88,6 +94,7 @@ export class IncarnationGuard {
     const { raft, standing } = options;
     if (raft.claim === undefined) return;
     this.#history = standing.history;
+    // A full disk may have kept the previous run from recording the format.
     if (raft.configuration.incarnations !== undefined) options.directory.saveFormat(true);
   }
 
@@ -115,7 +122,7 @@ export class IncarnationGuard {
     return !showsData(known) && this.#options.raft.progress.get(peer)?.match === 0;
   }
 
-  /** Returns whether the log has caught up with a leader whose cluster admits no directories. */
+  /** Returns whether the log has caught up with a leader whose cluster records no incarnations. */
   hasCaughtUpUnrecorded(): boolean {
     const { raft } = this.#options;
     const isLeaderWithout = this.#peers.get(raft.leader)?.cluster === NO_INCARNATION;
@@ -140,27 +147,32 @@ export class IncarnationGuard {
     const theirs = withEvidence(sent ?? NOT_INTRODUCED, isDialled);
     const own = this.introduce(peer);
     const isReplacement = !own.isRejoining && revealsReplacement(own, theirs);
-    // A sole member that has campaigned is founding another cluster, and would readmit itself.
     const { configuration } = raft;
+    // isAlone also holds for a joining member that has no configuration yet.
     const isSole = isMember(configuration, raft.id) && isAlone(configuration, raft.id);
+    // A wiped sole member that has campaigned is founding another cluster. If it merely rejoined,
+    // it would readmit itself and serve reads from its empty store.
     const isFounding = isReplacement && isSole && raft.term > 0;
     if (isFounding || areForeign(own, theirs)) {
       meetForeignNode(this.#host, own, theirs, { peer, isDialled, address, isIdConfirmed: true });
       throw foreignError(peer, raft.id);
     }
+    // A restored member may dial under its born id, which passes the handshake's cluster id check.
     if (areOfDifferentClusters(own, theirs)) throw foreignError(peer, raft.id);
     if (isDialled) foreignNodes.vacate(peer);
 
+    // Only after the checks above: another history may have removed its own member with this id.
     this.#checkRemoval(own, theirs);
-    // A forced configuration is final, but it is not committed while the member waits for its
-    // peers.
+    // A forced member has not committed its removals while it waits for its peers. If it has no
+    // history number, it would follow the old leader meanwhile, and mix the two logs.
     if (isSole && wasRemoved(configuration, peer)) throw foreignError(peer, raft.id);
     this.#checkSameDirectory(peer, theirs, isDialled);
     const isFirst = this.#remember(peer, theirs);
+    // A peer that was empty at its first introduction got its data while this member was running.
     if (isReplacement || (isFirst && this.#isLateStarter(theirs))) {
       this.#isLate = !isReplacement;
       const error = this.#rejoinAs({ ...this.#own, isRejoining: true });
-      // The caller has this member's earlier introduction, and would count its vote.
+      // The peer that dialled has this member's earlier introduction, and would count its vote.
       if (!isDialled) throw error;
     }
     if (shareHistory(own, theirs)) this.#learnOrigin(theirs);
@@ -176,7 +188,8 @@ export class IncarnationGuard {
 
   /**
    * Handles the introduction of a node whose id does not match this member's configuration. Its
-   * history and position count, but not its directory or what it has recorded for an id.
+   * history and position count, but not its directory or what it has recorded for an id. Two
+   * histories can give one id to different machines, and would otherwise never detect each other.
    */
   compareHistories(peer: NodeId, sent: Introduction, isDialled: boolean, address: string): void {
     const { raft, onChanged } = this.#options;
@@ -197,6 +210,7 @@ export class IncarnationGuard {
   handleRestoredPeer(): boolean {
     const { raft } = this.#options;
     if (raft.claim === undefined || core.lastIndex(raft) > 0) return false;
+    // With a vote, it could found a second cluster together with other wiped members.
     if (!this.#own.isRejoining) this.#rejoinAs({ ...this.#own, isRejoining: true });
     return true;
   }
@@ -205,9 +219,12 @@ export class IncarnationGuard {
   handleRaftEvent(event: RaftEvent): void {
     const { raft, directory, standing } = this.#options;
     if (event.kind === 'configuration') {
+      // Before the entry reaches the WAL, so that 0.2 refuses a directory that it cannot decode.
       if (event.of.incarnations !== undefined) directory.saveFormat(true);
+      // The core ignored the claim of a peer that connected before it was a member.
       for (const [peer, known] of this.#peers) core.setDirectoryClaim(raft, peer, known);
     } else if (event.kind === 'rolled-back') {
+      // Several messages can report one rollback. Only the first must replace the incarnation.
       if (event.incarnation === (raft.claim?.incarnation ?? NO_INCARNATION)) this.#renew(event);
     } else if (event.kind === 'committed-conflict') {
       this.#stop({ kind: ConflictKind.Diverged, peer: event.from, history: standing.history });
@@ -240,7 +257,8 @@ export class IncarnationGuard {
 
   /** @throws KvorumError MemberRemoved if either side has committed the other's removal */
   #checkRemoval(own: FullIntroduction, { cluster, evidence }: FullIntroduction): void {
-    // A peer that is no further than this member, or is in doubt itself, cannot know of a removal.
+    // A removal raises the generation, so a peer without a higher one cannot know of a removal that
+    // this member has missed. A stopped peer's configuration may be the wrong one.
     const isFurther = cluster === NO_INCARNATION || evidence.generation > own.evidence.generation;
     const isRemoved = evidence.relation === Relation.Removed && isFurther && !evidence.isStopped;
     if (isRemoved) this.#options.onRemoved();
@@ -255,10 +273,15 @@ export class IncarnationGuard {
     const reason = `another process with a different data directory is running as node ${peer}`;
     const error = new KvorumError(ErrorCode.AlreadyConnected, reason);
     if (isDialled) transport.disconnect((id) => id === peer, error);
+    // The probe pings the known process. If that has died, a later attempt of this one succeeds.
     else if (transport.probe(peer)) throw error;
   }
 
-  /** An initial member that is empty cannot prove that it never ran. One that joins has done so. */
+  /**
+   * Returns whether this is an empty initial member of a cluster that already has data. It cannot
+   * prove that it never ran, so it must rejoin like a wiped one, which may have voted before. A
+   * member that was added later is not in its own configuration yet, and its join is that proof.
+   */
   #isLateStarter(theirs: FullIntroduction): boolean {
     const { raft } = this.#options;
     const { incarnation, isRejoining } = this.#own;
@@ -278,6 +301,7 @@ export class IncarnationGuard {
     if (position === Position.Ahead) return;
     // Without a history number only a missed change counts: committing past it is a conflict.
     if (position === Position.Level && !shareHistory(own, theirs)) return;
+    // Keeps rolled-back members from electing a leader that lacks what the peer has committed.
     core.raiseFloor(raft, evidence.commitIndex, evidence.commitTerm);
     if (position === Position.Behind) standing.awaitIndex(evidence.commitIndex);
   }
@@ -330,7 +354,7 @@ export class IncarnationGuard {
     try {
       directory.saveIncarnation(own);
     } catch {
-      // The file keeps the same incarnation, so a full disk only puts this off until a later tick.
+      // The file keeps the same incarnation, so a full disk only delays this until a later tick.
       return;
     }
     core.setDirectoryClaim(raft, raft.id, own);
@@ -354,6 +378,8 @@ export class IncarnationGuard {
   #renew({ from, index }: RaftEvent & { kind: 'rolled-back' }): void {
     const { raft, directory, random, log, onFatal } = this.#options;
     const leader = this.#peers.get(from) ?? NOT_INTRODUCED;
+    // A leader without incarnations cannot exclude this directory, and would keep counting the
+    // entries that it has lost.
     if (raft.claim === undefined || leader.incarnation === NO_INCARNATION) {
       const what = `the log lacks entry ${index}, which this member acknowledged to node ${from}`;
       const remedy = 'upgrade all members, or remove this member and add it again';
@@ -373,9 +399,10 @@ export class IncarnationGuard {
 
   #hasRejoined(): boolean {
     const { raft } = this.#options;
+    // An admission that is not committed may still be overwritten.
     const committed = committedConfiguration(raft);
     if (committed.incarnations !== undefined) return core.isAdmitted(committed, raft.id, this.#own);
-    // A cluster without incarnations admits nobody. Catching up is the best that can be done.
+    // A cluster without incarnations writes no admission, so the member would wait forever.
     return this.hasCaughtUpUnrecorded();
   }
 
@@ -383,6 +410,8 @@ export class IncarnationGuard {
   #announceHistory(): void {
     const { raft, standing, transport } = this.#options;
     this.#history = standing.history;
+    // A downgrade to 0.2 has removed the number, and the next upgrade generates another. The flag
+    // keeps members that differ only in that number from refusing each other (areForeign).
     if (this.#history === NO_INCARNATION) this.#save({ ...this.#own, isUpgraded: true });
     for (const [peer, known] of this.#peers) {
       const own = this.introduce(peer);

@@ -1,4 +1,10 @@
-/** Builds a member's introduction, and compares two of them. Pure. */
+/**
+ * Builds the introduction that a member sends in the peer handshake (include/incarnation.ts), and
+ * compares two of them. Pure.
+ *
+ * The field `cluster` is the sender's history number. It is NO_INCARNATION until the first leader
+ * has committed one, and in a cluster that still has members of 0.2.
+ */
 
 import {
   type Evidence,
@@ -44,6 +50,7 @@ export function introductionTo(
 
 /** Completes the introduction of a peer whose release sends no evidence. */
 export function withEvidence(sent: Introduction, isDialled: boolean): FullIntroduction {
+  // A peer that dialled this member must have it in its configuration.
   const isListed = !isDialled || sent.recorded !== NO_INCARNATION;
   const evidence = sent.evidence ?? {
     commitIndex: 0,
@@ -61,6 +68,7 @@ export function withEvidence(sent: Introduction, isDialled: boolean): FullIntrod
 
 /** Returns whether two members belong to different histories. The order does not matter. */
 export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
+  // First, because a forced member and its former peers could pass the exception below.
   if (descendsFrom(a, b) || descendsFrom(b, a)) return true;
   // A downgrade to 0.2 and the next upgrade renumber a history, which a member may have missed.
   const mayBeRenumbered = a.isUpgraded || b.isUpgraded || isOlder(a) || isOlder(b);
@@ -69,7 +77,10 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
   return predates(a, b) || predates(b, a);
 }
 
-/** Returns whether a member of a restored cluster has met one with the id of its member list. */
+/**
+ * Returns whether two members have different cluster ids. They get as far as an introduction only
+ * if one was restored, and dialled under its born id (ClusterIds in include/standing.ts).
+ */
 export function areOfDifferentClusters(
   { ids: a }: Introduction,
   { ids: b }: Introduction,
@@ -87,6 +98,7 @@ export function shareHistory(a: Introduction, b: Introduction): boolean {
  * cluster that began on 0.2 may have no history number yet, or members that differ in it.
  */
 export function arePositionsComparable(a: FullIntroduction, b: FullIntroduction): boolean {
+  // A stopped member's log may be the wrong one, and must not stop the healthy members too.
   if (a.evidence.isStopped || b.evidence.isStopped || areOfDifferentClusters(a, b)) return false;
   const haveRosters = a.evidence.generation > 0 && b.evidence.generation > 0;
   return shareHistory(a, b) || (a.isUpgraded && b.isUpgraded && haveRosters && !areForeign(a, b));

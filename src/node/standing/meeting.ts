@@ -1,4 +1,7 @@
-/** What a member does about a node of another history: it names it, and obeys the verdict. */
+/**
+ * Handles a handshake with a node of another history, a foreign node. The member records the node,
+ * gathers the facts for verdict.ts, and then continues, stops, or sets its data aside and rejoins.
+ */
 
 import { type Conflict, NO_INCARNATION, type NodeId } from '../../../include/node.ts';
 import { assert } from '../../base/assert.ts';
@@ -25,9 +28,10 @@ export type MeetingHost = {
   readonly stop: (conflict: Conflict) => void;
 };
 
-/** How a node was met. */
+/** The connection on which a node introduced itself. */
 type Contact = {
   readonly peer: NodeId;
+  /** This member dialled the node, at the address that its configuration has for `peer`. */
   readonly isDialled: boolean;
   readonly address: string;
   /** Whether both sides accepted the node ids in the handshake. */
@@ -43,6 +47,7 @@ export function meetForeignNode(
 ): void {
   const { raft, foreignNodes } = host;
   const { configuration } = raft;
+  // Any copy can dial in under a member's id. Only the address shows that it replaced that member.
   const occupiesMember = isDialled && !theirs.evidence.isBlank;
   const claimsPlace = !isDialled && theirs.evidence.hasMajority;
   foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember, claimsPlace });
@@ -54,6 +59,8 @@ export function meetForeignNode(
     isProvisional,
     isRestored: host.standing.bornId !== 0n,
     isAutoRestored: host.isAutoRestored === true,
+    // A member without a recorded directory has never run, so a forced node at its address is a
+    // copy of some other member, and no successor.
     isInMembersPlace: isDialled && isIdConfirmed && own.recorded !== NO_INCARNATION,
     isInPeersCluster: hadMemberHere && foreignNodes.claimPlace(theirs.cluster),
     hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,
@@ -70,8 +77,11 @@ export function meetForeignNode(
     const isReplaced = meeting.isInMembersPlace && descendsFrom(theirs, own);
     assert(verdict !== Verdict.Superseded || isReplaced, 'only a successor supersedes', peer);
     const isMajority = meeting.hasSeveralVoters && !meeting.isOutnumbered;
-    const isStranger = !isReplaced && !meeting.isInPeersCluster;
-    assert(!isStranger || !isMajority, 'a stranger never stops a majority of several voters', peer);
+    assert(
+      !isMajority || isReplaced || meeting.isInPeersCluster,
+      'a majority of several voters stops only for its successor, or for a cluster that lists it',
+      peer,
+    );
     const conflict = { kind: verdict, peer, history: theirs.cluster };
     host.stop(conflict);
     if (verdict === Verdict.Superseded) {
@@ -80,7 +90,10 @@ export function meetForeignNode(
   }
 }
 
-/** A restored member has no history number yet that would differ from the peer's. */
+/**
+ * Returns whether this member restored a backup by itself although the peer's cluster still exists.
+ * areForeign can miss that: a restored member has no history number before its first leader.
+ */
 export function isMistakenRestore(
   host: MeetingHost,
   own: FullIntroduction,

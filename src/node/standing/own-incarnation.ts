@@ -9,7 +9,7 @@ export type OwnIncarnation = DirectoryClaim & {
   readonly isUpgraded: boolean;
 };
 
-/** The part of a data directory that keeps its standing. Writes are synchronous and durable. */
+/** A data directory's files for the recovery rules. Writes are synchronous and durable. */
 export type IncarnationStorage = {
   /** Undefined until one is written, if the directory is new or an older release wrote it. */
   readonly incarnation: () => OwnIncarnation | undefined;
@@ -25,7 +25,7 @@ export type IncarnationStorage = {
   readonly ancestors: () => readonly Ancestor[];
   /** @throws NodeFault DirectoryUnusable */
   readonly saveAncestors: (ancestors: readonly Ancestor[]) => void;
-  /** For a restored cluster, the id that its member list implies, as the directory was opened. */
+  /** The born id (ClusterIds in include/standing.ts), as it was when the directory was opened. */
   readonly bornId?: bigint | undefined;
   /** @throws NodeFault DirectoryUnusable */
   readonly saveBornId: (bornId: bigint) => void;

@@ -1,4 +1,11 @@
-/** Compares this member's log with what a peer of the same history has committed. Pure. */
+/**
+ * Compares this member's log with what a peer of the same history has committed, to tell a member
+ * that lags from one whose disk was rolled back. Pure.
+ *
+ * Members that were rolled back to before a change of the membership can form a majority of the old
+ * configuration, and Raft alone would let both sides serve. The comparison therefore starts with
+ * the generation, which grows with each such change (evidence.ts).
+ */
 
 import type { Evidence } from '../../../include/node.ts';
 import { isSoleVoter } from '../raft/incarnations.ts';
@@ -25,8 +32,11 @@ export function positionOf(raft: core.Raft, peer: Evidence): Position {
   const own = generationOf(committedConfiguration(raft));
   if (peer.generation < own) return Position.Ahead;
   if (hasBypassedChange(raft, peer)) return Position.RolledBack;
+  // The latest configuration counts: a change that is in the log but not yet known to be committed
+  // was not missed.
   const hasMissedChange = peer.generation > generationOf(raft.configuration);
-  // Nothing commits without a sole voter. One that is rejoining only replays an old configuration.
+  // Nothing commits without a sole voter, so it cannot lag: whatever it lacks, it has lost. A
+  // rejoining member may only seem to be one, while it replays an old configuration.
   const isInEveryMajority = isSoleVoter(raft.configuration, raft.id) && core.isSelfAdmitted(raft);
   if (isInEveryMajority && (hasMissedChange || lacksEntry(raft, peer))) return Position.RolledBack;
   return hasMissedChange ? Position.Behind : Position.Level;
@@ -46,5 +56,6 @@ export function hasBypassedChange(raft: core.Raft, peer: Evidence): boolean {
 function lacksEntry(raft: core.Raft, { commitIndex, commitTerm }: Evidence): boolean {
   if (commitIndex > core.lastIndex(raft)) return true;
   const term = knownTermAt(raft.log, commitIndex);
+  // A compacted entry proves nothing, and must not stop the member.
   return term !== TERM_UNKNOWN && term !== commitTerm;
 }

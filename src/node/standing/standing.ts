@@ -1,7 +1,11 @@
 /**
- * Whether a member may serve (docs/internals/recovery.md). It may not while it has a conflict,
- * which lasts until an operator acts. It may not serve from its own state while it is behind, which
- * lasts until it has caught up; such requests wait here.
+ * A member's standing: whether its data can be trusted enough to serve clients
+ * (docs/internals/recovery.md). There are three states:
+ *
+ *   serving    the normal state
+ *   behind     its store may lack writes that it served before, as after the loss of its disk.
+ *              Serializable reads, watches and snapshots wait here until it has caught up.
+ *   conflict   a peer's data contradicts its own. It serves nothing until an operator acts.
  *
  * Invariant: a member with a conflict is out of Raft, in this run and after every restart.
  */
@@ -93,6 +97,9 @@ export class Standing {
     const { incarnation, isRejoining, isUpgraded } = this.own;
     const isRecorded =
       core.incarnationRecord(raft.configuration, raft.id)?.incarnation === incarnation;
+    // An unrecorded directory may replace a lost one, and reads from it would go back in time. Two
+    // kinds are exempt: an upgraded directory has its data but no record yet, and a standalone node
+    // has no peer that could hold more.
     this.#awaitsAdmission =
       raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
     const conflict = raft.claim && directory.conflict();
@@ -109,7 +116,7 @@ export class Standing {
     return this.#options.directory.ancestors();
   }
 
-  /** For a restored cluster, the id that its member list implies; otherwise 0. */
+  /** The born id of a restored cluster (ClusterIds in include/standing.ts); otherwise 0. */
   get bornId(): bigint {
     return this.#bornId;
   }
@@ -152,6 +159,7 @@ export class Standing {
   /** Stops the member until an operator acts. The first conflict is the one that is kept. */
   stop(conflict: Conflict): void {
     if (this.#conflict !== undefined) return;
+    // Leave Raft first, so that the member acknowledges nothing more even if the write fails.
     this.#enter(conflict);
     try {
       this.#options.directory.saveConflict(conflict);
@@ -160,7 +168,10 @@ export class Standing {
     }
   }
 
-  /** Records where this history came from, as a peer of it shows. An added member cannot know. */
+  /**
+   * Copies the ancestors and the born id from a peer of this history. They are not in the log, and
+   * without them a member added after a force or a restore would not recognize the old cluster.
+   */
   learnOrigin(ancestors: readonly Ancestor[], bornId: bigint): void {
     const { directory } = this.#options;
     try {
@@ -215,6 +226,8 @@ export class Standing {
     if (nowMs - this.#placeCheckedMs < DIRECTORY_CHECK_MS) return;
     this.#placeCheckedMs = nowMs;
     try {
+      // Open files outlive a move or an unmount. The member would keep acknowledging writes that
+      // its next start does not find.
       directory.checkInPlace();
     } catch (cause) {
       onFatal(cause);
@@ -231,11 +244,13 @@ export class Standing {
 
   #checkProgress(hasCaughtUp: () => boolean): void {
     const { raft, store } = this.#options;
+    // The held requests read the store, so an admission that is only in the log is not enough.
     const { index, configuration } = store.applied();
     if (index >= this.#awaitedIndex) this.#awaitedIndex = 0;
     if (!this.#awaitsAdmission) return;
     const record = core.incarnationRecord(configuration, raft.id);
     const isAdmitted = record?.incarnation === this.own.incarnation && record.isAdmitted;
+    // A cluster with members of 0.2 writes no admission, so the member would wait forever.
     const hasNoRecords = configuration.incarnations === undefined;
     if (isAdmitted || (hasNoRecords && index >= core.commitIndex(raft) && hasCaughtUp())) {
       this.#awaitsAdmission = false;

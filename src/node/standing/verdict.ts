@@ -1,6 +1,7 @@
 /**
- * Decides which of two histories gives way (docs/internals/recovery.md). Each side judges only
- * itself. Pure.
+ * Decides which side gives way when members of two histories connect, so that two clusters do not
+ * serve the same clients (docs/internals/recovery.md#which-history-gives-way). That happens after a
+ * force or a restore, and when wiped members bootstrap again. Each side judges only itself. Pure.
  *
  * Invariant: a member of a history that has several voters and holds writes stops only for its
  * successor, for histories that leave it no majority, or for a working majority in whose member's
@@ -16,7 +17,7 @@ import {
 } from '../../../include/node.ts';
 import { type Copy, compareDescent, isLater } from './descent.ts';
 
-/** One side of a meeting: its history, and the evidence that it shows to the other. */
+/** One side of a meeting: its history number, and the evidence that it sends to the other. */
 export type Side = { readonly cluster: Incarnation; readonly evidence: Evidence };
 
 /** What a member knows about a meeting, besides the two introductions. */
@@ -68,25 +69,34 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
   if (meeting.isProvisional && meeting.isAcrossRestore && !isBlank && !isStopped) {
     if (hasMajority || own.cluster === NO_INCARNATION) return Verdict.Rejoin;
   }
-  // A descendant anywhere else may be a copy, while the member that it was taken from still works.
+  // A descendant that is not in a member's place may be a copy, while the original still works. One
+  // without a majority may yet stop for this cluster (below), which would leave neither serving.
   if (descendsFrom(peer, own)) {
     return hasMajority && meeting.isInMembersPlace ? Verdict.Superseded : Verdict.Continue;
   }
+  // A history that has never listed this member does not compete for its place. A stopped member
+  // must keep its data where it is, for the operator.
   if (relation === Relation.Unknown || own.evidence.isStopped) return Verdict.Continue;
   if (hasTakenMinority(own, peer, meeting)) return Verdict.Rival;
-  // The operator forced this member because the other history had lost its majority.
+  // A force assumes that the old cluster has lost its majority. If it has not, the forced member
+  // stops, but only before it leads. A successor that has grown and holds an election, or a
+  // restored node that restarts, has no leader either, and must not stop.
   if (descendsFrom(own, peer)) {
     const isWaiting = !own.evidence.hasMajority && !meeting.hasSeveralVoters;
     return hasMajority && isWaiting && !meeting.isAcrossRestore ? Verdict.Rival : Verdict.Continue;
   }
 
-  // The cluster had more members than this history has ever known, so it was founded too late.
+  // Neither descends from the other. If the peer lists this member but is unknown here, the cluster
+  // had grown, and this history was bootstrapped again from the initial member list.
   const isRefounded = own.evidence.relation === Relation.Unknown && !isStopped;
   if (own.evidence.isBlank) {
+    // Between two blank histories only one may give way, or both would set their data aside.
     const isOutvoted = hasMajority && !own.evidence.hasMajority;
     return isRefounded || isOutvoted || !isBlank ? Verdict.Rejoin : Verdict.Continue;
   }
   const isWorking = hasMajority && !isBlank;
+  // Several voters stop only if they can no longer form a majority. Otherwise one forgotten machine
+  // that serves alone could stop a healthy cluster.
   const yields = meeting.hasSeveralVoters
     ? isWorking && meeting.isOutnumbered
     : isWorking || isRefounded;
@@ -107,7 +117,7 @@ function hasTakenMinority(own: Side, peer: Side, meeting: Meeting): boolean {
 /**
  * Returns whether an operator has put `own` in the peer's place, by a force or a manual restore. It
  * may have been production for weeks when the old machines return. A restore that repeats the
- * peer's own is how that cluster is founded, and so is no such decision.
+ * peer's own (same file, same cluster id) only bootstraps that cluster again, and does not count.
  */
 function isChosen(own: Side, peer: Side, meeting: Meeting): boolean {
   const { isRestored, isAutoRestored, isAcrossRestore } = meeting;

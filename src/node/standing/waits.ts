@@ -83,7 +83,7 @@ function waitOf(facts: WaitFacts): Wait | undefined {
   const wait = (kind: keyof typeof WAITS): Wait => ({ kind, ...WAITS[kind] });
   if (standing.conflict !== undefined) return undefined;
   if (raft.leader !== NO_NODE) return standing.isBehind ? wait('catch-up') : undefined;
-  // A peer has shown data, so the advice to allow a new cluster would be harmful.
+  // Checked before the founding wait: a peer has data, so advice to allow a new cluster is harmful.
   if (standing.own.isRejoining || !core.isSelfAdmitted(raft)) return wait('readmission');
   if (raft.isAwaitingPeers) {
     return foundingObstacle ? { kind: 'backup', ...foundingObstacle } : wait('founding');
