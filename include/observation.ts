@@ -50,7 +50,7 @@ export type ObservedSnapshot = {
 export type ObservedTraffic = {
   readonly peer: NodeId;
   readonly type: MessageType;
-  /** True if these messages are rejections. */
+  /** True if these messages have the wire's `reject` flag, which makes a reply a rejection. */
   readonly isRefusal: boolean;
   readonly sentCount: number;
   readonly receivedCount: number;

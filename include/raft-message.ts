@@ -1,8 +1,8 @@
 /**
  * A Raft message as the core and the member loop see it. Exported by include/node.ts.
  *
- * The wire format and the public Message type (include/raft.ts) pack several values into `index`
- * and `hint`, depending on the message type. Here each value has its own field, and
+ * The wire format and the public Message type (include/raft.ts) pack several values into `index`,
+ * `hint` and `reject`, depending on the message type. Here each value has its own field, and
  * src/base/raft-message.ts maps between the two layouts.
  */
 
@@ -10,9 +10,15 @@ import type { LogIndex, Message, Ready } from './raft.ts';
 
 /**
  * A message between two cores. All types share one shape, so that the code that handles them stays
- * monomorphic. A field that a type does not use is 0. Message documents the remaining fields.
+ * monomorphic. A field that a type does not use is 0 or false. Message documents the other fields.
  */
-export type CoreMessage = Omit<Message, 'index' | 'hint'> & {
+export type CoreMessage = Omit<Message, 'index' | 'hint' | 'reject'> & {
+  /** A reply: the request was denied. */
+  readonly reject: boolean;
+  /** Heartbeat: the follower need not reply. */
+  readonly needsNoReply: boolean;
+  /** Append: the follower has acknowledged `logIndex` before. If it lacks it now, it lost data. */
+  readonly wasAcknowledged: boolean;
   /**
    * The index of the entry whose term is `logTerm`. PreVote, Vote: the candidate's last entry.
    * Append: the entry before `entries`. Snapshot: the last entry that the snapshot covers.

@@ -1,13 +1,15 @@
 /**
  * Maps between the two layouts of a Raft message: CoreMessage, which has one field per meaning, and
- * the packed layout of the wire format and of `kvorum/raft`, which has `index` and `hint`.
+ * the packed layout of the wire format and of `kvorum/raft`, where three fields are shared.
  *
- *   type                       index           hint
- *   AppendReply                matchIndex      startIndex
- *   AppendReply with reject    rejectedIndex   rejectHint
- *   Heartbeat, HeartbeatReply  leaderClockMs   promiseMs
- *   ReadIndexReply             readIndex       hashFromIndex
- *   all others                 logIndex        hashFromIndex
+ *   type                     index           hint            reject
+ *   Append                   logIndex        hashFromIndex   wasAcknowledged
+ *   AppendReply              matchIndex      startIndex      reject
+ *   AppendReply with reject  rejectedIndex   rejectHint      reject
+ *   Heartbeat                leaderClockMs   promiseMs       needsNoReply
+ *   HeartbeatReply           leaderClockMs   promiseMs       reject
+ *   ReadIndexReply           readIndex       hashFromIndex   reject
+ *   all others               logIndex        hashFromIndex   reject
  *
  * A field that a type does not use is carried along, so unpacking and packing loses nothing.
  */
@@ -39,6 +41,8 @@ export function emptyMessage(
     commit: 0,
     context: 0,
     reject: false,
+    needsNoReply: false,
+    wasAcknowledged: false,
     hashFromIndex: 0,
     matchIndex: 0,
     startIndex: 0,
@@ -79,11 +83,31 @@ export function packedHintOf(message: CoreMessage): number {
   }
 }
 
-/** Stores a packed `index` and `hint` in the fields that they stand for. Set `reject` first. */
-export function setPackedFields(message: MutableMessage, index: number, hint: number): void {
+/** Returns the `reject` of a message in the packed layout. */
+export function packedRejectOf(message: CoreMessage): boolean {
+  switch (message.type) {
+    case MessageType.Append:
+      return message.wasAcknowledged;
+    case MessageType.Heartbeat:
+      return message.needsNoReply;
+    default:
+      return message.reject;
+  }
+}
+
+/** Stores a packed `index`, `hint` and `reject` in the fields that they stand for. */
+export function setPackedFields(
+  message: MutableMessage,
+  index: number,
+  hint: number,
+  reject: boolean,
+): void {
+  if (message.type === MessageType.Append) message.wasAcknowledged = reject;
+  else if (message.type === MessageType.Heartbeat) message.needsNoReply = reject;
+  else message.reject = reject;
   switch (message.type) {
     case MessageType.AppendReply:
-      if (message.reject) {
+      if (reject) {
         message.rejectedIndex = index;
         message.rejectHint = hint;
       } else {
@@ -108,9 +132,10 @@ export function setPackedFields(message: MutableMessage, index: number, hint: nu
 
 /** Converts a message to the packed layout. The entries are shared. */
 export function packMessage(message: CoreMessage): Message {
-  const { type, from, to, term, logTerm, commit, context, reject, entries } = message;
+  const { type, from, to, term, logTerm, commit, context, entries } = message;
   const index = packedIndexOf(message);
   const hint = packedHintOf(message);
+  const reject = packedRejectOf(message);
   return { type, from, to, term, index, logTerm, commit, context, reject, hint, entries };
 }
 
@@ -120,8 +145,7 @@ export function unpackMessage(packed: Message): CoreMessage {
   message.logTerm = packed.logTerm;
   message.commit = packed.commit;
   message.context = packed.context;
-  message.reject = packed.reject;
   message.entries = packed.entries;
-  setPackedFields(message, packed.index, packed.hint);
+  setPackedFields(message, packed.index, packed.hint, packed.reject);
   return message;
 }

@@ -1,4 +1,4 @@
-/** The mapping between a Raft message's typed fields and its packed `index` and `hint`. */
+/** The mapping between a Raft message's typed fields and its packed layout. */
 
 import t from 'tap';
 import { type CoreMessage, MessageType } from '../../include/node.ts';
@@ -11,7 +11,6 @@ const CASES: readonly Case[] = [
   ['Vote', { logIndex: 7 }, 7, 0],
   ['Snapshot', { logIndex: 7 }, 7, 0],
   ['Append', { logIndex: 7, hashFromIndex: 3 }, 7, 3],
-  ['Append', { reject: true, logIndex: 7, hashFromIndex: 3 }, 7, 3],
   ['AppendReply', { matchIndex: 7, startIndex: 3 }, 7, 3],
   ['AppendReply', { reject: true, rejectedIndex: 7, rejectHint: 3 }, 7, 3],
   ['Heartbeat', { leaderClockMs: 7, promiseMs: 3 }, 7, 3],
@@ -25,6 +24,24 @@ for (const [name, fields, index, hint] of CASES) {
     const packed = packMessage(message);
     t.strictSame([packed.index, packed.hint], [index, hint]);
     t.strictSame(unpackMessage(packed), message);
+  });
+}
+
+const FLAGS = [
+  ['Append', 'wasAcknowledged'],
+  ['Heartbeat', 'needsNoReply'],
+  ['PreVoteReply', 'reject'],
+  ['VoteReply', 'reject'],
+  ['AppendReply', 'reject'],
+  ['ReadIndexReply', 'reject'],
+] as const;
+
+for (const [name, field] of FLAGS) {
+  t.test(`the packed \`reject\` of ${name} stands for ${field} alone`, async (t) => {
+    const empty = emptyMessage(MessageType[name], 1, 2, 5);
+    const packed = { ...packMessage(empty), reject: true };
+    t.strictSame(packMessage({ ...empty, [field]: true }), packed);
+    t.strictSame(unpackMessage(packed), { ...empty, [field]: true });
   });
 }
 

@@ -6,8 +6,9 @@
 import { type CoreMessage, MessageType, type NodeId } from '../../../include/node.ts';
 import { OBSERVED_MS, type ObservedTraffic } from '../../../include/rpc.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
+import { packedRejectOf } from '../../base/raft-message.ts';
 
-/** Four counters per message type: sent and received, for non-rejections and for rejections. */
+/** Four counters per message type: sent and received, without and with the wire's `reject`. */
 const SLOTS_PER_TYPE = 4;
 const REJECTED_SLOT = 2;
 const FIRST_TYPE = MessageType.PreVote;
@@ -59,7 +60,7 @@ export class Traffic {
 function count(
   counts: Map<NodeId, Float64Array>,
   peer: NodeId,
-  { type, reject }: CoreMessage,
+  message: CoreMessage,
   direction: number,
 ): void {
   let ofPeer = counts.get(peer);
@@ -67,7 +68,8 @@ function count(
     ofPeer = new Float64Array(TYPES * SLOTS_PER_TYPE);
     counts.set(peer, ofPeer);
   }
-  ofPeer[(type - FIRST_TYPE) * SLOTS_PER_TYPE + (reject ? REJECTED_SLOT : 0) + direction]! += 1;
+  const slot = (packedRejectOf(message) ? REJECTED_SLOT : 0) + direction;
+  ofPeer[(message.type - FIRST_TYPE) * SLOTS_PER_TYPE + slot]! += 1;
 }
 
 function rowsOf(peer: NodeId, counts: Float64Array): ObservedTraffic[] {

@@ -81,7 +81,7 @@ export function announceCommit(raft: Raft, to: NodeId): void {
 /** Sends a peer a heartbeat with the commit index and the latest read sequence number. */
 export function sendHeartbeat(raft: Raft, progress: Progress): void {
   const message = createMessage(raft, MessageType.Heartbeat, progress.id);
-  message.reject = !requestPromise(raft, progress, message) && !isReplyNeeded(raft, progress);
+  message.needsNoReply = !requestPromise(raft, progress, message) && !isReplyNeeded(raft, progress);
   // Cap it at match: the peer's log is only known to agree up to there.
   message.commit = Math.min(progress.match, raft.log.commitIndex);
   message.logTerm = Math.max(0, knownTermAt(raft.log, message.commit));
@@ -186,7 +186,7 @@ function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): 
   message.commit = raft.log.commitIndex;
   // Heartbeats reveal the loss of committed entries, and this flag the loss of the others.
   const isProbe = progress.state === ProgressState.Probe;
-  message.reject =
+  message.wasAcknowledged =
     isProbe && message.logIndex === progress.match && message.logIndex > message.commit;
   addHashSum(raft.log, progress, message);
   message.entries = entries;

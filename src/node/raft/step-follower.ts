@@ -73,7 +73,8 @@ export function stepFollower(
 function handleAppend(raft: Raft, message: CoreMessage): void {
   const { log } = raft;
   if (!isWellFormed(message)) return;
-  if (message.reject && !checkAcknowledged(raft, message.logIndex, message.logTerm)) return;
+  if (message.wasAcknowledged && !checkAcknowledged(raft, message.logIndex, message.logTerm))
+    return;
   if (message.logIndex > log.commitIndex && termAt(log, message.logIndex) !== message.logTerm) {
     rejectAppend(raft, message);
     return;
@@ -155,7 +156,7 @@ function handleHeartbeat(raft: Raft, message: CoreMessage): void {
   // The leader sends no commit index beyond what this member has acknowledged.
   if (!checkAcknowledged(raft, message.commit, message.logTerm)) return;
   if (!raft.isContradicted) commitTo(raft.log, message.commit);
-  if (message.reject) return;
+  if (message.needsNoReply) return;
   const reply = createMessage(raft, MessageType.HeartbeatReply, message.from);
   reply.context = message.context;
   givePromise(raft, message, reply);

@@ -19,6 +19,7 @@ import {
   emptyMessage,
   packedHintOf,
   packedIndexOf,
+  packedRejectOf,
   setPackedFields,
 } from '../../base/raft-message.ts';
 import { BodyReader, malformed } from '../frames/body-reader.ts';
@@ -46,7 +47,7 @@ export function writeMessage(writer: FrameWriter, message: CoreMessage): void {
   writer.u64(message.commit);
   writer.u64(message.context);
   writer.u64(packedHintOf(message));
-  writer.flag(message.reject);
+  writer.flag(packedRejectOf(message));
   const entries = message.entries;
   writer.u32(entries.length);
   for (let slot = 0; slot < entries.length; slot += 1) writeEntry(writer, entries[slot]!);
@@ -89,9 +90,8 @@ export function decodeMessage(
   message.logTerm = logTerm;
   message.commit = commit;
   message.context = context;
-  message.reject = reject;
   message.entries = entries;
-  setPackedFields(message, index, hint);
+  setPackedFields(message, index, hint, reject);
   return message;
 }
 

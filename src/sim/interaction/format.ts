@@ -63,7 +63,7 @@ export function formatMessage(message: CoreMessage): string {
         : `${head} index=${message.matchIndex}`;
     }
     case MessageType.Heartbeat: {
-      const quiet = reject ? ' quiet' : '';
+      const quiet = message.needsNoReply ? ' quiet' : '';
       const lease = promiseMs === 0 ? '' : ` clock=${leaderClockMs} asks=${promiseMs}ms`;
       return `${head} commit=${commit}${context === 0 ? '' : ` read=${context}`}${lease}${quiet}`;
     }

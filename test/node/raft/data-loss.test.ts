@@ -43,7 +43,12 @@ const CASES: readonly (readonly [string, MessageType, Partial<CoreMessage>, stri
   ['a commit index beyond the log', Heartbeat, { commit: 15, logTerm: 2 }, ['rolled-back']],
   ['a commit index over a stale tail', Heartbeat, { commit: 14, logTerm: 2 }, ['rolled-back']],
   ['a probe beyond the log', Append, { logIndex: 15, logTerm: 2 }, []],
-  ['an acknowledged probe', Append, { logIndex: 15, logTerm: 2, reject: true }, ['rolled-back']],
+  [
+    'an acknowledged probe',
+    Append,
+    { logIndex: 15, logTerm: 2, wasAcknowledged: true },
+    ['rolled-back'],
+  ],
   ['an old probe of compacted entries', Append, { logIndex: 5, logTerm: 1 }, []],
   ['a different committed entry', Append, { logIndex: 12, logTerm: 2 }, ['committed-conflict']],
   [

@@ -69,3 +69,17 @@ t.test('cores replicate through a transport that knows only `index` and `hint`',
   const shapes = new Set(sent.map((message) => Object.keys(message).join(' ')));
   t.strictSame([...shapes], [MESSAGE_FIELDS]);
 });
+
+t.test('`reject` still silences a Heartbeat and marks an acknowledged Append', async (t) => {
+  const outputOf = (type: api.MessageType, index: number, reject: boolean) => {
+    const core = createCore(2);
+    const rest = { logTerm: index, commit: 0, context: 0, hint: 0, entries: [] };
+    api.step(core, { type, from: 1, to: 2, term: 1, index, reject, ...rest });
+    const { messages, events } = api.ready(core);
+    return [messages.length, events.some(({ kind }) => kind === 'rolled-back')];
+  };
+  t.strictSame(outputOf(api.MessageType.Heartbeat, 0, false), [1, false]);
+  t.strictSame(outputOf(api.MessageType.Heartbeat, 0, true), [0, false]);
+  t.strictSame(outputOf(api.MessageType.Append, 1, false), [1, false]);
+  t.strictSame(outputOf(api.MessageType.Append, 1, true), [0, true]);
+});
