@@ -16,7 +16,7 @@ import type { Standing } from './standing.ts';
 /** The reasons whose text is always the same. The keys are values of the metric's label `kind`. */
 export const WAITS = {
   founding: {
-    reason: 'it is about to found a cluster, and first lets its peers object',
+    reason: 'it is about to bootstrap a cluster, and first lets its peers object',
     remedy: 'wait a few seconds',
   },
   readmission: {

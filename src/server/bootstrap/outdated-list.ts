@@ -37,7 +37,7 @@ export function checkBootstrapList(
   return { reason, remedy: `${REMEDIES[bootstrap.kind]}. ${TRADE_OFF}` };
 }
 
-/** Describes how a minority of the voters could found a cluster from a list, if it could. */
+/** Describes how a minority of the voters could bootstrap a cluster from a list, if it could. */
 export function describeOutgrown(
   nodes: readonly NodeConfig[],
   voters: readonly MemberRecord[],
@@ -53,7 +53,7 @@ export function describeOutgrown(
     listed.length === 1 ? 'with an empty disk it' : `${needed} of them with empty disks`;
   return (
     `its bootstrap list has ${remaining.length} of the cluster's ${voters.length} voters, so ` +
-    `${founders} would found a second cluster`
+    `${founders} would bootstrap a second cluster`
   );
 }
 
@@ -61,7 +61,7 @@ export function describeOutgrown(
 export function outdatedListFamily(risk: Explanation | undefined): MetricFamily {
   return gauge(
     OUTDATED_LIST_METRIC,
-    "Present if a minority with empty disks could found a cluster from this member's flags.",
+    "Present if a minority with empty disks could bootstrap a cluster from this member's flags.",
     risk === undefined ? [] : [{ labels: Object.entries(risk), value: 1 }],
   );
 }

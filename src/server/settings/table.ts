@@ -564,7 +564,7 @@ const BACKUP_SETTINGS = inGroup(SettingGroup.Backup, {
   'backup-allow-new-cluster': {
     type: BOOLEAN,
     default: false,
-    description: "Found an empty cluster although the backup target holds this cluster's data",
+    description: "Bootstrap an empty cluster although the backup target holds this cluster's data",
   },
 });
 
