@@ -21,6 +21,11 @@ const ENTRY_POINTS = [
   ['kvorum/raft', 'raft', 'The Raft core alone. See [embedding](../develop/embedding.md).'],
 ] as const;
 
+/** Stands for the declaration of ErrorCode, whose members have their own page. */
+const ERROR_CODES =
+  'Its members, such as `ErrorCode.Compacted`, are in the ' +
+  '[error reference](errors.md#error-codes).';
+
 /** Headings by the kind of a name's first declaration. */
 const SECTIONS = [
   ['Functions', ['function']],
@@ -72,7 +77,7 @@ function moduleBlocks(prefix: string, exports: Exports): string[] {
       `<a id="${prefix}.${name}"></a>`,
       `#### ${code(name)}`,
       describe(declarations[0]!),
-      codeBlock('ts', text),
+      name === 'ErrorCode' ? ERROR_CODES : codeBlock('ts', text),
       related.length === 0 ? '' : `See ${related.map(link).join(', ')}.`,
     ];
   };

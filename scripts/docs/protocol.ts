@@ -58,6 +58,7 @@ function requestTable(): string {
     const { admission, servedBy, retry, permission } = REQUESTS[type];
     const link = `[${nameOf(type)}](#${nameOf(type).toLowerCase()})`;
     return [
+      `0x${type.toString(16)}`,
       link,
       admission === 'write' ? 'yes' : 'no',
       servedBy === 'leader' ? 'leader' : 'any node',
@@ -65,26 +66,13 @@ function requestTable(): string {
       permission,
     ];
   });
-  return table(['Request', 'Write', 'Served by', 'Retry', 'Permission'], rows);
-}
-
-function errorTable(): string {
-  const rules = new Map(
-    Object.entries(rpc.Retry).map(([name, rule]) => [rule, name.toLowerCase()]),
-  );
-  const rows = [...rpc.ERRORS].map(([code, { name, retry }]) => [
-    `${code}`,
-    name,
-    rules.get(retry)!,
-  ]);
-  return table(['Code', 'Name', 'Retry'], rows);
+  return table(['Type', 'Request', 'Write', 'Served by', 'Retry', 'Permission'], rows);
 }
 
 /** The tables that the pages must contain, by name. */
 export const PROTOCOL_TABLES: ReadonlyMap<string, string> = new Map([
   ...fieldTables(),
   ['requests', requestTable()],
-  ['errors', errorTable()],
 ]);
 
 /** Fills in the value of each limit. The page chooses the limits and describes their effect. */

@@ -5,7 +5,7 @@ import t from 'tap';
 import * as kvstore from '../../include/kvstore.ts';
 import { MessageType } from '../../include/node.ts';
 import * as rpc from '../../include/rpc.ts';
-import { ERRORS, FrameType, KvorumError, Retry } from '../../include/rpc.ts';
+import { FrameType, KvorumError } from '../../include/rpc.ts';
 import {
   PROTOCOL_PAGES,
   PROTOCOL_TABLES,
@@ -25,14 +25,22 @@ t.test('every generated table is present and up to date', async (t) => {
 
 type Example = { readonly name: string; readonly bytes: Buffer; readonly says: string };
 
-/** Blocks of hex lines, then one JSON value over any number of lines. */
+/** Splits a block into its hex lines and the JSON that follows them. */
+function splitBlock(block: string): { hex: string; says: string } {
+  const lines = block.trimEnd().split('\n');
+  const isHex = (line: string): boolean => /^[0-9a-f]{2}( [0-9a-f]{2})*( HEADER)?$/.test(line);
+  const hex = lines.filter(isHex).join('').replaceAll(' ', '');
+  return { hex, says: lines.filter((line) => !isHex(line)).join('') };
+}
+
+/** The reply header, which the examples abbreviate as HEADER. */
+const header = splitBlock(/```header\n([\s\S]*?)```/.exec(document)![1]!);
+
 const examples: Example[] = [...document.matchAll(/```frame (.*)\n([\s\S]*?)```/g)].map(
   ([, name, block]) => {
-    const lines = block!.trimEnd().split('\n');
-    const isHex = (line: string): boolean => /^[0-9a-f]{2}( [0-9a-f]{2})*$/.test(line);
-    const hex = lines.filter(isHex).join('').replaceAll(' ', '');
-    const says = lines.filter((line) => !isHex(line)).join('');
-    return { name: name!, bytes: Buffer.from(hex, 'hex'), says };
+    const { hex, says } = splitBlock(block!);
+    const bytes = Buffer.from(hex.replace('HEADER', header.hex), 'hex');
+    return { name: name!, bytes, says: says.replace('HEADER', header.says) };
   },
 );
 
@@ -78,22 +86,16 @@ const rows = document
   .filter((line) => line.startsWith('| '))
   .map((line) => line.slice(2, -2).split(' | '));
 
-t.test('the table of types has every frame and message, and no other', async (t) => {
+t.test('the tables of types and requests have every frame and message once', async (t) => {
   const { AuthAsk: _alias, ...frameTypes } = FrameType;
-  const types = rows.filter(([cell]) => /^0x[0-9a-f]{2}$/.test(cell!));
-  t.strictSame(Object.fromEntries(types.map(([type, name]) => [name, Number(type)])), {
-    ...frameTypes,
-    ...MessageType,
-  });
-});
-
-t.test('the table of errors has every code with its name and retry rule', async (t) => {
-  const rules = { safe: Retry.Safe, unknown: Retry.Unknown, never: Retry.Never };
-  const codes = rows
-    .filter(([code, , rule]) => /^\d+$/.test(code!) && rule !== undefined && rule in rules)
-    .map(([code, name, rule]) => [Number(code), name, rules[rule as keyof typeof rules]]);
-  const expected = [...ERRORS].map(([code, { name, retry }]) => [code, name, retry]);
-  t.strictSame(codes, expected);
+  // The table of requests spells LeaseGrant as [LEASE_GRANT](#lease_grant).
+  const plain = (name: string): string => name.replace(/\(.*\)|[[\]_]/g, '').toLowerCase();
+  const listed = rows.filter(([cell]) => /^0x[0-9a-f]{2}$/.test(cell!));
+  const defined = Object.entries({ ...frameTypes, ...MessageType });
+  t.strictSame(
+    listed.map(([type, name]) => `${plain(name!)} ${Number(type)}`).sort(),
+    defined.map(([name, type]) => `${plain(name)} ${type}`).sort(),
+  );
 });
 
 const headers: Readonly<Record<string, unknown>> = { ...rpc, ...kvstore };
