@@ -1,6 +1,6 @@
 /**
  * The rules that recognize the cases which the manual lists as undetectable
- * (docs/operate/disaster-recovery.md). The fault generator does not avoid these cases, and nothing
+ * (docs/internals/recovery.md). The fault generator does not avoid these cases, and nothing
  * else excuses a violation.
  */
 
