@@ -49,6 +49,8 @@ export type Group = {
   lastIndex: LogIndex;
   /** The latest marker in this group. */
   base: SnapshotMeta | undefined;
+  /** The hard state to write with this group; undefined for the latest one. */
+  hardState: HardState | undefined;
 };
 
 /** The position and header fields with which a group is written. */
@@ -90,6 +92,7 @@ export function createGroup(): Group {
     supersedesFrom: Number.POSITIVE_INFINITY,
     lastIndex: -1,
     base: undefined,
+    hardState: undefined,
   };
   resetGroup(group);
   return group;
@@ -109,6 +112,7 @@ export function resetGroup(group: Group): void {
   group.supersedesFrom = Number.POSITIVE_INFINITY;
   group.lastIndex = -1;
   group.base = undefined;
+  group.hardState = undefined;
 }
 
 /** Adds an entry. Large data is held by reference until the group is written. */

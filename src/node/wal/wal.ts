@@ -214,6 +214,7 @@ export class Wal {
   /**
    * Appends the hard state and entries of a Ready. The entries may overwrite a suffix of the log.
    *
+   * @param hardState its commit index must not cover an entry that this call overwrites
    * @param entries consecutive; retained until they are synced
    * @param mustSync false if only the commit index changed; it is then written, and its ticket
    *   confirmed, with the next group
@@ -235,7 +236,9 @@ export class Wal {
       assert(first.index <= appended.lastIndex + 1, 'the log has no gap', first.index);
       const isKept = first.index > Math.min(commit, appended.lastIndex);
       assert(isKept, 'a committed entry is never overwritten', first.index, commit);
+      const overwrites = first.index <= appended.lastIndex;
       this.#addEntries(entries, first.index);
+      if (overwrites) this.#pinHardState();
     }
     return this.#issueTicket(mustSync);
   }
@@ -317,6 +320,18 @@ export class Wal {
     this.#appended.lastIndex = firstIndex + entries.length - 1;
   }
 
+  /**
+   * Keeps later hard states out of the groups ahead of an overwrite. A later commit index may cover
+   * the new entries. A crash after such a group would leave it on disk with the old entries, and
+   * the member would apply those.
+   */
+  #pinHardState(): void {
+    const { hardState } = this.#appended;
+    // The group in flight has no header yet if it waits for a new segment.
+    if (this.#inFlight !== undefined) this.#inFlight.hardState ??= hardState;
+    for (const group of this.#full) group.hardState ??= hardState;
+  }
+
   #addMarker(kind: MarkerKind, meta: SnapshotMeta): void {
     const group =
       this.#openGroup.payloadBytes >= WAL_GROUP_BYTES_MAX ? this.#rotateGroup() : this.#openGroup;
@@ -377,7 +392,7 @@ export class Wal {
   #write(group: Group, flags: number): void {
     assert(this.#offset % WAL_BLOCK_BYTES === 0, 'a write touches no synced block', this.#offset);
     assert(this.#offset <= this.#allocatedBytes, 'a segment has no hole', this.#offset);
-    const { hardState } = this.#appended;
+    const hardState = group.hardState ?? this.#appended.hardState;
     const pieces = finalizeGroup(group, {
       group: this.#nextGroup,
       flags,

@@ -139,6 +139,30 @@ t.test('recovery clamps the commit index to the last entry', async (t) => {
   t.equal(reopen(disk, log).recovered.hardState.commit, 3);
 });
 
+for (const [delay, options, sizeBytes] of [
+  ['a new segment', { segmentBytes: 16_384 }, 20],
+  ['a backlog', {}, WAL_GROUP_BYTES_MAX / 2],
+] as const) {
+  t.test(`a group delayed by ${delay} commits no entry that a later one replaces`, async (t) => {
+    for (let steps = 0, isSynced = false; !isSynced; steps += 1) {
+      const disk = createDisk();
+      const { wal, synced } = openLog(disk, options);
+      wal.append(hardState(1), entries(1, 1), true);
+      if (delay === 'a new segment') disk.finishAll();
+      wal.append(hardState(1, 1), entries(2, 2, 1, sizeBytes), true);
+      const ticket = wal.append(hardState(2, 1), entries(2, 2, 2), true);
+      wal.append(hardState(2, 3), [], false);
+      for (let left = steps; left > 0; left -= 1) disk.finishOne();
+      isSynced = synced.some((each) => each >= ticket);
+      disk.crashPower();
+      const { recovered } = openLog(disk, options);
+      const terms = recovered.entries.slice(0, recovered.hardState.commit).map(({ term }) => term);
+      const expected = [1, 2, 2].slice(0, isSynced ? 3 : terms.length);
+      t.strictSame(terms, expected, `after ${steps} disk operations`);
+    }
+  });
+}
+
 t.test('large entries, which are written by reference, are recovered', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
