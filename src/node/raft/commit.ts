@@ -20,6 +20,7 @@ export function advanceCommit(raft: Raft): void {
   const { log } = raft;
   const index = quorumValue(raft.voters, raft.outgoing, matchOf);
   if (index <= log.commitIndex) return;
+  // A later leader may still overwrite an entry of an earlier term, even if a majority has it.
   if (termAt(log, index) !== raft.term) return;
 
   // Members compare logs before they acknowledge, so a majority holds this leader's entries.

@@ -40,6 +40,7 @@ export function compactTo(raft: Raft, limits: CompactionLimits, indexMax: LogInd
   let count = log.entries.length - log.head;
   let sizeBytes = log.sizeBytes;
   while (index < reachable && (count > entriesMax || sizeBytes > bytesMax)) {
+    // A member that is catching up would need a second snapshot without these entries.
     if (index >= retainedFrom && sizeBytes <= catchUpBytesMax) break;
     index += 1;
     count -= 1;
@@ -72,5 +73,7 @@ export function lowestRetainedIndex(raft: Raft): LogIndex {
 
 function droppableIndex(raft: Raft): LogIndex {
   const { log, writes } = raft;
+  // Followers can commit an entry before the leader has synced it, and a restarted store can be
+  // ahead of the commit index. An entry is needed until it is applied, committed and on disk.
   return Math.min(log.handedOutIndex, log.commitIndex, writes.persistedIndex);
 }

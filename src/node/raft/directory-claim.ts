@@ -33,5 +33,7 @@ export function setDirectoryClaim(raft: Raft, id: NodeId, claim: DirectoryClaim)
 function forgetDirectory(raft: Raft, progress: Progress): void {
   resetProgress(progress, lastIndexOf(raft.log));
   raft.votes.delete(progress.id);
+  // A queued heartbeat names what the old directory acknowledged. The new one would take that for a
+  // rollback.
   raft.outbox.messages = raft.outbox.messages.filter(({ to }) => to !== progress.id);
 }

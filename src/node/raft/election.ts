@@ -73,6 +73,7 @@ export function handleVoteRequest(raft: Raft, message: CoreMessage): void {
   const type = isPreVote ? MessageType.PreVoteReply : MessageType.VoteReply;
   const reply = createMessage(raft, type, message.from);
   reply.reject = !isGranted;
+  // A granted pre-vote names the proposed term, so that it counts only for that campaign.
   if (isGranted) reply.term = message.term;
   send(raft, reply);
   raft.outbox.events.push({
@@ -91,6 +92,8 @@ export function handleVoteReply(raft: Raft, message: CoreMessage): void {
   const isCurrentCampaign = message.term === raft.term + (isPreVote && !message.reject ? 1 : 0);
   if (!isCurrentCampaign) return;
   const voter = raft.progress.get(message.from);
+  // isLearner includes a directory that is not admitted. Its member may have voted for another
+  // candidate in this term, from the previous directory.
   if (voter === undefined || voter.isLearner || raft.votes.has(message.from)) return;
   raft.votes.set(message.from, !message.reject);
   countVotes(raft);
@@ -139,6 +142,7 @@ function isUpToDate({ log, floor }: Raft, { logIndex, logTerm }: CoreMessage): b
 
 function castVote(raft: Raft, candidate: NodeId): void {
   if (raft.role === Role.PreCandidate) {
+    // Its own pre-vote could still succeed, and then depose the candidate that it votes for.
     becomeFollower(raft, raft.term, NO_NODE, 'it voted for another member');
   }
   assert(raft.role === Role.Follower, 'only a follower votes for another member', raft.role);

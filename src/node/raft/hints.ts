@@ -99,6 +99,7 @@ export function electSoon(raft: Raft): void {
 
 function handleFollowerLost(raft: Raft, progress: Progress): void {
   progress.isActive = false;
+  // A snapshot has its own connection and may still arrive. A probe would request a second one.
   if (progress.state !== ProgressState.Snapshot) {
     becomeProbe(progress, progress.match + 1);
     progress.keptFrom = NOT_RETAINED;

@@ -82,6 +82,7 @@ export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
     if (entry.index > lastIndexOf(log)) break;
     if (!hasDifferentContent(log, entry)) continue;
     const own = sumBetween(log, entry.index - 1, entry.index);
+    // A committed entry may have been applied, so replacing it would hide a wrong store.
     if (entry.index <= log.commitIndex) {
       return rejectMismatch(raft, message, entry.index, own, hashOf(log, entry));
     }

@@ -81,6 +81,7 @@ export function checkConfigurationChange(raft: Raft): ChangeResult {
   if (raft.role !== Role.Leader) return ChangeResult.NotLeader;
   if (raft.transferTarget !== NO_NODE) return ChangeResult.Transferring;
   const { configuration, log } = raft;
+  // Majorities are only known to overlap between one configuration and the next.
   const isSettled = latestConfiguration(raft.configurations).index <= log.commitIndex;
   // A leader does not know the commit index until it commits an entry of its term (thesis 6.4).
   const isReady = log.commitIndex >= raft.termStartIndex;

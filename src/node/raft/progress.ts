@@ -157,12 +157,15 @@ export function decrementNext(
   rejectedIndex: LogIndex,
   hint: LogIndex,
 ): boolean {
+  // The rejected Append preceded the snapshot, and a probe would request a second one.
   if (progress.state === ProgressState.Snapshot) return false;
   if (progress.state === ProgressState.Replicate) {
+    // A delayed or duplicated rejection would empty the window and resend all of it.
     if (rejectedIndex <= progress.match || rejectedIndex >= progress.next) return false;
     becomeProbe(progress, progress.match + 1);
     return true;
   }
+  // One lost Append gets every later one in the window rejected. Each would start another probe.
   if (rejectedIndex !== progress.next - 1) return false;
   progress.next = Math.max(Math.min(rejectedIndex, hint + 1), progress.match + 1);
   progress.isProbeSent = false;

@@ -31,8 +31,10 @@ const NO_DATA = Buffer.alloc(0);
 export function propose(raft: Raft, type: EntryType, data: Buffer): ProposeResult {
   assert(type !== EntryType.Configuration, 'a configuration is not proposed as an ordinary entry');
   if (raft.role !== Role.Leader) return ProposeResult.NotLeader;
+  // If proposals continued, the target might never have the whole log.
   if (raft.transferTarget !== NO_NODE) return ProposeResult.Transferring;
   const sizeBytes = data.length + ENTRY_OVERHEAD_BYTES;
+  // Without this exception, an entry above the limit could never be proposed.
   const isFirst = raft.uncommittedBytes === 0;
   if (!isFirst && raft.uncommittedBytes + sizeBytes > raft.settings.uncommittedBytesMax) {
     return ProposeResult.Full;

@@ -10,7 +10,7 @@ import type { Configuration, NodeId } from '../../../include/node.ts';
 
 /** The outcome of an election, given the votes counted so far. */
 export const VoteResult = { Pending: 0, Won: 1, Lost: 2 } as const;
-/** One of the values of Verdict. */
+/** One of the values of VoteResult. */
 export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 
 /** Returns the size of a majority of `count` members. */

@@ -63,7 +63,7 @@ export function isReadRoundDue(raft: Raft): boolean {
   return raft.role !== Role.Leader || knowsCommitIndex(raft);
 }
 
-/** Starts a round with all open reads. isRoundDue must be true. */
+/** Starts a round with all open reads. isReadRoundDue must be true. */
 export function startReadRound(raft: Raft): void {
   const { reads } = raft;
   assert(
@@ -110,6 +110,7 @@ export function rejectRemoteRead(raft: Raft, request: CoreMessage): void {
 /** On a follower: handles the leader's reply to a round. Replies to older rounds are ignored. */
 export function handleReadIndexReply(raft: Raft, message: CoreMessage): void {
   const { reads } = raft;
+  // The index of an older round may precede a write that completed before these reads began.
   if (message.from !== raft.leader || message.context !== reads.sequence) return;
   if (reads.running.length === 0) return;
   if (message.reject) rejectRunningReads(raft);

@@ -53,6 +53,7 @@ export function requestPromise(
 
 /** On a follower: promises the requested duration, up to its own limit, in a heartbeat reply. */
 export function givePromise({ lease }: Raft, heartbeat: CoreMessage, reply: MutableMessage): void {
+  // After a restart, this member waits only for its own limit, and would break a longer promise.
   const promisedMs = Math.min(heartbeat.promiseMs, lease.promiseMs);
   if (promisedMs === 0) return;
   lease.boundUntilMs = Math.max(lease.boundUntilMs, lease.nowMs + promisedMs);
@@ -63,6 +64,7 @@ export function givePromise({ lease }: Raft, heartbeat: CoreMessage, reply: Muta
 /** On a leader: records the promise in a heartbeat reply, if there is one. */
 export function recordPromise({ lease }: Raft, progress: Progress, reply: CoreMessage): void {
   const promisedMs = Math.min(reply.promiseMs, lease.promiseMs);
+  // An echoed time in the future would make the lease outlast the promise.
   if (promisedMs === 0 || reply.leaderClockMs > lease.nowMs) return;
   const untilMs = reply.leaderClockMs + promisedMs / CLOCK_RATIO_MAX;
   progress.promisedUntilMs = Math.max(progress.promisedUntilMs, untilMs);

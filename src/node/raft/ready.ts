@@ -55,6 +55,7 @@ export function ready(raft: Raft): CoreReady {
   const before = writes.handedHardState;
   const hardState = takeHardState(raft);
   const isNewVote = raft.term !== before.term || raft.vote !== before.vote;
+  // A commit index alone needs no sync: a member that loses it learns it again from the leader.
   const mustSync = isNewVote || snapshot !== undefined || writes.handedIndex < lastIndex;
   const entries =
     writes.handedIndex < lastIndex ? sliceLog(log, writes.handedIndex + 1, lastIndex) : NO_ENTRIES;
@@ -141,6 +142,7 @@ function takeHardState(raft: Raft): HardState | undefined {
 function commitToRecord(raft: Raft): LogIndex {
   const { outbox, log, writes } = raft;
   const before = writes.handedHardState.commit;
+  // Until the snapshot is on disk, its index would commit the entries that it replaces.
   if (outbox.snapshot !== undefined) return before;
   return Math.max(before, Math.min(log.commitIndex, writes.handedIndex));
 }

@@ -92,7 +92,10 @@ export function sendHeartbeat(raft: Raft, progress: Progress): void {
 
 /** Returns whether the leader needs a heartbeat reply. Skipping it lets both sides stay idle. */
 function isReplyNeeded(raft: Raft, { isActive, state, match }: Progress): boolean {
+  // Without a reply, an idle leader would fail check-quorum, a read would never be confirmed, and a
+  // lost TimeoutNow would not be repeated.
   if (!isActive || raft.reads.running.length > 0 || raft.transferTarget !== NO_NODE) return true;
+  // Only a reply makes the leader repeat a lost Append (handleHeartbeatReply).
   return state !== ProgressState.Replicate || match < lastIndexOf(raft.log);
 }
 
@@ -113,6 +116,7 @@ function pipeline(raft: Raft, progress: Progress, chunk: Chunk): void {
     progress.next += chunk.entries.length;
     addInflight(progress.inflights, progress.next - 1, chunk.sizeBytes);
   }
+  // An empty Append ignores the window, which stays full if all that it holds was lost.
   if (progress.isAppendOwed) sendAppend(raft, progress, NO_ENTRIES);
 }
 
@@ -162,6 +166,7 @@ export function entriesRead(raft: Raft, to: NodeId, entries: readonly Entry[]): 
   if (raft.role !== Role.Leader) return;
   raft.areAppendsDue = true;
   if (progress.state !== ProgressState.Replicate || !isOnDisk(raft, progress)) return;
+  // A rejection may have moved `next` during the read, and the entries would not follow it.
   if (entries[0]?.index !== progress.next) return;
   const last = entries.at(-1)!;
   assert(last.index <= raft.log.commitIndex, 'only committed entries leave memory', last.index);

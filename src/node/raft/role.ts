@@ -28,6 +28,8 @@ export function becomeFollower(raft: Raft, term: Term, leader: NodeId, reason: s
   const isNewTerm = term > raft.term;
   const isNewRole = raft.role !== Role.Follower;
   if (isNewTerm) {
+    // Only a new term clears the vote. A member that steps down within its term could otherwise
+    // vote twice in it.
     raft.term = term;
     raft.vote = NO_NODE;
   }
@@ -83,6 +85,7 @@ export function becomeLeader(raft: Raft): void {
   raft.heartbeatElapsedTicks = 0;
   raft.silentTicks = 0;
   const lastIndex = lastIndexOf(raft.log);
+  // A match index from an earlier term may count entries that another leader has since replaced.
   for (const progress of raft.progress.values()) resetProgress(progress, lastIndex);
   const own = raft.progress.get(raft.id);
   if (own !== undefined) {

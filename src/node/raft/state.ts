@@ -253,6 +253,7 @@ export function isVoter(raft: Raft): boolean {
  */
 export function mayCampaign(raft: Raft): boolean {
   if (raft.isAbstaining || raft.isAwaitingPeers || raft.isDiverged) return false;
+  // Such a log may lack committed entries, which this member would overwrite as the leader.
   if (!isSelfAdmitted(raft) || isBelowFloor(raft)) return false;
   if (isVoter(raft)) return true;
   const { configurations, log, id } = raft;

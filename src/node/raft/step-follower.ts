@@ -73,17 +73,22 @@ export function stepFollower(
 function handleAppend(raft: Raft, message: CoreMessage): void {
   const { log } = raft;
   if (!isWellFormed(message)) return;
+  // A plain rejection would stall: the leader never probes below what was acknowledged.
   if (message.wasAcknowledged && !checkAcknowledged(raft, message.logIndex, message.logTerm))
     return;
+  // A mismatch at or below the commit index is no lag that the leader could repair. The next check
+  // reports it.
   if (message.logIndex > log.commitIndex && termAt(log, message.logIndex) !== message.logTerm) {
     rejectAppend(raft, message);
     return;
   }
   if (!checkCommitted(raft, message.logIndex, message.logTerm)) return;
   const last = message.entries.at(-1);
+  // findConflict skips compacted entries, so it would acknowledge a fork among them.
   if (last !== undefined && !checkCommitted(raft, last.index, last.term)) return;
   if (!verifyLogHashes(raft, message)) return;
 
+  // Truncate only at a conflict: a delayed Append would otherwise drop acknowledged entries.
   const conflict = findConflict(raft, message.entries);
   if (conflict < message.entries.length) {
     const index = message.logIndex + conflict + 1;
@@ -94,6 +99,7 @@ function handleAppend(raft: Raft, message: CoreMessage): void {
     truncateAndAppend(raft, message.entries, conflict, index);
   }
   const lastNewIndex = message.logIndex + message.entries.length;
+  // Entries after this Append are not known to match. They may be a former leader's.
   commitTo(log, Math.min(message.commit, lastNewIndex));
   acknowledge(raft, Math.max(lastNewIndex, log.commitIndex));
 }
@@ -155,6 +161,7 @@ function acknowledge(raft: Raft, index: LogIndex): void {
 function handleHeartbeat(raft: Raft, message: CoreMessage): void {
   // The leader sends no commit index beyond what this member has acknowledged.
   if (!checkAcknowledged(raft, message.commit, message.logTerm)) return;
+  // A contradicted member would apply its own version of the leader's entries.
   if (!raft.isContradicted) commitTo(raft.log, message.commit);
   if (message.needsNoReply) return;
   const reply = createMessage(raft, MessageType.HeartbeatReply, message.from);
@@ -166,6 +173,7 @@ function handleHeartbeat(raft: Raft, message: CoreMessage): void {
 function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta): void {
   const { log, writes } = raft;
   if (snapshot.index > TERM_MAX || snapshot.term > message.term) return;
+  // Installing it would take the store back, and could drop entries that this member acknowledged.
   if (snapshot.index <= log.commitIndex) {
     if (checkCommitted(raft, snapshot.index, snapshot.term)) acknowledge(raft, log.commitIndex);
     return;
@@ -173,11 +181,13 @@ function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta
   // Terms never fall along a log, so this snapshot lacks entries that are committed here.
   if (snapshot.term < termAt(log, log.commitIndex)) return markDiverged(raft, log.commitIndex);
   if (termAt(log, snapshot.index) === snapshot.term && !raft.isContradicted) {
-    // The log already has every entry that the snapshot covers, so just commit them.
+    // The log has every entry that the snapshot covers. Replacing it would drop the later ones,
+    // which this member may have acknowledged.
     commitTo(log, snapshot.index);
     acknowledge(raft, snapshot.index);
     return;
   }
+  // A write in flight must not confirm the uncommitted entries that the snapshot replaces.
   truncateWrites(writes, log.commitIndex + 1);
   restoreLog(log, snapshot);
   raft.isContradicted = false;

@@ -55,6 +55,7 @@ export function stepLeader(raft: Raft, message: CoreMessage): void {
 
 function handleAcknowledgement(raft: Raft, progress: Progress, message: CoreMessage): void {
   const index = message.matchIndex;
+  // No correct follower sends this. It would count as a copy of entries that do not exist yet.
   if (index > lastIndexOf(raft.log)) return;
   recordSumsStart(raft.log, progress, message);
   progress.differs = false;
@@ -62,9 +63,12 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: CoreMess
   if (progress.match >= raft.log.commitIndex) progress.keptFrom = NOT_RETAINED;
   switch (progress.state) {
     case ProgressState.Probe:
+      // An empty probe at the match index advances nothing. It must end probing too, or the next
+      // entries would wait for a heartbeat.
       if (hasAdvanced || index === progress.match) becomeReplicate(progress);
       break;
     case ProgressState.Snapshot:
+      // Resuming after a late acknowledgement of an older entry would request a second snapshot.
       if (progress.match >= raft.log.startIndex) becomeReplicate(progress);
       break;
     case ProgressState.Replicate:
@@ -85,6 +89,7 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: CoreMess
 function handleLogMismatch(raft: Raft, progress: Progress): void {
   progress.differs = true;
   becomeProbe(progress, progress.match + 1);
+  // Wait for a heartbeat reply. An immediate probe would be rejected in a tight loop.
   progress.isProbeSent = true;
   if (quorumValue(raft.voters, raft.outgoing, mismatchOf) === 0) return;
   const successor = raft.voters.find((voter) => voter.differs && voter.isActive);
@@ -122,8 +127,9 @@ function handleHeartbeatReply(raft: Raft, progress: Progress, message: CoreMessa
     progress.isAppendOwed = true;
     raft.areAppendsDue = true;
   }
-  continueTransfer(raft, progress);
+  continueTransfer(raft, progress); // Repeats a TimeoutNow that was lost.
   recordPromise(raft, progress, message);
+  // The echo of a round that has not begun would confirm its reads in advance.
   if (message.context <= progress.readEcho || message.context > raft.reads.sequence) return;
   progress.readEcho = message.context;
   confirmReadRound(raft);

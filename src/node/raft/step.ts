@@ -71,6 +71,7 @@ function dispatch(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta | und
       return;
     case MessageType.TimeoutNow:
     case MessageType.ReadIndexReply:
+      // From anyone but the leader, TimeoutNow would break the promises behind its read lease.
       if (raft.role !== Role.Follower || raft.leader !== message.from) return;
       stepFollower(raft, message, undefined);
       return;
@@ -97,6 +98,7 @@ function handleHigherTerm(raft: Raft, message: CoreMessage): boolean {
     case MessageType.PreVote:
       return !isInLeaderLease(raft);
     case MessageType.Vote:
+      // Even adopting the term would depose a healthy leader, through this member's next rejection.
       if (message.context !== CONTEXT_TRANSFER && isInLeaderLease(raft)) return false;
       becomeFollower(raft, message.term, NO_NODE, 'a candidate has a higher term');
       return true;

@@ -73,6 +73,7 @@ function checkQuorum(raft: Raft): boolean {
   for (const progress of raft.others) {
     // The outcome of a snapshot in progress is reported by its sender (snapshotSent).
     const isSilent = !progress.isActive && progress.state !== ProgressState.Snapshot;
+    // A member that died while catching up would otherwise pin its entries in memory.
     if (isSilent) progress.keptFrom = NOT_RETAINED;
     progress.isActive = false;
   }

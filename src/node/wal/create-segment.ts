@@ -56,6 +56,7 @@ export function createSegment(
   const initialContent = encodeInitialContent(head, state);
   const path = join(directory, segmentName(head.sequence, head.firstIndex));
   const tempPath = join(directory, SEGMENT_TEMP_NAME);
+  // Under its final name, a torn header would be corruption and stop the next start.
   disk.create(tempPath, (createError, file) => {
     const created: CreatedSegment = { head, path, file, initialContent };
     if (createError !== null) return done(createError, created);

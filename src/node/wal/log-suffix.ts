@@ -46,6 +46,7 @@ export function suffixesToTry(
   const from = names.findLastIndex((name) => {
     firstBytes = sizeOf(options, name);
     sizeBytes += firstBytes;
+    // The suffix must hold the store's last entry, which recovery compares, and all later ones.
     return sizeBytes >= readBytesMin && segmentFirstIndex(name) <= applied.index;
   });
   if (from < 0) return [];

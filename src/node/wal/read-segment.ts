@@ -139,6 +139,8 @@ export function checkTail(
     throw logCorruptFault(path, length, `the file is truncated: ${syncedBytes} bytes were synced`);
   }
   const used = endOfNonZero(bytes, end);
+  // A write starts only after the previous one is synced. A later header therefore proves that the
+  // invalid group was complete, and discarding it could lose acknowledged entries.
   for (let offset = end + WAL_BLOCK_BYTES; offset < used; offset += WAL_BLOCK_BYTES) {
     const header = decodeGroupHeader(bytes, offset, head.salt);
     if (header === undefined) continue;
@@ -163,6 +165,7 @@ function endOfTorn(
   extent: SegmentExtent,
 ): number {
   const { end, nextGroup } = extent;
+  // Sectors persist in any order, so the payload may have arrived without the header and its size.
   if (isZeros(bytes, end, end + WAL_SECTOR_BYTES)) return end + GROUP_BYTES_MAX;
   const header = decodeGroupHeader(bytes, end, head.salt);
   if (header === undefined) {
@@ -174,6 +177,8 @@ function endOfTorn(
   const usedBytes = GROUP_HEADER_BYTES + header.payloadBytes;
   const present = bytes.subarray(end, end + usedBytes);
   const missing = sectorsOf(usedBytes) - sectorsOf(present.length);
+  // Values may contain zeros, so only more blank sectors than declared show a torn write. Otherwise
+  // a flipped bit would silently discard an acknowledged entry or a vote.
   if (countBlankSectors([present]) + missing <= header.blankSectors) {
     const what = `group ${nextGroup} was fully written, but its checksum does not match`;
     throw logCorruptFault(path, end, what);

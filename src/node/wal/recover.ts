@@ -139,12 +139,14 @@ export function recoverLog(options: RecoverOptions): { recovered: Recovered; end
   const { disk, directory } = options;
   try {
     const names = disk.listNow(directory);
+    // A segment gets entries only after its rename, so a draft holds nothing acknowledged.
     if (names.includes(SEGMENT_TEMP_NAME)) disk.removeNow(join(directory, SEGMENT_TEMP_NAME));
     const segmentNames = names.filter((name) => segmentSequence(name) > 0).sort();
     if (segmentNames.length > 0) {
       const { recovered, repair } = readShortestLog(options, segmentNames);
       return { recovered, end: repair() };
     }
+    // With a new log, a member that has run before would forget its vote and its entries.
     if (options.mayCreate) return createLog(options);
   } catch (error) {
     if (error instanceof NodeFault) throw error;
@@ -221,6 +223,7 @@ function readLog(
   const spans = new Spans(options.segmentBytes ?? WAL_SEGMENT_BYTES);
   const last = readSegments(options, names.slice(from), { segments, spans }, replay, offset);
   if (last === undefined || (replay.isTail && replay.lastIndex < 0)) return undefined;
+  // Without this check, the loss of the newest segment would look like an intact, shorter log.
   if (last.extent.hasEndRecord) {
     throw logCorruptFault(
       last.path,
@@ -229,6 +232,8 @@ function readLog(
     );
   }
   const marker = replay.base;
+  // A gap after the marker is harmless in a suffix, if the store has applied those entries. In the
+  // whole log, it means that a segment was lost.
   if (replay.firstIndex > marker.index + 1) {
     if (suffix !== WHOLE_LOG && !startAtFirst(replay, options.applied!)) return undefined;
     if (suffix === WHOLE_LOG) {
@@ -266,7 +271,10 @@ function readLog(
 function startAtFirst(replay: Replay, applied: SnapshotMeta): boolean {
   const { entries, firstIndex } = replay;
   const at = entries[applied.index - firstIndex];
+  // A store with another term did not come from this log, and cannot replace its unread part.
   if (at === undefined || at.term !== applied.term) return false;
+  // The store knows only its latest configuration. Starting before that change would record it for
+  // an index at which it did not hold yet.
   const known = entries.slice(0, applied.index - firstIndex + 1);
   const { index, term } =
     known.findLast(({ type }) => type === EntryType.Configuration) ?? known[0]!;
@@ -323,6 +331,8 @@ function readSegments(
     const isUnread = from > 0 && names[1] !== undefined;
     segments.push({ sequence, path, lastIndex: isUnread ? segmentFirstIndex(names[1]!) - 1 : 0 });
     const extent = replaySegment(replay, places, { head, path, bytes, start });
+    // The first group found is invalid, perhaps torn. Only a longer suffix can tell where the log
+    // ends.
     if (extent.nextGroup === start?.group) return undefined;
     last = { head, path, bytes, extent, trailingDataOffset: findTrailingData(bytes, extent) };
   }
@@ -391,6 +401,8 @@ function repairTail(
   const allocatedBytes = Math.ceil(Math.max(end, length) / WAL_EXTEND_BYTES) * WAL_EXTEND_BYTES;
   const zeroFrom = Math.min(end, length);
 
+  // The last run may have died between a rename and its sync. A power failure would then take the
+  // segment's name, and all that is appended to it from now on.
   disk.syncDirectoryNow(directory);
   const file = disk.openNow(last.path);
   const lastGroup = last.bytes.subarray(lastOffset, zeroFrom);

@@ -87,6 +87,7 @@ function openingGroupVisitor(replay: Replay, firstIndex: LogIndex): RecordVisito
       }
       // Releases up to 0.5 wrote 0 here if they had read only a tail without a marker.
       if (meta.index === 0) return undefined;
+      // A tail may have begun after the latest marker, so it has none to compare with.
       if (replay.isTail) return replayCompactionMarker(replay, meta);
       if (meta.index === replay.base.index && meta.term === replay.base.term) return undefined;
       return (
@@ -114,6 +115,7 @@ function replayEntry(replay: Replay, entry: Entry): string | undefined {
   if (replay.isTail && replay.lastIndex < 0) replay.firstIndex = index;
   else if (index > replay.lastIndex + 1)
     return `there is a gap between entry ${replay.lastIndex} and entry ${index}`;
+  // An overwrite may reach back before the first entry read, into a deleted or unread segment.
   if (index <= replay.firstIndex) {
     replay.entries.length = 0;
     replay.firstIndex = index;

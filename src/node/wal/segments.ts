@@ -27,6 +27,7 @@ export function updateLastIndexes(
   supersedesFrom: LogIndex,
   lastIndex: LogIndex,
 ): void {
+  // Overwritten entries must not keep a segment until the marker has passed their indexes.
   for (const segment of segments) {
     if (segment.lastIndex >= supersedesFrom) segment.lastIndex = Math.max(0, supersedesFrom - 1);
   }

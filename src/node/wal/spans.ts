@@ -51,6 +51,7 @@ export class Spans {
       this.#spans = this.#spans.filter((span) => span.lastIndex > baseIndex);
     }
     const spans = this.#spans;
+    // Cut off what this group overwrites, or a read would send a follower the replaced entries.
     while (spans.length > 0 && spans.at(-1)!.firstIndex >= supersedesFrom) spans.pop();
     const newest = spans.at(-1);
     if (newest !== undefined) newest.lastIndex = Math.min(newest.lastIndex, supersedesFrom - 1);

@@ -90,6 +90,7 @@ const SPARE_GROUPS_MAX = 2;
 export function openWal(options: WalOptions): { wal: Wal; recovered: Recovered } {
   const { recovered, end } = recoverLog(options);
   const wal = new Wal(options, recovered, end);
+  // Recovery read only a tail. The marker records its start, so that the unread segments can go.
   if (recovered.snapshot.index > end.marker.index) wal.markCompacted(recovered.snapshot);
   return { wal, recovered };
 }
@@ -190,6 +191,7 @@ export class Wal {
     assert(from > this.baseIndex && span !== undefined, 'the WAL holds the entry', from);
     const bytes = Buffer.allocUnsafeSlow(span.end - span.offset);
     this.#disk.read(span.path, bytes, span.offset, (error) => {
+      // The segment may have been deleted during the read, which is no disk failure.
       if (from <= this.baseIndex) return done([]);
       let result: Entry[] | Error;
       try {
@@ -343,6 +345,7 @@ export class Wal {
 
   #issueTicket(mustSync: boolean): number {
     this.#ticket += 1;
+    // Only the last group of a split append has the ticket, so no part is confirmed early.
     this.#openGroup.ticket = this.#ticket;
     if (mustSync) {
       this.#openGroup.mustSync = true;
@@ -368,6 +371,8 @@ export class Wal {
     } else if (this.#state === WalState.Closing) {
       this.#state = WalState.Finishing;
       this.#rotateGroup();
+      // With a valid group after it, corruption of the last real group cannot pass for a torn
+      // write.
       this.#start(this.#full.pop()!, GroupFlag.CleanShutdown);
     } else if (this.#state === WalState.Finishing && this.#removing === undefined) {
       assert(this.#syncedTicket === this.#ticket, 'a clean shutdown syncs every append');
@@ -384,6 +389,7 @@ export class Wal {
       this.#offset + groupBytes(group.payloadBytes) + endRecordBytes <= this.#segmentBytes;
     // A new segment repeats the latest marker, which may precede the tail that recovery has read.
     // The marker that openWal adds therefore goes into the current segment, even if that is full.
+    // Release 0.4 would take an opening marker of index 0 for corruption after a downgrade.
     const isMarkerPending = this.#written.base.index < this.#startIndex;
     if (fits || isMarkerPending) this.#write(group, flags);
     else this.#rollOver(group, flags);
@@ -462,6 +468,8 @@ export class Wal {
       firstIndex: this.#written.lastIndex + 1,
       firstGroup: this.#nextGroup,
     };
+    // The opening group repeats what is written, not what is appended: recovery checks it against
+    // the end of the previous segment.
     createSegment(this.#disk, directory, head, this.#written, (error, created) => {
       if (error !== null) return this.#fail(error, 'a WAL segment could not be created');
       this.#writeEndRecord(() => {
@@ -503,8 +511,11 @@ export class Wal {
   /** Deletes obsolete segments one at a time, oldest first, so that a crash leaves no gap. */
   #removeSegments(): void {
     if (this.#removing !== undefined || !this.#mayUseDisk) return;
+    // Only a synced marker counts. After a crash, an unsynced one would not explain the missing
+    // entries, and the WAL would be corrupt.
     const { base } = this.#written;
     const segment = removableSegment(this.#segments, base);
+    // A failed deletion waits for the next marker, or it would be repeated in a tight loop.
     if (segment === undefined || base === this.#failedRemovalBase) return;
     this.#removing = segment;
     this.#segments.shift();
@@ -532,6 +543,7 @@ export class Wal {
     const remedy = 'free disk space or fix the disk, then restart the node';
     const where = { path, remedy, cause, ...(offset === undefined ? {} : { offset }) };
     const failure = new NodeFault(FaultKind.DiskFailed, `${what}: ${cause.message}`, where);
+    // Report first: closing a file on a failed disk may throw, and the owner would never learn.
     this.#options.onFatal(cause instanceof NodeFault ? cause : failure);
     if (wasClosing) this.#finishClosing();
   }
