@@ -1,4 +1,4 @@
-/** Runs each trial: unfit disks, corrupt data and partitioned reads, on the simulated clock. */
+/** Runs each trial: unfit disks, corrupt data, elections and reads, on the simulated clock. */
 
 import t from 'tap';
 import { scenarioOf, TRIALS } from '../../src/sim/faults/trials.ts';

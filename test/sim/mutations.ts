@@ -13,7 +13,7 @@ import {
 import { type CoreMessage, MessageType, NO_NODE, Role, TERM_MAX } from '../../include/node.ts';
 import type { Disk } from '../../src/node/disk/disk.ts';
 import type { Member } from '../../src/node/member/member.ts';
-import { entryAt, lastTermOf, sizeOf } from '../../src/node/raft/log.ts';
+import { entryAt, lastIndexOf, lastTermOf, sizeOf } from '../../src/node/raft/log.ts';
 import { quorumValue } from '../../src/node/raft/quorum.ts';
 import type { Raft } from '../../src/node/raft/raft.ts';
 import { confirmReadRound } from '../../src/node/raft/read-index.ts';
@@ -71,6 +71,47 @@ export const MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, Mut
       // The floor would keep most such candidates from campaigning.
       settled: ({ member: { raft } }) => {
         raft.floor = { index: 0, term: 0 };
+      },
+    },
+  ],
+  [
+    'a restarted member takes its whole log for committed',
+    {
+      started: ({ member: { raft } }) => {
+        raft.log.commitIndex = lastIndexOf(raft.log);
+      },
+    },
+  ],
+  [
+    'a heartbeat commits entries that the follower has not acknowledged',
+    {
+      started: ({ member }) => {
+        const { log } = member.raft;
+        onHeartbeatSent(member, () => ({ commit: log.commitIndex, logTerm: 0 }));
+        // A commit index beyond the log would pass for a rollback, and commit nothing.
+        onReceive(member, (message) =>
+          message.type === MessageType.Heartbeat
+            ? { ...message, commit: Math.min(message.commit, lastIndexOf(log)) }
+            : message,
+        );
+      },
+    },
+  ],
+  [
+    'a leader never asks for a heartbeat reply',
+    { started: ({ member }) => onHeartbeatSent(member, () => ({ needsNoReply: true })) },
+  ],
+  [
+    'a repaired member skips the entries after its snapshot',
+    {
+      started: ({ member }) => {
+        const { log } = member.raft;
+        const arrived = member.snapshotArrived.bind(member);
+        member.snapshotArrived = (from, meta) => {
+          const { handedOutIndex } = log;
+          arrived(from, meta);
+          log.handedOutIndex = Math.max(log.handedOutIndex, handedOutIndex);
+        };
       },
     },
   ],
@@ -224,6 +265,12 @@ function attributeToMember(raft: Raft, message: CoreMessage): CoreMessage {
 function onReceive(member: Member, change: (message: CoreMessage) => CoreMessage): void {
   const receive = member.receive.bind(member);
   member.receive = (message) => receive(change(message));
+}
+
+function onHeartbeatSent({ options }: Member, fields: () => Partial<CoreMessage>): void {
+  const { send } = options.transport;
+  options.transport.send = (message) =>
+    send(message.type === MessageType.Heartbeat ? { ...message, ...fields() } : message);
 }
 
 /** Reports a write as complete before it is. */
@@ -396,5 +443,15 @@ export const MUTATION_SCENARIOS: ReadonlyMap<string, Scenario> = new Map([
     'a member votes for a candidate with an outdated log',
     scenarioWithFaults('kill', 'node isolated'),
   ],
+  [
+    'a restarted member takes its whole log for committed',
+    scenarioWithFaults('kill', 'node isolated'),
+  ],
+  [
+    'a heartbeat commits entries that the follower has not acknowledged',
+    scenarioWithFaults('node isolated'),
+  ],
+  ['a leader never asks for a heartbeat reply', scenarioWithFaults('kill')],
+  ['a repaired member skips the entries after its snapshot', scenarioWithFaults('store gone odd')],
   ['a snapshot resets the membership to that of nodes.conf', LAGGING_FOUNDERS],
 ]);

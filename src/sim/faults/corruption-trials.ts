@@ -5,7 +5,7 @@ import { EntryType, MessageType, Role } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { emptyMessage } from '../../base/raft-message.ts';
 import { lastTermOf } from '../../node/raft/log.ts';
-import { lastIndex, setCampaignDisabled, transferLeader } from '../../node/raft/raft.ts';
+import { lastIndex, setCampaignDisabled } from '../../node/raft/raft.ts';
 import type { SimNode } from '../cluster/sim-node.ts';
 import { EMPTY_IMAGE } from '../disk/sim-directory.ts';
 import { EventKind } from '../world/host.ts';
@@ -17,10 +17,13 @@ import {
   abstainWhile,
   cutBetween,
   FAULT_DURATION_MS,
+  healWithoutDelivery,
   memberOf,
+  once,
   propose,
   readAt,
   type Trial,
+  transfer,
 } from './trial.ts';
 
 const NOT_ELECTED = 'a corrupt member is not elected';
@@ -221,19 +224,6 @@ function leaveLatestLogTo(
   });
 }
 
-/** Heals the network, and restarts a member so that it receives none of the blocked entries. */
-function healWithoutDelivery({ network }: FaultTargets, lagging: SimNode): void {
-  lagging.crash('kill');
-  lagging.start();
-  network.heal();
-}
-
-/** Calls `run` as soon as a condition holds. */
-function once(targets: FaultTargets, holds: () => boolean, run: () => void): void {
-  if (holds()) run();
-  else later(targets, 1, () => once(targets, holds, run));
-}
-
 /**
  * Makes an isolated member commit entries that the next leader lacks, as if the majority that
  * stored them had been rolled back. The entries are empty, so no client loses a write. At the end
@@ -297,13 +287,6 @@ function expectRejected({ world }: FaultTargets, node: SimNode): void {
       code = rejection;
     });
     must(code === ErrorCode.CorruptCluster, STOPS_SERVING, () => `member ${node.id}`);
-  });
-}
-
-function transfer({ world }: FaultTargets, leader: SimNode, target: SimNode): void {
-  world.after(leader.process, 0, EventKind.Work, () => {
-    transferLeader(memberOf(leader).raft, target.id);
-    memberOf(leader).schedulePump();
   });
 }
 

@@ -8,16 +8,20 @@ import { type ErrorCode, FrameType, type LoggedCommand } from '../../../include/
 import { rangeRequest } from '../../client/requests/key-requests.ts';
 import { handleRead } from '../../node/admit/handlers.ts';
 import type { Member } from '../../node/member/member.ts';
-import { setCampaignDisabled } from '../../node/raft/raft.ts';
+import { setCampaignDisabled, transferLeader } from '../../node/raft/raft.ts';
 import { NO_FLOW_CONTROL } from '../../node/respond/responder.ts';
 import type { MutationHooks, SimNode } from '../cluster/sim-node.ts';
+import type { Scenario } from '../plan.ts';
 import { EventKind } from '../world/host.ts';
+import { later } from './fault-kinds.ts';
 import type { FaultTargets } from './fault-targets.ts';
 
 /** A rule, the fault that tests it, and a mutation that breaks it. */
 export type Trial = {
   readonly rule: string;
   readonly nodeCount?: number;
+  /** Parameters that replace those of the healthy cluster. */
+  readonly plan?: Scenario['plan'];
   /** @param followers ascending by id, which is the order in which they campaign */
   readonly inject: (targets: FaultTargets, leader: SimNode, followers: readonly SimNode[]) => void;
   readonly mutation: string;
@@ -46,6 +50,27 @@ export function abstainWhile(holds: (member: Member) => boolean): MutationHooks 
 export function cutBetween({ network }: FaultTargets, one: SimNode, other: SimNode): void {
   network.cut(one.options.host, other.options.host);
   network.cut(other.options.host, one.options.host);
+}
+
+/** Heals the network, and restarts a member so that it receives none of the blocked entries. */
+export function healWithoutDelivery({ network }: FaultTargets, lagging: SimNode): void {
+  lagging.crash('kill');
+  lagging.start();
+  network.heal();
+}
+
+/** Calls `run` as soon as a condition holds. */
+export function once(targets: FaultTargets, holds: () => boolean, run: () => void): void {
+  if (holds()) run();
+  else later(targets, 1, () => once(targets, holds, run));
+}
+
+/** Has the leader transfer leadership. */
+export function transfer({ world }: FaultTargets, leader: SimNode, target: SimNode): void {
+  world.after(leader.process, 0, EventKind.Work, () => {
+    transferLeader(memberOf(leader).raft, target.id);
+    memberOf(leader).schedulePump();
+  });
 }
 
 /** Has the leader propose a command. */

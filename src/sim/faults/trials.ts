@@ -4,6 +4,7 @@ import { FOUNDING_WAIT_MS } from '../../../include/node.ts';
 import type { MutationHooks } from '../cluster/sim-node.ts';
 import type { Scenario } from '../plan.ts';
 import { CORRUPTION_TRIALS } from './corruption-trials.ts';
+import { ELECTION_TRIALS } from './election-trials.ts';
 import { type Fault, leaderOf } from './fault-kinds.ts';
 import { FITNESS_TRIALS } from './fitness-trials.ts';
 import { READ_TRIALS } from './read-trials.ts';
@@ -13,7 +14,12 @@ import type { Trial } from './trial.ts';
 const SETTLED_MS = FOUNDING_WAIT_MS + 2_000;
 
 /** All trials. */
-export const TRIALS: readonly Trial[] = [...FITNESS_TRIALS, ...CORRUPTION_TRIALS, ...READ_TRIALS];
+export const TRIALS: readonly Trial[] = [
+  ...FITNESS_TRIALS,
+  ...CORRUPTION_TRIALS,
+  ...ELECTION_TRIALS,
+  ...READ_TRIALS,
+];
 
 /** The faults of the trials, named after their rules. Only their own scenarios enable them. */
 export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, inject }) => ({
@@ -31,7 +37,7 @@ export const TRIAL_FAULTS: readonly Fault[] = TRIALS.map(({ rule, inject }) => (
 }));
 
 /** Returns a trial's scenario: a healthy cluster with default timeouts and one steady client. */
-export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
+export function scenarioOf({ rule, nodeCount = 3, plan }: Trial): Scenario {
   return {
     plan: {
       nodeCount,
@@ -51,6 +57,7 @@ export function scenarioOf({ rule, nodeCount = 3 }: Trial): Scenario {
         lostPermille: 0,
         duplicatedPermille: 0,
       },
+      ...plan,
     },
     load: { workers: 1, pauseMs: 200, watchers: 1, leaseHolders: 0, adminRequestOneIn: 2 ** 30 },
     faults: [rule],
