@@ -37,6 +37,8 @@
 #                            and kubeadm's etcd image in target/image-kubeadm;
 #                            with FAST=1, deb, dist and image omit compression, arm64's code
 #                            cache and the smoke test's cluster
+#   make release             build all files of a release in DIST_DIR; TAG=v1.2.3 checks the tag
+#   make check-runtime       fail if the pinned Node.js is not the newest of its line
 #   make uninstall           remove the installed files, except configuration, logs and data
 #   make clean               remove the build output
 #   make help                print this list
@@ -49,6 +51,7 @@ ARM64_BINARY ?= target/kvorum-arm64$(if $(FAST),-fast)
 DEB_DIR ?= target
 DIST_DIR ?= target/dist
 IMAGE_DIR ?= target/image
+CHANGELOG ?= CHANGELOG.md
 LAB_DIR ?= target/lab
 CONF ?= nodes.conf
 DATA ?= data
@@ -74,6 +77,7 @@ laboratory := $(sources) $(shell find src/ui src/sim scripts -type f 2>/dev/null
 
 .PHONY: all build prepare run test test-all cover sim chaos fuzz hostile bench lab docs screenshots
 .PHONY: client sizing soak unlink-global lint fmt install uninstall deb dist image clean help
+.PHONY: check-runtime release-notes tarballs release
 .DELETE_ON_ERROR:
 
 all: target/kvorum
@@ -210,6 +214,7 @@ deb: $(BINARY)
 	packaging/deb/build.sh '$<' "$$(dpkg --print-architecture)" '$<' '$(DEB_DIR)' $(deb_flags)
 
 version = $(shell node -p 'require("./package.json").version')
+write_checksums = cd '$(DIST_DIR)' && sha256sum kvorum*[-_]$(version)[-_.]* >SHA256SUMS
 dist: release = $(DIST_DIR)/kvorum-$(version)-linux
 dist: $(BINARY) $(ARM64_BINARY)
 	@test "$$(uname -m)" = x86_64 || { echo 'make dist needs a Linux x64 host' >&2; exit 1; }
@@ -221,11 +226,31 @@ dist: $(BINARY) $(ARM64_BINARY)
 	install -m 644 '$(BINARY).notices.txt' '$(release).notices.txt'
 	packaging/deb/build.sh '$(BINARY)' amd64 '$(BINARY)' '$(DIST_DIR)' $(deb_flags)
 	packaging/deb/build.sh '$(ARM64_BINARY)' arm64 '$(BINARY)' '$(DIST_DIR)' $(deb_flags)
-	cd '$(DIST_DIR)' && sha256sum kvorum[-_]$(version)[-_]* >SHA256SUMS
+	$(write_checksums)
 
 image: $(BINARY) $(ARM64_BINARY)
 	@test "$$(uname -m)" = x86_64 || { echo 'make image needs a Linux x64 host' >&2; exit 1; }
 	node scripts/image.ts $(if $(FAST),--fast) --kubeadm '$(IMAGE_DIR)' '$(BINARY)' '$(ARM64_BINARY)'
+
+check-runtime: $(deps)
+	node scripts/check-runtime.ts
+
+# The shell expands TAG, so that no part of a tag's name can run as a command.
+release-notes: $(deps)
+	mkdir -p '$(DIST_DIR)'
+	node scripts/release-notes.ts '$(CHANGELOG)' $${TAG:+"$$TAG"} >'$(DIST_DIR)/NOTES.md'
+
+tarballs: build
+	mkdir -p '$(DIST_DIR)'
+	PATH='$(host_path)' npm pack . ./build/kvorum-client --loglevel=warn --pack-destination '$(DIST_DIR)'
+
+# Helm gives the chart the same file name as npm gives its package.
+release: check-runtime release-notes dist image tarballs
+	helm package packaging/helm/kvorum --destination build
+	mv build/kvorum-$(version).tgz '$(DIST_DIR)/kvorum-$(version)-chart.tgz'
+	tar -cf '$(DIST_DIR)/kvorum-$(version)-image.tar' -C '$(IMAGE_DIR)' .
+	tar -cf '$(DIST_DIR)/kvorum-$(version)-image-kubeadm.tar' -C '$(IMAGE_DIR)-kubeadm' .
+	$(write_checksums)
 
 clean:
 	rm -rf build target .tap
