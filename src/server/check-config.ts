@@ -18,8 +18,8 @@ import {
 import { createSystemClock } from '../base/clock.ts';
 import { readUserBytes } from '../base/user-file.ts';
 import { formatEndpoint } from '../client/routing/endpoint.ts';
-import { checkIdentity, readIdentity } from '../node/start/data-directory.ts';
 import { unusableFault } from '../node/start/directory-files.ts';
+import { checkIdentity, readIdentity } from '../node/start/identity-file.ts';
 import { openTcp } from '../rpc/connections/dial.ts';
 import { openClientSideDialer, openPortTls, PeerDialer } from '../tls/member-tls.ts';
 import { readRootLogin } from './bootstrap/enable-auth.ts';

@@ -4,7 +4,8 @@ import { existsSync } from 'node:fs';
 import type { DefragmentResult } from '../../../include/rpc.ts';
 import { createLmdbLocation, storeFileOf } from '../../kvstore/lmdb/store-directory.ts';
 import { openStore } from '../../kvstore/store.ts';
-import { openDataDirectory, readIdentity } from '../../node/start/data-directory.ts';
+import { openDataDirectory } from '../../node/start/data-directory.ts';
+import { readIdentity } from '../../node/start/identity-file.ts';
 import { databaseOf, findOldNodeDir, nodeDirOf } from '../../server/etcd-import/layout.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
 

@@ -11,6 +11,13 @@ export const DIRECTORY_MODE = 0o700;
 
 const FILE_MODE = 0o600;
 
+/**
+ * Runs a write to a locked directory. Skips it if the directory has been unlocked.
+ *
+ * @throws NodeFault DirectoryReplaced if the path no longer leads to that directory
+ */
+export type WriteGuard = (write: () => void) => void;
+
 /** Creates a directory and its missing parents, and syncs each new name to disk. */
 export function makeDirectory(path: string): void {
   const first = fs.mkdirSync(path, { recursive: true, mode: DIRECTORY_MODE });

@@ -16,7 +16,13 @@ import { FaultKind, NodeFault } from '../../../include/node.ts';
 import { messageOf } from '../../base/errors.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { formatIncarnation, type OwnIncarnation } from '../standing/own-incarnation.ts';
-import { hasFiles, makeDirectory, writeFileAtomically } from './directory-files.ts';
+import {
+  hasFiles,
+  makeDirectory,
+  type WriteGuard,
+  writeFileAtomically,
+} from './directory-files.ts';
+import { IDENTITY_NAME } from './identity-file.ts';
 import { ANCESTORS_NAME, CONFLICT_NAME } from './standing-files.ts';
 
 /** The content of the file. */
@@ -24,6 +30,21 @@ export type IncarnationFile = {
   readonly own: OwnIncarnation;
   /** The subdirectory to which the log and the store are being moved. */
   readonly moving?: string | undefined;
+};
+
+/** The file of a locked directory. Each write throws NodeFault if it fails. */
+export type OpenIncarnationFile = {
+  /** Whether a move had not been ended when the file was opened. */
+  readonly wasMoving: boolean;
+  readonly own: () => OwnIncarnation | undefined;
+  /** Writes the incarnation, and keeps the record of a move. */
+  readonly save: (own: OwnIncarnation) => void;
+  /** Writes the incarnation, and drops the record of a move. */
+  readonly replace: (own: OwnIncarnation) => void;
+  /** Moves the log and the store to the subdirectory `name`, and returns its path. */
+  readonly moveData: (replacement: OwnIncarnation, name: string) => string;
+  /** Drops the record of a move, if there is one. Call it once the new log exists. */
+  readonly endMove: () => void;
 };
 
 const NAME = 'incarnation';
@@ -35,6 +56,30 @@ const PATTERN = new RegExp(
   '^incarnation ([0-9a-f]{12})\nrejoining (yes|no)\nupgraded (yes|no)\n' +
     '(?:moving (set-aside-[0-9TZ-]+)\n)?$',
 );
+
+/** Opens the file, and finishes a move that a crash interrupted. @throws NodeFault */
+export function openIncarnationFile(path: string, guard: WriteGuard): OpenIncarnationFile {
+  let file = readIncarnationFile(path);
+  if (file?.moving !== undefined) moveAside(path, file.moving);
+  const write = (next: IncarnationFile): void => {
+    guard(() => writeIncarnationFile(path, next));
+    file = next;
+  };
+  return {
+    wasMoving: file?.moving !== undefined,
+    own: () => file?.own,
+    save: (own) => write({ own, moving: file?.moving }),
+    replace: (own) => write({ own }),
+    moveData: (own, name) => {
+      write({ own, moving: name });
+      moveAside(path, name);
+      return join(path, name);
+    },
+    endMove: () => {
+      if (file?.moving !== undefined) write({ own: file.own });
+    },
+  };
+}
 
 /** Reads the file. Returns undefined if missing or corrupt: a new incarnation is always safe. */
 export function readIncarnationFile(path: string): IncarnationFile | undefined {
@@ -74,13 +119,15 @@ export function moveAside(path: string, name: string, parts = DATA_NAMES): void 
   const target = join(path, name);
   try {
     makeDirectory(target);
-    const identity = join(path, 'identity');
-    if (fs.existsSync(identity) && !fs.existsSync(join(target, 'identity'))) {
-      writeFileAtomically(target, 'identity', fs.readFileSync(identity, 'utf8'));
+    const identity = join(path, IDENTITY_NAME);
+    // Only once: when the move is repeated, the directory may have another cluster's id already.
+    if (fs.existsSync(identity) && !fs.existsSync(join(target, IDENTITY_NAME))) {
+      writeFileAtomically(target, IDENTITY_NAME, fs.readFileSync(identity, 'utf8'));
     }
     for (const part of parts) {
       const from = join(path, part);
       const hasContent = fs.statSync(from, { throwIfNoEntry: false })?.isFile() || hasFiles(from);
+      // If the target has the part already, this one was created after the move, and must stay.
       if (hasContent && !fs.existsSync(join(target, part))) fs.renameSync(from, join(target, part));
     }
     syncDirectoryNow(target);

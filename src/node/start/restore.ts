@@ -30,8 +30,9 @@ import {
 import { createSystemDisk, type Disk } from '../disk/disk.ts';
 import { generateIncarnation, generateReplacement } from '../standing/own-incarnation.ts';
 import { openWal } from '../wal/wal.ts';
-import { type DataDirectory, openDataDirectory, rewriteIdentity } from './data-directory.ts';
+import { type DataDirectory, openDataDirectory } from './data-directory.ts';
 import { DIRECTORY_MODE } from './directory-files.ts';
+import { IDENTITY_NAME, rewriteIdentity } from './identity-file.ts';
 
 /** The name of the file that records where a restored directory's state came from. */
 export const ORIGIN_NAME = 'origin';
@@ -173,7 +174,7 @@ export async function restoreDirectory(options: RestoreOptions): Promise<Restore
  * to start, because the WAL belongs to a cluster that it does not know.
  */
 function moveContent(draft: string, path: string): void {
-  const rank = (name: string): number => Number(name === 'identity') - Number(name === 'wal');
+  const rank = (name: string): number => Number(name === IDENTITY_NAME) - Number(name === 'wal');
   for (const name of fs.readdirSync(draft).sort((a, b) => rank(a) - rank(b))) {
     fs.renameSync(join(draft, name), join(path, name));
     syncDirectoryNow(path);
@@ -206,6 +207,7 @@ export async function fillDirectory(
     const incarnation = generateIncarnation(machine.random);
     directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: false });
     const { ancestor: history, applied } = restored;
+    // Without its ancestor, peers and `kvorum diagnose` cannot tell that this data is later.
     if (history !== undefined) directory.saveAncestors([{ history, index: applied.index }]);
     directory.confirm();
     return restored;

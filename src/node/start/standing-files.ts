@@ -19,7 +19,7 @@ import {
 } from '../../../include/node.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
 import { formatIncarnation, type IncarnationStorage } from '../standing/own-incarnation.ts';
-import { writeFileAtomically } from './directory-files.ts';
+import { type WriteGuard, writeFileAtomically } from './directory-files.ts';
 
 /** The file that keeps a member with a conflict stopped. */
 export const CONFLICT_NAME = 'conflict';
@@ -35,24 +35,23 @@ const ANCESTOR_PATTERN = /^history ([0-9a-f]{12}) index (\d{1,15})$/;
 /**
  * Reads both files of a directory that the caller holds.
  *
- * @param change runs a write, or skips it if the directory is no longer held
  * @throws NodeFault DirectoryCorrupt, DirectoryNewer
  */
 export function openStandingFiles(
   path: string,
-  change: (write: () => void) => void,
+  guard: WriteGuard,
 ): Pick<IncarnationStorage, 'conflict' | 'saveConflict' | 'ancestors' | 'saveAncestors'> {
   let conflict = readConflictFile(path);
   let ancestors = readAncestorsFile(path);
   return {
     conflict: () => conflict,
     saveConflict: (next) => {
-      change(() => writeConflictFile(path, next));
+      guard(() => writeConflictFile(path, next));
       conflict = next;
     },
     ancestors: () => ancestors,
     saveAncestors: (next) => {
-      change(() => writeAncestorsFile(path, next));
+      guard(() => writeAncestorsFile(path, next));
       ancestors = next;
     },
   };
@@ -64,6 +63,7 @@ export function readConflictFile(path: string): Conflict | undefined {
   if (body === undefined) return undefined;
   const [, name, peer, history = ''] = CONFLICT_PATTERN.exec(body) ?? [];
   const kind = Object.values(ConflictKind).find((each) => each === name);
+  // Ignoring an unreadable file would let a stopped member serve again.
   if (kind === undefined) throw corruptFault(path, CONFLICT_NAME);
   return { kind, peer: Number(peer), history: Number.parseInt(history, 16) };
 }

@@ -3,7 +3,7 @@
 import { type ServerConfig, ServerError } from '../../../include/server.ts';
 import { hasPlacement, placementOf } from '../../base/placement.ts';
 import { nodeOf } from '../../node/peers/nodes-conf.ts';
-import { readIdentity } from '../../node/start/data-directory.ts';
+import { readIdentity } from '../../node/start/identity-file.ts';
 import type { StartObserver } from '../start-observer.ts';
 import { memberAddress, peerListeners } from '../urls.ts';
 import { joinCluster, type MemberIdentity } from './join.ts';

@@ -1,31 +1,48 @@
-/** Matches a member list with a data directory whose cluster id may not come from that list. */
+/**
+ * Decides the cluster id and node id of a member that starts from a member list: nodes.conf, or
+ * etcd's `--initial-cluster`.
+ *
+ * Normally both ids come from the list, and the node refuses a data directory that has others. That
+ * catches a directory of another cluster. But in two cases the right directory has another cluster
+ * id, and the member takes the id from the directory:
+ *
+ * - A restore generates a new cluster id, while the operator keeps the same list.
+ * - `--force-new-cluster` at a new address keeps the cluster id, while the list changes.
+ *
+ * In both cases the directory records the list's id as its born id, by which later starts recognize
+ * that the two belong together.
+ */
 
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
 import type { ServerConfig } from '../../../include/server.ts';
-import { readIdentity } from '../../node/start/data-directory.ts';
+import { readIdentity } from '../../node/start/identity-file.ts';
 import type { MemberIdentity } from './join.ts';
 
 /**
- * Returns the identity of a member that starts from a member list. The directory's cluster id
- * counts if it was restored for that list, or is being forced or was forced at that list's address.
- * Any other mismatch is left for the node to reject.
+ * Returns the ids with which the member opens its data directory.
  *
- * @throws NodeFault
+ * @param listed the member list, with the cluster id that it implies, and this member's id in it
+ * @throws NodeFault if the directory's identity file cannot be read
  */
 export function listedIdentity(
   { followsRestore, forceNewCluster }: Pick<ServerConfig, 'followsRestore' | 'forceNewCluster'>,
-  { id, cluster }: { readonly id: NodeId; readonly cluster: ClusterConfig },
+  listed: { readonly id: NodeId; readonly cluster: ClusterConfig },
   dataDir: string,
 ): MemberIdentity {
-  const known = readIdentity(dataDir);
-  if (!followsRestore || known === undefined || known.clusterId === cluster.clusterId) {
-    return { id, cluster };
-  }
-  const isMoving = forceNewCluster?.isAddressGiven === true;
-  if (!isMoving && known.bornId !== cluster.clusterId) return { id, cluster };
-  const { clusterId, nodeId } = known;
+  const { id, cluster } = listed;
+  const stored = readIdentity(dataDir);
+  // A first start, or an ordinary restart.
+  if (stored === undefined || stored.clusterId === cluster.clusterId) return { id, cluster };
+
+  const belongsToList = stored.bornId === cluster.clusterId;
+  const isForcedToNewAddress = forceNewCluster?.isAddressGiven === true;
+  const takesStoredId = followsRestore && (belongsToList || isForcedToNewAddress);
+  // The node will refuse the directory, with an error that names both clusters.
+  if (!takesStoredId) return { id, cluster };
+
+  const { clusterId, nodeId } = stored;
   if (cluster.nodes.length > 1) return { id, cluster: { ...cluster, clusterId } };
-  // A single node has no `--id`, and a forced member keeps its own.
+  // A single node has no `--id`, but a forced member keeps the id that it had in its old cluster.
   const nodes = cluster.nodes.map((node) => ({ ...node, id: nodeId }));
   return { id: nodeId, cluster: { ...cluster, clusterId, nodes } };
 }

@@ -9,7 +9,7 @@
 import { crc32 } from 'node:zlib';
 import type { Configuration, Entry, LogIndex, Term } from '../../../include/node.ts';
 import type { Store } from '../../../src/kvstore/store.ts';
-import type { Identity } from '../../../src/node/start/data-directory.ts';
+import type { Identity } from '../../../src/node/start/identity-file.ts';
 
 /** The state of a store after one sequence of entries. */
 export type State = {

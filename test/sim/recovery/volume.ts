@@ -7,9 +7,9 @@ import { replacedFault } from '../../../src/node/disk/directory-pin.ts';
 import type {
   DataDirectory,
   DataDirectoryOptions,
-  Identity,
 } from '../../../src/node/start/data-directory.ts';
 import { unusableFault } from '../../../src/node/start/directory-files.ts';
+import type { Identity } from '../../../src/node/start/identity-file.ts';
 import { createFaultDisk, type FaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 import { createMemoryLocation, type MemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { SimDirectory } from '../../../src/sim/disk/sim-directory.ts';

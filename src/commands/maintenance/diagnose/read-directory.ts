@@ -5,12 +5,12 @@ import { basename, dirname, join } from 'node:path';
 import { type Ancestor, type Conflict, NO_INCARNATION } from '../../../../include/node.ts';
 import { isDirectoryLocked } from '../../../node/disk/directory-lock.ts';
 import type { OwnIncarnation } from '../../../node/standing/own-incarnation.ts';
+import { hasFiles } from '../../../node/start/directory-files.ts';
 import {
   hasIncarnationsFormat,
   type Identity,
   readIdentity,
-} from '../../../node/start/data-directory.ts';
-import { hasFiles } from '../../../node/start/directory-files.ts';
+} from '../../../node/start/identity-file.ts';
 import { readIncarnationFile } from '../../../node/start/incarnation-file.ts';
 import { TIMELINE_NAME } from '../../../node/start/restore.ts';
 import { openRunningFile } from '../../../node/start/running-file.ts';
