@@ -48,6 +48,7 @@ export async function bumpRevision(forced: Recovered, store: Store, count: numbe
     if (index <= store.applied().index) continue;
     const command = type === EntryType.Command ? decodeCommand(data) : undefined;
     if (command !== undefined) {
+      // As in the applier: the command must not see a range that is only partly deleted.
       await finishDeletions(store, () => isBlockedByDeletion(store, command));
       applyCommand(store, command);
     }

@@ -39,7 +39,8 @@ export function forceObstacleOf(facts: ForceFacts): ForceObstacle | undefined {
   const { id, lastIndex, configuration, own, conflict } = facts;
   const isRejoining = own?.isRejoining === true;
   if (lastIndex === 0) {
-    // The first start of a sole member has no other members to remove, and founds its cluster.
+    // A forced empty directory would become an empty cluster, which the members that have the data
+    // could take for their successor. Only a sole member's first start has nothing to lose.
     const isFirstStart = configuration.voters.includes(id) && isAlone(configuration, id);
     return isFirstStart && !isRejoining ? undefined : ForceObstacle.Empty;
   }

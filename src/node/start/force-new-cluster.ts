@@ -86,6 +86,7 @@ export function forceNewCluster(
     outgoing: [],
     learners: [],
     roster: {
+      // An id below this that is not listed counts as removed, and is never given to a new member.
       nextId: roster.nextId,
       members: [{ ...movedTo(self, place), goal: MemberGoal.Voter }],
     },
@@ -93,6 +94,7 @@ export function forceNewCluster(
   const plain = encodeConfiguration(forOlderRelease(alone));
   const isTermExhausted = recovered.hardState.term >= TERM_USABLE_MAX;
   const isAlone = plain.equals(encodeConfiguration(forOlderRelease(configuration)));
+  // A flag that was left in a service file must not begin a new history at every restart.
   if (isAlone && !isTermExhausted && !isAlwaysWritten) return recovered;
 
   const term = Math.max(lastTermOf(recovered), isTermExhausted ? 0 : recovered.hardState.term) + 1;

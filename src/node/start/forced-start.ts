@@ -58,6 +58,7 @@ export async function startForced(
   const { recovered, wal, store } = files;
   const survivor = checkSurvivor(options, files, random);
   const { listedId } = options.forcedPlace ?? {};
+  // Later starts have the new member list but not the flag, and would refuse the directory.
   if (listedId !== undefined) files.directory.saveBornId(listedId);
   if (count === 0 || isBumped(id, recovered, store, count)) {
     const forced = forceNewCluster(survivor, recovered, wal);
@@ -68,6 +69,7 @@ export async function startForced(
   const forced = forceNewCluster({ ...survivor, isAlwaysWritten: true }, recovered, wal);
   // Uncommitted entries may be applied only once the forced configuration is synced.
   await new Promise<void>((resolve) => wal.close(resolve));
+  // Closing also completes if the write has failed.
   if (wal.pendingBytes > 0) {
     const where = { path: dataDir, remedy: 'check the disk, then start with the same flags' };
     throw new NodeFault(FaultKind.DirectoryUnusable, 'the WAL cannot be written', where);
@@ -93,6 +95,7 @@ function checkSurvivor(
     id,
     roster: rosterOfNodes(cluster.nodes),
     place: forcedPlace,
+    // Only a new history ends these two states, so even a member that is alone needs the entry.
     isAlwaysWritten: own?.isRejoining === true || conflict !== undefined,
     beginHistory: (old, lastIndex) => beginHistory(id, directory, random, old, lastIndex),
   };
@@ -114,10 +117,12 @@ function beginHistory(
   assert(index > 0 || !own.isRejoining, 'a directory that was emptied is not forced', id);
   const incarnation = generateIncarnation(random);
   if (old !== undefined) {
+    // A force that is repeated after a crash must not record its ancestor twice.
     const earlier = directory.ancestors().filter(({ history }) => history !== old.cluster);
     directory.saveAncestors([...earlier, { history: old.cluster, index }].slice(-ANCESTORS_MAX));
   }
   directory.saveIncarnation({ incarnation, isRejoining: false, isUpgraded: own.isUpgraded });
+  // Last, so that a crash cannot leave the old incarnation free to vote in the old history.
   directory.saveConflict(undefined);
   const members = [{ id, incarnation, isAdmitted: true }];
   return old && { cluster: generateIncarnation(random), isUpgraded: old.isUpgraded, members };

@@ -29,8 +29,10 @@ export function ensureIncarnation(
 ): void {
   const own = directory.incarnation();
   if (own !== undefined && !directory.isNew) return;
+  // A member that has run may have voted, so its new directory must not vote before its admission.
   const isRejoining = own?.isRejoining === true || (directory.isNew && hasRunBefore);
   const incarnation = generateIncarnation(random);
+  // Data without an incarnation is taken to come from a release that had none.
   directory.saveIncarnation({ incarnation, isRejoining, isUpgraded: !directory.isNew });
   if (!directory.isNew) return;
   directory.saveConflict(undefined);
@@ -63,6 +65,7 @@ export function isReplaceable(
   const { index, configuration } = store.applied();
   const { voters } = index > 0 ? configuration : firstConfiguration(cluster.nodes);
   const hasMajority = voters.filter((voter) => voter !== id).length >= majorityOf(voters.length);
+  // A cluster that records no incarnations would count the votes of a member that forgot its own.
   return hasMajority && (directory.holdsIncarnations || configuration.incarnations !== undefined);
 }
 
@@ -83,6 +86,7 @@ export function planRollback(raft: Raft, store: Store, wal: Wal): (() => void) |
   );
   if (found.length === 0) return () => {};
   const areAllApplied = found.every(({ index }) => index <= applied.index);
+  // Only applied entries may be dropped, and the WAL takes a marker only at an index that it has.
   if (!areAllApplied || applied.index < wal.baseIndex || applied.index > wal.lastIndex)
     return undefined;
   return () => void wal.markCompacted(applied);

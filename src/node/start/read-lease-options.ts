@@ -29,6 +29,7 @@ export function readLeaseOptions(
   const leaseMs = LEASE_HEARTBEATS * heartbeatMs;
   const promiseMs = reads === 'lease' ? Math.ceil(leaseMs * CLOCK_RATIO_MAX) : 0;
   const { promisedMs: boundMs } = directory;
+  // A shorter duration is not saved: after another crash, the longer promise could still hold.
   if (promiseMs > boundMs) directory.savePromise(promiseMs);
   // This run makes no promises, so remove the file once the earlier promise has expired.
   if (promiseMs === 0 && boundMs > 0) clock.after(boundMs, () => directory.savePromise(0));

@@ -27,6 +27,7 @@ export function reconcile(
   directory: DataDirectory,
 ): Recovered {
   const applied = store.applied();
+  // The entries in between are in neither, so applying the log would silently skip their writes.
   if (applied.index < recovered.snapshot.index) {
     const start = recovered.snapshot.index;
     const what = `the store ends at entry ${applied.index}, but the log starts after ${start}`;
@@ -61,7 +62,11 @@ function withCommit(recovered: Recovered, { index }: SnapshotMeta): Recovered {
   return { ...recovered, hardState: { ...hardState, commit: index } };
 }
 
-/** Markers omit the incarnations and placements. The store has them, unless a later entry does. */
+/**
+ * The WAL's compaction markers omit the incarnations and placements, which older releases cannot
+ * read. Without the incarnations any directory could vote, so they are taken from the store, unless
+ * an applied entry of the log replaces the marker's configuration anyway.
+ */
 function withStoredConfiguration(recovered: Recovered, applied: SnapshotMeta): Recovered {
   const { snapshot, entries } = recovered;
   const first = entries.find(({ type }) => type === EntryType.Configuration);

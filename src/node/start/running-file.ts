@@ -51,6 +51,7 @@ export function openRunningFile(directory: string, volume: string): RunningFile 
       if (isReturnedCopy()) rmSync(path);
     },
     remove: () => {
+      // A start that was refused must leave the evidence, or the next one would accept the copy.
       if (!isReturnedCopy()) rmSync(path, { force: true });
     },
   };

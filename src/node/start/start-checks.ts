@@ -51,6 +51,7 @@ export function checkStart(start: Start, directory: DirectoryFacts, store: Store
   if (wasRemoved(store.applied().configuration, start.id)) throw removedFault(start);
   checkClusterVersion(start, store);
   if (!directory.isReturnedCopy) return;
+  // The copy must catch up from a majority of the others. Without one it would serve old data.
   const isAllowed = start.forcesNewCluster
     ? start.acceptsDataLoss === true
     : isReplaceable(start, directory, store);
