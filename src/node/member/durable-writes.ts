@@ -35,6 +35,8 @@ export class DurableWrites {
   add(ready: CoreReady, ticket: number): void {
     const messages = ready.messagesAfterSync;
     assert(ticket >= (this.#waiting.peekLast()?.ticket ?? 0), 'WAL tickets ascend', ticket);
+    // A Ready that writes nothing still waits for earlier writes: its messages may repeat a vote or
+    // acknowledge entries that a crash could yet lose.
     if (ready.writeNumber === 0 && this.#waiting.count === 0) {
       for (const message of messages) this.#send(message);
     } else if (ready.writeNumber > 0 || messages.length > 0) {

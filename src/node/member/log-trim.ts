@@ -47,13 +47,18 @@ export type LogTrimOptions = {
 export class LogTrim {
   readonly #options: LogTrimOptions;
   readonly #limits: core.CompactionLimits;
-  /** Where the WAL can be compacted to: memory lacks the older configurations. In order. */
+  /**
+   * The indexes that the WAL can be compacted to, in order. Its marker needs the term and the
+   * configuration at that index, and the Raft core forgets the configurations that leave memory.
+   */
   #runs: Run[] = [];
+  /** Entries up to here are no longer read from the WAL, because a read has failed. */
   #givenUpIndex: LogIndex = 0;
   readonly #walBytesMax: number;
   #trimmedMs = 0;
   /** During a downgrade, the index up to which all entries must be discarded. Otherwise 0. */
   #barrierIndex: LogIndex = 0;
+  /** The backup has yet to read the entries after this index. See holdAfter. */
   #heldIndex: LogIndex = 0;
   #heldUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -82,7 +87,9 @@ export class LogTrim {
     this.#trimmedMs = nowMs;
     wal.limitSegments(space.logBytesMax);
     const bytesMax = Math.min(this.#limits.bytesMax, space.logBytesMax);
+    // The hold expires, so that a backup that falls behind cannot make the log grow without limit.
     const heldIndex = nowMs < this.#heldUntilMs ? this.#heldIndex : Number.POSITIVE_INFINITY;
+    // A restart replays the entries that the store has not flushed, and a backup must have no gap.
     const indexMax = Math.min(store.durableApplied(), heldIndex);
     core.compactTo(raft, { ...this.#limits, bytesMax }, indexMax);
     this.#trimToTail(indexMax);
@@ -110,6 +117,7 @@ export class LogTrim {
   /** The lowest protocol version that a peer needs to receive the entries in the log. */
   get versionMin(): number {
     const { wal, store, protocolVersion } = this.#options;
+    // The WAL's start counts, not memory's, because a lagging follower is served from the WAL.
     const isReadable = this.#barrierIndex > 0 && wal.baseIndex >= this.#barrierIndex;
     return store.isDowngrading() && !isReadable ? protocolVersion : store.clusterVersion();
   }
@@ -129,27 +137,18 @@ export class LogTrim {
   }
 
   #trimWal(): void {
-    const { raft, wal, store, space, logKept } = this.#options;
-    const startIndex = core.startIndex(raft);
-    if (startIndex <= wal.baseIndex) return;
-    const term = core.startTerm(raft);
-    const configuration = core.configurationAt(raft, startIndex);
-    const newest = this.#runs.at(-1);
-    const isSame = newest?.term === term && newest.configuration === configuration;
-    const firstIndex = isSame ? this.#runs.pop()!.firstIndex : startIndex;
-    this.#runs.push({ firstIndex, index: startIndex, term, configuration });
-
-    const bytesMax = Math.min(this.#walBytesMax, space.logBytesMax);
-    // A follower that receives a snapshot needs all later entries, however many there are.
-    const countIndex = Math.min(wal.lastIndex - logKept.entriesMax, lowestRetainedIndex(raft));
-    const excessIndex = Math.max(countIndex, wal.startWithin(bytesMax));
-    const wantedIndex = Math.min(
-      startIndex,
-      Math.max(excessIndex, this.#barrierIndex, this.#givenUpIndex),
-    );
+    const { raft, wal, store } = this.#options;
+    const memoryStartIndex = core.startIndex(raft);
+    if (memoryStartIndex <= wal.baseIndex) return;
+    this.#recordRun(memoryStartIndex);
+    // The WAL keeps all that memory does. That includes the entries that the store has not flushed,
+    // which a crash would otherwise lose.
+    const wantedIndex = Math.min(memoryStartIndex, this.#walExcessIndex());
     if (wantedIndex <= wal.baseIndex) return;
     this.#runs = this.#runs.filter((run) => run.index >= wantedIndex);
     const run = this.#runs[0]!;
+    // Between two runs the term or the configuration changed at an unknown index. A marker there
+    // could restart the member with the wrong one, so the trim goes on to the next run.
     const index = Math.max(wantedIndex, run.firstIndex);
     assert(
       index <= store.durableApplied(),
@@ -159,10 +158,34 @@ export class LogTrim {
     wal.markCompacted({ index, term: run.term, configuration: run.configuration });
   }
 
+  /** Records the term and the configuration at the start of the log in memory. */
+  #recordRun(index: LogIndex): void {
+    const { raft } = this.#options;
+    const term = core.startTerm(raft);
+    const configuration = core.configurationAt(raft, index);
+    const newest = this.#runs.at(-1);
+    const isSame = newest?.term === term && newest.configuration === configuration;
+    const firstIndex = isSame ? this.#runs.pop()!.firstIndex : index;
+    this.#runs.push({ firstIndex, index, term, configuration });
+  }
+
+  /** Returns the last index that the WAL should drop for any reason, if memory has dropped it. */
+  #walExcessIndex(): LogIndex {
+    const { raft, wal, space, logKept } = this.#options;
+    // A follower that receives a snapshot needs all later entries, however many there are. Without
+    // them it would need another snapshot, and under load might never catch up.
+    const overCountIndex = Math.min(wal.lastIndex - logKept.entriesMax, lowestRetainedIndex(raft));
+    // The limit in bytes holds even then, so that a slow follower cannot fill the leader's disk.
+    const overSizeIndex = wal.startWithin(Math.min(this.#walBytesMax, space.logBytesMax));
+    return Math.max(overCountIndex, overSizeIndex, this.#barrierIndex, this.#givenUpIndex);
+  }
+
+  /** During a downgrade, drops the entries that the older release may be unable to read. */
   #trimToBarrier(indexMax: LogIndex): void {
     const { raft, store } = this.#options;
     if (!store.isDowngrading()) this.#barrierIndex = 0;
     else if (this.#barrierIndex === 0 && isReadableLater(raft, store)) {
+      // Set once: a barrier that followed the applied index would never be reached under load.
       this.#barrierIndex = store.applied().index;
     }
     if (core.startIndex(raft) >= this.#barrierIndex) return;

@@ -336,6 +336,7 @@ export class Member implements MemberLoop {
       // Send to peers first, so that they work while this member applies.
       this.options.transport.flush();
       if (!this.isInstalling) {
+        // Only here does the WAL have all that the core has handed out, which the trim relies on.
         if (!this.isRepairing) this.background.logTrim.run();
         this.#applyAndRespond();
         if (this.cluster.admission.run()) this.schedulePump();
@@ -399,6 +400,7 @@ export class Member implements MemberLoop {
       // Do not retry a rejected round in the same pump, because nothing would have changed.
       const round = this.#isReadRejected ? 0 : this.reads.beginRound();
       if (round > 0) core.readIndex(this.raft, round);
+      // The WAL records a snapshot only once it is installed, and later entries must follow that.
       if (this.isInstalling || !core.hasReady(this.raft)) return;
       this.#processReady(core.ready(this.raft));
     }
@@ -485,6 +487,8 @@ export class Member implements MemberLoop {
 
   #install(ready: CoreReady, meta: SnapshotMeta): void {
     this.applying.installer.begin(meta, () => {
+      // The store comes first. If the WAL dropped its entries and the member then crashed, the
+      // store would end before the log starts, and the member could not restart (reconcile.ts).
       this.#newestTicket = this.options.wal.saveSnapshot(meta);
       this.#persist(ready);
     });
