@@ -360,8 +360,8 @@ export const LONG_READS_MAX = 1_024;
 /** Milliseconds between checks of deadlines. */
 export const DEADLINE_CHECK_MS = 100;
 
-/** Milliseconds before a write that failed on a full disk is retried. */
-export const DISK_FULL_RETRY_MS = 250;
+/** Milliseconds before a disk operation that lacked space, descriptors or memory is retried. */
+export const SHORTAGE_RETRY_MS = 250;
 
 /**
  * A disk is stalled once a member has waited this many milliseconds for it, or 1.5 election

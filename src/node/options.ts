@@ -19,7 +19,7 @@ import type { ConnectionsMax } from '../rpc/connections/quota.ts';
 import type { StateVersionMemory } from '../rpc/connections/state-version.ts';
 import type { AuthenticatorOptions } from './admit/authenticator.ts';
 import type { Disk } from './disk/disk.ts';
-import type { DiskFullRetry } from './disk/disk-full-retry.ts';
+import type { ShortageRetry } from './disk/shortage-retry.ts';
 import type { LevelledLog } from './member/levelled-log.ts';
 import type { RuntimeMeter } from './metrics/runtime-families.ts';
 import type { NetworkOptions } from './network.ts';
@@ -109,7 +109,7 @@ export type NodeMachine = {
   /**
    * Opens the store in a data directory. @param diskRetry makes flushes wait for free disk space
    */
-  readonly openStore: (path: string, diskRetry: DiskFullRetry) => Promise<Store>;
+  readonly openStore: (path: string, diskRetry: ShortageRetry) => Promise<Store>;
   /** Dials another member. */
   readonly openStream: OpenStream;
   /** Returns the memory that the process may still take. */

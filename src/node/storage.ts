@@ -4,7 +4,7 @@ import { LOG_RETENTION, LOG_START_READ_SHARE } from '../../include/node.ts';
 import type { Random } from '../base/random.ts';
 import type { Store } from '../kvstore/store.ts';
 import { withPlaceCheck } from './disk/directory-pin.ts';
-import { DiskFullRetry, withDiskFullRetry } from './disk/disk-full-retry.ts';
+import { ShortageRetry, withShortageRetry } from './disk/shortage-retry.ts';
 import { hasIncarnations, type NodeMachine, type NodeOptions } from './options.ts';
 import { firstConfiguration } from './peers/roster.ts';
 import { generateReplacement } from './standing/own-incarnation.ts';
@@ -19,7 +19,7 @@ import { openWal, type Wal, type WalOptions } from './wal/wal.ts';
 /** The open files of a node, and what was recovered from them. */
 export type NodeStorage = {
   directory: DataDirectory;
-  diskRetry: DiskFullRetry;
+  diskRetry: ShortageRetry;
   wal: Wal;
   recovered: Recovered;
   store: Store;
@@ -41,13 +41,13 @@ export async function openStorage(
     nodeId,
     volume,
   });
-  const diskRetry = new DiskFullRetry(options.clock, options.log);
+  const diskRetry = new ShortageRetry(options.clock, options.log);
   let store: Store | undefined;
   try {
     if (hasIncarnations(options)) ensureIncarnation(directory, random, hasRunBefore);
     store = withStoreCheck(await machine.openStore(directory.path, diskRetry), directory, onFatal);
     directory.checkInPlace();
-    const disk = withDiskFullRetry(withPlaceCheck(machine.disk, directory.checkInPlace), diskRetry);
+    const disk = withShortageRetry(withPlaceCheck(machine.disk, directory.checkInPlace), diskRetry);
     const files = { directory, store };
     const isReturnedCopy = directory.acceptReturnedCopy !== undefined;
     checkStart(options, { ...directory, isReturnedCopy }, store);

@@ -4,7 +4,7 @@
  * The `Now` operations are synchronous and are meant for start-up, when nothing else runs. The
  * others are asynchronous and take a callback. Both give the same guarantee: a write, rename or
  * removal that completes without an error survives a power failure. Callers never retry a failed
- * write, except when the disk is full (disk/disk-full-retry.ts).
+ * write, except when the disk is full (disk/shortage-retry.ts).
  *
  * On Linux, files are opened with O_DSYNC. A durable write then takes one trip to the thread pool,
  * whereas write plus fdatasync would take two (docs/internals/decisions.md). Other platforms need

@@ -27,10 +27,12 @@ export function readForFollower(
     core.entriesRead(raft, to, entries);
     member.schedulePump();
   };
+  // The entries may have been trimmed or given up since the core asked for them.
   if (firstIndex <= trim.walStartIndex) return finish(NO_ENTRIES);
   options.wal.read(firstIndex, (result) => {
     if (member.isStopped) return;
-    // Corrupt or missing entries are lost for good, but a disk's error may pass.
+    // Corrupt or missing entries are lost for good, but an I/O error or a shortage of descriptors
+    // or memory may pass. Giving up at once would cost every lagging follower a snapshot.
     const mayPass = ![undefined, 'ENOENT'].includes(codeOf(result) as string | undefined);
     if (mayPass && attempt < RETRIES.attemptsMax) {
       options.clock.after(RETRIES.pauseMs, () =>
@@ -40,6 +42,7 @@ export function readForFollower(
     }
     if (result instanceof Error) {
       options.log.warn('old WAL entries unreadable', { reason: result.message, remedy: REMEDY });
+      // Otherwise the core would ask for the same entries again, and never send a snapshot.
       trim.giveUpWalEntries();
       return finish(NO_ENTRIES);
     }

@@ -18,7 +18,7 @@ import { createRandom, type Random } from '../../base/random.ts';
 import type { StoreLimits } from '../../kvstore/state/store-state.ts';
 import { openStore, type Store } from '../../kvstore/store.ts';
 import type { Disk } from '../../node/disk/disk.ts';
-import type { DiskFullRetry } from '../../node/disk/disk-full-retry.ts';
+import type { ShortageRetry } from '../../node/disk/shortage-retry.ts';
 import { type Node, type NodeMachine, startNode } from '../../node/node.ts';
 import type { DataDirectory } from '../../node/start/data-directory.ts';
 import type { GroundTruth } from '../checks/ground-truth.ts';
@@ -132,7 +132,7 @@ export class SimNode {
   readonly #home: MemoryLocation;
   readonly directory: SimDirectory;
   #tracked: TrackedProcess | undefined;
-  #space: DiskFullRetry | undefined;
+  #space: ShortageRetry | undefined;
   #lastConfiguration: Configuration | undefined;
   #resumeWatch: () => void = () => {};
   /** True from a flipped bit in its WAL until the member has moved the WAL aside. */

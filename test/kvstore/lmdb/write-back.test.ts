@@ -16,7 +16,7 @@ import {
 } from '../../../src/kvstore/lmdb/write-back.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
-import { isDiskFullError } from '../../../src/node/disk/disk-full-retry.ts';
+import { isDiskFullError } from '../../../src/node/disk/shortage-retry.ts';
 import { temporaryDirectory } from '../../temporary-directory.ts';
 import { interceptFileCalls } from './file-calls.ts';
 

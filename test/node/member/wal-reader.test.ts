@@ -46,15 +46,17 @@ t.test('a follower gets the entries that only the WAL holds', async (t) => {
   t.ok(events.includes('sending a snapshot'), 'an empty member gets a snapshot instead');
 });
 
-t.test('one failed read does not cost the entries', async (t) => {
+t.test('an I/O error and a lack of descriptors that pass do not cost the entries', async (t) => {
   const { member, events, catchUp } = await leaveBehind(t);
   const { wal } = member.options;
+  const codes = ['EIO', 'EMFILE'];
   wal.read = (_from, done) => {
-    delete wal.read;
-    setImmediate(done, Object.assign(new Error('i/o error'), { code: 'EIO' }));
+    const code = codes.shift();
+    if (codes.length === 0) delete wal.read;
+    setImmediate(done, Object.assign(new Error(code), { code }));
   };
   await catchUp();
-  t.notOk(Object.hasOwn(wal, 'read'), 'a read has failed');
+  t.strictSame(codes, [], 'both reads have failed');
   t.notOk(events.includes('sending a snapshot'));
 });
 

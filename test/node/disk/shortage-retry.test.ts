@@ -1,56 +1,56 @@
-/** Operations that fail on a full disk are retried; other failures are returned at once. */
+/** Operations that fail for a shortage are retried; other failures are returned at once. */
 
 import t from 'tap';
 import { createRandom } from '../../../src/base/random.ts';
 import type { Disk, DiskDone } from '../../../src/node/disk/disk.ts';
-import { DiskFullRetry, withDiskFullRetry } from '../../../src/node/disk/disk-full-retry.ts';
+import { ShortageRetry, withShortageRetry } from '../../../src/node/disk/shortage-retry.ts';
 import { createFaultDisk } from '../../../src/sim/disk/fault-disk.ts';
 import { ManualClock } from '../../rpc/manual-clock.ts';
 
 const codeOf = (code: string): Error => Object.assign(new Error(code), { code });
 
-function createRoom() {
+function createRetry() {
   const clock = new ManualClock();
   const events: string[] = [];
   const note = (event: string): void => void events.push(event);
-  const room = new DiskFullRetry(clock, { debug: note, info: note, warn: note, error: note });
-  return { clock, room, events };
+  const retry = new ShortageRetry(clock, { debug: note, info: note, warn: note, error: note });
+  return { clock, retry, events };
 }
 
 t.test('an operation that fails on a full disk is retried until it succeeds', async (t) => {
   for (const code of ['ENOSPC', 'EDQUOT']) {
-    const { clock, room, events } = createRoom();
+    const { clock, retry, events } = createRetry();
     const outcomes = [codeOf(code), codeOf(code), null];
     const done: (Error | null)[] = [];
-    room.run(
+    retry.run(
       (settled) => settled(outcomes.shift() ?? null),
       (error) => done.push(error),
     );
-    t.ok(room.isFull);
+    t.ok(retry.isFull);
     t.strictSame(done, []);
     clock.advance(1_000);
-    t.notOk(room.isFull);
+    t.notOk(retry.isFull);
     t.strictSame(done, [null]);
     t.strictSame(events, ['disk full', 'disk has room again'], 'logged once');
   }
 });
 
 t.test(
-  'a read that lacks a descriptor is retried, but not a write that lacks memory',
+  'a create that lacks a descriptor is retried, but not a write that lacks memory',
   async (t) => {
-    const { clock, room, events } = createRoom();
+    const { clock, retry, events } = createRetry();
     const failure = (code, syscall) => Object.assign(codeOf(code), { syscall });
-    const outcomes = [failure('EMFILE', 'open'), failure('ENOMEM', 'read'), null];
-    const disk = withDiskFullRetry(
+    const outcomes = [failure('EMFILE', 'open'), failure('ENOMEM', 'open'), null];
+    const disk = withShortageRetry(
       {
-        read: (_path, _target, _offset, done) => done(outcomes.shift()),
+        create: (_path, done) => done(outcomes.shift(), 1),
         write: (_file, _chunks, _offset, done) => done(failure('ENOMEM', 'write')),
       },
-      room,
+      retry,
     );
     const done = [];
-    disk.read('segment', Buffer.alloc(1), 0, (error) => done.push(error));
-    t.notOk(room.isFull);
+    disk.create('segment', (error) => done.push(error));
+    t.notOk(retry.isFull);
     clock.advance(1_000);
     disk.write(1, [], 0, (error) => done.push(error.code));
     t.strictSame(done, [null, 'ENOMEM']);
@@ -59,54 +59,54 @@ t.test(
 );
 
 t.test('any other failure is never retried', async (t) => {
-  const { clock, room } = createRoom();
+  const { clock, retry } = createRetry();
   const outcomes = [codeOf('ENOSPC'), codeOf('EIO'), null];
   const done: (Error | null)[] = [];
-  room.run(
+  retry.run(
     (settled) => settled(outcomes.shift()!),
     (error) => done.push(error),
   );
   clock.advance(10_000);
   t.match(done, [{ code: 'EIO' }]);
   t.strictSame(outcomes, [null]);
-  t.notOk(room.isFull);
+  t.notOk(retry.isFull);
 });
 
 t.test('after close, waiting and new operations fail on a full disk', async (t) => {
-  const { room } = createRoom();
+  const { retry } = createRetry();
   const failing = async (): Promise<void> => {
     throw codeOf('ENOSPC');
   };
-  const waiting = room.runAsync(failing);
+  const waiting = retry.runAsync(failing);
   // The attempt has failed once by then.
   await new Promise(setImmediate);
-  t.ok(room.isFull);
-  room.close();
+  t.ok(retry.isFull);
+  retry.close();
   await t.rejects(waiting, { code: 'ENOSPC' });
-  await t.rejects(room.runAsync(failing), { code: 'ENOSPC' });
-  t.notOk(room.isFull);
+  await t.rejects(retry.runAsync(failing), { code: 'ENOSPC' });
+  t.notOk(retry.isFull);
 });
 
 t.test('create, write and rename complete intact once space is available', async (t) => {
-  const { clock, room } = createRoom();
+  const { clock, retry } = createRetry();
   const fault = createFaultDisk(createRandom(1));
   let isFull = true;
-  const ifRoom = (done: DiskDone, run: () => void): void => {
+  const unlessFull = (done: DiskDone, run: () => void): void => {
     if (isFull) done(codeOf('ENOSPC'));
     else run();
   };
   const full: Disk = {
     ...fault.disk,
     create: (path, done) =>
-      ifRoom(
+      unlessFull(
         (error) => done(error, -1),
         () => fault.disk.create(path, done),
       ),
     write: (file, chunks, offset, done) =>
-      ifRoom(done, () => fault.disk.write(file, chunks, offset, done)),
-    rename: (from, to, done) => ifRoom(done, () => fault.disk.rename(from, to, done)),
+      unlessFull(done, () => fault.disk.write(file, chunks, offset, done)),
+    rename: (from, to, done) => unlessFull(done, () => fault.disk.rename(from, to, done)),
   };
-  const disk = withDiskFullRetry(full, room);
+  const disk = withShortageRetry(full, retry);
   const clear = (): void => {
     isFull = false;
     clock.advance(1_000);

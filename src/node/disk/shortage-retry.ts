@@ -1,7 +1,9 @@
 /**
- * Retries operations that fail because the disk shared by the WAL and the store is full, until
- * space is available. This is safe: such a write changed nothing that the node relies on, and the
- * retry writes the same bytes at the same offset.
+ * Retries the writes of the WAL and the store for as long as they fail for a shortage: of disk
+ * space, of file descriptors or of kernel memory.
+ *
+ * On a full disk this is safe: the write changed nothing that the node relies on, and the retry
+ * writes the same bytes at the same offset.
  *
  * A write that fails for any other reason is never retried, because the state of its pages in the
  * kernel is unknown. A write that ran out of space is repeated in full, so all its pages become
@@ -15,12 +17,12 @@
  */
 
 import type { Log } from '../../../include/log.ts';
-import { DISK_FULL_RETRY_MS } from '../../../include/node.ts';
+import { SHORTAGE_RETRY_MS } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { Disk, DiskDone } from './disk.ts';
 
-/** An operation that may fail on a full disk. It calls back once. */
+/** An operation that may fail for a shortage. It calls back once. */
 type Attempt = (settled: DiskDone) => void;
 
 const DISK_FULL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
@@ -30,19 +32,20 @@ export function isDiskFullError(error: unknown): boolean {
   return DISK_FULL_CODES.includes(codeOf(error));
 }
 
-const SHORTAGE_CODES: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
+const RESOURCE_CODES: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
 
 /** The system calls that leave a file's pages as they were if they fail. */
 const HARMLESS_CALLS: readonly unknown[] = ['open', 'read', 'stat', 'fstat'];
 
-function isShortage(error: Error | null): boolean {
+/** Returns whether an operation lacked a descriptor, a thread or memory, and changed nothing. */
+function couldNotBegin(error: Error | null): boolean {
   if (codeOf(error) === 'ERR_WORKER_INIT_FAILED') return true;
   const call = (error as NodeJS.ErrnoException | null)?.syscall;
-  return SHORTAGE_CODES.includes(codeOf(error)) && HARMLESS_CALLS.includes(call);
+  return RESOURCE_CODES.includes(codeOf(error)) && HARMLESS_CALLS.includes(call);
 }
 
-/** Retries a node's disk operations while the disk is full. */
-export class DiskFullRetry {
+/** Retries a node's disk operations during a shortage. */
+export class ShortageRetry {
   readonly #clock: Clock;
   readonly #log: Log;
   /** The scheduled retries and their timers. close runs them immediately. */
@@ -61,12 +64,12 @@ export class DiskFullRetry {
     return this.#blockedCount > 0;
   }
 
-  /** Runs an operation, retrying for as long as it fails because the disk is full. */
+  /** Runs an operation, retrying for as long as it fails for a shortage. */
   run(attempt: Attempt, done: DiskDone): void {
     let isBlocked = false;
     let isDelayed = false;
     const settled: DiskDone = (error) => {
-      if (isShortage(error) && !this.#isClosed) {
+      if (couldNotBegin(error) && !this.#isClosed) {
         const remedy = 'check the limits on open files, threads and memory';
         if (!isDelayed)
           this.#log.warn('disk operation delayed', { reason: error?.message, remedy });
@@ -110,7 +113,7 @@ export class DiskFullRetry {
       this.#waiting.delete(retry);
       attempt();
     };
-    this.#waiting.set(retry, this.#clock.after(DISK_FULL_RETRY_MS, retry));
+    this.#waiting.set(retry, this.#clock.after(SHORTAGE_RETRY_MS, retry));
   }
 
   #recordBlocked(error: Error | null): void {
@@ -125,13 +128,13 @@ export class DiskFullRetry {
   }
 }
 
-/** Wraps a disk so that read, create, write and rename are retried, but no `Now` operation. */
-export function withDiskFullRetry(disk: Disk, diskRetry: DiskFullRetry): Disk {
+/**
+ * Wraps a disk so that create, write and rename are retried, but no `Now` operation. A read serves
+ * only a lagging follower, and member/wal-reader.ts retries it whatever the system error.
+ */
+export function withShortageRetry(disk: Disk, diskRetry: ShortageRetry): Disk {
   return {
     ...disk,
-    read: (path, target, offset, done) => {
-      diskRetry.run((settled) => disk.read(path, target, offset, settled), done);
-    },
     create: (path, done) => {
       let createdFile = -1;
       diskRetry.run(
