@@ -271,7 +271,7 @@ export class Authenticator {
       return responder.reject(id, ErrorCode.AuthFailed, undefined);
     }
     responder.isGateway = true;
-    responder.account.becomeGateway();
+    responder.accounting.loggedInAsGateway();
     this.#authenticated.add(responder.connection);
     const known = isOwn ? auth.secret() : undefined;
     this.#respond(responder, id, {
@@ -322,7 +322,7 @@ export class Authenticator {
   ): void {
     if (!responder.isGateway) {
       responder.identity = identity;
-      responder.account.becomeUser();
+      responder.accounting.loggedInAsUser();
       responder.isLoginValid = isValid;
     }
     this.#authenticated.add(responder.connection);

@@ -80,7 +80,7 @@ export async function handleClientControl(
   }
   const type = FrameType.ClientControl;
   const header = member.header();
-  const spared = responder.account?.callerOf(id)?.connection;
+  const spared = responder.accounting?.callerOf(id)?.connection;
   const body = { ...request, isLocal: true };
   const [count, { replies, missing }] = await Promise.all([
     new Promise<number>((resolve) =>

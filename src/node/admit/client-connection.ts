@@ -54,7 +54,7 @@ export function serveClient(
     resumeReads();
   };
   connection.onClose = () => {
-    responder.account.close();
+    responder.accounting.close();
     streams.close();
     resumeReads();
   };
@@ -68,7 +68,7 @@ export function serveClient(
       return;
     }
     if (type === FrameType.ClientNotice) {
-      if (responder.account.handleNotice(id, decodeClientNotice(buffer, start, end))) return;
+      if (responder.accounting.handleNotice(id, decodeClientNotice(buffer, start, end))) return;
       throw new KvorumError(ErrorCode.FrameUnknown, 'only a gateway can send a client notice');
     }
     responder.begin(id);
@@ -77,7 +77,7 @@ export function serveClient(
       return rejectUnauthenticated(responder, id, ErrorCode.InvalidAuthToken, raw, undefined);
     }
     if (type === FrameType.As) return serveEnvelope(client, id, buffer, start, end);
-    responder.account.identify(id, responder.user, undefined);
+    responder.accounting.setCaller(id, responder.user, undefined);
     serveFrame(client, responder, type, id, buffer, start, end);
   };
   restrictUnverifiedJoiner(connection);

@@ -173,7 +173,7 @@ export class ClientGate {
     if (rowOf(request.type)?.load === 'free') return;
     caller.connection.requestCount += 1;
     this.#clients.load.record(caller, kind, request, sizeBytes);
-    this.#client.account.expectResponse(id, request, limiters);
+    this.#client.accounting.expectResponse(id, request, limiters);
   }
 
   #reject(

@@ -37,7 +37,7 @@ import type { ReadServer } from '../read/read-server.ts';
 import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import { describeRejection } from '../standing/conflicts.ts';
 import type { Standing } from '../standing/standing.ts';
-import { ClientAccount } from './client-account.ts';
+import { ClientAccounting } from './client-accounting.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { Joiner } from './joiner.ts';
 import type { Forwarded } from './leader-connection.ts';
@@ -62,7 +62,7 @@ export class ClientResponder implements Responder {
   readonly #member: MemberLoop;
   readonly #parts: Parts;
   readonly connection: Connection;
-  readonly account: ClientAccount;
+  readonly accounting: ClientAccounting;
   readonly #cancelled: Set<number> = new Set();
   /** The user that has logged in. */
   identity: Identity | undefined;
@@ -105,7 +105,7 @@ export class ClientResponder implements Responder {
     this.#forwarder = forwarder;
     this.#peerId = hello?.role === ConnectionRole.Member ? hello.nodeId : NO_NODE;
     this.connection = connection;
-    this.account = new ClientAccount(parts.clients, connection);
+    this.accounting = new ClientAccounting(parts.clients, connection);
     this.audit = trail && new ConnectionAudit(trail, connection.remote);
   }
 
@@ -169,7 +169,7 @@ export class ClientResponder implements Responder {
       const forwarder = this.forwarderTo(to.leaderId);
       if (forwarder === undefined) return this.redirect(id, to);
       this.audit?.redirected(id);
-      const origin = from ?? this.account.callerOf(id)?.connection.address ?? '';
+      const origin = from ?? this.accounting.callerOf(id)?.connection.address ?? '';
       const wrapped: AsRequest = {
         type: FrameType.As,
         principal: claimed ?? principal ?? ANONYMOUS,
@@ -225,14 +225,14 @@ export class ClientResponder implements Responder {
       if (!(error instanceof KvorumError)) throw error;
       writeError(writer, id, error.code, error.message);
     }
-    this.account.responded(id, writer.pendingBytes - beforeBytes);
+    this.accounting.chargeResponse(id, writer.pendingBytes - beforeBytes);
   }
 
   #writeLarge(id: number, reply: Reply): void {
     const large = new LargeReply(this.connection, id, reply, () => this.isGone(id));
     const step = (): boolean => {
       const isDone = large.step();
-      if (isDone) this.account.responded(id, large.sizeBytes);
+      if (isDone) this.accounting.chargeResponse(id, large.sizeBytes);
       return isDone;
     };
     if (!isWriteType(reply.type)) return this.#parts.readServer.addSteps(this, id, step);
@@ -252,7 +252,7 @@ export class ClientResponder implements Responder {
 
   #writeError(id: number, code: ErrorCode, detail: string | undefined): void {
     this.begin(id);
-    this.account.responded(id, 0);
+    this.accounting.chargeResponse(id, 0);
     if (code === ErrorCode.TooManyRequests) this.#member.metrics.rejectedRequests += 1;
     const text = detail ?? describeRejection(code, this.#parts.standing.conflict);
     const isOlder = !supports(this.connection.hello?.version ?? 0, 'quotas');
@@ -264,7 +264,7 @@ export class ClientResponder implements Responder {
     // The request arrived while this member led, so it was not kept. The retry is forwarded.
     if (this.forwarderTo(to.leaderId)) return this.#writeError(id, ErrorCode.NoLeader, undefined);
     this.begin(id);
-    this.account.responded(id, 0);
+    this.accounting.chargeResponse(id, 0);
     writeRedirect(this.connection.writer, id, to);
   }
 

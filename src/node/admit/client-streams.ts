@@ -48,14 +48,14 @@ export class ClientStreams {
   /** Serves the request, and tracks its watch or wait under the caller if it stays open. */
   open(responder: Responder, id: number, request: OpenRequest): void {
     const { watches, v2Waits } = this;
-    const { account, connection } = this.#client;
-    const caller = account.callerOf(id);
+    const { accounting, connection } = this.#client;
+    const caller = accounting.callerOf(id);
     const count = watches.count + v2Waits.count;
     if (request.type === FrameType.WatchCreate) watches.request(responder, id, request);
     else v2Waits.request(responder, id, request.body);
     if (caller === undefined || connection.isClosed || watches.count + v2Waits.count === count)
       return;
-    const tracked = account.trackWatches({
+    const tracked = accounting.trackWatches({
       keysOf: this.keysOf,
       lagOf: (watchId) => watches.lagOf(watchId),
     });
@@ -87,13 +87,13 @@ export class ClientStreams {
   };
 
   readonly #cancelled = (watchId: number, code: ErrorCode, compactRevision = 0): void => {
-    const { account, connection } = this.#client;
-    account.watches?.ended(watchId);
+    const { accounting, connection } = this.#client;
+    accounting.watches?.ended(watchId);
     writeWatchCancelled(connection.writer, watchId, { code, compactRevision });
   };
 
   #watchSink({ metrics }: MemberLoop): WatchSink {
-    const { connection, account } = this.#client;
+    const { connection, accounting } = this.#client;
     const { writer } = connection;
     let sentBatchNumber = 0;
     return {
@@ -102,7 +102,7 @@ export class ClientStreams {
       progress: (watchId, revision) => writeWatchNote(writer, watchId, revision),
       events: (watchId, batch) => {
         metrics.watchEvents += batch.events.length;
-        const callers = account.watches?.callers;
+        const callers = accounting.watches?.callers;
         if (callers) this.#load.recordEvents(callers, watchId, batch.events);
         const version = connection.hello?.version ?? 0;
         if (!supports(version, FrameType.WatchRepeat)) writeWatchEvents(writer, watchId, batch);
@@ -112,17 +112,17 @@ export class ClientStreams {
   }
 
   #waitSink(): V2WaitSink {
-    const { connection, account } = this.#client;
+    const { connection, accounting } = this.#client;
     return {
       isFull: this.#isFull,
       cancelled: this.#cancelled,
       deliver: (watchId, result) => {
-        const caller = account.watches?.callers.get(watchId);
+        const caller = accounting.watches?.callers.get(watchId);
         for (const { node } of result.events) {
           const sizeBytes = node.key.length + (node.value?.length ?? 0);
           if (caller) this.#load.recordPath(caller, 'events', node.key, 1, sizeBytes);
         }
-        account.watches?.ended(watchId);
+        accounting.watches?.ended(watchId);
         writeV2WaitResult(connection.writer, watchId, result);
       },
     };

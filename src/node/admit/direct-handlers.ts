@@ -59,7 +59,7 @@ function answer<Each extends DirectRequest>(
 }
 
 const openStream: Handler<OpenRequest> = (client, responder, id, request) => {
-  const caller = client.responder.account.callerOf(id);
+  const caller = client.responder.accounting.callerOf(id);
   if (caller !== undefined && client.gate.rejectIfTooManyWatches(id, caller, request)) return;
   client.streams.open(responder, id, request);
 };
@@ -87,7 +87,7 @@ const HANDLERS: { readonly [Each in DirectRequest as Each['type']]: Handler<Each
   [FrameType.WatchCreate]: openStream,
   [FrameType.V2Wait]: openStream,
   [FrameType.WatchCancel]: (client, responder, id, request) => {
-    client.responder.account.watches?.ended(request.body.watchId);
+    client.responder.accounting.watches?.ended(request.body.watchId);
     client.streams.watches.request(responder, id, request);
   },
   [FrameType.WatchProgress]: ({ streams }, responder, id, request) =>

@@ -1,4 +1,22 @@
-/** Decodes a request, passes it through the client's gate, and hands it to its handler. */
+/**
+ * Takes a client's request from its frame to its handler, in three steps:
+ *
+ *   1. decode   parse the frame, and tell the audit log
+ *   2. admit    ClientGate applies the operator's blocks and rate limits, and may delay or reject.
+ *               A request without a caller (client-accounting.ts) skips this step
+ *   3. route    a write                        -> handleWrite, which proposes it to Raft
+ *               a read, or a read-only txn     -> handleRead, which may wait for a ReadIndex round
+ *               a watch, status, login, etc.   -> handleDirect
+ *
+ * Writes take these steps in functions of their own, because their bytes become the log entry.
+ *
+ * There are two responders. `client.responder` belongs to the connection, and holds its login. The
+ * `responder` argument belongs to the request, and names its user. They are the same object unless
+ * a gateway or another member sent the request on a user's behalf (envelope.ts).
+ *
+ * This is the hot path. It defers a call with `bind`, because V8 would allocate the context of an
+ * arrow function for every request, even for those that are not deferred.
+ */
 
 import { type Command, FrameType, type OnceCommand } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
@@ -13,15 +31,10 @@ import type { Arrival } from './client-gate.ts';
 import { type Client, handleDirect } from './direct-handlers.ts';
 import { handleRead, handleWrite } from './handlers.ts';
 
-type QueuedRead = RequestWith<{ admission: 'read' }>;
+type Read = RequestWith<{ admission: 'read' }>;
+type NonWrite = Read | DirectRequest;
 
-/** Any request but a write or an envelope. */
-type UnloggedRequest = DirectRequest | QueuedRead;
-
-/**
- * Decodes and serves one request, authenticated or anonymous. It has no closure, whose context
- * every request would have to allocate.
- */
+/** Serves the request whose body is `buffer[start, end)`. The buffer is only borrowed. */
 export function serveFrame(
   client: Client,
   responder: Responder,
@@ -31,108 +44,134 @@ export function serveFrame(
   start: number,
   end: number,
 ): void {
-  const { member, gate } = client;
-  const { connection, account, audit } = client.responder;
-  const caller = account.callerOf(id);
+  assert(type !== FrameType.As, 'an envelope is opened before its request is served');
+  const { connection, audit } = client.responder;
   const sizeBytes = end - start;
   if (isWriteType(type)) {
-    const data = commandFromFrame(type, buffer, start, end);
-    const command = decodeWrite(data);
+    const entryData = commandFromFrame(type, buffer, start, end);
+    const command = decodeWrite(entryData);
     audit?.begin(id, command, responder.principal, responder.from);
-    const isRead = command.type === FrameType.Txn && isReadOnly(command.body);
-    const request = command.type === FrameType.Once ? command.command : command;
-    const kind = isRead ? 'reads' : 'writes';
-    const arrival: Arrival | undefined = caller && { id, caller, request, kind, sizeBytes };
-    if (!arrival || gate.admitFreely(arrival))
-      serveWrite(client, id, data, command, isRead, responder);
-    else
-      gate.restrict(responder, arrival, serveWrite.bind(null, client, id, data, command, isRead));
-  } else {
-    const isWatch = type === FrameType.WatchCreate || type === FrameType.V2Wait;
-    const { requestBytesMax } = member.options.limits;
-    if (isWatch) connection.setLimits(withRequestLimit(WATCHER_LIMITS, requestBytesMax));
-    // The request outlives the frame, so copy its bytes.
-    const body = Buffer.from(buffer.subarray(start, end));
-    assert(type !== FrameType.As, 'an envelope is opened before its request is served');
-    const request = decodeRequest(type, body, 0, body.length) as UnloggedRequest;
-    audit?.begin(id, request, responder.principal, responder.from);
-    const arrival: Arrival | undefined = caller && {
-      id,
-      caller,
-      request,
-      kind: 'reads',
-      sizeBytes,
-    };
-    if (!arrival || gate.admitFreely(arrival))
-      serveUnlogged(client, id, request, sizeBytes, responder);
-    else
-      gate.restrict(responder, arrival, serveUnlogged.bind(null, client, id, request, sizeBytes));
+    return admitWrite(client, responder, id, command, entryData, sizeBytes);
   }
+  if (type === FrameType.WatchCreate || type === FrameType.V2Wait) {
+    // A client with watches may stop reading for longer before it is disconnected.
+    const { requestBytesMax } = client.member.options.limits;
+    connection.setLimits(withRequestLimit(WATCHER_LIMITS, requestBytesMax));
+  }
+  // The request outlives the frame, so copy its bytes.
+  const body = Buffer.from(buffer.subarray(start, end));
+  const request = decodeRequest(type, body, 0, body.length) as NonWrite;
+  audit?.begin(id, request, responder.principal, responder.from);
+  admitNonWrite(client, responder, id, request, sizeBytes);
 }
 
-/** @param isRead the command is a transaction that only reads */
-function serveWrite(
-  { member, responder: own }: Client,
-  id: number,
-  data: Buffer,
-  command: Command | OnceCommand,
-  isRead: boolean,
+function admitWrite(
+  client: Client,
   responder: Responder,
+  id: number,
+  command: Command | OnceCommand,
+  entryData: Buffer,
+  sizeBytes: number,
 ): void {
-  if (isRead && command.type === FrameType.Txn) handleRead(member, responder, id, command);
-  else handleWrite(member, own.forwarding(responder, command, data.length), id, data, command);
+  const { gate } = client;
+  const caller = client.responder.accounting.callerOf(id);
+  const isReadOnlyTxn = command.type === FrameType.Txn && isReadOnly(command.body);
+  // Once wraps a write in a session header, which makes it safe to retry.
+  const request = command.type === FrameType.Once ? command.command : command;
+  const kind = isReadOnlyTxn ? 'reads' : 'writes';
+  const arrival: Arrival | undefined = caller && { id, caller, request, kind, sizeBytes };
+  if (arrival === undefined || gate.admitFreely(arrival)) {
+    return routeWrite(client, id, command, entryData, isReadOnlyTxn, responder);
+  }
+  const route = routeWrite.bind(null, client, id, command, entryData, isReadOnlyTxn);
+  gate.restrict(responder, arrival, route);
 }
 
-function serveUnlogged(
+function admitNonWrite(
+  client: Client,
+  responder: Responder,
+  id: number,
+  request: NonWrite,
+  sizeBytes: number,
+): void {
+  const { gate } = client;
+  const caller = client.responder.accounting.callerOf(id);
+  const arrival: Arrival | undefined = caller && { id, caller, request, kind: 'reads', sizeBytes };
+  if (arrival === undefined || gate.admitFreely(arrival)) {
+    return routeNonWrite(client, id, request, sizeBytes, responder);
+  }
+  gate.restrict(responder, arrival, routeNonWrite.bind(null, client, id, request, sizeBytes));
+}
+
+/** @param responder comes last, because the gate passes it after a delay */
+function routeWrite(
   client: Client,
   id: number,
-  request: UnloggedRequest,
+  command: Command | OnceCommand,
+  entryData: Buffer,
+  isReadOnlyTxn: boolean,
+  responder: Responder,
+): void {
+  const { member } = client;
+  if (isReadOnlyTxn && command.type === FrameType.Txn) {
+    return handleRead(member, responder, id, command);
+  }
+  // On a follower, this responder can forward the write to the leader instead of redirecting it.
+  const forwarding = client.responder.forwarding(responder, command, entryData.length);
+  handleWrite(member, forwarding, id, entryData, command);
+}
+
+/** @param responder comes last, because the gate passes it after a delay */
+function routeNonWrite(
+  client: Client,
+  id: number,
+  request: NonWrite,
   sizeBytes: number,
   responder: Responder,
 ): void {
-  const isRedirectable =
+  // Some of these need the leader too, such as a lease keep-alive. No envelope can hold a login.
+  const isForwardable =
     REQUESTS[request.type].servedBy !== 'any' && request.type !== FrameType.Login;
-  const forwarding = isRedirectable
+  const forwarding = isForwardable
     ? client.responder.forwarding(responder, request, sizeBytes)
     : responder;
-  serveRequest(client, forwarding, id, request);
+  callHandler(client, forwarding, id, request);
 }
 
-/** Serves a request that is not a write. */
-function serveRequest(
-  client: Client,
-  responder: Responder,
-  id: number,
-  request: UnloggedRequest,
-): void {
+function callHandler(client: Client, responder: Responder, id: number, request: NonWrite): void {
   const { member, standing } = client;
-  if (standing.isBehind && needsCurrentState(client, request)) {
-    return standing.hold(responder, id, () => serveRequest(client, responder, id, request));
+  // After a restart or the loss of its disk, the store may lack writes that clients have seen.
+  if (standing.isBehind && mustAwaitCatchUp(client, request)) {
+    return standing.hold(responder, id, callHandler.bind(null, client, responder, id, request));
   }
+  // A joining server has no credentials yet. It may read only its own member record (joiner.ts).
   const { joiner } = client.responder;
   if (joiner && request.type === FrameType.MemberList && isAnonymous(member, responder)) {
     return client.authenticator.listJoiner(responder, id, joiner);
   }
-  if (isQueuedRead(request)) return handleRead(member, responder, id, request);
+  if (isRead(request)) return handleRead(member, responder, id, request);
+
   const { type } = request;
+  // WatchCancel also ends a v2 wait, which needs neither a permission nor the store.
   if (type === FrameType.WatchCancel) client.streams.v2Waits.cancel(request.body.watchId);
-  // A gateway manages the watches that it holds on behalf of users.
-  const isExempt =
+  // A gateway manages the watches of its users in its own name, without a user to authorize.
+  const isGatewayManagingWatch =
     client.responder.isGateway &&
     (type === FrameType.WatchCancel || type === FrameType.WatchProgress);
-  if (!isExempt && rejectIfDenied(member, responder, id, request)) return;
+  if (!isGatewayManagingWatch && rejectIfDenied(member, responder, id, request)) return;
   if (rejectIfUnavailable(member, responder, id, type)) return;
   handleDirect(client, responder, id, request);
 }
 
-function isQueuedRead(request: UnloggedRequest): request is QueuedRead {
+function isRead(request: NonWrite): request is Read {
   return REQUESTS[request.type].admission === 'read';
 }
 
-/** Returns whether a request must wait while the member is behind. */
-function needsCurrentState({ streams }: Client, request: UnloggedRequest): boolean {
-  if (request.type !== FrameType.WatchCancel)
-    return REQUESTS[request.type].admission === 'current-store';
-  // The request that creates an unknown watch may be waiting, and must not be overtaken.
-  return streams.keysOf(request.body.watchId) === undefined;
+/** Returns whether a request must wait while the member is behind. handleRead decides for reads. */
+function mustAwaitCatchUp({ streams }: Client, request: NonWrite): boolean {
+  if (request.type === FrameType.WatchCancel) {
+    // If the watch is unknown, its WatchCreate may be waiting, and the cancel must not overtake it.
+    return streams.keysOf(request.body.watchId) === undefined;
+  }
+  return REQUESTS[request.type].admission === 'current-store';
 }

@@ -40,7 +40,7 @@ export function serveEnvelope(
   }
   const named = claimed === CLUSTER || 'token' in claimed ? undefined : claimed;
   const user = responder.isGateway ? (named?.user ?? '') : responder.user;
-  responder.account.identify(id, user, connectionId);
+  responder.accounting.setCaller(id, user, connectionId);
   if (!isEnabled) {
     // A follower keeps the claim, because the leader may have enabled authentication already.
     const isPlain =
@@ -74,7 +74,7 @@ function serveTokenBearer(
     claimed.token,
     (identity) => {
       isKnown = true;
-      responder.account.identify(id, identity.user, connectionId);
+      responder.accounting.setCaller(id, identity.user, connectionId);
       const as = responder.onBehalfOf({ ...identity, isVouchedFor: true }, origin, claimed);
       if (body === undefined) serveFrame(client, as, type, id, buffer, bodyStart, end);
       else serveFrame(client, as, type, id, body, 0, body.length);

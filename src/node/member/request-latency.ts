@@ -325,7 +325,7 @@ function nameOf({ type }: Write | ReadRequest): string {
 
 /** Returns a request's client. For a forwarded request, its envelope names it. */
 function clientOf({ responder, id }: Origin): ClientName {
-  const caller = responder.account?.callerOf(id);
+  const caller = responder.accounting?.callerOf(id);
   if (caller !== undefined) return { user: caller.user, address: caller.connection.address };
   const principal = responder.principal ?? responder.claimed;
   const isUser = principal !== undefined && principal !== CLUSTER && 'user' in principal;

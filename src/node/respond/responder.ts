@@ -21,7 +21,7 @@ export type Responder = FlowControl & {
   /** Identifies the connection. Responders without one count as a single client. */
   readonly connection?: object | undefined;
   /** Names the client of a request, if it is connected to this member. */
-  readonly account?: { readonly callerOf: (id: number) => Caller | undefined } | undefined;
+  readonly accounting?: { readonly callerOf: (id: number) => Caller | undefined } | undefined;
   /** Sends the response to a successful request. */
   readonly respond: (id: number, reply: Reply) => void;
   /** Sends an error. `code` shows whether the request failed or its outcome is unknown. */
@@ -55,7 +55,7 @@ export function withFixedPrincipal(
     claimed: caller.claimed,
     from: caller.from,
     connection: responder.connection,
-    account: responder.account,
+    accounting: responder.accounting,
     isGone: (id) => responder.isGone(id),
     isFull: () => responder.isFull(),
     respond: (id, reply) => responder.respond(id, reply),
