@@ -54,7 +54,7 @@ export class Proposer {
 
   /** Records in the log if the leader's clock has jumped. Call it periodically. */
   tick(): void {
-    this.#stamper.checkClock();
+    this.#stamper.recordClockJump();
   }
 
   /** Proposes an internal command that no client waits for. Returns whether it was accepted. */

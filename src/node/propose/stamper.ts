@@ -1,5 +1,13 @@
 /**
- * Puts the leader's wall clock into the log (include/revision-times.ts).
+ * Gives writes a time, for `kvorum history`, reads at a past time and point-in-time restores.
+ *
+ * Log entries carry no time. Instead, the leader appends a *stamp*: an entry that holds only a
+ * reading of its wall clock. Each write has the time of the last stamp before it, which is thus the
+ * same on all members (include/revision-times.ts).
+ *
+ *   stamp 12:00:00.000 | put | put | txn | stamp 12:00:00.100 | put | stamp 12:07:31.520 | put
+ *
+ * A stamp is appended only when a write needs one, so an idle cluster's log does not grow.
  *
  * Invariant: every write follows a stamp of its own term by less than STAMP_INTERVAL_MS.
  */
@@ -14,6 +22,7 @@ import { encodeStamp, isDated } from '../state-machine/stamp.ts';
 /** What a Stamper needs from its member. */
 export type StamperOptions = {
   readonly raft: core.Raft;
+  /** `nowMs` is the monotonic clock. `wallMs` is the wall clock, which can jump. */
   readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
   /** This member's protocol version. */
   readonly protocolVersion: number;
@@ -22,51 +31,66 @@ export type StamperOptions = {
 /** Appends stamps while this member leads. */
 export class Stamper {
   readonly #options: StamperOptions;
-  /** The term of the last stamp, and the monotonic time from which a write needs another. */
-  #term = 0;
-  #dueMs = 0;
-  /** The last stamp's wall time minus its monotonic time. */
-  #offsetMs = 0;
+  /** The term in which this member appended its last stamp. */
+  #stampTerm = 0;
+  /** The monotonic time at which the last stamp becomes too old for a write. */
+  #stampExpiresMs = 0;
+  /** Wall clock minus monotonic clock at the last stamp. It changes if the wall clock jumps. */
+  #wallOffsetMs = 0;
 
   constructor(options: StamperOptions) {
     this.#options = options;
   }
 
-  /** Appends a stamp if a command needs one. The command may follow only if this is accepted. */
+  /**
+   * Appends a stamp if the command needs a time and the last stamp is too old. Call it just before
+   * proposing the command.
+   *
+   * @returns Accepted if the command may be proposed; otherwise why Raft rejected the stamp
+   */
   stampBefore(command: LoggedCommand): ProposeResult {
     const { raft, clock, protocolVersion } = this.#options;
-    // A store ignores the stamps before the entry that raises its version.
-    if (command.type === FrameType.ClusterVersion) this.#dueMs = 0;
-    const isDue = raft.term !== this.#term || clock.nowMs() >= this.#dueMs;
-    if (!isDue || !supports(protocolVersion, 'stamps') || !isDated(command))
-      return ProposeResult.Accepted;
-    this.checkClock();
-    return this.#stamp(clock.wallMs());
+    // The store ignores stamps until the cluster version supports them, so the first write after a
+    // change of that version cannot rely on an earlier stamp.
+    if (command.type === FrameType.ClusterVersion) this.#stampExpiresMs = 0;
+    const hasFreshStamp = raft.term === this.#stampTerm && clock.nowMs() < this.#stampExpiresMs;
+    const needsStamp = !hasFreshStamp && supports(protocolVersion, 'stamps') && isDated(command);
+    if (!needsStamp) return ProposeResult.Accepted;
+    // The new stamp resets the offset, which would hide a jump since the last one.
+    this.recordClockJump();
+    return this.#appendStamp(clock.wallMs());
   }
 
   /**
-   * If the wall clock has jumped since the last stamp, appends its old and its new reading, the
-   * later one first. Stamps that are out of order mark a jump. Call it periodically.
+   * Records in the log if the wall clock has jumped since the last stamp. Call it periodically.
+   *
+   * Readers of the log recognize a jump by a stamp that is earlier than the one before it, and then
+   * distrust the times around it. So a jump in either direction must leave such a pair:
+   *
+   *   back from 12:00 to 11:00      stamps 12:00, 11:00
+   *   forward from 12:00 to 13:00   stamps 13:00, 12:00, 13:00
+   *
+   * Without its first stamp, the jump forward would look like an hour without writes.
    */
-  checkClock(): void {
+  recordClockJump(): void {
     const { raft, clock } = this.#options;
-    if (raft.role !== Role.Leader || raft.term !== this.#term) return;
-    const expectedMs = clock.nowMs() + this.#offsetMs;
+    if (raft.role !== Role.Leader || raft.term !== this.#stampTerm) return;
+    const withoutJumpMs = clock.nowMs() + this.#wallOffsetMs;
     const wallMs = clock.wallMs();
-    if (Math.abs(wallMs - expectedMs) <= STAMP_SKEW_MS) return;
-    if (wallMs > expectedMs) this.#stamp(wallMs);
-    this.#stamp(expectedMs);
-    this.#stamp(wallMs);
+    if (Math.abs(wallMs - withoutJumpMs) <= STAMP_SKEW_MS) return;
+    if (wallMs > withoutJumpMs) this.#appendStamp(wallMs);
+    this.#appendStamp(withoutJumpMs);
+    this.#appendStamp(wallMs);
   }
 
-  #stamp(wallMs: number): ProposeResult {
+  #appendStamp(wallMs: number): ProposeResult {
     const { raft, clock } = this.#options;
     const nowMs = clock.nowMs();
     const result = core.propose(raft, EntryType.Empty, encodeStamp(wallMs));
     if (result !== ProposeResult.Accepted) return result;
-    this.#term = raft.term;
-    this.#dueMs = nowMs + STAMP_INTERVAL_MS;
-    this.#offsetMs = wallMs - nowMs;
+    this.#stampTerm = raft.term;
+    this.#stampExpiresMs = nowMs + STAMP_INTERVAL_MS;
+    this.#wallOffsetMs = wallMs - nowMs;
     return result;
   }
 }
