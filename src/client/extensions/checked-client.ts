@@ -1,6 +1,12 @@
 /**
- * Wraps a client for use by applications. Each method checks its options, returns readable results,
- * and fails with an error whose stack includes its caller.
+ * The layer between an application and the core client, which sends the requests. Every call passes
+ * through the same three steps:
+ *
+ *   before       its options are validated, so that a misspelled one is an error
+ *   on success   `present` makes the result readable in console.log and JSON (readable.ts)
+ *   on failure   the error gets a stack trace that includes the application's call
+ *
+ * The layer also adds `ttlSeconds` to writes (ttl.ts), and `await using` to leases and watches.
  */
 
 import type {
@@ -22,7 +28,7 @@ import { METHOD_OPTIONS, type OptionsArgument, V2_OPTIONS } from './method-optio
 import type { Present } from './readable.ts';
 import { expiringWrites } from './ttl.ts';
 
-/** A Client whose watches and leases are disposable. */
+/** The core client's methods, with watches and leases that support `await using`. */
 export type CheckedClient = Omit<
   CoreClient,
   'adoptLease' | 'queryAuth' | 'watch' | 'holdLease' | 'keepLease'
@@ -31,125 +37,152 @@ export type CheckedClient = Omit<
     readonly keepLease: ClientExtensions['adoptLease'];
   };
 
-type Method = (...args: unknown[]) => Promise<unknown>;
+type AsyncMethod = (...args: unknown[]) => Promise<unknown>;
 
 const PAGES_FIELDS: Fields = { ...PAGE_FIELDS, ...CALL_FIELDS };
 
 /** Wraps a client. Calling a method that it lacks, as a mock may, rejects with a TypeError. */
 export function checkedClient(client: Client, present: Present): CheckedClient {
-  const writes = expiringWrites(client);
-  const replaced = {
-    ...writes,
-    txn: (transaction, options) => {
-      checkTransaction(transaction);
-      return writes.txn(transaction, options);
-    },
-    holdLease: async (ttl, options) => disposableLease(await client.holdLease(ttl, options)),
-    keepLease: async (id, options) => disposableLease(await client.keepLease(id, options)),
-  } satisfies Partial<CheckedClient>;
+  const wrap = new CallWrapper(client, present);
+  const extended = extendedMethods(client);
   return {
-    ...checkedMethods('', client as CoreClient, METHOD_OPTIONS, present),
-    ...checkedMethods('', replaced, METHOD_OPTIONS, present, Object.keys(replaced)),
-    endpoints: client.endpoints,
+    // Methods that return a promise. The extended ones replace the client's own.
+    ...wrap.methods('', client as CoreClient, METHOD_OPTIONS),
+    ...wrap.methods('', extended, METHOD_OPTIONS, Object.keys(extended)),
+
+    // Methods that return an async iterable.
     watch: (key, options): Watcher & AsyncDisposable => {
       checkOptions('watch', options, WATCH_FIELDS);
-      return mapWatcher(client.watch(key, options), present, rethrow);
+      return mapWatcher(client.watch(key, options), present, throwWithCallerStack);
     },
     pages: (key, options) =>
-      checkedIterable(client, 'pages', options, PAGES_FIELDS, present, () =>
-        client.pages(key, options),
-      ),
+      wrap.iteration('pages', options, PAGES_FIELDS, () => client.pages(key, options)),
     history: (key, options) =>
-      checkedIterable(client, 'history', options, CALL_FIELDS, present, () =>
-        client.history(key, options),
-      ),
+      wrap.iteration('history', options, CALL_FIELDS, () => client.history(key, options)),
+
     v2: {
-      ...checkedMethods('v2.', client.v2, V2_OPTIONS, present),
+      ...wrap.methods('v2.', client.v2, V2_OPTIONS),
       watch: (path, options) =>
-        checkedIterable(client, 'v2.watch', options, V2_OPTIONS.wait.fields, present, () =>
+        wrap.iteration('v2.watch', options, V2_OPTIONS.wait.fields, () =>
           client.v2.watch(path, options),
         ),
     },
+
+    // These have no options, and are passed through.
+    endpoints: client.endpoints,
     hashPassword: (password, cost) => client.hashPassword(password, cost),
     close: () => client.close(),
   };
 }
 
-/** Wraps the methods of `target` that are named in `names`. */
-function checkedMethods<Target extends object, Name extends string>(
-  namePrefix: string,
-  target: Target,
-  table: Readonly<Record<Name, OptionsArgument>>,
-  present: Present,
-  names: readonly string[] = Object.keys(table),
-): Pick<Target, Name & keyof Target> {
-  const methods = names.map((name) => [
-    name,
-    checkedMethod(`${namePrefix}${name}`, target, name, table[name as Name], present),
-  ]);
-  return Object.fromEntries(methods);
+/** Returns the methods that do more than those of the core client. */
+function extendedMethods(client: Client) {
+  const writesWithTtl = expiringWrites(client);
+  return {
+    ...writesWithTtl,
+    txn: (transaction, options) => {
+      checkTransaction(transaction);
+      return writesWithTtl.txn(transaction, options);
+    },
+    holdLease: async (ttl, options) => disposableLease(await client.holdLease(ttl, options)),
+    keepLease: async (id, options) => disposableLease(await client.keepLease(id, options)),
+  } satisfies Partial<CheckedClient>;
 }
 
-function checkedMethod(
-  owner: string,
-  target: object,
-  name: string,
-  { position, fields }: OptionsArgument,
-  present: Present,
-): Method {
-  const methods = target as Readonly<Record<string, Method>>;
-  return (...args) => {
+/** Adds the three steps to the calls of one client. A `label` names a method in error messages. */
+class CallWrapper {
+  readonly #client: Client;
+  readonly #present: Present;
+
+  constructor(client: Client, present: Present) {
+    this.#client = client;
+    this.#present = present;
+  }
+
+  /**
+   * Returns wrapped versions of the methods of `target` that return a promise.
+   *
+   * @param optionsByMethod for each method, which argument holds its options, and their fields
+   * @param names the methods to wrap; by default, all in `optionsByMethod`
+   */
+  methods<Target extends object, Name extends string>(
+    labelPrefix: string,
+    target: Target,
+    optionsByMethod: Readonly<Record<Name, OptionsArgument>>,
+    names: readonly string[] = Object.keys(optionsByMethod),
+  ): Pick<Target, Name & keyof Target> {
+    const wrapped = names.map((name) => [
+      name,
+      this.#method(`${labelPrefix}${name}`, target, name, optionsByMethod[name as Name]),
+    ]);
+    return Object.fromEntries(wrapped);
+  }
+
+  /** Yields the items of the iterable that `open` returns. Nothing runs before the first `next`. */
+  async *iteration<Item>(
+    label: string,
+    options: CallOptions | undefined,
+    fields: Fields,
+    open: () => AsyncIterable<Item>,
+  ): AsyncGenerator<Item> {
+    checkOptions(label, options, fields);
     try {
-      // `keys.map(client.get)` passes an index and the array where the options would be.
-      if (Array.isArray(args[position + 1])) args.length = position;
-      const options = args[position] as CallOptions | undefined;
-      checkOptions(owner, options, fields);
-      const signal = options?.signal;
-      const onError = signal ? (error: unknown) => rethrow(error, signal) : rethrow;
-      return methods[name]!(...args).then(present, onError);
-    } catch (error) {
-      return Promise.reject(error);
-    }
-  };
-}
-
-/** Each of these iterations continues from a revision or index, so it fails after a restore. */
-async function* checkedIterable<Item>(
-  client: Client,
-  owner: string,
-  options: CallOptions | undefined,
-  fields: Fields,
-  present: Present,
-  open: () => AsyncIterable<Item>,
-): AsyncGenerator<Item> {
-  checkOptions(owner, options, fields);
-  try {
-    let history: AbortSignal | undefined;
-    for await (const item of open()) {
-      history ??= runtimeOf(client).history();
-      yield present(item);
+      // An iteration continues from a revision or a v2 index. If the cluster is restored from a
+      // backup meanwhile, that number belongs to another history, so the iteration must fail.
+      let clusterRestored: AbortSignal | undefined;
+      for await (const item of open()) {
+        clusterRestored ??= runtimeOf(this.#client).history();
+        yield this.#present(item);
+        options?.signal?.throwIfAborted();
+        clusterRestored.throwIfAborted();
+      }
       options?.signal?.throwIfAborted();
-      history.throwIfAborted();
+    } catch (error) {
+      throwWithCallerStack(error, options?.signal);
     }
-    options?.signal?.throwIfAborted();
-  } catch (error) {
-    rethrow(error, options?.signal);
+  }
+
+  #method(label: string, target: object, name: string, argument: OptionsArgument): AsyncMethod {
+    const { position, fields } = argument;
+    const methods = target as Readonly<Record<string, AsyncMethod>>;
+    return (...args) => {
+      try {
+        // `keys.map(client.get)` calls `get(key, index, keys)`. The index is not meant as options.
+        const isArrayCallback = Array.isArray(args[position + 1]);
+        if (isArrayCallback) args.length = position;
+        const options = args[position] as CallOptions | undefined;
+        checkOptions(label, options, fields);
+        const signal = options?.signal;
+        const onError = signal
+          ? (error: unknown) => throwWithCallerStack(error, signal)
+          : throwWithCallerStack;
+        return methods[name]!(...args).then(this.#present, onError);
+      } catch (error) {
+        // Invalid arguments reject the promise, like any other failure.
+        return Promise.reject(error);
+      }
+    };
   }
 }
 
 /**
- * Throws an error again from a promise reaction, where V8 records the callers that await it. The
- * original was created in a socket or timer callback, and several calls may share it.
+ * Throws a call's error with a new stack trace. The error was created in a socket or timer
+ * callback, so its own trace does not show the application. This function runs as a promise
+ * reaction, where V8 records the async functions that await the call.
  */
-function rethrow(error: unknown, signal?: AbortSignal): never {
+function throwWithCallerStack(error: unknown, signal?: AbortSignal): never {
+  // The application must get its own abort reason back unchanged.
   if (!(error instanceof KvorumError) || error === signal?.reason) throw error;
+  // Several calls may fail with the same object, so each gets a copy. A subclass is not copied,
+  // because the copy would lose its class and its fields.
+  const isCopyable = error.constructor === KvorumError;
   const cause = error.cause === undefined ? undefined : { cause: error.cause };
-  const isPlain = error.constructor === KvorumError;
-  const thrown = isPlain ? new KvorumError(error.code, error.message, cause) : error;
-  Error.captureStackTrace(thrown, rethrow);
+  const thrown = isCopyable ? new KvorumError(error.code, error.message, cause) : error;
+  Error.captureStackTrace(thrown, throwWithCallerStack);
   throw thrown;
 }
 
+/** Returns a view of a lease that is released at the end of an `await using` block. */
 function disposableLease(lease: HeldLease): HeldLease & AsyncDisposable {
   const release = (): Promise<void> => lease.release();
   return {

@@ -12,7 +12,7 @@ import type { Member, MemberChange } from '../../../include/client.ts';
 import { MemberGoal } from '../../../include/node.ts';
 import { ErrorCode, type StatusReply } from '../../../include/rpc.ts';
 
-/** Whom a member can reach. */
+/** A member's connections to its peers. */
 type Connections = Pick<StatusReply, 'nodeId'> & {
   readonly peers: readonly Pick<StatusReply['peers'][number], 'id' | 'isOnline'>[];
 };
@@ -42,7 +42,7 @@ export function checkReconfiguration(
     return isHealthy ? undefined : ErrorCode.UnhealthyCluster;
   }
   if ('promote' in change) {
-    // etcd looks at a member's progress before its role.
+    // etcd checks a member's progress before its role.
     const voter = voters.find(({ id }) => id === change.promote);
     if (voter) return voter.isLearner ? ErrorCode.LearnerNotReady : ErrorCode.MemberNotLearner;
     return started + 1 > (voters.length + 1) / 2 ? undefined : ErrorCode.NotEnoughStarted;
