@@ -1,8 +1,16 @@
-/** Snapshot export and import while both stores keep serving, corrupt snapshots, and cleanup. */
+/**
+ * The store's side of a Raft snapshot: the leader's store (`source`) exports a stream of chunks,
+ * and a follower's store (`target`) imports it beside its own data and then installs it.
+ *
+ *   source.exportSnapshot() -> reader.next() ... -> writer.write() ... -> writer.finish()
+ *                                                                      -> target.installSnapshot()
+ *
+ * The tests cover complete transfers, then snapshots that must be rejected, then the cleanup.
+ */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import t from 'tap';
 import { type ByteMap, SNAPSHOT_CHUNK_BYTES, type Store, Table } from '../../../include/kvstore.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
@@ -15,301 +23,323 @@ import { loadState, saveState } from '../../../src/kvstore/state/store-state.ts'
 import { openStore } from '../../../src/kvstore/store.ts';
 import { createMemoryLocation } from '../../../src/sim/disk/memory-base.ts';
 import { temporaryDirectory } from '../../temporary-directory.ts';
-import { chunksOf } from '../entries.ts';
-import { HOMES } from '../map/map-homes.ts';
+import { chunksOf, installSnapshotOf, snapshotOf } from '../entries.ts';
+import { HOMES as LOCATION_KINDS } from '../map/map-homes.ts';
 import { deleteOf, putOf, rangeOf, showRange } from '../store-requests.ts';
+
+/** A joint configuration with a learner, so that a snapshot must carry all three lists. */
+const CONFIGURATION = { voters: [0, 1, 2], outgoing: [1], learners: [9] };
 
 /** Too long for a two-byte length field. */
 const LONG_KEY_BYTES = 100_000;
 
-const CONFIGURATION = { voters: [0, 1, 2], outgoing: [1], learners: [9] };
-
-function account(store: Store): void {
-  store.setApplied({ index: store.applied().index + 1, term: 4, configuration: CONFIGURATION });
+/** Runs a write as the next log entry, as a member does. Returns the entry's index. */
+function applyEntry(store: Store, write: () => unknown): number {
+  write();
+  const index = store.applied().index + 1;
+  store.setApplied({ index, term: 4, configuration: CONFIGURATION });
+  return index;
 }
 
-/** Fills a store with history: values of all sizes, deletions, a compaction half removed. */
-function fill(store: Store): void {
+function put(store: Store, key: string, value: string): void {
+  applyEntry(store, () => store.put(putOf(key, value)));
+}
+
+function openMemoryStore(): Promise<Store> {
+  return openStore(createMemoryLocation());
+}
+
+/**
+ * Fills a store with several chunks of varied state: overwritten and deleted keys, a value larger
+ * than a chunk, leases, a client session with cached responses, and an unfinished compaction.
+ */
+function fill(store: Store): { session: number; grantIndexes: Map<bigint, number> } {
   const random = createRandom(5);
+  const randomKey = (): string => `k${random.below(400)}`;
   for (let count = 0; count < 2000; count += 1) {
-    const size = count === 1000 ? 1_500_000 : random.below(600);
-    store.put(putOf(`k${random.below(400)}`, 'v'.repeat(size)));
-    account(store);
+    const valueBytes = count === 1000 ? 1_500_000 : random.below(600);
+    put(store, randomKey(), 'v'.repeat(valueBytes));
   }
-  store.deleteRange(deleteOf('k1', 'k2'));
-  account(store);
-  store.sessionOpen({ ttlSeconds: 60 });
-  account(store);
-  const session = store.applied().index;
-  for (let count = 1; count <= 400; count += 1) {
-    if (count % 100 === 1) {
-      store.leaseGrant({ id: BigInt(count), ttlSeconds: 60 });
-      account(store);
+  applyEntry(store, () => store.deleteRange(deleteOf('k1', 'k2')));
+
+  // A session's id is the index of the entry that opened it. This one makes 400 writes, and
+  // acknowledges the first 100 responses, so the store caches the other 300.
+  const session = applyEntry(store, () => store.sessionOpen({ ttlSeconds: 60 }));
+  const grantIndexes = new Map<bigint, number>();
+  for (let sequence = 1; sequence <= 400; sequence += 1) {
+    // Leases 1, 101, 201 and 301. Every 100th put names the next lease too early, and fails.
+    const lease = BigInt(sequence - (sequence % 100) + 1);
+    if (sequence % 100 === 1) {
+      const index = applyEntry(store, () => store.leaseGrant({ id: lease, ttlSeconds: 60 }));
+      grantIndexes.set(lease, index);
     }
-    const lease = BigInt(count - (count % 100) + 1);
-    const key = count === 7 ? 'l'.repeat(LONG_KEY_BYTES) : `k${random.below(400)}`;
-    const sessionHeader = { session, sequence: count, acknowledged: Math.max(0, count - 300) };
-    store.once(sessionHeader, () =>
-      store.put(putOf(key, 'v'.repeat(400), { lease, prevKv: true })),
-    );
-    account(store);
+    const key = sequence === 7 ? 'l'.repeat(LONG_KEY_BYTES) : randomKey();
+    const request = putOf(key, 'v'.repeat(400), { lease, prevKv: true });
+    const header = { session, sequence, acknowledged: Math.max(0, sequence - 300) };
+    applyEntry(store, () => store.once(header, () => store.put(request)));
   }
-  store.compact({ revision: 900, physical: false });
-  account(store);
+
+  applyEntry(store, () => store.compact({ revision: 900, physical: false }));
   store.compactStep();
+  return { session, grantIndexes };
 }
 
-for (const home of HOMES) {
-  t.test(`${home.name}: installing a snapshot reproduces the source store`, async (t) => {
-    const source = await openStore(await home.create(t));
-    fill(source);
-    const hash = source.hash();
+async function openFilledStore(): Promise<Store> {
+  const store = await openMemoryStore();
+  fill(store);
+  return store;
+}
+
+/** Imports a complete snapshot without installing it. Copies each chunk: the store keeps it. */
+async function importChunks(target: Store, chunks: readonly Buffer[]) {
+  const writer = await target.importSnapshot();
+  for (const chunk of chunks) await writer.write(Buffer.from(chunk));
+  return await writer.finish();
+}
+
+// Complete transfers.
+
+for (const { name, create: createLocation } of LOCATION_KINDS) {
+  t.test(`${name}: installing a snapshot reproduces the source store`, async (t) => {
+    const source = await openStore(await createLocation(t));
+    const { session, grantIndexes } = fill(source);
+    const exportedHash = source.hash();
     const reader = await source.exportSnapshot();
     t.strictSame(reader.applied, source.applied());
+    const target = await openStore(await createLocation(t));
+    put(target, 'old', 'x');
 
-    const target = await openStore(await home.create(t));
-    target.put(putOf('old', 'x'));
-    account(target);
-    const writer = await target.importSnapshot();
-    let largest = 0;
-    let count = 0;
-    for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
-      largest = Math.max(largest, chunk.length);
-      // The view does not move, and the target serves meanwhile.
-      source.put(putOf('k1', `later ${count}`));
-      account(source);
-      if (count % 3 === 0) await source.flush();
-      count += 1;
-      await writer.write(chunk);
-      t.equal(showRange(target.range(rangeOf('old'))), '@2 count=1 [old=x 2/2/1]');
-    }
-    reader.close();
-    t.ok(count > 5);
-    t.equal(largest, SNAPSHOT_CHUNK_BYTES);
-    const applied = await writer.finish();
-    t.strictSame(applied, reader.applied);
-    t.equal(target.applied().index, 1, 'not in use before it is installed');
-    await target.installSnapshot();
-    t.strictSame(target.applied(), applied);
-    t.equal(target.durableApplied(), applied.index);
-    t.equal(target.hash(), hash);
-    while (target.compactStep());
-    t.equal(target.hash(), hash);
-    t.strictSame(target.lease(201n), { ...target.lease(1n), id: 201n, grantIndex: 2205 });
-    t.equal(target.leaseKeys(1n).at(-1)?.length, LONG_KEY_BYTES);
-    const id = 2002;
-    const again = target.once({ session: id, sequence: 399, acknowledged: 0 }, () => 36);
-    t.match(again, { prevKv: Object }, 'a retried write gets its original response');
-    const given = target.once({ session: id, sequence: 100, acknowledged: 0 }, () => 36);
-    t.equal(given, ErrorCode.AnswerGiven);
-    account(target);
-    target.put(putOf('new', 'y'));
-    account(target);
+    await t.test('both stores keep serving during the transfer', async (t) => {
+      const writer = await target.importSnapshot();
+      const chunkSizes: number[] = [];
+      for (let chunk = reader.next(); chunk !== undefined; chunk = reader.next()) {
+        // These writes, flushed or not, must stay out of the snapshot.
+        put(source, 'k1', `later ${chunkSizes.length}`);
+        if (chunkSizes.length % 3 === 0) await source.flush();
+        chunkSizes.push(chunk.length);
+        await writer.write(chunk);
+        t.equal(showRange(target.range(rangeOf('old'))), '@2 count=1 [old=x 2/2/1]');
+      }
+      reader.close();
+      t.ok(chunkSizes.length > 5, 'the snapshot has many chunks');
+      t.equal(Math.max(...chunkSizes), SNAPSHOT_CHUNK_BYTES, 'a large value is split');
+      t.strictSame(await writer.finish(), reader.applied);
+      t.equal(target.applied().index, 1, 'the target keeps its own state until the install');
+    });
+
+    await t.test('the target has the state at the time of the export, durably', async (t) => {
+      await target.installSnapshot();
+      t.strictSame(target.applied(), reader.applied);
+      t.equal(target.durableApplied(), reader.applied.index);
+      t.equal(target.hash(), exportedHash);
+      while (target.compactStep());
+      t.equal(target.hash(), exportedHash, 'also after it has finished the compaction');
+    });
+
+    await t.test('the target has the leases and their keys', async (t) => {
+      const grantIndex = grantIndexes.get(201n);
+      t.strictSame(target.lease(201n), { ...target.lease(1n), id: 201n, grantIndex });
+      t.equal(target.leaseKeys(1n).at(-1)?.length, LONG_KEY_BYTES);
+    });
+
+    await t.test("the target does not apply a session's write a second time", async (t) => {
+      const retry = (sequence: number): unknown =>
+        target.once({ session, sequence, acknowledged: 0 }, () => {
+          throw new Error(`write ${sequence} was applied again`);
+        });
+      applyEntry(target, () => {
+        t.match(retry(399), { prevKv: Object }, 'a retried write gets its original response');
+        t.equal(retry(100), ErrorCode.AnswerGiven, 'an acknowledged response is not kept');
+      });
+    });
+
+    t.doesNotThrow(() => put(target, 'new', 'y'), 'the target accepts new writes');
     await source.close();
     await target.close();
   });
 
-  t.test(
-    `${home.name}: an installed snapshot survives a restart, an abandoned one is gone`,
-    async (t) => {
-      const source = await openStore(await home.create(t));
-      fill(source);
-      const chunks = await chunksOf(source);
-      const place = await home.create(t);
-      let target = await openStore(place);
-      const given = await target.importSnapshot();
-      await given.write(Buffer.from(chunks[0]!));
-      await given.abort();
-      const replaced = await target.importSnapshot();
-      await replaced.write(Buffer.from(chunks[0]!));
+  t.test(`${name}: an installed snapshot survives a restart, a partial one is gone`, async (t) => {
+    const source = await openStore(await createLocation(t));
+    fill(source);
+    const chunks = await chunksOf(source);
+    const location = await createLocation(t);
+    let target = await openStore(location);
+    const importFirstChunk = async () => {
       const writer = await target.importSnapshot();
-      for (const chunk of chunks) await writer.write(Buffer.from(chunk));
-      await writer.finish();
-      await target.installSnapshot();
+      await writer.write(Buffer.from(chunks[0]!));
+      return writer;
+    };
+    const restart = async (): Promise<void> => {
       await target.close();
-      target = await openStore(place);
-      t.equal(target.hash(), source.hash());
-      const unfinished = await target.importSnapshot();
-      await unfinished.write(Buffer.from(chunks[0]!));
-      await target.close();
-      target = await openStore(place);
-      t.equal(target.hash(), source.hash());
-      await target.close();
-      await source.close();
-    },
-  );
+      target = await openStore(location);
+    };
+
+    // One import is aborted, and a second is superseded by the third, which completes.
+    await (await importFirstChunk()).abort();
+    await importFirstChunk();
+    await importChunks(target, chunks);
+    await target.installSnapshot();
+    await restart();
+    t.equal(target.hash(), source.hash(), 'the complete import is in effect');
+
+    await importFirstChunk();
+    await restart();
+    t.equal(target.hash(), source.hash(), 'an import that the restart interrupts changes nothing');
+    await target.close();
+    await source.close();
+  });
 }
 
 t.test('a snapshot may be split into chunks at any byte', async (t) => {
-  const source = await openStore(createMemoryLocation());
-  for (let count = 0; count < 5; count += 1) {
-    source.put(putOf(`k${count}`, 'v'.repeat(count * 3)));
-    account(source);
-  }
-  const bytes = Buffer.concat(await chunksOf(source));
+  const source = await openMemoryStore();
+  for (let count = 0; count < 5; count += 1) put(source, `k${count}`, 'v'.repeat(count * 3));
+  const snapshot = await snapshotOf(source);
   for (let chunkBytes = 1; chunkBytes <= 70; chunkBytes += 1) {
-    const target = await openStore(createMemoryLocation());
-    const writer = await target.importSnapshot();
-    for (let offset = 0; offset < bytes.length; offset += chunkBytes) {
-      await writer.write(Buffer.from(bytes.subarray(offset, offset + chunkBytes)));
+    const chunks: Buffer[] = [];
+    for (let offset = 0; offset < snapshot.length; offset += chunkBytes) {
+      chunks.push(snapshot.subarray(offset, offset + chunkBytes));
     }
-    await writer.finish();
+    const target = await openMemoryStore();
+    await importChunks(target, chunks);
     await target.installSnapshot();
-    if (target.hash() !== source.hash()) t.fail(`chunks of ${chunkBytes} bytes differ`);
+    t.equal(target.hash(), source.hash(), `chunks of ${chunkBytes} bytes`);
   }
-  t.pass('all sizes of chunks');
-});
-
-t.test('a corrupt or truncated snapshot is always rejected', async (t) => {
-  const source = await openStore(createMemoryLocation());
-  for (let count = 0; count < 5; count += 1) {
-    source.put(putOf(`k${count}`, 'value'));
-    account(source);
-  }
-  const bytes = Buffer.concat(await chunksOf(source));
-  const take = async (damaged: Buffer) => {
-    const target = await openStore(createMemoryLocation());
-    const writer = await target.importSnapshot();
-    await writer.write(damaged);
-    await writer.finish();
-  };
-  await take(Buffer.from(bytes));
-  for (let offset = 0; offset < bytes.length; offset += 1) {
-    const flipped = Buffer.from(bytes);
-    flipped[offset] = flipped[offset]! ^ 0x11;
-    await t.rejects(take(flipped), { name: 'KvorumError' }, `byte ${offset} flipped`);
-    const cut = Buffer.from(bytes.subarray(0, offset));
-    await t.rejects(take(cut), { name: 'KvorumError' }, `cut at ${offset}`);
-  }
-  const longer = Buffer.concat([bytes, Buffer.from([0])]);
-  await t.rejects(take(longer), /data after its end record/);
-});
-
-t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
-  const target = await openStore(createMemoryLocation());
-  const writer = await target.importSnapshot();
-  const pairs = ['b', 'a'].map((key) =>
-    Buffer.concat([Buffer.of(Table.Sessions, 0, 1, 0, 0, 0, 0), Buffer.from(key)]),
-  );
-  const name = 'KvorumError';
-  await t.rejects(writer.write(Buffer.concat(pairs)), {
-    name,
-    message: /table \d+ are out of order/,
-  });
-});
-
-/** Creates a store at revision 8 whose state record claims revision 5. */
-async function behindItself(spoil: (map: ByteMap) => void = () => {}): Promise<Store> {
-  const home = createMemoryLocation();
-  const store = await openStore(home);
-  for (const key of ['x', 'x', 'x', 'x', 'k', 'x', 'k']) {
-    store.put(putOf(key, 'v'));
-    account(store);
-  }
-  await store.close();
-  const map = await home.open();
-  spoil(map);
-  const state = loadState(map, 'of the test');
-  state.revision = 5;
-  state.keyCount = map.count(Table.Keys, ALL_PAIRS);
-  saveState(state);
-  await map.flush();
-  await map.close();
-  return openStore(home);
-}
-
-const K = Buffer.from('k');
-const NEWEST = encodeRevisionKey(8, 0);
-
-/** Each leaves revision 8 in one table only. */
-const LATER: Readonly<Record<string, (map: ByteMap) => void>> = {
-  revisions: (map) => map.delete(Table.Keys, K),
-  keys: (map) => map.delete(Table.Revisions, NEWEST),
-  'deleted keys': (map) => {
-    map.put(Table.Tombstones, K, map.get(Table.Keys, K)!);
-    map.delete(Table.Keys, K);
-    map.delete(Table.Revisions, NEWEST);
-  },
-};
-
-for (const [where, spoil] of Object.entries(LATER)) {
-  t.test(`a snapshot whose ${where} are newer than its state is rejected`, async (t) => {
-    const source = await behindItself(spoil);
-    const bytes = Buffer.concat(await chunksOf(source));
-    const target = await openStore(createMemoryLocation());
-    const writer = await target.importSnapshot();
-    await writer.write(Buffer.from(bytes));
-    await t.rejects(
-      writer.finish(),
-      /it contains revision 8, but its metadata specifies revision 5/,
-    );
-    const summary = new SnapshotSummary();
-    summary.write(Buffer.from(bytes));
-    t.throws(
-      () => summary.finish(),
-      /it contains revision 8, but its metadata specifies revision 5/,
-    );
-  });
-}
-
-t.test('writing a revision older than the newest of its key fails an assertion', async (t) => {
-  const store = await behindItself();
-  // Revision 6 would link to revision 8, and a historical read would loop between them forever.
-  t.throws(() => store.put(putOf('k', 'v')), /a revision points only to older revisions/);
 });
 
 t.test('the snapshot of an empty store can be installed', async (t) => {
-  const source = await openStore(createMemoryLocation());
-  const target = await openStore(createMemoryLocation());
-  const writer = await target.importSnapshot();
-  for (const chunk of await chunksOf(source)) await writer.write(chunk);
-  t.equal((await writer.finish()).index, 0);
+  const target = await openMemoryStore();
+  const applied = await importChunks(target, await chunksOf(await openMemoryStore()));
+  t.equal(applied.index, 0);
   await target.installSnapshot();
   t.equal(target.revision(), 1);
 });
 
-t.test('installing a snapshot closes the open snapshot readers', async (t) => {
-  const source = await openStore(createMemoryLocation());
-  fill(source);
-  const target = await openStore(createLmdbLocation(temporaryDirectory(t)));
-  const reader = await target.exportSnapshot();
+// Snapshots that must be rejected.
+
+t.test('a corrupt or truncated snapshot is always rejected', async (t) => {
+  const source = await openMemoryStore();
+  for (let count = 0; count < 5; count += 1) put(source, `k${count}`, 'value');
+  const snapshot = await snapshotOf(source);
+  const tryImport = async (bytes: Buffer) => importChunks(await openMemoryStore(), [bytes]);
+  await t.resolves(tryImport(snapshot), 'the intact snapshot is accepted');
+  for (let offset = 0; offset < snapshot.length; offset += 1) {
+    const flipped = Buffer.from(snapshot);
+    flipped[offset] = flipped[offset]! ^ 0x11;
+    await t.rejects(tryImport(flipped), { name: 'KvorumError' }, `byte ${offset} flipped`);
+    const truncated = snapshot.subarray(0, offset);
+    await t.rejects(tryImport(truncated), { name: 'KvorumError' }, `truncated at ${offset}`);
+  }
+  const withExtraByte = Buffer.concat([snapshot, Buffer.of(0)]);
+  await t.rejects(tryImport(withExtraByte), /data after its end record/);
+});
+
+t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
+  // A pair in the stream: table u8 | key length u16 | value length u32 | key | value.
+  const pairOf = (key: string): Buffer =>
+    Buffer.concat([Buffer.of(Table.Sessions, 0, key.length, 0, 0, 0, 0), Buffer.from(key)]);
+  const target = await openMemoryStore();
   const writer = await target.importSnapshot();
-  for (const chunk of await chunksOf(source)) await writer.write(chunk);
-  await writer.finish();
-  await target.installSnapshot();
-  t.throws(() => reader.next(), /the snapshot is closed/);
-  reader.close();
+  await t.rejects(writer.write(Buffer.concat([pairOf('b'), pairOf('a')])), {
+    name: 'KvorumError',
+    message: /table \d+ are out of order/,
+  });
+});
+
+/**
+ * Returns an inconsistent store: its tables reach revision 8, but its metadata says revision 5.
+ * Revision 8 is a put of the key `k`. All checksums are valid.
+ *
+ * @param editTables makes further changes to the tables
+ */
+async function openStoreWithStaleMetadata(editTables?: (map: ByteMap) => void): Promise<Store> {
+  const location = createMemoryLocation();
+  const store = await openStore(location);
+  // An empty store is at revision 1, so these are revisions 2 to 8.
+  for (const key of ['x', 'x', 'x', 'x', 'k', 'x', 'k']) put(store, key, 'v');
+  await store.close();
+
+  const map = await location.open();
+  editTables?.(map);
+  const metadata = loadState(map, 'of the test');
+  metadata.revision = 5;
+  // Keep the key count right, so that only the revision can cause a rejection.
+  metadata.keyCount = map.count(Table.Keys, ALL_PAIRS);
+  saveState(metadata);
+  await map.flush();
+  await map.close();
+  return openStore(location);
+}
+
+const KEY_K = Buffer.from('k');
+const REVISION_8 = encodeRevisionKey(8, 0);
+
+/** Three tables can refer to a revision. Each edit leaves revision 8 in only the named one. */
+const KEEP_REVISION_8_ONLY_IN: Readonly<Record<string, (map: ByteMap) => void>> = {
+  Revisions: (map) => map.delete(Table.Keys, KEY_K),
+  Keys: (map) => map.delete(Table.Revisions, REVISION_8),
+  Tombstones: (map) => {
+    map.put(Table.Tombstones, KEY_K, map.get(Table.Keys, KEY_K)!);
+    map.delete(Table.Keys, KEY_K);
+    map.delete(Table.Revisions, REVISION_8);
+  },
+};
+
+for (const [table, editTables] of Object.entries(KEEP_REVISION_8_ONLY_IN)) {
+  t.test(`a snapshot whose ${table} table is newer than its metadata is rejected`, async (t) => {
+    const snapshot = await snapshotOf(await openStoreWithStaleMetadata(editTables));
+    const reason = /it contains revision 8, but its metadata specifies revision 5/;
+    const target = await openMemoryStore();
+    const writer = await target.importSnapshot();
+    await writer.write(Buffer.from(snapshot));
+    await t.rejects(writer.finish(), reason);
+    // Backups validate a snapshot with a summary, without importing it.
+    const summary = new SnapshotSummary();
+    summary.write(Buffer.from(snapshot));
+    t.throws(() => summary.finish(), reason);
+  });
+}
+
+t.test('writing a revision older than the newest of its key fails an assertion', async (t) => {
+  // This is why those snapshots are rejected. The put would create revision 6 with revision 8 as
+  // its predecessor, and a historical read would loop between them forever.
+  const store = await openStoreWithStaleMetadata();
+  t.throws(() => store.put(putOf('k', 'v')), /a revision points only to older revisions/);
+});
+
+// The cleanup after an install.
+
+t.test('installing a snapshot closes the open snapshot readers', async (t) => {
+  const target = await openStore(createLmdbLocation(temporaryDirectory(t)));
+  const readerOfOldState = await target.exportSnapshot();
+  await installSnapshotOf(await openFilledStore(), target);
+  t.throws(() => readerOfOldState.next(), /the snapshot is closed/);
+  readerOfOldState.close();
   await target.close();
 });
 
 t.test('a store that is closed during a snapshot install keeps the snapshot', async (t) => {
-  const source = await openStore(createMemoryLocation());
-  fill(source);
+  const source = await openFilledStore();
   const directory = temporaryDirectory(t);
   const target = await openStore(createLmdbLocation(directory));
-  const writer = await target.importSnapshot();
-  for (const chunk of await chunksOf(source)) await writer.write(chunk);
-  await writer.finish();
+  await importChunks(target, await chunksOf(source));
+  // `close` flushes, and must not write this to the old state, which the install has closed.
   target.put(putOf('unflushed', 'x'));
-  const installed = target.installSnapshot();
-  await nextTurn(); // Its old map is closed.
+  const installing = target.installSnapshot();
+  await nextIteration();
   await target.close();
-  await installed;
-  const again = await openStore(createLmdbLocation(directory));
-  t.equal(again.hash(), source.hash());
-  await again.close();
+  await installing;
+  const reopened = await openStore(createLmdbLocation(directory));
+  t.equal(reopened.hash(), source.hash());
+  await reopened.close();
 });
 
 t.test('installing a snapshot removes the incoming directory', async (t) => {
   const directory = temporaryDirectory(t);
+  const incoming = join(directory, 'store.incoming');
   const target = await openStore(createLmdbLocation(directory));
-  const writer = await target.importSnapshot();
-  const source = await openStore(createMemoryLocation());
-  fill(source);
-  for (const chunk of await chunksOf(source)) await writer.write(chunk);
-  await writer.finish();
-  t.ok(existsSync(join(directory, 'store.incoming')));
+  await importChunks(target, await chunksOf(await openFilledStore()));
+  t.ok(existsSync(incoming));
   await target.installSnapshot();
-  t.notOk(existsSync(join(directory, 'store.incoming')));
+  t.notOk(existsSync(incoming));
   await target.close();
 });
