@@ -96,6 +96,7 @@ class LmdbBase implements LmdbFileBase {
   readonly #prefetches = new Set<Promise<void>>();
   /** Started by the first write, because a read-only store needs no writer. */
   #writer: LmdbWriter | undefined;
+  #isWriting = false;
   #lastCommitMs = 0;
 
   constructor(
@@ -151,6 +152,9 @@ class LmdbBase implements LmdbFileBase {
   readonly isReadingFromDisk = this.#faults.areFrequent;
 
   readonly write = async (records: SharedRecords): Promise<void> => {
+    // The space that a commit reserves is computed from the file's size after the previous one.
+    assert(!this.#isWriting, 'one transaction is written at a time');
+    this.#isWriting = true;
     try {
       this.#lastCommitMs = await this.#commit(records);
     } catch (cause) {
@@ -161,6 +165,8 @@ class LmdbBase implements LmdbFileBase {
       const remedy = 'free some space or check the disk, then restart';
       const message = `cannot write the store ${this.#path}: ${text}; ${remedy}`;
       throw new StoreError(message, this.#path, { cause });
+    } finally {
+      this.#isWriting = false;
     }
   };
 
@@ -198,8 +204,13 @@ class LmdbBase implements LmdbFileBase {
 
   readonly lastCommitMs = (): number => this.#lastCommitMs;
   readonly corruption = (): StoreCorruption | undefined => this.#corruptions.first;
-  readonly scrub: MapBase['scrub'] = (place) => scrubLeaf(this.#path, place, this.#corruptions);
   readonly recordCorruption = (what: string): StoreCorruption => this.#corruptions.corruption(what);
+
+  readonly scrub: MapBase['scrub'] = (place) => {
+    // A half-written page would be reported as corruption.
+    assert(!this.#isWriting, 'no write runs during a step of a scrub');
+    return scrubLeaf(this.#path, place, this.#corruptions);
+  };
 
   readonly close: LmdbFileBase['close'] = async (onUnused) => {
     this.#view.close();

@@ -17,6 +17,7 @@
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { DefragmentControl, Table } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import { freeGradually } from '../../base/free-gradually.ts';
 import { ALL_PAIRS } from '../map/pair-cursor.ts';
 import type { SharedRecords } from '../map/slabs.ts';
@@ -108,6 +109,8 @@ export class DefragmentedCopy {
   /** Checks the copy, which is synced, and closes it. No flush to the store may be in flight. */
   async finish(): Promise<void> {
     this.#throwIfFailed();
+    // The counts below would not show a missing overwrite.
+    assert(this.backlog === 0, 'a finished copy has received every flush', this.backlog);
     const [expected, found] = [this.#source, this.#target!].map(pairCountsOf);
     if (found !== expected) throw new Error(`the copy has ${found} records instead of ${expected}`);
     await this.#closeTarget();
@@ -135,6 +138,7 @@ export class DefragmentedCopy {
   }
 
   async #loadTable(table: Table, loader: LmdbBulkLoader): Promise<void> {
+    assert(this.#journal !== undefined, 'the journal starts before any pair is copied');
     // Keys after the current last one will be in the journal. Following them might never end.
     const cursor = this.#source.cursor(table, { ...ALL_PAIRS, reverse: true });
     const last = cursor.key;

@@ -8,6 +8,7 @@
 
 import type { FileHandle } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
+import { assert } from '../../base/assert.ts';
 import { SLAB_BYTES } from '../map/slab-pool.ts';
 import { type SharedRecords, WORD_BYTES } from '../map/slabs.ts';
 import { writeAll } from './page-file.ts';
@@ -51,7 +52,9 @@ export class FlushJournal {
 
   /** Removes the oldest flush, which must exist. The records are valid until the next call. */
   async shift(): Promise<SharedRecords> {
-    const { position, checksum, ...sizes } = this.#entries.shift()!;
+    const entry = this.#entries.shift();
+    assert(entry !== undefined, 'only a queued flush is read from the journal');
+    const { position, checksum, ...sizes } = entry;
     let offset = position;
     let found = 0;
     for (const [slot, words] of sizes.usedWords.entries()) {

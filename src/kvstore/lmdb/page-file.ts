@@ -4,6 +4,7 @@
  */
 
 import type { FileHandle } from 'node:fs/promises';
+import { assert } from '../../base/assert.ts';
 import { NEW_PAGE_BYTES } from './pages.ts';
 
 /** Size of one write. */
@@ -83,6 +84,8 @@ export class PageFile {
     const writing = this.#writeChunk(this.bytes, this.#usedBytes, this.#position);
     this.#position += this.#usedBytes;
     this.#usedBytes = 0;
+    const isAtNextPage = this.#position === this.nextPage * NEW_PAGE_BYTES;
+    assert(isAtNextPage, 'a page is written where its number says', this.#position, this.nextPage);
     // The error is reported to the caller that awaits this write.
     writing.catch(() => {});
     this.#writes.push(writing);

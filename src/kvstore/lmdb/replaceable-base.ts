@@ -61,6 +61,8 @@ export class ReplaceableBase implements MapBase {
   #jobEnded: Promise<void> = Promise.resolve();
   /** Resolves when all queued exclusive steps have ended. */
   #queueEnded: Promise<void> = Promise.resolve();
+  /** Whether an exclusive step is running: a flush, or a round that may replace the file. */
+  #isInStep = false;
   /** Set if replacing the file failed midway. */
   #failure: StoreError | undefined;
   #isClosed = false;
@@ -175,6 +177,7 @@ export class ReplaceableBase implements MapBase {
 
   /** Renames a complete copy over the store's file, and continues on it. */
   async #switchTo(copyPath: string): Promise<void> {
+    assert(this.#isInStep, 'flushes are held while the file is replaced');
     const old = this.#file;
     // While this is open, the rename does not free the old file's blocks.
     const handle = await open(this.#path, 'r+');
@@ -202,6 +205,8 @@ export class ReplaceableBase implements MapBase {
       file.onUnused = resolve;
       if (file.views.size === 0) resolve();
     });
+    const isUnused = file.views.size === 0 || this.#isClosed;
+    assert(isUnused, 'a replaced file outlives its snapshots', file.views.size);
     // Truncate first: unmapping gigabytes of cached pages would block the event loop.
     const truncate = () => freeGradually(handle, () => this.#isClosed).catch(() => {});
     // The file holds nothing that is needed, so an error in closing it does not matter.
@@ -222,7 +227,15 @@ export class ReplaceableBase implements MapBase {
    */
   #exclusively<T>(step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     const earlier = this.#queueEnded;
-    const result = unlessAborted(signal, earlier).then(step);
+    const result = unlessAborted(signal, earlier).then(async () => {
+      assert(!this.#isInStep, 'a flush overlaps neither another nor the replacement of the file');
+      this.#isInStep = true;
+      try {
+        return await step();
+      } finally {
+        this.#isInStep = false;
+      }
+    });
     this.#queueEnded = Promise.allSettled([earlier, result]).then(() => {});
     return result;
   }

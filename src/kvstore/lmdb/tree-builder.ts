@@ -11,6 +11,7 @@
  * Invariant: a branch has at least two children. Otherwise LMDB aborts the process.
  */
 
+import { assert } from '../../base/assert.ts';
 import { compareBytes, copyInto } from '../map/slabs.ts';
 import { CHECKSUM_BYTES } from './checksum.ts';
 import type { PageFile } from './page-file.ts';
@@ -59,6 +60,8 @@ export class PageBuilder {
   add(headLow: number, headHigh: number, key: Buffer, dataBytes: number): number {
     const { bytes } = this;
     const start = this.upper - even(NODE_HEADER_BYTES + key.length + dataBytes);
+    const slotsEnd = PAGE_HEADER_BYTES + SLOT_BYTES * (this.count + 1);
+    assert(start >= slotsEnd, 'a node fits in its page', key.length, dataBytes);
     bytes.writeUInt16LE(start - PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + SLOT_BYTES * this.count);
     bytes.writeUInt32LE(headLow, start);
     bytes.writeUInt16LE(headHigh, start + 4);
@@ -202,10 +205,13 @@ export class TreeBuilder {
 
   /** Appends the open page of a level to the file. @returns its page number */
   #write(level: number): number {
+    const page = this.#levels[level]!;
+    if (level === 0) assert(page.count >= 1, 'a leaf is not empty');
+    else assert(page.count >= 2, 'a branch has at least two children', page.count, level);
     const number = this.#file.reserve(1);
     const { bytes, offset } = this.#file;
     const kind = level === 0 ? LEAF : BRANCH;
-    bytes.set(this.#levels[level]!.close(kind, number, this.#transaction), offset);
+    bytes.set(page.close(kind, number, this.#transaction), offset);
     if (level === 0) this.#leafPages += 1;
     else this.#branchPages += 1;
     return number;

@@ -6,6 +6,7 @@ import { type Cohort, type Group, SINGLE_KEY, type Watch } from './watch-state.t
 /** Adds a watch that has no group. */
 export function addToCohort(cohort: Cohort, watch: Watch): void {
   assert(watch.group === undefined, 'a watch is in one cohort', watch.id);
+  assert(!watch.stream.queue.has(watch), 'a watch in a cohort is not queued', watch.id);
   const first = firstGroup(cohort, watch.key, watch.end);
   let group = first;
   while (group !== undefined && group.options !== watch.options) group = group.sibling;
@@ -25,6 +26,7 @@ export function addToCohort(cohort: Cohort, watch: Watch): void {
 export function removeFromCohort(watch: Watch): void {
   const { group, slot } = watch;
   if (group === undefined) return;
+  assert(group.watches[slot] === watch, 'a watch is at its slot in its group', watch.id, slot);
   const last = group.watches.pop();
   assert(last !== undefined, 'a watch group is not empty');
   if (last !== watch) {

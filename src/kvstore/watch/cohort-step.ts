@@ -27,6 +27,7 @@ import {
   type WatchBatch,
   type WatchEvent,
 } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import { lastCompleteRevision } from '../reads/live-keys.ts';
 import { encodeRevisionKey, readCounter } from '../records/key.ts';
 import { storedKey } from '../records/revision.ts';
@@ -83,6 +84,7 @@ class Step {
   run(): void {
     const cohort = this.#cohort;
     const revision = this.#lastMain;
+    assert(cohort.main <= revision, 'a step starts at a complete revision', cohort.main, revision);
     const isFew = revision - cohort.main < LOOK_UP_REVISIONS_MAX;
     if (isFew ? this.#lookUp() : this.#scan()) {
       cohort.main = revision + 1;

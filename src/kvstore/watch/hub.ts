@@ -241,7 +241,7 @@ class Hub {
   #leave(watch: Watch): void {
     const isLagging = watch.group?.cohort !== this.#live;
     this.#remove(watch);
-    if (isLagging) watch.stream.laggingCount -= 1;
+    if (isLagging) uncountLagging(watch.stream);
   }
 
   #remove(watch: Watch): void {
@@ -304,6 +304,7 @@ class Hub {
   };
 
   readonly #enqueue = (watch: Watch): void => {
+    assert(watch.group === undefined, 'a queued watch is in no cohort', watch.id);
     watch.stream.queue.add(watch);
     this.#schedule(watch.stream);
   };
@@ -316,6 +317,8 @@ class Hub {
 
   #runSyncCallbacks(stream: StreamState): void {
     if (stream.laggingCount > 0 || stream.waiting.length === 0) return;
+    // The callbacks tell clients that they have received every event up to a revision.
+    assert(stream.queue.size === 0, 'a stream in sync has no queued watch', stream.queue.size);
     this.#skipUnwatched(this.#state());
     const callbacks = stream.waiting;
     stream.waiting = [];
@@ -324,11 +327,13 @@ class Hub {
 
   /** Moves a watch to the live cohort, which must not have passed the watch's `nextMain`. */
   #join(watch: Watch): void {
-    const { stream } = watch;
+    const { stream, nextMain } = watch;
+    const { main } = this.#live;
+    assert(nextMain >= main, 'a watch skips no revision to join the live cohort', nextMain, main);
     stream.queue.delete(watch);
     watch.nextSub = 0;
     addToCohort(this.#live, watch);
-    stream.laggingCount -= 1;
+    uncountLagging(stream);
     this.#runSyncCallbacks(stream);
   }
 
@@ -406,4 +411,10 @@ class Hub {
     }
     if (cohort.count === 0) this.#lagging.delete(cohort);
   }
+}
+
+/** Records that one watch of a stream no longer lags. A closed stream's count is not kept exact. */
+function uncountLagging(stream: StreamState): void {
+  assert(stream.laggingCount > 0 || stream.isClosed, 'a stream counts each of its lagging watches');
+  stream.laggingCount -= 1;
 }

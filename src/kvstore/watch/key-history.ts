@@ -7,12 +7,14 @@
  */
 
 import { Table, WATCH_BATCH_BYTES, type WatchEvent } from '../../../include/kvstore.ts';
+import { assert } from '../../base/assert.ts';
 import { missingRevisionError } from '../reads/candidate.ts';
 import { removes } from '../reads/live-keys.ts';
 import type { Deletion } from '../records/deletion.ts';
 import { chainIndexOf, encodeRevisionKey, headKey, readCounter } from '../records/key.ts';
 import { jumpKey, prevKey } from '../records/revision.ts';
 import type { StoreState } from '../state/store-state.ts';
+import { isCompacted } from './lagging-cohorts.ts';
 import { isWanted, toEvent, withPrevKv } from './revision-events.ts';
 import { deliver, type Watch, WatchOption } from './watch-state.ts';
 
@@ -46,8 +48,11 @@ export function deliverKeyHistory(
   last: number,
   countMax: number,
 ): number {
-  const { options } = watch;
+  const { options, nextMain } = watch;
   const { revision } = state;
+  assert(nextMain <= last, 'a watch reads from a complete revision', nextMain, last);
+  // Otherwise the watch would skip the removed events without an error.
+  assert(!isCompacted(state, nextMain), 'a compacted watch is cancelled, not served', nextMain);
   const hasPrevKv = (options & WatchOption.PrevKv) !== 0;
   const bytesMax = hasPrevKv ? WATCH_BATCH_BYTES / 2 : WATCH_BATCH_BYTES;
   const history = readKeyHistory(state, watch, countMax, bytesMax);
