@@ -11,6 +11,7 @@ import {
 } from '../../../include/backup.ts';
 import type { Log } from '../../../include/log.ts';
 import type { LogIndex, NodeId } from '../../../include/raft.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import { CHANGES_HEADER, digestOfBatch } from '../format/changes.ts';
 import { keyIdOf, type LinkedFile } from '../format/links.ts';
@@ -107,6 +108,7 @@ export class ChangeQueue {
   /** Removes the oldest file, after its upload. */
   shift(): void {
     const { file, bytes, completeMs } = this.#files.shift()!;
+    assert(file.index > this.doneIndex, 'files are uploaded in order', file.index, this.doneIndex);
     this.#queuedBytes -= bytes.length + FILE_OVERHEAD_BYTES;
     this.doneIndex = file.index;
     this.doneMs = completeMs;
@@ -169,6 +171,7 @@ export class ChangeQueue {
     if (count === 0) return;
     const { config, timeline, cluster } = this.#options;
     const batches = this.#batches.splice(0, count);
+    this.#assertContinuous(batches);
     const content = Buffer.concat([CHANGES_HEADER, ...batches.map(({ bytes }) => bytes)]);
     const pieces: Uint8Array[] = [];
     const stored = await encodeFile([content], config.recipients, (piece) => pieces.push(piece));
@@ -185,5 +188,15 @@ export class ChangeQueue {
     this.#files.push({ file, bytes, completeMs: this.#completeMs });
     this.#queuedBytes += bytes.length + FILE_OVERHEAD_BYTES;
     this.#isStart = false;
+  }
+
+  /** A gap would otherwise be found only by a restore. A file marked as a start may follow one. */
+  #assertContinuous(batches: readonly ChangeBatch[]): void {
+    const closedIndex = this.#files.at(-1)?.file.index ?? this.doneIndex;
+    let expected = this.#isStart ? batches[0]!.firstIndex : closedIndex + 1;
+    for (const { firstIndex, lastIndex } of batches) {
+      assert(firstIndex === expected, 'changes hold each log entry once', firstIndex, expected);
+      expected = lastIndex + 1;
+    }
   }
 }

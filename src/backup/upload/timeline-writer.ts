@@ -11,6 +11,7 @@ import {
   BackupError,
   type TimeSpan,
 } from '../../../include/backup.ts';
+import { assert } from '../../base/assert.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { type Chain, chainFrom, listFiles } from '../catalog.ts';
 import { type Head, writeHead } from '../format/head.ts';
@@ -97,7 +98,9 @@ export class TimelineWriter {
   /** Returns the snapshots that retention removes. */
   expired(retention: Retention): BackupFile[] {
     const times = this.#snapshots.map((file) => ({ timeMs: this.takenMs(file) }));
-    return this.#snapshots.slice(0, countExpired(times, retention, this.#clock.nowMs()));
+    const count = countExpired(times, retention, this.#clock.nowMs());
+    assert(count === 0 || count < times.length, 'retention keeps the newest snapshot', count);
+    return this.#snapshots.slice(0, count);
   }
 
   /** The chain, once a restore can find it. */

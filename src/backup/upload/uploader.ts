@@ -21,6 +21,7 @@ import {
   BackupError,
   type BackupProgress,
 } from '../../../include/backup.ts';
+import { assert } from '../../base/assert.ts';
 import type { Chain } from '../catalog.ts';
 import { writeBornId } from '../format/born-id.ts';
 import { hasKey, keyIdOf } from '../format/links.ts';
@@ -226,6 +227,8 @@ class Uploader {
       while (this.#queue.doneIndex < file.index && !stop.aborted) await this.#pause();
       if (stop.aborted) return;
       await this.#retries.run('snapshots', async () => {
+        const { doneIndex } = this.#queue;
+        assert(doneIndex >= file.index, 'a snapshot follows its changes', doneIndex, file.index);
         await claims.claim(file);
         await writer.add(file, body);
         this.#needsSnapshot = false;
