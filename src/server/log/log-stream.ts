@@ -3,6 +3,7 @@
  *
  * A line is written at once, so the last lines of a crashing node are kept. If that fails, the
  * lines wait in memory and are tried again. Beyond WAITING_BYTES_MAX they are dropped and counted.
+ * The attempts never end, even after EPIPE, because a named pipe can get a new reader.
  */
 
 import { writeSync } from 'node:fs';
