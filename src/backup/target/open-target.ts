@@ -2,15 +2,26 @@
 
 import { BACKUP_STALL_MS_MAX, type TargetConfig } from '../../../include/backup.ts';
 import { DirectoryTarget } from './directory.ts';
+import { describeIgnoredVariables } from './s3-ignored-variables.ts';
 import { readS3Settings } from './s3-settings.ts';
 import type { Environment, Patience, Target } from './target.ts';
 
 /** A restore reads thousands of files, and one busy moment of the server must not end it. */
 const PATIENCE: Patience = { retryCount: 7, stallMsMax: BACKUP_STALL_MS_MAX };
 
-/** Checks a target's settings without contacting it. @throws BackupError */
-export function checkTarget({ location, credentialsFile }: TargetConfig, environment: Environment) {
-  if (location.kind === 's3') readS3Settings(location, credentialsFile, environment);
+/**
+ * Checks a target's settings without contacting it.
+ *
+ * @returns warnings
+ * @throws BackupError
+ */
+export function checkTarget(
+  { location, credentialsFile }: TargetConfig,
+  environment: Environment,
+): string[] {
+  if (location.kind !== 's3') return [];
+  const settings = readS3Settings(location, credentialsFile, environment);
+  return describeIgnoredVariables(location.bucket, settings, environment);
 }
 
 /** Opens a target without contacting it. @throws BackupError if its settings are unusable */

@@ -25,21 +25,22 @@ import { countRunning, createProbe, findOtherCluster } from './probe-peers.ts';
  * @throws ServerError (as rejection)
  */
 export async function checkBackupConfig(backup: BackupConfig): Promise<string[]> {
+  let warnings: string[];
   try {
-    checkTarget(backup, process.env);
-    if (backup.recipients.length === 0) return [];
+    warnings = checkTarget(backup, process.env);
+    if (backup.recipients.length === 0) return warnings;
     (await import('../../backup/format/encryption.ts')).checkRecipients(backup.recipients);
   } catch (cause) {
     throw cause instanceof BackupError ? new ServerError(cause.message) : cause;
   }
-  if (!backup.restoresAtFirstStart || backup.identityFile === undefined) return [];
+  if (!backup.restoresAtFirstStart || backup.identityFile === undefined) return warnings;
   try {
     (await import('../../backup/format/encryption.ts')).readIdentities(backup.identityFile);
-    return [];
+    return warnings;
   } catch (cause) {
     // Only a restore needs the private key, so an operator may keep it off the server until then.
     if (!(cause instanceof BackupError)) throw cause;
-    return [`--backup-auto-restore would fail: ${cause.message}`];
+    return [...warnings, `--backup-auto-restore would fail: ${cause.message}`];
   }
 }
 

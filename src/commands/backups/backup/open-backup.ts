@@ -6,7 +6,7 @@ import type { Timeline } from '../../../backup/catalog.ts';
 import type { Reader } from '../../../backup/format/stored-file.ts';
 import { chooseTimeline } from '../../../backup/restore/choose-timeline.ts';
 import { parsePoint, type RestoreGoal } from '../../../backup/restore/point.ts';
-import { openTarget } from '../../../backup/target/open-target.ts';
+import { checkTarget, openTarget } from '../../../backup/target/open-target.ts';
 import { formatByteSize } from '../../../base/byte-size.ts';
 import { readBackupTarget } from '../../../server/settings/backup.ts';
 import { commandArguments } from '../../line/arguments.ts';
@@ -45,6 +45,9 @@ export async function withBackup(
     const identities = identityFile
       ? (await import('../../../backup/format/encryption.ts')).readIdentities(identityFile)
       : [];
+    for (const warning of checkTarget(config, terminal.environment)) {
+      terminal.writeError(`Warning: ${warning}\n`);
+    }
     const reader = { target: await openTarget(config, terminal.environment), identities };
     await withInterruptCleanup(context, (signal) => {
       const readerFor = (sizeBytes: number): Reader => {

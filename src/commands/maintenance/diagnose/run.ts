@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ArgumentsCamelCase } from 'yargs';
 import { parseLocation } from '../../../backup/target/location.ts';
+import { checkTarget } from '../../../backup/target/open-target.ts';
 import { codeOf } from '../../../base/errors.ts';
 import { usesTls } from '../../../client/routing/transport.ts';
 import { readNodesConf } from '../../../node/peers/nodes-conf-file.ts';
@@ -80,6 +81,9 @@ async function readPath(
     shown = isLocal ? location.path : given;
     if (isLocal && statSync(shown).isFile()) return readJsonReport(shown) ?? readSnapshot(shown);
     const config = { location, credentialsFile: flag('backup-credentials-file') };
+    for (const warning of checkTarget(config, terminal.environment)) {
+      terminal.writeError(`Warning: ${warning}\n`);
+    }
     const backup = await readBackup(shown, config, terminal.environment);
     if (backup !== undefined) return backup;
     return isLocal ? readDirectory(shown) : unreadablePath(shown, 'it holds no backups');
