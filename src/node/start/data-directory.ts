@@ -98,8 +98,6 @@ export type DataDirectory = IncarnationStorage & {
   readonly close: () => Promise<void>;
 };
 
-export { readIdentity } from './identity-file.ts';
-
 const PROMISE_NAME = 'promise';
 
 /**

@@ -12,7 +12,7 @@ import { planRestore, type RestorePlan } from '../../backup/restore/plan.ts';
 import { checkTarget, openTarget } from '../../backup/target/open-target.ts';
 import type { Target } from '../../backup/target/target.ts';
 import { formatEndpoint } from '../../client/routing/endpoint.ts';
-import { readIdentity } from '../../node/start/data-directory.ts';
+import { readIdentity } from '../../node/start/identity-file.ts';
 import { AUTOMATIC_ORIGIN } from '../../node/start/restore.ts';
 import type { MemberIdentity } from '../bootstrap/join.ts';
 import type { StartObserver } from '../start-observer.ts';
