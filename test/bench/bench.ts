@@ -139,12 +139,6 @@ async function askOnceEach(
   });
 }
 
-/** Returns the median, or the upper of the two middle values if their number is even. */
-export function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  return sorted[sorted.length >> 1] ?? Number.NaN;
-}
-
 /** Resolves after a delay. */
 export function sleep(delayMs: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, delayMs));

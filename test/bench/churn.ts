@@ -3,13 +3,14 @@
  * at any time, so the members' memory shows what a small load costs. The systems take turns.
  */
 
-import { type Bench, median, progress } from './bench.ts';
+import { type Bench, progress } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
 import { post } from './etcd.ts';
 import { gatewayServes } from './gateways.ts';
 import { buildGenerator, runFlawless } from './go-generator.ts';
 import { anonMibOfLargest, cpuMicros } from './proc.ts';
+import { inTurn } from './rounds.ts';
 
 const VISITS = { op: 'visit', clientCount: 8, prefix: 'visitors/', valueBytes: 1_000 };
 
@@ -31,9 +32,10 @@ export async function measureChurn(bench: Bench): Promise<string> {
     cells.set(system, { cluster, turns: [] });
   }
   for (const cell of cells.values()) cell.beforeMicros = cpuMicros(cell.cluster.pids);
-  for (let left = churnClientCount; left > 0; left -= TURN_CLIENTS) {
+  for (let round = 0; round * TURN_CLIENTS < churnClientCount; round += 1) {
+    const left = churnClientCount - round * TURN_CLIENTS;
     const loads = [{ ...VISITS, operationCount: Math.min(left, TURN_CLIENTS) }];
-    for (const { cluster, turns } of cells.values()) {
+    for (const { cluster, turns } of inTurn(cells.values(), round)) {
       const [figures] = await runFlawless(
         runGo,
         cluster,
@@ -45,7 +47,7 @@ export async function measureChurn(bench: Bench): Promise<string> {
     }
   }
   progress('short-lived clients: measured');
-  const of = (figure) => (cell) => median(cell.turns.map((turn) => turn[figure]));
+  const of = (figure) => (cell) => cell.turns.map((turn) => turn[figure]);
   const cpu = (cell) => (cpuMicros(cell.cluster.pids) - cell.beforeMicros) / churnClientCount;
   const table = align([
     headsOf(cells),

@@ -1,9 +1,13 @@
 /** Formats table columns: kvorum, then each other system with kvorum's ratio to it. */
 
+import { median, ratioOf } from './rounds.ts';
 import type { SystemName } from './wires.ts';
 
 /** Shown in place of a figure that was not measured. */
 export const NONE = '-';
+
+/** A single measurement, or one per round. A table shows the median of the rounds. */
+export type Figure = number | readonly number[];
 
 /** One result per system. */
 export type Results<T> = ReadonlyMap<SystemName, T>;
@@ -22,13 +26,14 @@ export function headsOf(results: Results<unknown> = new Map()): string[] {
 export function pair<T>(
   label: string,
   results: Results<T>,
-  value: (result: T) => number,
+  value: (result: T) => Figure,
   text: (value: number) => string,
 ): string[] {
   const own = results.get('kvorum');
   const ours = own === undefined ? Number.NaN : value(own);
   const theirs = etcdsOf(results).map((name) => value(results.get(name)!));
-  return [label, text(ours), ...theirs.flatMap((each) => [text(each), ratio(ours, each)])];
+  const shown = (figure: Figure): string => text(median([figure].flat()));
+  return [label, shown(ours), ...theirs.flatMap((each) => [shown(each), ratio(ours, each)])];
 }
 
 /** Pads each column to its widest cell. The first is left-aligned, the others right-aligned. */
@@ -58,8 +63,10 @@ export function short(value: number): string {
   return value >= 100 ? whole(value) : value.toPrecision(value < 1 ? 2 : 3);
 }
 
-/** Formats `ours / theirs`. */
-export function ratio(ours: number, theirs: number): string {
-  const value = ours / theirs;
-  return Number.isFinite(value) ? value.toFixed(2) : NONE;
+/** Formats `ours / theirs`, with its 95 % confidence interval if there are enough rounds. */
+export function ratio(ours: Figure, theirs: Figure): string {
+  const { median: middle, interval } = ratioOf([ours].flat(), [theirs].flat());
+  if (!Number.isFinite(middle)) return NONE;
+  const range = interval?.map((bound) => bound.toFixed(2)).join('-');
+  return `${middle.toFixed(2)}${range === undefined ? '' : ` (${range})`}`;
 }

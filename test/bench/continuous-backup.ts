@@ -7,12 +7,13 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Child } from '../child.ts';
-import { type Bench, median, progress, undisturbed } from './bench.ts';
+import { type Bench, progress, undisturbed } from './bench.ts';
 import { bulkFill } from './bulk-fill.ts';
 import type { Cluster } from './cluster.ts';
 import { jobOf, perSecond } from './effect.ts';
 import { command, confPath, dataPath } from './kvorum.ts';
 import { memoryOf } from './proc.ts';
+import { inTurn, median } from './rounds.ts';
 import { Operation } from './wire.ts';
 
 const SAMPLE_MS = 20;
@@ -25,7 +26,7 @@ const REPLAYED_PUTS = 100_000;
 export async function measureBackupCost(bench: Bench): Promise<string> {
   const rates = { off: [] as number[], on: [] as number[] };
   for (let round = 0; round < bench.options.windowCount; round += 1) {
-    for (const mode of ['off', 'on'] as const) rates[mode].push(await putRate(bench, mode));
+    for (const mode of inTurn(['off', 'on'], round)) rates[mode].push(await putRate(bench, mode));
   }
   const [off, on] = [median(rates.off), median(rates.on)];
   return `Continuous backup to a directory, three members

@@ -7,9 +7,10 @@
  * round begins once it has caught up.
  */
 
-import { type Bench, fill, median, progress, sleep } from './bench.ts';
+import { type Bench, fill, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { Probe } from './probe.ts';
+import { median } from './rounds.ts';
 import { Ticker } from './ticker.ts';
 import { Operation } from './wire.ts';
 

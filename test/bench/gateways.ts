@@ -8,10 +8,11 @@ import { execFile, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { askAll, type Bench, median, progress, sleep } from './bench.ts';
+import { askAll, type Bench, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { etcdListBody, etcdRequestBody } from './etcd-messages.ts';
 import { cpuMicros } from './proc.ts';
+import { inTurn, median } from './rounds.ts';
 import { keyOf, Operation } from './wire.ts';
 import type { SystemName } from './wires.ts';
 
@@ -39,7 +40,7 @@ type GatewayLoad = {
   readonly inflightPerConnection: number;
 };
 
-/** The result of one window, or the medians of several. */
+/** The result of one window. */
 export type GatewayCell = {
   readonly perSecond: number;
   /** CPU time of all nodes per request. */
@@ -54,7 +55,7 @@ type Driven = { readonly count: number; readonly usedMicros: number };
 /** A row of the table. */
 export type GatewayRow = {
   readonly label: string;
-  readonly cells: ReadonlyMap<SystemName, GatewayCell>;
+  readonly cells: ReadonlyMap<SystemName, readonly GatewayCell[]>;
 };
 
 const SHAPES = [
@@ -148,19 +149,14 @@ async function measureLoad(
   const firstSeconds = Math.round((FIRST_WARMUPS * bench.options.warmupMs) / 1_000);
   for (const cluster of clusters) await warmUp(bench, cluster, load, firstSeconds);
   for (let window = 0; window < bench.options.windowCount; window += 1) {
-    for (const [slot, cluster] of clusters.entries()) {
+    for (const [slot, cluster] of inTurn(clusters.entries(), window)) {
       windows[slot]!.push(await measureWindow(bench, cluster, load));
     }
   }
-  const cells = clusters.map((cluster, slot) => {
-    const own = windows[slot]!;
-    const perSecond = median(own.map((window) => window.perSecond));
-    const serverCpuMicros = median(own.map((window) => window.serverCpuMicros));
-    const clientCpuMicros = median(own.map((window) => window.clientCpuMicros));
-    const cell = { perSecond, serverCpuMicros, clientCpuMicros };
-    return [cluster.system.name, cell] as const;
-  });
-  const told = cells.map(([name, { perSecond }]) => `${name} ${Math.round(perSecond)}/s`);
+  const cells = clusters.map(({ system }, slot) => [system.name, windows[slot]!] as const);
+  const told = cells.map(
+    ([name, own]) => `${name} ${Math.round(median(own.map((cell) => cell.perSecond)))}/s`,
+  );
   progress(`${load.label}: ${told.join(', ')}`);
   return { label: load.label, cells: new Map(cells) };
 }

@@ -3,7 +3,7 @@
  * requests over all members. The systems' windows are interleaved.
  */
 
-import { type Bench, median, progress, sleep } from './bench.ts';
+import { type Bench, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
 import {
@@ -16,6 +16,7 @@ import {
   warmUp,
 } from './go-generator.ts';
 import { anonMibOfLargest, cpuMicros } from './proc.ts';
+import { inTurn } from './rounds.ts';
 
 const job = (connectionCount, op, clientCount, more = {}): GoJob => ({
   connectionCount,
@@ -29,6 +30,7 @@ const JOBS: Readonly<Record<string, GoJob>> = {
   'Go puts, 1 client': job(1, 'put', 1),
   'Go gets, 1 client': job(1, 'get', 1),
   'Go puts, 100 clients': job(100, 'put', 100),
+  'Go puts, 1,000 clients': job(100, 'put', 1_000),
   'Go gets, 100 clients': job(100, 'get', 100),
   'Go puts of 16 kB, 50 clients': job(10, 'put', 50, { keyCount: 2_000, valueBytes: 16_384 }),
   'Go lists of 10 MB, 4 clients': job(4, 'list', 4, LIST),
@@ -65,7 +67,7 @@ export async function measureGoClient(bench: Bench): Promise<void> {
   for (const [label, each] of Object.entries(JOBS)) {
     const cells = await measureCells(bench, runGo, clusters, each);
     progress(`${label}: measured`);
-    const row = (title, figure, text) => pair(title, cells, medianOf(figure), text);
+    const row = (title, figure, text) => pair(title, cells, perRound(figure), text);
     rows.push(
       row(`${label}, per second`, (w) => w.perSecond, whole),
       row('  p99 ms', (w) => w.results[0].p99Ms, short),
@@ -80,7 +82,7 @@ export async function measureGoClient(bench: Bench): Promise<void> {
         pair(
           label,
           cells,
-          medianOf((w) => w.results[slot][figure]),
+          perRound((w) => w.results[slot][figure]),
           short,
         );
       rows.push(row(`quiet ${op}, median ms`, 'p50Ms'), row('  p99 ms', 'p99Ms'));
@@ -92,15 +94,15 @@ export async function measureGoClient(bench: Bench): Promise<void> {
   for (const cluster of clusters) bench.destroyCluster(cluster);
 }
 
-function medianOf(figure) {
-  return ({ windows }) => median(windows.map(figure));
+function perRound(figure) {
+  return ({ windows }) => windows.map(figure);
 }
 
 /** Runs a job on all clusters in turn. The first round only warms them up. */
 async function measureCells({ options }: Bench, runGo: RunGo, clusters: Cluster[], each: GoJob) {
   const cells = new Map(clusters.map(({ system }) => [system.name, { windows: [] }]));
   for (let round = 0; round <= options.windowCount; round += 1) {
-    for (const cluster of clusters) {
+    for (const cluster of inTurn(clusters, round)) {
       const beforeMicros = cpuMicros(cluster.pids);
       const results = await runFlawless(runGo, cluster, each, options.windowMs);
       if (each.loads[0].pauseMs === undefined) await sleep(SETTLE_MS);

@@ -3,10 +3,11 @@
  * a low priority, so that it takes CPU time from the quiet client only through the servers.
  */
 
-import { type Bench, median, progress } from './bench.ts';
+import { type Bench, progress } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
 import { buildGenerator, type GoLoad, LIST, QUIET, type RunGo, warmUp } from './go-generator.ts';
+import { inTurn } from './rounds.ts';
 
 type Flood = { readonly loads: readonly GoLoad[]; readonly isShared?: boolean };
 
@@ -44,12 +45,12 @@ export async function measureNoisy(bench: Bench): Promise<string> {
   for (const [label, flood] of Object.entries(FLOODS)) {
     const cells = new Map(systems.map((name) => [name, []]));
     for (let round = 0; round < windowCount; round += 1) {
-      for (const cluster of clusters) {
+      for (const cluster of inTurn(clusters, round)) {
         cells.get(cluster.system.name).push(await runFlood(runGo, cluster, flood, 2 * windowMs));
       }
     }
     progress(`${label}: measured`);
-    const of = (slot, figure) => (rounds) => median(rounds.map((each) => each[slot][figure]));
+    const of = (slot, figure) => (rounds) => rounds.map((each) => each[slot][figure]);
     const failed = (rounds) => rounds.flat().reduce((sum, each) => sum + each.failedCount, 0);
     rows.push(
       pair(`${label}, per second`, cells, of(QUIET.length, 'perSecond'), short),

@@ -70,7 +70,7 @@ export const USAGE = `usage: node test/bench/main.ts [options]
   --binary=PATH         Measure this kvorum binary instead of running src/main.ts with node
   --baseline=PATH       Also measure this kvorum binary, interleaved, in its own column
   --dir=PATH            Where to create the data directories (default: ${tmpdir()})
-  --windows=COUNT       Measured windows per row; the median is shown (default: 3)
+  --windows=COUNT       Measured windows per row; an interval needs six (default: 6)
   --profile=DIR         Write CPU profiles of kvorum's nodes to DIR (ignored with --binary)
 `;
 
@@ -152,8 +152,8 @@ export function readOptions(args: string[]): Options | undefined {
     keyCount: 100_000,
     valueBytes: 256,
     warmupMs: quick ? 500 : 1_000,
-    windowMs: quick ? 1_500 : 3_000,
-    windowCount: readCount('windows', values.windows ?? (quick ? '1' : '3')),
+    windowMs: quick ? 1_500 : 2_000,
+    windowCount: readCount('windows', values.windows ?? (quick ? '1' : '6')),
     churnClientCount: quick ? 2_000 : 20_000,
     failoverRounds: quick ? 3 : 10,
     restartRounds: quick ? 1 : 3,

@@ -3,13 +3,16 @@
  * either call. The windows of both calls and of all systems are interleaved.
  */
 
-import { type Bench, median, progress } from './bench.ts';
+import { type Bench, progress } from './bench.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
 import { gatewayServes } from './gateways.ts';
 import { buildGenerator, LIST, runFlawless } from './go-generator.ts';
 import { anonMibOfLargest, cpuMicros } from './proc.ts';
+import { inTurn, ratioOf } from './rounds.ts';
 
 const READER = { ...LIST, keyCount: 2_500, clientCount: 1 };
+
+const CALLS = ['range', 'range stream'];
 
 /** Matches the releases that lack RangeStream. */
 const OLD_ETCD = /^etcd 3\.[0-6]\./;
@@ -29,9 +32,9 @@ export async function measureRangeStream(bench: Bench): Promise<string> {
     cells.set(system, { cluster, range: [], 'range stream': [] });
   }
   for (let round = -WARMUP_ROUNDS; round < windowCount; round += 1) {
-    for (const [system, cell] of cells) {
+    for (const [system, cell] of inTurn(cells, round)) {
       const { pids } = cell.cluster;
-      for (const op of OLD_ETCD.test(system) ? ['range'] : ['range', 'range stream']) {
+      for (const op of OLD_ETCD.test(system) ? ['range'] : inTurn(CALLS, round)) {
         const job = { connectionCount: 1, loads: [{ op, ...READER }] };
         const beforeMicros = cpuMicros(pids);
         const [{ count, p50Ms }] = await runFlawless(runGo, cell.cluster, job, windowMs);
@@ -42,15 +45,16 @@ export async function measureRangeStream(bench: Bench): Promise<string> {
   }
   progress('RangeStream: measured');
   for (const { cluster } of cells.values()) bench.destroyCluster(cluster);
-  const of = (op, figure) => (cell) => median(cell[op].map((window) => window[figure]));
+  const of = (op, figure) => (cell) => cell[op].map((window) => window[figure]);
   const [rangeMs, streamMs] = [of('range', 'p50Ms'), of('range stream', 'p50Ms')];
+  const relative = (cell) => ratioOf(streamMs(cell), rangeMs(cell)).median;
   return align([
     headsOf(cells),
     pair('Range of 5 MB, median ms', cells, rangeMs, short),
     pair("  members' CPU per request, µs", cells, of('range', 'cpu'), whole),
     pair('RangeStream of 5 MB, median ms', cells, streamMs, short),
     pair("  members' CPU per request, µs", cells, of('range stream', 'cpu'), whole),
-    pair('  time relative to Range', cells, (cell) => streamMs(cell) / rangeMs(cell), short),
+    pair('  time relative to Range', cells, relative, short),
     pair('  largest member afterwards, anon MiB', cells, (cell) => cell.anonMib, whole),
   ]);
 }

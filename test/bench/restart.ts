@@ -4,10 +4,11 @@
  * restart without a reboot.
  */
 
-import { type Bench, fill, median, progress, sleep } from './bench.ts';
+import { type Bench, fill, progress, sleep } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { Probe } from './probe.ts';
 import { type Memory, memoryOfLargest } from './proc.ts';
+import { median } from './rounds.ts';
 import { Operation } from './wire.ts';
 
 /** Interval between reads to a node, and so the resolution of the result. */

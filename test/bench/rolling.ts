@@ -9,9 +9,10 @@
  */
 
 import { connect } from '../../src/client/connect.ts';
-import { type Bench, fill, median, progress, sleep, undisturbed } from './bench.ts';
+import { type Bench, fill, progress, sleep, undisturbed } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { EtcdWriter } from './etcd-writer.ts';
+import { median } from './rounds.ts';
 import { Ticker } from './ticker.ts';
 import { keyOf } from './wire.ts';
 import { isKvorum } from './wires.ts';

@@ -1,7 +1,17 @@
 /** Formats the results as text tables. */
 
 import type { Backup } from './backup.ts';
-import { align, etcdsOf, headsOf, NONE, pair, ratio, short, whole } from './columns.ts';
+import {
+  align,
+  etcdsOf,
+  type Figure,
+  headsOf,
+  NONE,
+  pair,
+  ratio,
+  short,
+  whole,
+} from './columns.ts';
 import { DEFRAGMENT_TARGET_MS, type Defragmentation } from './defragment.ts';
 import { CLIENTS, type Effect, perSecond } from './effect.ts';
 import type { Failover } from './failover.ts';
@@ -12,6 +22,7 @@ import type { Memory } from './proc.ts';
 import type { PairTimes, Removal } from './removal.ts';
 import type { Restart } from './restart.ts';
 import { type Rolling, WRITERS } from './rolling.ts';
+import { median } from './rounds.ts';
 import { SECURED, type SecuredRow } from './secured.ts';
 import type { Cell, Row, Throughput } from './throughput.ts';
 import { WATCHERS, type Watching } from './watchers.ts';
@@ -22,15 +33,17 @@ const MIB = 1024 * 1024;
 /** A group of columns for one quantity: kvorum, each other system and, optionally, the ratios. */
 type Group = {
   readonly title: string;
-  readonly value: (cell: Cell) => number;
+  readonly value: (cell: Cell) => Figure;
   readonly text: (value: number) => string;
   readonly hasRatio: boolean;
 };
 
+const inMs = (micros: readonly number[]): number[] => micros.map((each) => each / 1_000);
+
 const GROUPS: readonly Group[] = [
   { title: 'ops/s', value: (cell) => cell.perSecond, text: whole, hasRatio: true },
-  { title: 'p50 ms', value: (cell) => cell.p50Micros / 1_000, text: short, hasRatio: true },
-  { title: 'p99 ms', value: (cell) => cell.p99Micros / 1_000, text: short, hasRatio: true },
+  { title: 'p50 ms', value: (cell) => inMs(cell.p50Micros), text: short, hasRatio: true },
+  { title: 'p99 ms', value: (cell) => inMs(cell.p99Micros), text: short, hasRatio: true },
   { title: 'server us/op', value: (cell) => cell.serverCpuMicros, text: short, hasRatio: true },
   { title: 'client us/op', value: (cell) => cell.generatorCpuMicros, text: short, hasRatio: false },
   { title: 'RSS MiB', value: (cell) => cell.memory.rssBytes / MIB, text: whole, hasRatio: false },
@@ -67,11 +80,11 @@ export function securedTable(rows: readonly SecuredRow[]): string {
   const titles = ['', 'ops/s', ...others, 'server us/op', ...others, ...ratios];
   const heads = ['', ...systems, ...systems, ...ratios.map(() => 'us/op')];
   const lines = rows.map(({ label, cells }) => {
-    const costs = systems.map((title) => cells.get(title)?.serverCpuMicros ?? Number.NaN);
-    const rates = systems.map((title) => whole(cells.get(title)?.perSecond ?? Number.NaN));
-    const [plain = 0, secured = 0, audited = 0, theirs = 0] = costs;
+    const costs = systems.map((title) => cells.get(title)?.serverCpuMicros ?? []);
+    const rates = systems.map((title) => whole(median(cells.get(title)?.perSecond ?? [])));
+    const [plain, secured, audited, theirs] = costs;
     const compared = [ratio(secured, plain), ratio(audited, plain), ratio(secured, theirs)];
-    return [label, ...rates, ...costs.map(short), ...compared];
+    return [label, ...rates, ...costs.map(median).map(short), ...compared];
   });
   return `${align([titles, heads, ...lines])}TLS 1.3 for clients and between nodes\n`;
 }
@@ -79,13 +92,13 @@ export function securedTable(rows: readonly SecuredRow[]): string {
 /** Formats the watch fan-out results. */
 export function watchersTable(cells: ReadonlyMap<SystemName, Watching>): string {
   const rows = [headsOf(cells)];
-  const add = (label: string, value: (cell: Watching) => number): void => {
+  const add = (label: string, value: (cell: Watching) => Figure): void => {
     rows.push(pair(label, cells, value, short));
   };
   const watchers = `${WATCHERS.toLocaleString('en')} watchers of a key`;
-  add(`${watchers}, put to half of them told, p50 ms`, (cell) => cell.halfP50Micros / 1_000);
-  add(`${watchers}, put to the last of them told, p50 ms`, (cell) => cell.lastP50Micros / 1_000);
-  add(`${watchers}, put to the last of them told, p99 ms`, (cell) => cell.lastP99Micros / 1_000);
+  add(`${watchers}, put to half of them told, p50 ms`, (cell) => inMs(cell.halfP50Micros));
+  add(`${watchers}, put to the last of them told, p50 ms`, (cell) => inMs(cell.lastP50Micros));
+  add(`${watchers}, put to the last of them told, p99 ms`, (cell) => inMs(cell.lastP99Micros));
   add(`${watchers}, events/s`, (cell) => cell.eventsPerSecond);
   add(`${watchers}, server us/event`, (cell) => cell.serverCpuMicros);
   const placed = [...cells].map(([name, cell]) => `${name} ${cell.placement}`);
@@ -99,9 +112,10 @@ export function gatewaysTable(rows: readonly GatewayRow[]): string {
   const titles = ['', 'ops/s', ...others, 'server us/op', ...others, 'client us/op', ...others];
   const heads = ['', ...columns, ...columns, ...columns];
   const lines = rows.map(({ label, cells }) => {
-    const perSecond = pair(label, cells, (cell: GatewayCell) => cell.perSecond, whole);
-    const cost = pair(label, cells, (cell: GatewayCell) => cell.serverCpuMicros, short);
-    const client = pair(label, cells, (cell: GatewayCell) => cell.clientCpuMicros, short);
+    const of = (figure: keyof GatewayCell) => (windows) => windows.map((cell) => cell[figure]);
+    const perSecond = pair(label, cells, of('perSecond'), whole);
+    const cost = pair(label, cells, of('serverCpuMicros'), short);
+    const client = pair(label, cells, of('clientCpuMicros'), short);
     return [...perSecond, ...cost.slice(1), ...client.slice(1)];
   });
   return `${align([titles, heads, ...lines])}clients at the leader's port for clients of etcd\n`;
@@ -249,11 +263,12 @@ function rowCells({ cells }: Row, etcds: readonly SystemName[]): string[] {
   const ours = cells.get('kvorum');
   const texts: string[] = [];
   for (const { value, text, hasRatio } of GROUPS) {
-    const of = (cell: Cell | undefined): number => (cell === undefined ? Number.NaN : value(cell));
-    texts.push(text(of(ours)));
+    const of = (cell: Cell | undefined): number[] =>
+      cell === undefined ? [] : [value(cell)].flat();
+    texts.push(text(median(of(ours))));
     for (const name of etcds) {
       const theirs = of(cells.get(name));
-      texts.push(text(theirs), ...(hasRatio ? [ratio(of(ours), theirs)] : []));
+      texts.push(text(median(theirs)), ...(hasRatio ? [ratio(of(ours), theirs)] : []));
     }
   }
   return [...texts, ...['kvorum' as const, ...etcds].map((name) => placementOf(cells.get(name)))];

@@ -13,11 +13,12 @@
  * that state too.
  */
 
-import { type Bench, fill, grantLeases, median, progress, sleep, undisturbed } from './bench.ts';
+import { type Bench, fill, grantLeases, progress, sleep, undisturbed } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import { perSecond } from './effect.ts';
 import type { LoadResult } from './load.ts';
 import { cpuMicros, type Memory, memoryOfLargest } from './proc.ts';
+import { inTurn, median } from './rounds.ts';
 import { Operation } from './wire.ts';
 import type { SystemName } from './wires.ts';
 import { isKvorum } from './wires.ts';
@@ -37,14 +38,14 @@ export type Workload = {
   readonly isByEtcdsApi?: boolean;
 };
 
-/** One system's result for a workload: the medians of its windows. */
+/** One system's result for a workload: the figures of each window. */
 export type Cell = {
   readonly placement: Placement;
-  readonly perSecond: number;
-  readonly p50Micros: number;
-  readonly p99Micros: number;
-  readonly serverCpuMicros: number;
-  readonly generatorCpuMicros: number;
+  readonly perSecond: readonly number[];
+  readonly p50Micros: readonly number[];
+  readonly p99Micros: readonly number[];
+  readonly serverCpuMicros: readonly number[];
+  readonly generatorCpuMicros: readonly number[];
   readonly failedCount: number;
   readonly memory: Memory;
 };
@@ -193,7 +194,7 @@ export async function measureCells(
   const results: LoadResult[][] = clusters.map(() => []);
   const { warmupMs, windowMs, windowCount } = bench.options;
   for (let window = 0; window < windowCount; window += 1) {
-    for (const [slot, cluster] of clusters.entries()) {
+    for (const [slot, cluster] of inTurn(clusters.entries(), window)) {
       const times = { warmupMs, windowMs, seed: window + 2 };
       const result = await runWindow(bench, cluster, workload, placements[slot]!, times);
       if (result.failedCount > 0) progress(`${cluster.system.name} failed: ${result.lastFailure}`);
@@ -205,7 +206,7 @@ export async function measureCells(
   );
   const told = clusters.map(({ system }, slot) => {
     const security = system.caFile === undefined ? '' : ' with TLS';
-    return `${system.name}${security} ${Math.round(cells[slot]!.perSecond)}/s`;
+    return `${system.name}${security} ${Math.round(median(cells[slot]!.perSecond))}/s`;
   });
   progress(`${workload.label}: ${told.join(', ')}`);
   return cells;
@@ -255,14 +256,13 @@ async function runWindow(
 }
 
 function cellOf(results: readonly LoadResult[], placement: Placement, memory: Memory): Cell {
-  const middle = (value: (result: LoadResult) => number): number => median(results.map(value));
   return {
     placement,
-    perSecond: middle(perSecond),
-    p50Micros: middle((result) => result.p50Micros),
-    p99Micros: middle((result) => result.p99Micros),
-    serverCpuMicros: middle(serverCpuMicros),
-    generatorCpuMicros: middle((result) => result.generatorCpuMicros / result.answeredCount),
+    perSecond: results.map(perSecond),
+    p50Micros: results.map((result) => result.p50Micros),
+    p99Micros: results.map((result) => result.p99Micros),
+    serverCpuMicros: results.map(serverCpuMicros),
+    generatorCpuMicros: results.map((result) => result.generatorCpuMicros / result.answeredCount),
     failedCount: results.reduce((sum, result) => sum + result.failedCount, 0),
     memory,
   };

@@ -8,7 +8,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect } from 'node:http2';
-import { type Bench, median, progress, sleep } from './bench.ts';
+import { type Bench, progress, sleep } from './bench.ts';
 import type { Certificates } from './certificates.ts';
 import type { Cluster } from './cluster.ts';
 import { align, headsOf, pair, short, whole } from './columns.ts';
@@ -16,6 +16,7 @@ import { createEtcd } from './etcd.ts';
 import { command } from './kvorum.ts';
 import type { Options } from './options.ts';
 import { cpuMicros } from './proc.ts';
+import { inTurn } from './rounds.ts';
 import type { System } from './system.ts';
 import type { BurstJob, BurstResult } from './tls-burst-clients.ts';
 import type { SystemName } from './wires.ts';
@@ -63,7 +64,7 @@ export async function measureTlsBurst(bench: Bench): Promise<string> {
   const { systems, windowCount } = bench.options;
   const results = new Map(systems.map((name): [SystemName, Burst[]] => [name, []]));
   for (let round = 0; round < windowCount; round += 1) {
-    for (const [name, bursts] of results) {
+    for (const [name, bursts] of inTurn(results, round)) {
       const cluster = await bench.startCluster(name, 'mtls');
       const burst = await measureRound(cluster, await bench.certificates());
       bench.destroyCluster(cluster);
@@ -72,7 +73,7 @@ export async function measureTlsBurst(bench: Bench): Promise<string> {
     }
   }
   const row = (label: string, value: (burst: Burst) => number, text = short): string[] =>
-    pair(label, results, (bursts) => median(bursts.map(value)), text);
+    pair(label, results, (bursts) => bursts.map(value), text);
   return align([
     headsOf(results),
     row(`${BURST_CLIENTS} mTLS clients connect, s`, (burst) => burst.connectedMs / 1_000),

@@ -5,9 +5,10 @@
  * all nodes, whichever is faster for that system. Puts go to the leader.
  */
 
-import { type Bench, median, progress, undisturbed } from './bench.ts';
+import { type Bench, progress, undisturbed } from './bench.ts';
 import type { Cluster } from './cluster.ts';
 import type { FanOutResult } from './fan-out.ts';
+import { inTurn, median } from './rounds.ts';
 import type { Placement } from './throughput.ts';
 import type { SystemName } from './wires.ts';
 
@@ -17,15 +18,15 @@ const WATCHERS_PER_CONNECTION = 100;
 /** Total number of watchers. */
 export const WATCHERS = CONNECTIONS * WATCHERS_PER_CONNECTION;
 
-/** Medians of the windows. */
+/** The figures of each window. */
 export type Watching = {
   readonly placement: Placement;
-  readonly halfP50Micros: number;
-  readonly lastP50Micros: number;
-  readonly lastP99Micros: number;
-  readonly eventsPerSecond: number;
+  readonly halfP50Micros: readonly number[];
+  readonly lastP50Micros: readonly number[];
+  readonly lastP99Micros: readonly number[];
+  readonly eventsPerSecond: readonly number[];
   /** CPU time of all three nodes per delivered event. */
-  readonly serverCpuMicros: number;
+  readonly serverCpuMicros: readonly number[];
 };
 
 /** Starts and measures the clusters. */
@@ -36,7 +37,7 @@ export async function measureWatchers(bench: Bench): Promise<Map<SystemName, Wat
   for (const cluster of clusters) placements.push(await choosePlacement(bench, cluster));
   const results: FanOutResult[][] = clusters.map(() => []);
   for (let window = 0; window < bench.options.windowCount; window += 1) {
-    for (const [slot, cluster] of clusters.entries()) {
+    for (const [slot, cluster] of inTurn(clusters.entries(), window)) {
       results[slot]!.push(await runWindow(bench, cluster, placements[slot]!, 1));
     }
   }
@@ -45,7 +46,7 @@ export async function measureWatchers(bench: Bench): Promise<Map<SystemName, Wat
     bench.destroyCluster(cluster);
     return [cluster.system.name, watching] as const;
   });
-  const told = cells.map(([name, cell]) => `${name} ${Math.round(cell.lastP50Micros)} us`);
+  const told = cells.map(([name, cell]) => `${name} ${Math.round(median(cell.lastP50Micros))} us`);
   progress(`the last of ${WATCHERS} watchers knows: ${told.join(', ')}`);
   return new Map(cells);
 }
@@ -81,13 +82,14 @@ async function runWindow(
 }
 
 function watchingOf(results: readonly FanOutResult[], placement: Placement): Watching {
-  const middle = (value: (result: FanOutResult) => number): number => median(results.map(value));
   return {
     placement,
-    halfP50Micros: middle((result) => result.halfP50Micros),
-    lastP50Micros: middle((result) => result.lastP50Micros),
-    lastP99Micros: middle((result) => result.lastP99Micros),
-    eventsPerSecond: middle(({ putCount, elapsedMs }) => (putCount * WATCHERS * 1_000) / elapsedMs),
-    serverCpuMicros: middle((result) => result.serverCpuMicros / (result.putCount * WATCHERS)),
+    halfP50Micros: results.map((result) => result.halfP50Micros),
+    lastP50Micros: results.map((result) => result.lastP50Micros),
+    lastP99Micros: results.map((result) => result.lastP99Micros),
+    eventsPerSecond: results.map(
+      ({ putCount, elapsedMs }) => (putCount * WATCHERS * 1_000) / elapsedMs,
+    ),
+    serverCpuMicros: results.map((result) => result.serverCpuMicros / (result.putCount * WATCHERS)),
   };
 }
