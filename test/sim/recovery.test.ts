@@ -45,6 +45,12 @@ const REGRESSIONS = new Map([
   [4655, 'only a learner holds its own addition, and does not know that it is committed'],
 ]);
 
+/** The same for seeds that need their variant. */
+const VARIANT_REGRESSIONS = new Map([
+  [1132, 'followers still name a leader that has lost its majority'],
+  [1231, 'a follower with another log keeps a leader in office that cannot commit'],
+]);
+
 t.setTimeout(1_200_000);
 
 t.test('no combination of accidents violates a recovery rule', async (t) => {
@@ -77,6 +83,8 @@ t.test('a member stops when rollbacks have split its cluster', async (t) => {
 t.test('the advice holds in the seeds that once broke it', async (t) => {
   for (const [seed, situation] of REGRESSIONS)
     await t.resolves(runRecovery(seed, { variant: {} }), situation);
+  for (const [seed, situation] of VARIANT_REGRESSIONS)
+    await t.resolves(runRecovery(seed), situation);
 });
 
 t.test('a seed gives the same run in any order', async (t) => {

@@ -19,6 +19,7 @@ import {
 import {
   endpointOf,
   type Facts,
+  hasOtherLog,
   isArchive,
   isLive,
   isServing,
@@ -326,7 +327,12 @@ function canForce(source: Source): boolean {
 }
 
 function canResume(seating: Seating): boolean {
-  return seating.history.sources.some(isServing) || hasMajority(seating, (seat) => seat.canVote);
+  // A voter with another log answers heartbeats, so it keeps a leader in office that cannot commit.
+  const isDoubtful = seating.seats.some(
+    (seat) => seat.source !== undefined && hasOtherLog(seat.source) && !isLearner(seat),
+  );
+  const hasWorkingLeader = seating.history.sources.some(isServing) && !isDoubtful;
+  return hasWorkingLeader || hasMajority(seating, (seat) => seat.canVote);
 }
 
 /** Returns the ways to continue a history with the sources at hand, the least lossy first. */

@@ -29,12 +29,13 @@ export type Home = {
 /** What only a running member can report. */
 export type Running = {
   readonly role: string;
+  /** Undefined if it names none, or one that says that it does not lead. */
   readonly leader: NodeId | undefined;
   readonly version: string;
   /** This member's active alarms. */
   readonly alarms: readonly string[];
   /** Why it does not serve yet. Only root learns that. */
-  readonly wait?: Explanation | undefined;
+  readonly wait?: (Explanation & { readonly kind?: string | undefined }) | undefined;
 };
 
 /** One copy of a cluster's state. Ids are in hex, and empty if there is none or it is unknown. */
@@ -170,9 +171,15 @@ export function isArchive({ kind }: Source): boolean {
   return kind === 'snapshot' || kind === 'backup';
 }
 
-/** Returns whether a source is a member that has a leader and no conflict. */
-export function isServing({ running, conflict }: Source): boolean {
-  return running?.leader !== undefined && conflict === undefined;
+/** Returns whether a source is a member that has a leader, the leader's log and no conflict. */
+export function isServing(source: Source): boolean {
+  const { running, conflict } = source;
+  return running?.leader !== undefined && conflict === undefined && !hasOtherLog(source);
+}
+
+/** Returns whether a source is a member that has found its log to differ from its leader's. */
+export function hasOtherLog({ running }: Source): boolean {
+  return running?.wait?.kind === 'log';
 }
 
 /** Returns what a source's own configuration says about its member. */

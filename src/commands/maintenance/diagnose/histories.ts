@@ -14,7 +14,7 @@ import {
   sortByDescent,
 } from '../../../node/standing/descent.ts';
 import { generationOf } from '../../../node/standing/evidence.ts';
-import { isLive, isServing, type Source } from './facts.ts';
+import { hasOtherLog, isLive, isServing, type Source } from './facts.ts';
 
 /** The sources that hold one sequence of entries. */
 export type History = {
@@ -157,6 +157,7 @@ function isContradicted({ conflict }: Source): boolean {
 
 /** Returns whether `a` shows, by more than its position, that `b` has another log. */
 function contradicts(a: Source, b: Source): boolean {
+  if (hasOtherLog(a)) return true;
   if (isContradicted(a)) return !isContradicted(b);
   // Running members of older releases name no history, but those of two follow different leaders.
   const areUnnamed = a.history === '' && b.history === '' && isServing(a) && isServing(b);

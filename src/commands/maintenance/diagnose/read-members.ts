@@ -1,16 +1,11 @@
 /** Queries running members, and every member that they list. No request needs a quorum. */
 
 import type { OperatorClient } from '../../../../include/client.ts';
-import {
-  type Configuration,
-  type Explanation,
-  NO_NODE,
-  WAIT_METRIC,
-} from '../../../../include/node.ts';
+import { type Configuration, NO_NODE, WAIT_METRIC } from '../../../../include/node.ts';
 import { ErrorCode, KvorumError, type StatusReply, supports } from '../../../../include/rpc.ts';
 import { hasCode, ignoreRequestError } from '../../../base/errors.ts';
 import { DISCOVERED_MAX } from '../../../client/operations/discovery.ts';
-import { explanationOf } from '../../../client/operations/node-rates.ts';
+import { explanationOf, labelsOf, type NodeSample } from '../../../client/operations/node-rates.ts';
 import { roleName } from '../../../client/operations/status-rows.ts';
 import { parseEndpoint } from '../../../client/routing/endpoint.ts';
 import { usesTls } from '../../../client/routing/transport.ts';
@@ -25,6 +20,7 @@ import {
   type Findings,
   historyText,
   mergeFindings,
+  type Running,
   type Source,
   type Unreadable,
 } from './facts.ts';
@@ -71,7 +67,20 @@ export async function queryMembers(
       return members.filter(({ id }) => id !== nodeId).map(endpointOf);
     });
   }
-  return mergeFindings(all);
+  const { sources, unreadable } = mergeFindings(all);
+  return { sources: sources.map((each) => withoutFormerLeader(each, sources)), unreadable };
+}
+
+/** A follower still names a leader that has stepped down, until its own election timeout. */
+function withoutFormerLeader(source: Source, all: readonly Source[]): Source {
+  const { running, clusterId, history } = source;
+  if (running?.leader === undefined) return source;
+  const named = all.filter(
+    (each) =>
+      each.nodeId === running.leader && each.clusterId === clusterId && each.history === history,
+  );
+  const isDenied = named.length > 0 && named.every((each) => each.running?.leader !== each.nodeId);
+  return isDenied ? { ...source, running: { ...running, leader: undefined } } : source;
 }
 
 async function readMember(open: OpenMember, endpoint: string): Promise<Findings> {
@@ -81,7 +90,7 @@ async function readMember(open: OpenMember, endpoint: string): Promise<Findings>
     const hasStanding = supports(status.protocolVersion, 'standing');
     const details = await (hasStanding ? readStanding(client, endpoint) : readMembership(client));
     const metrics = await client.metrics({ endpoint }).catch(ignoreRequestError);
-    const wait = metrics && explanationOf({ ...metrics, atMs: 0 }, WAIT_METRIC);
+    const wait = metrics && waitOf({ ...metrics, atMs: 0 });
     return { sources: [{ ...fromStatus(endpoint, status, wait), ...details }], unreadable: [] };
   } catch (cause) {
     if (!(cause instanceof KvorumError)) throw cause;
@@ -106,7 +115,12 @@ async function explain(
   return { reason: isRunning ? NO_LOGIN : message, isRunning };
 }
 
-function fromStatus(location: string, status: StatusReply, wait: Explanation | undefined): Source {
+function waitOf(sample: NodeSample): Running['wait'] {
+  const explanation = explanationOf(sample, WAIT_METRIC);
+  return explanation && { kind: labelsOf(sample, WAIT_METRIC, 'kind')[0], ...explanation };
+}
+
+function fromStatus(location: string, status: StatusReply, wait: Running['wait']): Source {
   const { nodeId, leader, lastIndex, commitIndex, appliedIndex, revision, version } = status;
   const alarms = status.alarms.filter((alarm) => alarm.nodeId === nodeId);
   return {

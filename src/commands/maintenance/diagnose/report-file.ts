@@ -100,7 +100,7 @@ const SOURCE: { readonly [Field in keyof Source]: Check } = {
       leader: optional(count),
       version: text,
       alarms: list(text),
-      wait: optional(record({ reason: text, remedy: text })),
+      wait: optional(record({ kind: optional(text), reason: text, remedy: text })),
     }),
   ),
   home: optional(record({ dataDir: text, nodeDir: text, launcher: oneOf('serve', 'etcd') })),

@@ -12,6 +12,7 @@ import {
   type Source,
 } from '../../../../src/commands/maintenance/diagnose/facts.ts';
 import { formatReport } from '../../../../src/commands/maintenance/diagnose/format-report.ts';
+import { WAITS } from '../../../../src/node/standing/waits.ts';
 
 const CALLER: Caller = {
   conf: undefined,
@@ -91,6 +92,15 @@ t.test('a cluster with a leader is never forced, whatever is unseen', async (t) 
 t.test('a member that runs without the leader keeps the cluster from being healthy', async (t) => {
   const advice = advise(member(0, 9, 0), member(1, 9, 0), member(2, 8));
   t.match(advice, { verdict: 'degraded', options: [{ title: /^Wait for member 2/ }] });
+});
+
+t.test("a voter with another log does not count for its leader's majority", async (t) => {
+  const wait = { kind: 'log', ...WAITS.log };
+  const other = member(1, 7, 0, { running: { ...member(1, 7, 0).running!, wait } });
+  const alone = advise(member(0, 9, 0), other, directory(2, 0));
+  t.match(alone, { verdict: 'conflict', options: [{ title: /from member 0$/, loses: /host-1/ }] });
+  t.strictSame(actionsOf(alone), ['force', 'force']);
+  t.strictSame(actionsOf(advise(member(0, 9, 0), other, member(2, 9, 0))), ['start', 'force']);
 });
 
 t.test('members of 0.3 that follow different leaders are two histories', async (t) => {
