@@ -39,6 +39,17 @@ export function exchangeEvidence(one: Run, other: Run): boolean {
   return [one, other].every((run) => !isOldRelease(run) && supports(run.protocolVersion, feature));
 }
 
+/** Returns whether a member follows the leader of another history, because one of them runs 0.2. */
+export function followsOtherHistory(run: Run, all: readonly Run[]): boolean {
+  const { leader, term } = run.member!.raft;
+  return all.some((other) => {
+    const raft = other.member?.raft;
+    const leads = raft?.id === leader && raft.leader === leader && raft.term === term;
+    const isForeign = other.state?.history !== run.state?.history && other.lists(run);
+    return leads && isForeign && [run, other].some(isOldRelease);
+  });
+}
+
 /** Returns whether a directory comes from 0.2, and its cluster has not recorded it since. */
 export function isUnrecorded({ volume, state }: Run): boolean {
   const isUpgraded = volume.directory.incarnation?.isUpgraded === true;
