@@ -6,6 +6,7 @@
  */
 
 import type { Worker } from 'node:worker_threads';
+import { StoreError } from '../../../include/kvstore.ts';
 import { assert } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
 import { startThread } from '../../base/thread.ts';
@@ -16,14 +17,19 @@ import type { LmdbWriteReply, LmdbWriteRequest, LmdbWriterData } from './writer-
 /** The worker's young generation size in MiB. It allocates only short-lived views of records. */
 const YOUNG_MIB_MAX = 3;
 
+/** How Node.js and LMDB report a lack of file descriptors or memory. */
+const SHORTAGE = /EMFILE|ENFILE|ENOMEM|too many open files|cannot allocate memory|out of memory/i;
+
 /** A handle to a running writer thread. */
 export class LmdbWriter {
+  readonly #path: string;
   readonly #worker: Worker;
   #settle: ((outcome: number | Error) => void) | undefined;
   #failure: Error | undefined;
 
   /** @param path a file that is open in this thread, or a missing file, which the worker creates */
   constructor(path: string) {
+    this.#path = path;
     const data: LmdbWriterData = { path, identity: identifyFile(path) };
     this.#worker = startThread(new URL('./writer-thread.ts', import.meta.url), {
       workerData: data,
@@ -40,11 +46,19 @@ export class LmdbWriter {
 
   /**
    * Resolves when the thread has opened the file.
-   * @throws Node's code for a thread that cannot start, whichever step failed
+   *
+   * @throws StoreError if the thread has found a fault in the file, which no retry would mend
+   * @throws Node's code for a thread that cannot start, for any other cause. A lack of descriptors
+   *   can show as a missing module or addon.
    */
   async started(): Promise<this> {
     await this.#send('ping').catch((cause: unknown) => {
-      const error = new Error(`cannot start the writer thread: ${messageOf(cause)}`, { cause });
+      const reason = messageOf(cause);
+      // An error from another thread keeps its name, but not its class.
+      const isStoreFault = cause instanceof Error && cause.name === 'StoreError';
+      if (isStoreFault && !SHORTAGE.test(reason))
+        throw new StoreError(reason, this.#path, { cause });
+      const error = new Error(`cannot start the writer thread: ${reason}`, { cause });
       throw Object.assign(error, { code: 'ERR_WORKER_INIT_FAILED' });
     });
     return this;

@@ -22,6 +22,9 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { codeOf } from '../../base/errors.ts';
 import type { Disk, DiskDone } from './disk.ts';
 
+/** Milliseconds between two warnings about one operation that cannot begin. */
+const DELAY_WARNING_MS = 60_000;
+
 /** An operation that may fail for a shortage. It calls back once. */
 type Attempt = (settled: DiskDone) => void;
 
@@ -67,13 +70,14 @@ export class ShortageRetry {
   /** Runs an operation, retrying for as long as it fails for a shortage. */
   run(attempt: Attempt, done: DiskDone): void {
     let isBlocked = false;
-    let isDelayed = false;
+    let warnedMs = Number.NEGATIVE_INFINITY;
     const settled: DiskDone = (error) => {
       if (couldNotBegin(error) && !this.#isClosed) {
         const remedy = 'check the limits on open files, threads and memory';
-        if (!isDelayed)
+        if (this.#clock.nowMs() - warnedMs >= DELAY_WARNING_MS) {
+          warnedMs = this.#clock.nowMs();
           this.#log.warn('disk operation delayed', { reason: error?.message, remedy });
-        isDelayed = true;
+        }
         this.#scheduleRetry(() => attempt(settled));
         return;
       }

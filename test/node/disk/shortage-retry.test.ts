@@ -58,6 +58,13 @@ t.test(
   },
 );
 
+t.test('a thread that never starts is reported once a minute', async (t) => {
+  const { clock, retry, events } = createRetry();
+  retry.run((settled) => settled(codeOf('ERR_WORKER_INIT_FAILED')), t.fail);
+  clock.advance(150_000);
+  t.strictSame(events, new Array(3).fill('disk operation delayed'));
+});
+
 t.test('any other failure is never retried', async (t) => {
   const { clock, retry } = createRetry();
   const outcomes = [codeOf('ENOSPC'), codeOf('EIO'), null];
