@@ -32,6 +32,12 @@ const replaced: Plugin = {
       const { code } = await transform(source, { loader: 'ts', format: 'cjs' });
       return { contents: `${code}module.exports = loadAddon('unix-socket');` };
     });
+    // koffi's script only finds the addon and adds deprecated names to it.
+    esbuild.onLoad({ filter: /\/node_modules\/koffi\/index\.js$/ }, () => ({
+      contents:
+        "import { loadAddon } from './package-addon.ts'; export default loadAddon('koffi');",
+      resolveDir: import.meta.dirname,
+    }));
     // Otherwise ws would look for these packages in the working directory.
     esbuild.onResolve({ filter: /^(?:bufferutil|utf-8-validate)$/ }, ({ path }) => ({
       path,

@@ -14,6 +14,7 @@ const NATIVE = {
   'Node.js': dirname(fromNode.resolve(`node-linux-${process.arch}/package.json`)),
   LMDB: 'node_modules/lmdb/dependencies/lmdb/libraries/liblmdb',
   LZ4: 'node_modules/lmdb/dependencies/lz4/lib',
+  'node-addon-api': 'node_modules/koffi/vendor/node-addon-api',
 };
 
 /** Packages of prebuilt addons. The package that loads one has its licence. */

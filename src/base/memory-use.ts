@@ -6,7 +6,11 @@ import { statusBytes } from './proc-self.ts';
 
 /** Returns the process's resident memory, or 0 while it cannot be measured. */
 export function residentBytes(): number {
-  return measure()?.rss ?? 0;
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return 0;
+  }
 }
 
 /**
@@ -44,10 +48,7 @@ function measure(): NodeJS.MemoryUsage | undefined {
   }
 }
 
-/** Returns the kind of a `gc` performance entry, from a field that Node's type definitions omit. */
-export function collectionKindOf(entry: object): number | undefined {
-  if (!('detail' in entry)) return undefined;
-  const { detail } = entry;
-  if (typeof detail !== 'object' || detail === null || !('kind' in detail)) return undefined;
-  return typeof detail.kind === 'number' ? detail.kind : undefined;
+/** Returns a field of a `gc` performance entry, which Node's type definitions omit. */
+export function collectionDetailOf(entry: object, field: 'kind' | 'flags'): number {
+  return (entry as { readonly detail?: Readonly<Record<string, number>> }).detail?.[field] ?? 0;
 }

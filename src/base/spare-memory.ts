@@ -1,7 +1,7 @@
 /**
- * Memory that a thread keeps only for speed, such as pools and caches. A quiet server drops all of
- * it at once (release-memory.ts), and demand builds it up again. Nothing else drops it, so the
- * simulator and the client library are not affected.
+ * Memory that a thread keeps only for speed, such as pools and caches. A server's thread drops all
+ * of it when V8 finds the thread idle (server/threads/v8-tuning.ts), and demand builds it up again.
+ * Nothing else drops it, so the simulator and the client library are not affected.
  */
 
 let values: WeakMap<object, unknown> = new WeakMap();

@@ -125,7 +125,7 @@ async function startRun(
       ...runtime.families(),
       ...(options.collectMetrics?.() ?? []),
     ],
-    ...resourceMeters({ ...machine, disk }, storage, { raft, clock, log }),
+    ...resourceMeters({ ...machine, disk }, storage, { ...options, raft, log }),
     ...peerWait,
     onRemoved: (reason) => {
       if (stopped !== undefined) return;
@@ -213,13 +213,13 @@ async function openNetwork(
 function resourceMeters(
   { disk: { measureSpace }, measureSpareBytes }: NodeMachine,
   { directory, diskRetry, store }: NodeStorage,
-  { raft, clock, log }: Pick<MemberOptions, 'raft' | 'clock' | 'log'>,
+  { raft, clock, log, trimAllocator }: NodeOptions & Pick<MemberOptions, 'raft'>,
 ): Pick<MemberOptions, 'isDiskFull' | 'space' | 'pressure'> {
   const measure = measureSpace && (() => measureSpace(storeFileOf(directory.path)));
   return {
     isDiskFull: () => diskRetry.isFull,
     space: new DiskSpace({ raft, store, clock, log, measure }),
-    pressure: new MemoryPressure(measureSpareBytes, clock, log),
+    pressure: new MemoryPressure(measureSpareBytes, clock, log, trimAllocator),
   };
 }
 

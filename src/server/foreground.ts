@@ -11,7 +11,7 @@ import { messageOf } from '../base/errors.ts';
 import { startServer } from './server.ts';
 import { findServiceManager, type ServiceManager } from './service-manager.ts';
 import type { StartObserver } from './start-observer.ts';
-import { releaseWhenQuiet } from './threads/quiet-release.ts';
+import { keepTrimming, trimAllocator } from './threads/trim-allocator.ts';
 import { Ballast, tuneV8 } from './threads/v8-tuning.ts';
 
 /** Options of a server that owns its process. */
@@ -50,20 +50,19 @@ export async function runInForeground(
     });
     manager = findServiceManager(environment, createSystemClock(), log);
   };
-  const server = await startServer(config, { ...observer, onStarting, onFatal: exitOnFatal }).catch(
-    (cause: unknown) => {
-      // Scripts look for the removal in the log, which may be a file.
-      if (config.log?.hasEtcdMessages === true && exitCodeOf(cause) === ServerExitCode.Removed) {
-        startLog?.error('node stopped for good', { reason: messageOf(cause) });
-      }
-      // A failure to reach the cluster keeps its own code. A failure of the node has a server's.
-      throw stopRequested === undefined
-        ? cause
-        : new ServerError(messageOf(cause), exitCodeOf(cause));
-    },
-  );
+  const host = { ...observer, onStarting, onFatal: exitOnFatal, trimAllocator };
+  const server = await startServer(config, host).catch((cause: unknown) => {
+    // Scripts look for the removal in the log, which may be a file.
+    if (config.log?.hasEtcdMessages === true && exitCodeOf(cause) === ServerExitCode.Removed) {
+      startLog?.error('node stopped for good', { reason: messageOf(cause) });
+    }
+    // A failure to reach the cluster keeps its own code. A failure of the node has a server's.
+    throw stopRequested === undefined
+      ? cause
+      : new ServerError(messageOf(cause), exitCodeOf(cause));
+  });
   tuneV8(Ballast.Node, config.limits);
-  releaseWhenQuiet();
+  keepTrimming();
   manager?.ready();
   await stopRequested;
   manager?.stopping();

@@ -31,6 +31,7 @@ export type NodeStart = {
   /** The secret with which the node's front-end threads authenticate. */
   readonly secret: string;
   readonly dial: OpenStream | undefined;
+  readonly trimAllocator?: NodeOptions['trimAllocator'];
   /** The path of etcd's database, if a takeover has left it behind. */
   readonly staleDatabase?: string | undefined;
   readonly onFatal: (cause: unknown) => void;
@@ -142,6 +143,7 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     secret: start.secret,
     version: RELEASE,
     log: start.log,
+    trimAllocator: start.trimAllocator,
     onFatal: start.onFatal,
   };
 }

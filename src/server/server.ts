@@ -41,6 +41,8 @@ export type ServerHost = StartObserver & {
   readonly secret?: string;
   /** Dials other members. Default: TCP. */
   readonly dial?: OpenStream;
+  /** Returns the allocator's free pages to the system. Called near the memory limit. */
+  readonly trimAllocator?: (() => Promise<unknown>) | undefined;
 };
 
 /** A running server. */
@@ -86,6 +88,7 @@ export async function startServer(given: ServerConfig, host: ServerHost): Promis
     rootLogin,
     secret: host.secret ?? generateSecret(),
     dial: host.dial,
+    trimAllocator: host.trimAllocator,
     staleDatabase: reportStaleDatabase(given.dataDir, config.dataDir, log),
     onFatal: (cause) => host.onFatal(cause, log),
   };

@@ -106,13 +106,15 @@ function checkSbom(t: Test, binary: string, architecture: string): void {
   t.strictSame(unnamed, [], 'the notices name every package');
   t.match(notices, /Node\.js is licensed for use.*The OpenLDAP Public License/s);
 
-  const { dependencies, devDependencies } = manifest;
+  const { dependencies, devDependencies, optionalDependencies } = manifest;
   const expected = [
     ...(['lmdb', 'pino', 'yargs'] as const).map((name) => `${name}@${dependencies[name]}`),
     // The runtime, and development dependencies that are in the web UI and the lab.
     ...(['node', 'preact', 'buffer'] as const).map((name) => `${name}@${devDependencies[name]}`),
     `openssl@${process.versions.openssl}`,
     `@lmdb/lmdb-linux-${architecture}@${dependencies.lmdb}`,
+    `koffi@${optionalDependencies.koffi}`,
+    `@koromix/koffi-linux-${architecture}@${optionalDependencies.koffi}`,
   ];
   t.strictSame(
     expected.filter((each) => !listed.includes(each)),

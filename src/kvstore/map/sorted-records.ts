@@ -9,29 +9,10 @@ import { TABLE_COUNT, Table } from '../../../include/kvstore.ts';
 import { Records, type SharedRecords, type VisitRecord } from './slabs.ts';
 import { SORTED_ENTRIES_MAX, sortEntries } from './sort-entries.ts';
 
-/** Reads the newest record of each key, some at a time. */
-export class SortedRecordReader {
-  readonly #records: Records;
-  readonly #addresses: Int32Array;
-  #readCount = 0;
-
-  constructor(shared: SharedRecords) {
-    this.#records = Records.fromShared(shared);
-    this.#addresses = sortedAddresses(this.#records);
-  }
-
-  /** Whether all records have been read. */
-  get isDone(): boolean {
-    return this.#readCount === this.#addresses.length;
-  }
-
-  /** Visits up to `countMax` further records. */
-  visit(countMax: number, visit: VisitRecord): void {
-    const end = Math.min(this.#addresses.length, this.#readCount + countMax);
-    for (; this.#readCount < end; this.#readCount += 1) {
-      this.#records.visitAt(this.#addresses[this.#readCount]!, visit);
-    }
-  }
+/** Visits the newest record of each key. */
+export function visitSortedRecords(shared: SharedRecords, visit: VisitRecord): void {
+  const records = Records.fromShared(shared);
+  for (const address of sortedAddresses(records)) records.visitAt(address, visit);
 }
 
 function sortedAddresses(records: Records): Int32Array {

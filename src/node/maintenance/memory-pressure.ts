@@ -3,7 +3,8 @@
  *
  * The member then keeps few writes in flight and flushes them in small batches, and runs its
  * snapshots and defragmentations one after the other. Nothing is stopped altogether: the allocator
- * may keep freed memory, so the pressure may never end.
+ * may keep freed memory, so the pressure may never end. Under heavy writes, a third of the process
+ * can be free pages, so the allocator is trimmed whenever the process has grown.
  */
 
 import type { Log } from '../../../include/log.ts';
@@ -17,35 +18,60 @@ import type { Clock } from '../../base/clock.ts';
 /** Milliseconds between two warnings. */
 const WARNING_MS = 600_000;
 
+/** Growth in bytes that is worth another trim. */
+export const TRIM_GROWTH_BYTES: number = 8 * 1024 * 1024;
+
 /** Watches the spare memory of one member's process. */
 export class MemoryPressure {
   readonly #measureSpareBytes: () => number;
   readonly #clock: Pick<Clock, 'nowMs' | 'after'>;
   readonly #log: Log;
+  readonly #trim: (() => Promise<unknown>) | undefined;
   #isHigh = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #warnedMs = Number.NEGATIVE_INFINITY;
+  /** The most spare memory since the last trim. */
+  #spareBytesMax = Number.POSITIVE_INFINITY;
   #runningCount = 0;
 
-  constructor(measureSpareBytes: () => number, clock: Pick<Clock, 'nowMs' | 'after'>, log: Log) {
+  /** @param trim returns the allocator's free pages to the system, and never rejects */
+  constructor(
+    measureSpareBytes: () => number,
+    clock: Pick<Clock, 'nowMs' | 'after'>,
+    log: Log,
+    trim?: () => Promise<unknown>,
+  ) {
     this.#measureSpareBytes = measureSpareBytes;
     this.#clock = clock;
     this.#log = log;
+    this.#trim = trim;
   }
 
-  /** Whether less than MEMORY_SPARE_BYTES is left. An idle member never measures. */
+  /** Whether less than MEMORY_SPARE_BYTES is left. */
   get isHigh(): boolean {
+    this.check();
+    return this.#isHigh;
+  }
+
+  /** Measures, at most every MEMORY_CHECK_MS. Call it regularly, because reads take memory too. */
+  check(): void {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#checkedMs < MEMORY_CHECK_MS) return this.#isHigh;
+    if (nowMs - this.#checkedMs < MEMORY_CHECK_MS) return;
     this.#checkedMs = nowMs;
     const spareBytes = this.#measureSpareBytes();
+    this.#spareBytesMax = Math.max(this.#spareBytesMax, spareBytes);
     this.#isHigh = spareBytes < MEMORY_SPARE_BYTES;
-    if (this.#isHigh && nowMs - this.#warnedMs >= WARNING_MS) {
-      this.#warnedMs = nowMs;
-      const remedy = 'raise the memory limit; until then, heavy writes and maintenance are slower';
-      this.#log.warn('memory low', { spareBytes, remedy });
+    if (!this.#isHigh) return;
+    if (this.#spareBytesMax - spareBytes > TRIM_GROWTH_BYTES) {
+      this.#spareBytesMax = spareBytes;
+      void this.#trim?.().then(() => {
+        this.#spareBytesMax = this.#measureSpareBytes();
+      });
     }
-    return this.#isHigh;
+    if (nowMs - this.#warnedMs < WARNING_MS) return;
+    this.#warnedMs = nowMs;
+    const remedy = 'raise the memory limit; until then, heavy writes and maintenance are slower';
+    this.#log.warn('memory low', { spareBytes, remedy });
   }
 
   /** Runs a snapshot or a defragmentation. Under pressure, it first waits for the others to end. */

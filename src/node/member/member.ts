@@ -303,6 +303,7 @@ export class Member implements MemberLoop {
     if (isCheckDue) {
       this.#deadlinesCheckedMs = nowMs;
       this.#expire(nowMs);
+      this.options.pressure.check();
     }
     if (this.isStoreOpen()) {
       background.expiry.tick();

@@ -6,7 +6,6 @@ import { openTarget } from '../../backup/target/open-target.ts';
 import { runUploader } from '../../backup/upload/uploader.ts';
 import { createSystemClock, systemMs } from '../../base/clock.ts';
 import { createRandom, generateSeed } from '../../base/random.ts';
-import { releaseOnRequest } from '../../base/release-memory.ts';
 import { createThreadLog } from '../threads/frontend-thread.ts';
 import type { BackupWorkerData, FromBackupThread, ToBackupThread } from './messages.ts';
 
@@ -20,7 +19,6 @@ parentPort?.on('message', (message: ToBackupThread) => {
   calls.delete(message.id);
 });
 
-void releaseOnRequest();
 void run(workerData as BackupWorkerData);
 
 async function run({

@@ -6,7 +6,7 @@
 import { ServerError } from '../../../include/server.ts';
 import { openJwt } from '../open-node.ts';
 import { serveFaultChannel } from '../threads/fault-channel.ts';
-import { releaseWhenQuiet } from '../threads/quiet-release.ts';
+import { keepTrimming } from '../threads/trim-allocator.ts';
 import { FaultInjector } from './dev-faults.ts';
 import { startMember } from './dev-member.ts';
 import type { DevConfig } from './dev-messages.ts';
@@ -31,7 +31,7 @@ export async function runDevCluster(
   // The members share their JWT keys. Report an unusable key once, and not for each of them.
   await openJwt(configs[0]?.auth.jwt);
   const members = configs.map((config) => startMember(config, onNotice));
-  releaseWhenQuiet();
+  keepTrimming();
   const stopping = new AbortController();
   const stop = (): void => {
     stopping.abort();

@@ -2,37 +2,80 @@
  * Returns the C allocator's free pages to the system.
  *
  * On its own, glibc shrinks a heap only from its end, so one live buffer keeps all freed memory
- * below it resident. Only `malloc_trim` releases that, and Node.js has no binding for it. Its
- * SQLite module can call a named function of a library, though, as the entry point of an extension.
- * `malloc_trim` takes the first argument, a pointer, as the free bytes to leave at the end of the
- * main heap, which `free` trims anyway. It ignores the other arguments.
+ * below it resident. malloc_trim(3) releases that. Node.js has no binding for it, so it is called
+ * through the optional package koffi. Without that package or without glibc, nothing is trimmed.
  */
 
-import { createRequire } from 'node:module';
+import { promisify } from 'node:util';
+import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { anonymousBytes } from '../../base/memory-use.ts';
 
-/** The part of `node:sqlite` that is used. The types of Node.js 20 lack the module. */
-type Sqlite = {
-  readonly DatabaseSync: new (
-    path: string,
-    options: { readonly allowExtension: boolean },
-  ) => { loadExtension(library: string, entryPoint: string): void; close(): void };
+/** Milliseconds between trims. */
+export const TRIM_MS = 5_000;
+
+/** A process is busy while it uses more than this fraction of one core. */
+export const BUSY_CORES = 0.25;
+
+/** A larger process is not trimmed while it is busy, because it would need the pages again. */
+export const BUSY_BYTES_MAX: number = 160 * 1024 * 1024;
+
+type MallocTrim = (padBytes: number) => Promise<number>;
+
+let loading: Promise<MallocTrim | undefined> | undefined;
+let running: Promise<boolean> | undefined;
+
+/**
+ * Trims the allocator on Node's thread pool, or joins the trim in progress, so that the WAL always
+ * finds a free thread. Resolves with whether memory was released, and never rejects.
+ */
+export function trimAllocator(): Promise<boolean> {
+  loading ??= loadMallocTrim();
+  running ??= loading
+    .then(async (mallocTrim) => (await mallocTrim?.(0)) === 1)
+    .catch(() => false)
+    .finally(() => {
+      running = undefined;
+    });
+  return running;
+}
+
+async function loadMallocTrim(): Promise<MallocTrim | undefined> {
+  // Other systems may search the working directory for the library.
+  if (process.platform !== 'linux') return undefined;
+  const { default: koffi } = await import('koffi');
+  const mallocTrim = koffi.load('libc.so.6').func('int malloc_trim(size_t pad)');
+  return promisify<number, number>(mallocTrim.async);
+}
+
+/** The process that keepTrimming measures and trims. */
+export type TrimmedProcess = {
+  /** Returns the CPU time of all threads so far. */
+  readonly cpuMs: () => number;
+  readonly sizeBytes: () => number;
+  readonly trim: () => unknown;
 };
 
-/** Trims the allocator. Returns whether that released memory; without glibc it never does. */
-export function trimAllocator(): boolean {
-  // Other systems may search the working directory for the library.
-  if (process.platform !== 'linux') return false;
-  try {
-    const { DatabaseSync } = createRequire(process.execPath)('node:sqlite') as Sqlite;
-    const database = new DatabaseSync(':memory:', { allowExtension: true });
-    try {
-      database.loadExtension('libc.so.6', 'malloc_trim');
-    } finally {
-      database.close();
-    }
-    return false;
-  } catch (cause) {
-    // `malloc_trim` returns 1 if it has released memory, which SQLite reports as this failure.
-    return String(cause).includes('error during initialization');
-  }
+const THIS_PROCESS: TrimmedProcess = {
+  cpuMs: () => {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1_000;
+  },
+  sizeBytes: anonymousBytes,
+  trim: trimAllocator,
+};
+
+/** Trims every TRIM_MS, unless the process is both busy and large. The server must own it. */
+export function keepTrimming(
+  clock: Pick<Clock, 'every'> = createSystemClock(),
+  target: TrimmedProcess = THIS_PROCESS,
+): void {
+  // The first trim loads the addon, which may be impossible later, when descriptors are short.
+  target.trim();
+  let lastCpuMs = target.cpuMs();
+  clock.every(TRIM_MS, () => {
+    const cpuMs = target.cpuMs();
+    const isBusy = cpuMs - lastCpuMs > BUSY_CORES * TRIM_MS;
+    lastCpuMs = cpuMs;
+    if (!isBusy || target.sizeBytes() <= BUSY_BYTES_MAX) target.trim();
+  });
 }

@@ -1,9 +1,8 @@
 /**
  * Tunes V8's garbage collector and compilers for server threads.
  *
- * - A young generation would grow to 128 MiB. It is limited to YOUNG_BYTES_MAX, and collected on
- *   one thread, because waking helpers takes longer. V8 fixes the limit when a thread starts, so
- *   the binary has NODE_FLAGS built in.
+ * - A young generation would grow to 128 MiB. It is limited to YOUNG_BYTES_MAX. V8 fixes the limit
+ *   when a thread starts, so the binary has NODE_FLAGS built in.
  * - Buffers do not count towards the young generation, so those of list responses would pile up
  *   until a full GC. A scavenge therefore also runs after YOUNG_BUFFERS_BYTES of new buffers.
  * - After a collection with many requests in flight, V8 would permanently allocate their objects in
@@ -15,6 +14,8 @@
  *   GROWTH_PERCENT.
  * - With a small live heap, large buffers use up that percentage at once, so a ballast grows with
  *   the load (base/ballast.ts). It allows garbage, so the memory limit caps it.
+ * - When a load has ended, V8's memory reducer shrinks the heap in two or three collections. The
+ *   thread drops its spare memory after the first, so that the next one frees it.
  * - With a single client, most functions run once per request, and V8 would optimise them only
  *   after tens of thousands of requests. Its thresholds are lowered.
  */
@@ -26,8 +27,8 @@ import { createBallastSizer } from '../../base/ballast.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { mappableBytes } from '../../base/mappable-bytes.ts';
 import { memoryBudget } from '../../base/memory.ts';
-import { collectionKindOf } from '../../base/memory-use.ts';
-import { releaseOnRequest } from '../../base/release-memory.ts';
+import { collectionDetailOf } from '../../base/memory-use.ts';
+import { dropSpareMemory } from '../../base/spare-memory.ts';
 
 const MIB = 1024 * 1024;
 
@@ -52,13 +53,11 @@ const YOUNG_BUFFERS_BYTES = { usual: 16 * MIB, small: 4 * MIB } as const;
 
 /**
  * Flags that Node.js must be started with. V8 gets one helper thread instead of four, because the
- * allocator keeps several megabytes for each thread that has compiled code. Its own collections of
- * an idle heap pause for longer than those of quiet-release.ts.
+ * allocator keeps several megabytes for each thread that has compiled code.
  */
 export const NODE_FLAGS: readonly string[] = [
   `--max-semi-space-size=${YOUNG_BYTES_MAX.main / 2 / MIB}`,
   '--v8-pool-size=1',
-  '--no-memory-reducer',
 ];
 
 /** Limits a worker's young generation. V8 counts a third semi-space, for large objects. */
@@ -66,27 +65,43 @@ export const WORKER_LIMITS: { readonly maxYoungGenerationSizeMb: number } = {
   maxYoungGenerationSizeMb: (1.5 * YOUNG_BYTES_MAX.worker) / MIB,
 };
 
-const RUNTIME_FLAGS = [
-  '--no-parallel-scavenge',
-  '--no-allocation-site-pretenuring',
-  '--external-memory-accounted-in-global-limit',
-  `--heap-growing-percent=${GROWTH_PERCENT}`,
-  // The defaults are 400, 3,000 and 500 calls. Turbofan is the expensive compiler: with a lower
-  // threshold, it slows down the first half minute of heavy load.
-  '--invocation-count-for-maglev=30',
-  '--invocation-count-for-turbofan=1000',
-  '--minimum-invocations-after-ic-update=100',
-];
+/**
+ * Returns the flags that a running server sets. V8 prints an error for a flag that it does not
+ * know, and cannot be asked. A version of Node.js therefore gets only flags that are tested on it.
+ */
+export function runtimeFlags(
+  memoryBytes: number,
+  nodeMajor: number = Number.parseInt(process.versions.node, 10),
+): string[] {
+  if (nodeMajor !== 24 && nodeMajor !== 26) return [];
+  const buffersBytes = YOUNG_BUFFERS_BYTES[memoryBytes > SMALL_MEMORY_BYTES ? 'usual' : 'small'];
+  return [
+    '--no-allocation-site-pretenuring',
+    '--external-memory-accounted-in-global-limit',
+    `--heap-growing-percent=${GROWTH_PERCENT}`,
+    // The defaults are 400, 3,000 and 500 calls. Turbofan is the expensive compiler: with a lower
+    // threshold, it slows down the first half minute of heavy load.
+    '--invocation-count-for-maglev=30',
+    '--invocation-count-for-turbofan=1000',
+    '--minimum-invocations-after-ic-update=100',
+    // For kvstore/lmdb/writer-thread.ts.
+    '--expose-gc',
+    // V8 allows new buffers four times this size. In a running thread it has no other effect.
+    ...(nodeMajor === 24
+      ? [`--scavenger-max-new-space-capacity-mb=${buffersBytes / 4 / MIB}`]
+      : []),
+  ];
+}
 
 /**
- * Milliseconds from the start until RUNTIME_FLAGS apply. They invalidate the cached compiled code
+ * Milliseconds from the start until those flags apply. They invalidate the cached compiled code
  * of Node.js and of the binary, which the first requests still load. Also, many clients may connect
  * at the start, and compiling all code at once would compete with their TLS handshakes.
  */
 const TUNING_DELAY_MS = 3_000;
 
-/** Whether V8 has all RUNTIME_FLAGS. Older versions print an error for an unknown one. */
-export const CAN_TUNE_V8: boolean = Number.parseInt(process.versions.node, 10) >= 24;
+/** Marks the collections of V8's memory reducer. */
+const REDUCER_FLAG = constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY;
 
 /** Tunes V8 for a thread that has started to serve. */
 export function tuneV8(
@@ -94,33 +109,25 @@ export function tuneV8(
   limits?: Limits,
   clock: Pick<Clock, 'after'> = createSystemClock(),
 ): void {
-  inlineGlobalGetters();
-  if (!CAN_TUNE_V8) return;
-  void releaseOnRequest();
   clock.after(TUNING_DELAY_MS, () => {
     const { memoryBytes, responseBytesMax } = memoryBudget(limits);
-    const buffersBytes = YOUNG_BUFFERS_BYTES[memoryBytes > SMALL_MEMORY_BYTES ? 'usual' : 'small'];
-    // V8 allows new buffers four times this size. In a running thread it has no other effect.
-    const buffersFlag = `--scavenger-max-new-space-capacity-mb=${buffersBytes / 4 / MIB}`;
-    setFlagsFromString([...RUNTIME_FLAGS, buffersFlag].join(' '));
+    const flags = runtimeFlags(memoryBytes);
+    if (flags.length === 0) return;
+    // In one call, V8 would ignore all flags after an unknown one.
+    for (const flag of flags) setFlagsFromString(flag);
     // Under `ulimit -v`, the store needs most of the spare address space.
-    keepBallast(Math.min(ballast, 2 * responseBytesMax, mappableBytes() / 16));
+    followCollections(Math.min(ballast, 2 * responseBytesMax, mappableBytes() / 16));
   });
 }
 
-function keepBallast(bytesMax: number): void {
-  const onFullCollection = createBallastSizer(bytesMax);
+/** Sizes the ballast by the pace of full collections, and drops spare memory when they shrink. */
+function followCollections(ballastBytesMax: number): void {
+  const sizeBallast = createBallastSizer(ballastBytesMax);
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
-      const isFull = collectionKindOf(entry) === constants.NODE_PERFORMANCE_GC_MAJOR;
-      if (isFull) onFullCollection(entry.startTime);
+      if (collectionDetailOf(entry, 'kind') !== constants.NODE_PERFORMANCE_GC_MAJOR) continue;
+      if ((collectionDetailOf(entry, 'flags') & REDUCER_FLAG) !== 0) dropSpareMemory();
+      else sizeBallast(entry.startTime);
     }
   }).observe({ entryTypes: ['gc'] });
-}
-
-/** Replaces Node's getters for these globals with values. A getter call blocks optimisation. */
-function inlineGlobalGetters(): void {
-  for (const name of ['Buffer', 'performance'] as const) {
-    Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
-  }
 }

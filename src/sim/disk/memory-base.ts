@@ -22,7 +22,7 @@ import type { MapBase } from '../../kvstore/map/base.ts';
 import { createLayeredMap } from '../../kvstore/map/layered-map.ts';
 import { isEmptyRange, mergePairs, type PairCursor } from '../../kvstore/map/pair-cursor.ts';
 import type { SharedRecords } from '../../kvstore/map/slabs.ts';
-import { SortedRecordReader } from '../../kvstore/map/sorted-records.ts';
+import { visitSortedRecords } from '../../kvstore/map/sorted-records.ts';
 
 /** The flushed contents of one map. */
 type Tables = readonly MemoryTable[];
@@ -282,7 +282,7 @@ function withFlippedBit({ pairs }: MemoryTable, below: (bound: number) => number
 
 function applyWrites(tables: Tables, records: SharedRecords): Tables {
   const changed = new Map<Table, Map<string, MemoryPair>>();
-  new SortedRecordReader(records).visit(Number.POSITIVE_INFINITY, (table, key, value) => {
+  visitSortedRecords(records, (table, key, value) => {
     const pairs = changed.get(table) ?? new Map(tables[table]!.pairs);
     changed.set(table, pairs);
     const copy = Buffer.from(key);

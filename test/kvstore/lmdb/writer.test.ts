@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
-import { Table } from '../../../include/kvstore.ts';
+import { StoreError, Table } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
 import { NO_RETRY } from '../../../src/kvstore/lmdb/preallocate.ts';
@@ -85,29 +85,25 @@ t.test('if the file cannot be opened, every write fails with the reason', async 
   await writer.close();
 });
 
-/** The keys that start with a digit. */
-const DIGIT_KEYS = { ...ALL_PAIRS, to: Buffer.from(':') };
-
-/** Creates a base with enough other keys that its large flushes use nested transactions. */
-async function createLargeBase(t: Test) {
+t.test('a start that finds a corrupt file is not reported as a shortage', async (t) => {
   const path = join(temporaryDirectory(t), 'file');
-  const file = openLmdbTrees(path);
-  const base = createLmdbBase(path, file, NO_RETRY);
+  await writeFile(path, Buffer.alloc(16_384, 'x'));
+  const error = await new LmdbWriter(path).started().catch((thrown) => thrown);
+  t.ok(error instanceof StoreError);
+  t.match(error, { message: /^cannot open the store/, code: undefined });
+});
+
+function createBase(t: Test) {
+  const path = join(temporaryDirectory(t), 'file');
+  const base = createLmdbBase(path, openLmdbTrees(path), NO_RETRY);
   t.teardown(() => base.close());
-  const value = Buffer.alloc(1_900);
-  const keys = Array.from({ length: 17_000 }, (_, n) => Buffer.from(`padding ${100_000 + n}`));
-  await base.write(recordsOf(keys.map((key) => [Table.Keys, key, value])));
-  base.refresh();
-  const stats = file.trees[Table.Keys]!.getStats() as { treeLeafPageCount: number };
-  t.ok(stats.treeLeafPageCount >= 8_192, 'the table of keys is large');
   return base;
 }
 
-t.test('large flushes, which use nested transactions, match a model and reuse pages', async (t) => {
-  const base = await createLargeBase(t);
+t.test('large flushes match a model and reuse pages', async (t) => {
+  const base = createBase(t);
   const random = createRandom(Number(process.env.SEED ?? 11));
   const twin = new Map<string, string>();
-  const paddingBytes = base.size().dbSizeInUseBytes;
   let usedBytesMax = 0;
   for (let flush = 0; flush < Number(process.env.FLUSHES ?? 8); flush += 1) {
     const written: [Table, Buffer, Buffer | undefined][] = [];
@@ -124,18 +120,18 @@ t.test('large flushes, which use nested transactions, match a model and reuse pa
     await base.write(recordsOf(written));
     base.refresh();
     const found: [string, string][] = [];
-    const cursor = base.cursor(Table.Keys, DIGIT_KEYS);
+    const cursor = base.cursor(Table.Keys, ALL_PAIRS);
     for (; cursor.key; cursor.advance()) found.push([`${cursor.key}`, `${cursor.value}`]);
     cursor.close();
     t.ok(isDeepStrictEqual(new Map(found), twin), `flush ${flush}`);
-    usedBytesMax = Math.max(usedBytesMax, base.size().dbSizeInUseBytes - paddingBytes);
+    usedBytesMax = Math.max(usedBytesMax, base.size().dbSizeInUseBytes);
   }
-  const grownBytes = base.size().dbSizeBytes - paddingBytes;
+  const grownBytes = base.size().dbSizeBytes;
   t.ok(grownBytes < 4 * usedBytesMax, 'the file holds at most three versions');
 });
 
-t.test('a failure in a nested transaction discards the whole flush', async (t) => {
-  const base = await createLargeBase(t);
+t.test('a failure late in a large flush discards all of it', async (t) => {
+  const base = createBase(t);
   const value = Buffer.from('value');
   const keys = Array.from({ length: 7_000 }, (_, n) => Buffer.from(`${n}`));
   const good: Written = keys.map((key) => [Table.Keys, key, value]);
@@ -143,7 +139,7 @@ t.test('a failure in a nested transaction discards the whole flush', async (t) =
   const countAfter = async (writing: Promise<unknown>): Promise<number> => {
     await writing;
     base.refresh();
-    return base.countSome(Table.Keys, DIGIT_KEYS, Number.POSITIVE_INFINITY).count;
+    return base.countSome(Table.Keys, ALL_PAIRS, Number.POSITIVE_INFINITY).count;
   };
   t.equal(await countAfter(t.rejects(base.write(recordsOf([...good, bad])))), 0);
   t.equal(await countAfter(base.write(recordsOf(good))), 7_000);

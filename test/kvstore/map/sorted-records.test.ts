@@ -3,18 +3,17 @@ import { Table } from '../../../include/kvstore.ts';
 import { createRandom } from '../../../src/base/random.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { SLAB_BYTES } from '../../../src/kvstore/map/slab-pool.ts';
-import { SortedRecordReader } from '../../../src/kvstore/map/sorted-records.ts';
+import { visitSortedRecords } from '../../../src/kvstore/map/sorted-records.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
 
 const hex = (bytes) => bytes && Buffer.from(bytes).toString('hex');
 
-/** Reads all records in steps, as [table, key, value]. */
-function readAll(overlay, stepCount) {
-  const reader = new SortedRecordReader(overlay.share());
+/** Reads all records as [table, key, value]. */
+function readAll(overlay) {
   const records = [];
-  while (!reader.isDone) {
-    reader.visit(stepCount, (table, key, value) => records.push([table, hex(key), hex(value)]));
-  }
+  visitSortedRecords(overlay.share(), (table, key, value) =>
+    records.push([table, hex(key), hex(value)]),
+  );
   return records;
 }
 
@@ -31,9 +30,7 @@ t.test('returns the newest record of each key, by table and key', async (t) => {
     newest.set(`${table} ${key}`, [table, hex(key), hex(value)]);
   }
   const expected = [...newest.values()].sort((a, b) => a[0] - b[0] || (a[1] < b[1] ? -1 : 1));
-  for (const stepCount of [1, 100, Number.POSITIVE_INFINITY]) {
-    t.equal(JSON.stringify(readAll(overlay, stepCount)), JSON.stringify(expected));
-  }
+  t.equal(JSON.stringify(readAll(overlay)), JSON.stringify(expected));
 });
 
 t.test('revisions keep their write order', async (t) => {
@@ -43,16 +40,5 @@ t.test('revisions keep their write order', async (t) => {
     overlay.write(Table.Revisions, key, value);
     return [Table.Revisions, hex(key), hex(value)];
   });
-  t.strictSame(readAll(overlay, 2), writes.slice(1), 'the put replaces the deletion');
-});
-
-t.test('a step visits at most the given number of records', async (t) => {
-  const overlay = new Overlay();
-  t.ok(new SortedRecordReader(overlay.share()).isDone);
-  for (const key of 'cab') overlay.write(Table.Keys, Buffer.from(key), Buffer.alloc(0));
-  const reader = new SortedRecordReader(overlay.share());
-  const keys = [];
-  reader.visit(2, (_table, key) => keys.push(`${Buffer.from(key)}`));
-  t.strictSame(keys, ['a', 'b']);
-  t.notOk(reader.isDone);
+  t.strictSame(readAll(overlay), writes.slice(1), 'the put replaces the deletion');
 });

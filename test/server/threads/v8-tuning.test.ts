@@ -1,11 +1,13 @@
 /** Garbage collection in worker threads after the main thread has tuned V8's flags. */
 
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import t from 'tap';
 import {
   Ballast,
+  runtimeFlags,
   tuneV8,
   WORKER_LIMITS,
   YOUNG_BYTES_MAX,
@@ -29,6 +31,36 @@ t.test('the flags change only some time after the start', async (t) => {
   t.equal(timers.length, 1);
   timers[0]();
   t.not(cachedDataVersionTag(), flagsTag);
+});
+
+t.test('this version of V8 knows every flag that it gets', async (t) => {
+  const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
+  const names = runtimeFlags(MIB).map((flag) => /^--(?:no-)?([^=]+)/.exec(flag)[1]);
+  t.ok(names.length > 0);
+  t.strictSame(
+    names.filter((name) => !known.includes(`\n  --${name} (`)),
+    [],
+  );
+  for (const untested of [20, 22, 25, 27]) t.strictSame(runtimeFlags(MIB, untested), []);
+});
+
+/** Grows its heap, and then idles until its spare memory has been freed. */
+const IDLING = `
+  import { Spare } from '${import.meta.resolve('../../../src/base/spare-memory.ts')}';
+  import { tuneV8 } from '${import.meta.resolve('../../../src/server/threads/v8-tuning.ts')}';
+  tuneV8(0, undefined, { after: (_delayMs, run) => run() });
+  const spare = new Spare(() => ({}));
+  const idling = setInterval(() => {}, 1_000);
+  globalThis.registry = new FinalizationRegistry(() => {
+    console.log('freed');
+    clearInterval(idling);
+  });
+  registry.register(spare.value);
+  globalThis.kept = [spare, Array.from({ length: 300_000 }, (_, id) => ({ id }))];`;
+
+t.test('an idle thread drops its spare memory, and V8 frees it', async (t) => {
+  const args = ['--gc-memory-reducer-start-delay-ms=100', '--input-type=module', '-e', IDLING];
+  t.equal(execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 100_000 }), 'freed\n');
 });
 
 /**
@@ -58,8 +90,10 @@ const LISTING = `
   for (let count = 0; count < 48; count += 1) Buffer.allocUnsafeSlow(${MIB});
   return profiler.stop().statistics.filter(({ gcType }) => gcType === 'Scavenge').length;`;
 
-t.test('allocating buffers triggers scavenges', async (t) => {
-  setFlagsFromString('--expose-gc');
+const hasFlag = runtimeFlags(MIB).some((flag) => flag.startsWith('--scavenger'));
+const needsFlag = { skip: !hasFlag && 'only Node.js 24 has a flag for this' };
+
+t.test('allocating buffers triggers scavenges', needsFlag, async (t) => {
   const count = await inWorker(LISTING, {});
   t.ok(count >= 2, 'buffers trigger young-generation collections', { count });
 });
