@@ -9,6 +9,8 @@
 #   make test-slow           run all slow suites; make test-NAME runs one of: integration,
 #                            cluster, exhaustive, mutations, system, etcd, kubernetes, browser,
 #                            docs, packaging, upgrade, lifecycle, backup, helm
+#   make test-node-26        run the quick suite on Node.js 26; make smoke-node-N smoke-tests the
+#                            npm package on Node.js 20, 22, 24 or 26
 #   make cover               run the tests and report coverage per file
 #   make sim                 run the simulator; SEEDS=1000 sets the number of seeds, SEED=123
 #                            replays one, MUTATIONS=1 lists the seeds that catch deliberate faults,
@@ -157,6 +159,12 @@ test-all: target/kvorum build/.libraries
 
 test-packaging test-helm test-kubernetes test-extended test-slow: test-%: target/kvorum build/.libraries
 	@TEST_BINARY='$(CURDIR)/$<' $(run_tests) $*
+
+test-node-%: $(deps) $(pages)
+	@bin=$$(node scripts/node-runtime.ts $*) && PATH="$$bin:$$PATH" $(run_tests) $(if $(T),'$(T)')
+
+smoke-node-%: build
+	@bin=$$(node scripts/node-runtime.ts $*) && node scripts/smoke.ts --node="$$bin/node"
 
 test-%: $(deps) $(pages)
 	@$(run_tests) $*

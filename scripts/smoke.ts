@@ -4,27 +4,32 @@
  * the last line gives the totals. An arm64 binary runs in QEMU on an x64 host.
  *
  *   node scripts/smoke.ts [--single-node] [target/kvorum]
+ *   node scripts/smoke.ts --node=PATH
  *
+ * `--node` tests the npm package's program in build/ with that Node.js instead.
  * `--single-node` omits the certificates and the cluster, which are slow in the emulator.
  */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { NODE_FLAGS } from '../src/server/threads/v8-tuning.ts';
 import { freePorts } from '../test/free-ports.ts';
-import { commandFor } from './package-architectures.ts';
+import { commandFor, EMULATOR } from './package-architectures.ts';
 
 const { values, positionals } = parseArgs({
-  options: { 'single-node': { type: 'boolean' } },
+  options: { 'single-node': { type: 'boolean' }, node: { type: 'string' } },
   allowPositionals: true,
 });
-const [program, ...prefix] = commandFor(resolve(positionals[0] ?? 'target/kvorum'));
-const isEmulated = prefix.length > 0;
+const [program, ...prefix] =
+  values.node === undefined
+    ? commandFor(resolve(positionals[0] ?? 'target/kvorum'))
+    : ([resolve(values.node), resolve('build/src/main.js')] as const);
+const isEmulated = prefix.some((word) => word.endsWith(EMULATOR));
 
 /** Multiplies the time limits. */
 const SLOWDOWN = isEmulated ? 30 : 1;
@@ -56,7 +61,9 @@ await main();
 async function main(): Promise<void> {
   const ports = await freePorts(2 * NODE_COUNT + 2);
   await step('version answers at once in an empty environment', printsVersionQuickly);
-  await step('its Node has the flags that a server needs', hasNodeFlags);
+  if (values.node === undefined) {
+    await step('its Node has the flags that a server needs', hasNodeFlags);
+  }
   await step("a node starts by etcd's flags and answers its clients", () => {
     return startsAsEtcd(ports.slice(2 * NODE_COUNT));
   });
@@ -193,7 +200,7 @@ async function stops(child: ChildProcess): Promise<void> {
   if (code !== 0) throw new Error(`exit code ${code}, signal ${signal}`);
 }
 
-/** Checks that the binary includes the gateway's worker thread and the config file parser. */
+/** Checks that the binary includes the gateway's thread, the config file parser and koffi. */
 async function startsAsEtcd(ports: readonly number[]): Promise<void> {
   const [client, peer] = ports.map((port) => `http://127.0.0.1:${port}`);
   const flags = {
@@ -219,6 +226,10 @@ async function startsAsEtcd(ports: readonly number[]): Promise<void> {
     const range = await fetch(`${client}/v3/kv/range`, { method: 'POST', body: '{"key":"YQ=="}' });
     const text = await range.text();
     if (!text.includes('"value":"MTA="')) throw new Error(`a range returned ${text}`);
+    while (!readFileSync(`/proc/${child.pid}/maps`, 'latin1').includes('/koffi.node')) {
+      if (performance.now() > deadlineMs) throw new Error('the allocator cannot be trimmed');
+      await sleep(POLL_MS);
+    }
     await stops(child);
   } finally {
     child.kill('SIGKILL');
