@@ -1,6 +1,6 @@
 /**
  * How a leader confirms its leadership before it serves a linearizable read.
- * See docs/internals/architecture.md#read-leases for why the clock-based mode is safe.
+ * See docs/internals/raft.md#read-leases for why the clock-based mode is safe.
  */
 
 /** The ways to confirm a read. */

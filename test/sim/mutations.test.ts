@@ -25,6 +25,13 @@ t.test('every recorded seed belongs to an existing mutation', async (t) => {
   for (const name of caughtBy.keys()) t.ok(MUTATION_NAMES.includes(name), name);
 });
 
+t.test('every mutation that the Raft page names exists', async (t) => {
+  const page = readFileSync(new URL('../../docs/internals/raft.md', import.meta.url), 'utf8');
+  const names = [...page.matchAll(/^- Mutation: (.+)$/gm)].map(([, name]) => name!);
+  t.ok(names.length > 0);
+  for (const name of names) t.ok(MUTATION_NAMES.includes(name), name);
+});
+
 for (const name of MUTATION_NAMES) {
   t.test(`caught: ${name}`, async (t) => {
     const seeds = new Set([caughtBy.get(name) ?? 1, ...allSeeds()]);

@@ -30,6 +30,8 @@
  * (membership changes), read-index.ts, read-lease.ts, transfer.ts, hints.ts, ready.ts. The state is
  * in state.ts, log.ts, configurations.ts, progress.ts and writes.ts.
  *
+ * docs/internals/raft.md lists the departures from the thesis.
+ *
  * Sources: Ongaro, "Consensus: Bridging Theory and Practice", 2014 ("thesis"); Ongaro and
  * Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("Raft paper").
  */

@@ -1,7 +1,7 @@
 /**
  * Read leases (thesis 6.4.1): the leader serves reads without a round trip, relying on its clock,
  * while a majority has promised not to elect another leader.
- * docs/internals/architecture.md#read-leases explains why that is safe.
+ * docs/internals/raft.md#read-leases explains why that is safe.
  *
  *   leader --- Heartbeat: leader's clock, requested duration ---> member: bound for that long
  *          <-- HeartbeatReply: same clock value, promised duration ---
