@@ -239,6 +239,6 @@ function machine(options: Options): string {
   const keys = `${keyCount.toLocaleString('en')} keys, values of ${valueBytes} bytes`;
   return `${cpus().length} cores of ${model}, ${memory}, load ${load} before the start
 kvorum is ${what}; ${beside}; three nodes each; ${keys};
-medians of ${windowCount} windows of ${windowMs / 1_000} s, in rotating order; 95 % intervals in brackets
+medians of ${windowCount} windows of ${windowMs / 1_000} s, rotated; (95 % interval)
 `;
 }
