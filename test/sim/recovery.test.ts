@@ -49,6 +49,7 @@ const REGRESSIONS = new Map([
 const VARIANT_REGRESSIONS = new Map([
   [1132, 'followers still name a leader that has lost its majority'],
   [1231, 'a follower with another log keeps a leader in office that cannot commit'],
+  [1383, 'a member with another log has lost its leader'],
 ]);
 
 t.setTimeout(1_200_000);

@@ -31,10 +31,10 @@ export const WAITS = {
     remedy: 'if its applied index does not grow, check its network and its disk',
   },
   log: {
-    reason: "its log differs from the leader's, so it neither serves nor acknowledges entries",
+    reason: "its log differs from another member's, so it neither serves nor acknowledges entries",
     remedy:
-      'a majority without it repairs it from a snapshot. If there is none, keep every data ' +
-      'directory, and run kvorum diagnose with all members',
+      'start the other members, which repair it if they are a majority. If they are not, keep ' +
+      'every data directory, and run kvorum diagnose with all members',
   },
   corrupt: {
     reason: 'no leader: its store is corrupt, so it cannot lead',
@@ -88,10 +88,9 @@ function waitOf(facts: WaitFacts): Wait | undefined {
   const { raft, standing, foundingObstacle, fitness, transport } = facts;
   const wait = (kind: keyof typeof WAITS): Wait => ({ kind, ...WAITS[kind] });
   if (standing.conflict !== undefined) return undefined;
-  if (raft.leader !== NO_NODE) {
-    if (raft.isContradicted && raft.leader !== raft.id) return wait('log');
-    return standing.isBehind ? wait('catch-up') : undefined;
-  }
+  // Checked first, with or without a leader: only this tells diagnose that the logs have forked.
+  if (raft.isContradicted && raft.leader !== raft.id) return wait('log');
+  if (raft.leader !== NO_NODE) return standing.isBehind ? wait('catch-up') : undefined;
   // Checked before the founding wait: a peer has data, so advice to allow a new cluster is harmful.
   if (standing.own.isRejoining || !core.isSelfAdmitted(raft)) return wait('readmission');
   if (raft.isAwaitingPeers) {

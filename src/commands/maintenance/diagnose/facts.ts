@@ -177,7 +177,7 @@ export function isServing(source: Source): boolean {
   return running?.leader !== undefined && conflict === undefined && !hasOtherLog(source);
 }
 
-/** Returns whether a source is a member that has found its log to differ from its leader's. */
+/** Returns whether a source is a member that has found its log to differ from another's. */
 export function hasOtherLog({ running }: Source): boolean {
   return running?.wait?.kind === 'log';
 }

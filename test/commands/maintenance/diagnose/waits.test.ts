@@ -42,6 +42,8 @@ t.test('both commands show the reason that the member has', async (t) => {
   t.equal(connected.current(), undefined);
   step(raft, { ...createMessage(raft, MessageType.Heartbeat, 0), from: 1, term: TERM_USABLE_MAX });
   t.same(connected.current(), { kind: 'term', ...WAITS.term });
+  raft.isContradicted = true;
+  await check('log', WAITS.log);
 
   await cluster.stopNode(0);
   rmSync(cluster.directoryOf(0), { recursive: true });
