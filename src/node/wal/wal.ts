@@ -263,6 +263,7 @@ export class Wal {
     assert(meta.index >= this.#appended.base.index, 'marker indexes never decrease', meta.index);
     this.#addMarker(MarkerKind.Snapshot, meta);
     this.#appended.lastIndex = meta.index;
+    this.#pinHardState();
     return this.#issueTicket(true);
   }
 
@@ -323,9 +324,9 @@ export class Wal {
   }
 
   /**
-   * Keeps later hard states out of the groups ahead of an overwrite. A later commit index may cover
-   * the new entries. A crash after such a group would leave it on disk with the old entries, and
-   * the member would apply those.
+   * Keeps later hard states out of the groups ahead of an overwrite or a snapshot. A later commit
+   * index may cover the new entries. A crash after such a group would leave it on disk with the old
+   * entries, and the member would apply those.
    */
   #pinHardState(): void {
     const { hardState } = this.#appended;

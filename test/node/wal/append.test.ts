@@ -163,6 +163,27 @@ for (const [delay, options, sizeBytes] of [
   });
 }
 
+t.test('a delayed group commits no entry that a later snapshot discards', async (t) => {
+  for (let steps = 0, isSynced = false; !isSynced; steps += 1) {
+    const disk = createDisk();
+    const options = { segmentBytes: 16_384 };
+    const { wal, synced } = openLog(disk, options);
+    wal.append(hardState(1), entries(1, 1), true);
+    disk.finishAll();
+    wal.append(hardState(1, 1), entries(2, 4, 1, 20), true);
+    wal.saveSnapshot({ ...INITIAL, index: 3, term: 2 });
+    const ticket = wal.append(hardState(2, 3), entries(4, 1, 2), true);
+    wal.append(hardState(2, 4), [], false);
+    for (let left = steps; left > 0; left -= 1) disk.finishOne();
+    isSynced = synced.some((each) => each >= ticket);
+    disk.crashPower();
+    const { recovered } = openLog(disk, options);
+    const committed = recovered.entries.filter(({ index }) => index <= recovered.hardState.commit);
+    const stale = committed.filter(({ index, term }) => index > 1 && term === 1);
+    t.equal(stale.length, 0, `after ${steps} disk operations`);
+  }
+});
+
 t.test('large entries, which are written by reference, are recovered', async (t) => {
   const disk = createDisk();
   const log = openLog(disk);
