@@ -1,4 +1,7 @@
-/** Fails if npm's configured registry has a newer Node.js in the line that the binary embeds. */
+/**
+ * Fails if npm's configured registry has a newer Node.js in the line that the binary embeds. The
+ * package `node` can lag behind a release of Node.js, and the binary needs that package.
+ */
 
 import { execFileSync } from 'node:child_process';
 import manifest from '../package.json' with { type: 'json' };

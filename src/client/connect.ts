@@ -185,7 +185,7 @@ function createLifetime(
   const runtime: Runtime = {
     clock: router.clock,
     random,
-    history: () => router.history,
+    restoredSignal: () => router.history,
     closing: closing.signal,
     closed: closed.signal,
     cleanUps: new Set(),

@@ -77,5 +77,5 @@ function warnOfRestores(client: Client): void {
     warn(`${what}: this client continues there without its leases and locks`, 'KVORUM_RESTORED');
     warnOfRestores(client);
   };
-  runtimeOf(client).history().addEventListener('abort', onRestored, { once: true });
+  runtimeOf(client).restoredSignal().addEventListener('abort', onRestored, { once: true });
 }

@@ -83,7 +83,8 @@ t.test(
     t.strictSame(actionsOf(fromDirectory), ['inspect', 'force'], 'its directory needs no login');
     t.notMatch(JSON.stringify(fromDirectory), 'secret', 'the report omits the password');
 
-    // Root's certificate needs no quorum.
+    // Root's certificate needs no quorum. Member 1's directory alone is no majority, so the verdict
+    // that a majority is intact but stopped shows that the survivor has answered.
     const fromMember = await operator.diagnose(operator.directory(1), ...byCertificate);
     t.match(fromMember, { verdict: 'stopped' });
 

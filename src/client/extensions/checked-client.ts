@@ -131,7 +131,7 @@ class CallWrapper {
       // backup meanwhile, that number belongs to another history, so the iteration must fail.
       let clusterRestored: AbortSignal | undefined;
       for await (const item of open()) {
-        clusterRestored ??= runtimeOf(this.#client).history();
+        clusterRestored ??= runtimeOf(this.#client).restoredSignal();
         yield this.#present(item);
         options?.signal?.throwIfAborted();
         clusterRestored.throwIfAborted();

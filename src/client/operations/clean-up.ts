@@ -62,7 +62,7 @@ export function reversibly<T>(
     const stopListening = onAbort(signal, () => {
       unsent.abort(signal.reason);
       reject(signal.reason);
-      void cleanUp(client, [runtimeOf(client).history()], async (call) =>
+      void cleanUp(client, [runtimeOf(client).restoredSignal()], async (call) =>
         undo(await written, call),
       );
     });

@@ -15,7 +15,7 @@ export type Runtime = {
   readonly clock: Clock;
   readonly random: Random;
   /** Returns a signal that aborts with ClusterRestored when the current history ends. */
-  readonly history: () => AbortSignal;
+  readonly restoredSignal: () => AbortSignal;
   /** Aborts when `close` is called. No clean-up starts after that. */
   readonly closing: AbortSignal;
   /** Aborts when the connections are closed. */

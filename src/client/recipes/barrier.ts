@@ -18,7 +18,7 @@ export function createBarrier(client: Client, name: Bytes): Barrier {
     wait: async ({ signal } = {}) => {
       let { kvs, revision } = await client.range(key, { keysOnly: true, signal });
       while (kvs[0] !== undefined) {
-        const history = runtimeOf(client).history();
+        const history = runtimeOf(client).restoredSignal();
         await awaitDeletion(client, kvs[0], revision, signal);
         if (!history.aborted) return;
         // A restore may have brought back an earlier barrier, which is not a release.

@@ -69,7 +69,7 @@ async function enter(
   const keyOf = (lease: bigint): Buffer =>
     Buffer.concat([waiters, Buffer.from(lease.toString(16))]);
   return await acquire(client, { hold: options, keyOf, signal }, async (holding) => {
-    const history = runtimeOf(client).history();
+    const history = runtimeOf(client).restoredSignal();
     await holding.prepare();
     while (!(await tryEnter(barrier, holding))) await clearRound(barrier, holding.ended);
     // The lease may have ended since its last renewal. Another party then has this one's place.

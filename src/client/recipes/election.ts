@@ -48,7 +48,7 @@ async function* observe(
   let lastYielded: KeyValue | undefined;
   const read = () => readHolder(client, name, { signal });
   for await (const { pair, revision } of freshReads(client, signal, read)) {
-    const history = runtimeOf(client).history();
+    const history = runtimeOf(client).restoredSignal();
     const startRevision = revision + 1;
     if (pair === undefined) {
       const prefix = childKey(name, '');

@@ -100,7 +100,7 @@ export class Holding {
     this.lease = lease;
     this.key = key;
     this.#shared = isShared ? new SharedKey(client, lease, key) : undefined;
-    this.#history = runtimeOf(client).history();
+    this.#history = runtimeOf(client).restoredSignal();
     const onLeaseLost = ({ reason }: AbortSignal): void => {
       const error = notHeld('its lease was lost', reason);
       this.lose(error, wrapsLeaseError ? error : reason);

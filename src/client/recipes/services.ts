@@ -103,7 +103,7 @@ export async function* watchService(
   const read = () => readEndpoints(client, prefix, signal);
   let endpoints: ServiceEndpoints | undefined;
   for await (const { endpoints: current, revision } of freshReads(client, signal, read)) {
-    const history = runtimeOf(client).history();
+    const history = runtimeOf(client).restoredSignal();
     if (!isDeepStrictEqual(current, endpoints)) yield current;
     endpoints = current;
     if (history.aborted) continue;

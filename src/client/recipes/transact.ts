@@ -75,7 +75,7 @@ export async function transact<T>(
   for (let attemptCount = 1; ; attemptCount += 1) {
     signal?.throwIfAborted();
     const attempt = createAttempt(client, isolation, prefetched, signal);
-    const history = runtimeOf(client).history();
+    const history = runtimeOf(client).restoredSignal();
     prefetched = NOTHING_PREFETCHED;
     try {
       const result = await unlessAborted(signal, run(stmOf(attempt)));

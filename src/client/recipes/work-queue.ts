@@ -120,7 +120,7 @@ async function findAvailable<T>(
     kvs.map(({ key }) => key.toString('utf8', Buffer.byteLength(prefix)));
   const prefixes = [all.claim, all.delay];
   const reply = await client.txn({ then: prefixes.map((get) => ({ get, ...keys })) }, call);
-  const history = runtimeOf(client).history();
+  const history = runtimeOf(client).restoredSignal();
   const busy = new Set(prefixes.flatMap((each, at) => idsOf(rangeResultAt(reply, at).kvs, each)));
   const limit = busy.size + CANDIDATES_MAX;
   const { kvs } = await client.range(all.job, { ...call, ...keys, limit });
@@ -136,7 +136,7 @@ async function deliverFirst<T>(
 ): Promise<Delivery<T> | undefined> {
   const { client, name, ttlSeconds } = queue;
   const lease = await client.holdLease(ttlSeconds, call);
-  const history = runtimeOf(client).history();
+  const history = runtimeOf(client).restoredSignal();
   for (const id of ids) {
     const candidate = { client, id, keys: jobKeys(name, id), lease };
     try {

@@ -140,7 +140,7 @@ async function update<T>(
   };
   for (let conflictCount = 0; ; conflictCount += 1) {
     const pair = await client.get(key, call);
-    const history = runtimeOf(client).history();
+    const history = runtimeOf(client).restoredSignal();
     const { value, bytes } = await applyChange(typed, codec, pair?.value, run);
     if (history.aborted) continue;
     if (pair?.value.equals(bytes)) return { value, revision: pair.modRevision };

@@ -142,7 +142,7 @@ class View<T> extends Map<string, T> implements LiveView<T> {
   async #catchUp(signal: AbortSignal): Promise<void> {
     const { client, prefix } = this.#source;
     const { revision } = await client.range(prefix || FROM_KEY, { countOnly: true, signal });
-    const history = runtimeOf(client).history();
+    const history = runtimeOf(client).restoredSignal();
     // The revision may belong to a write elsewhere, which only a progress notification reports.
     for (
       let waitCount = 0;
@@ -196,7 +196,7 @@ class View<T> extends Map<string, T> implements LiveView<T> {
     let history: AbortSignal | undefined;
     let revision = 0;
     for await (const page of client.pages(prefix, { ...call, prefix: true })) {
-      history ??= runtimeOf(client).history();
+      history ??= runtimeOf(client).restoredSignal();
       revision = page.revision;
       for (const pair of page.kvs) {
         const key = keyOf(pair);

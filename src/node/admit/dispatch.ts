@@ -129,7 +129,8 @@ function routeNonWrite(
   sizeBytes: number,
   responder: Responder,
 ): void {
-  // Some of these need the leader too, such as a lease keep-alive. No envelope can hold a login.
+  // A follower forwards the requests that only the leader serves, such as a lease keep-alive. A
+  // login belongs to its connection, so it is not forwarded.
   const isForwardable =
     REQUESTS[request.type].servedBy !== 'any' && request.type !== FrameType.Login;
   const forwarding = isForwardable

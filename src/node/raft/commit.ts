@@ -23,7 +23,8 @@ export function advanceCommit(raft: Raft): void {
   // A later leader may still overwrite an entry of an earlier term, even if a majority has it.
   if (termAt(log, index) !== raft.term) return;
 
-  // Members compare logs before they acknowledge, so a majority holds this leader's entries.
+  // Peers may have reported entries that differ from this leader's. A majority has now matched its
+  // log by hash, so theirs are the wrong ones.
   raft.isContradicted = false;
   releaseUncommitted(raft, index);
   commitTo(log, index);

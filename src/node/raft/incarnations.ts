@@ -28,8 +28,13 @@ export function isAdmitted(
   const record = incarnationRecord(configuration, id);
   if (claim === undefined) return record?.isAdmitted ?? true;
   if (record?.incarnation === claim.incarnation) return record.isAdmitted;
-  // A sole voter has no other member that could admit it, or that relies on its earlier votes.
-  return (record === undefined || isSoleVoter(configuration, id)) && !claim.isRejoining;
+  // The directory knows that it replaces a lost one, whose votes and entries it has forgotten.
+  if (claim.isRejoining) return false;
+  // No directory is recorded for this member, so this is taken for its first.
+  if (record === undefined) return true;
+  // Any other directory waits until a leader admits it. But a sole voter has no other member that
+  // could admit it, or that relies on its earlier votes.
+  return isSoleVoter(configuration, id);
 }
 
 /** Returns whether a member is a majority by itself. */

@@ -23,7 +23,8 @@ export function createMessage(raft: Raft, type: MessageType, to: NodeId): Mutabl
 /** Queues a message for sending and takes ownership of the draft. */
 export function send(raft: Raft, message: MutableMessage): void {
   assert(message.to !== raft.id, 'a member sends no message to itself', raft.id, message.type);
-  // Its votes and acknowledgements would count for a history that it does not share.
+  // A diverged member sends nothing: its votes and acknowledgements would count for a history that
+  // it does not share.
   if (raft.isDiverged) return;
   if (!needsSync(message)) {
     raft.outbox.messages.push(message);

@@ -150,7 +150,7 @@ export class IncarnationGuard {
     const { configuration } = raft;
     // isAlone also holds for a joining member that has no configuration yet.
     const isSole = isMember(configuration, raft.id) && isAlone(configuration, raft.id);
-    // A wiped sole member that has campaigned is founding another cluster. If it merely rejoined,
+    // A wiped sole member that has campaigned is starting another cluster. If it merely rejoined,
     // it would readmit itself and serve reads from its empty store.
     const isFounding = isReplacement && isSole && raft.term > 0;
     if (isFounding || areForeign(own, theirs)) {
@@ -210,7 +210,7 @@ export class IncarnationGuard {
   handleRestoredPeer(): boolean {
     const { raft } = this.#options;
     if (raft.claim === undefined || core.lastIndex(raft) > 0) return false;
-    // With a vote, it could found a second cluster together with other wiped members.
+    // With a vote, it could bootstrap a second cluster together with other wiped members.
     if (!this.#own.isRejoining) this.#rejoinAs({ ...this.#own, isRejoining: true });
     return true;
   }

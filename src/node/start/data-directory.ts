@@ -64,7 +64,7 @@ export type DataDirectory = IncarnationStorage & {
   readonly isNew: boolean;
   /** Other OS users can list the directory. They see file names and sizes, but no content. */
   readonly isOpenToOthers: boolean;
-  /** Whether the WAL or the store held incarnations (format 3) when the directory was opened. */
+  /** Whether the WAL or the store held incarnations, which 0.2 cannot read, when it was opened. */
   readonly holdsIncarnations: boolean;
   /** For how long an earlier run may have promised not to elect another leader, or 0. */
   readonly promisedMs: number;
@@ -108,6 +108,7 @@ const PROMISE_NAME = 'promise';
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const path = resolve(options.path);
+  // A pin detects that the path has come to lead to another directory, as after a mount.
   let pin: DirectoryPin | undefined;
   let lock: DirectoryLock | undefined;
   try {
@@ -176,6 +177,7 @@ function openFiles(
     walPath,
     storePath,
     checkInPlace,
+    // `wasMoving` means that a crash interrupted `setAside`.
     isNew: incarnationFile.wasMoving || (stored === undefined && !hasFiles(storePath)),
     ...standingFiles,
     incarnation: incarnationFile.own,

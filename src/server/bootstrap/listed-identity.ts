@@ -36,13 +36,15 @@ export function listedIdentity(
 
   const belongsToList = stored.bornId === cluster.clusterId;
   const isForcedToNewAddress = forceNewCluster?.isAddressGiven === true;
+  // With `followsRestore`, a restored or forced directory may bring its own cluster id.
   const takesStoredId = followsRestore && (belongsToList || isForcedToNewAddress);
   // The node will refuse the directory, with an error that names both clusters.
   if (!takesStoredId) return { id, cluster };
 
   const { clusterId, nodeId } = stored;
   if (cluster.nodes.length > 1) return { id, cluster: { ...cluster, clusterId } };
-  // A single node has no `--id`, but a forced member keeps the id that it had in its old cluster.
+  // A list of one member implies a default id, but a forced member keeps the id that it had in its
+  // old cluster.
   const nodes = cluster.nodes.map((node) => ({ ...node, id: nodeId }));
   return { id: nodeId, cluster: { ...cluster, clusterId, nodes } };
 }

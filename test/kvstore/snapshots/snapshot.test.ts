@@ -67,7 +67,8 @@ function fill(store: Store): { session: number; grantIndexes: Map<bigint, number
   const session = applyEntry(store, () => store.sessionOpen({ ttlSeconds: 60 }));
   const grantIndexes = new Map<bigint, number>();
   for (let sequence = 1; sequence <= 400; sequence += 1) {
-    // Leases 1, 101, 201 and 301. Every 100th put names the next lease too early, and fails.
+    // Leases 1, 101, 201 and 301. Puts 100, 200, 300 and 400 name a lease that is not granted yet,
+    // so the cached responses include errors.
     const lease = BigInt(sequence - (sequence % 100) + 1);
     if (sequence % 100 === 1) {
       const index = applyEntry(store, () => store.leaseGrant({ id: lease, ttlSeconds: 60 }));

@@ -32,7 +32,7 @@ export async function* followPrefix(
     });
   // Revision 1 is the empty store.
   let keyCount = (await read({ revision: Math.max(1, startRevision - 1), countOnly: true }))?.count;
-  const history = runtimeOf(source).history();
+  const history = runtimeOf(source).restoredSignal();
   let revision = 0;
   for (let next = startRevision; ; ) {
     try {
