@@ -35,7 +35,7 @@ export function runtimeOf(client: object): Runtime {
   fallback ??= {
     clock: createSystemClock(),
     random: createRandom(generateSeed()),
-    history: () => never,
+    restoredSignal: () => never,
     closing: never,
     closed: never,
     cleanUps: new Set(),
