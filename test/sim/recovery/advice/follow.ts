@@ -101,7 +101,7 @@ function resumesHiddenFork(
   const { sources = [] } = histories.find(({ name }) => name === option.keeps) ?? {};
   const states = holdings
     .filter(({ source }) => source.kind === 'directory' && sources.includes(source))
-    .map(({ volume }) => volume?.provenance.state);
+    .map(({ state }) => state);
   return option.action === 'start' && states.some((a) => states.some((b) => isHiddenFork(a, b)));
 }
 
@@ -141,7 +141,7 @@ async function follow(trial: Trial, isFirst: boolean): Promise<void> {
   const kept = new Set(holdings.flatMap(({ keys }) => [...keys].filter((key) => present.has(key))));
   const base = baseOf(trial);
   const result = { ...trial, kept, base, history: (base ?? leader.state)?.history };
-  checkStatedLoss(result);
+  checkStatedLoss(result, site.world.counters);
   if (isFirst) checkLeastLoss(result, periods, site.world.counters);
   await checkRoles(trial, leader);
 }

@@ -6,7 +6,7 @@ import { must } from '../../../../src/sim/world/violation.ts';
 import type { Period } from '../backups.ts';
 import type { History } from '../histories.ts';
 import { Property, UndetectableCase } from '../properties.ts';
-import { isLikeDrill, isUnordered } from '../undetectable.ts';
+import { isHiddenFork, isLikeDrill, isUnordered } from '../undetectable.ts';
 import { ageOrderOf } from '../workload.ts';
 import type { Holding } from './sources.ts';
 
@@ -27,7 +27,8 @@ export type Result = {
  * Checks that each lost write is covered by the option's text. A forced or restored source loses
  * none of its own. Writes after the last kept one need no name, but all others do.
  */
-export function checkStatedLoss({ diagnosis, option, holdings, base, kept }: Result): void {
+export function checkStatedLoss(result: Result, counters: Counters): void {
+  const { diagnosis, option, holdings, base, kept } = result;
   const { title, loses } = option;
   const newest = Math.max(0, ...[...kept].map(ageOrderOf));
   const isNamed = ({ source }: Holding): boolean => {
@@ -43,10 +44,25 @@ export function checkStatedLoss({ diagnosis, option, holdings, base, kept }: Res
     const isStated = (key: string): boolean =>
       loses !== '' && holding !== base && (ageOrderOf(key) > newest || named.has(key));
     const lost = [...holding.keys].filter((key) => !kept.has(key) && !isStated(key));
+    if (lost.length > 0 && isOnHiddenBranch(result, holding)) {
+      counters.count(UndetectableCase.HiddenFork);
+      continue;
+    }
     const detail = (): string =>
       `"${title}" loses "${loses || 'Nothing'}", but also ${lost.length} of ${describe(holding)}`;
     must(lost.length === 0, Property.StatedLoss, detail);
   }
+}
+
+/**
+ * Returns whether a directory looks like an earlier state of the forced one, but is on another
+ * branch. A running member that has noticed shows an alarm, and is no such case.
+ */
+function isOnHiddenBranch({ diagnosis, base }: Result, { source, state }: Holding): boolean {
+  const hasNoticed = diagnosis.histories
+    .flatMap(({ sources }) => sources)
+    .some((each) => isSame(each, source) && each.running?.alarms.includes('CORRUPT'));
+  return !hasNoticed && isHiddenFork(state, base?.state);
 }
 
 /**

@@ -30,7 +30,7 @@ import { createMemoryLocation } from '../../../../src/sim/disk/memory-base.ts';
 import type { Stage } from '../accidents.ts';
 import { TARGET } from '../backups.ts';
 import { heldKeysOf } from '../copies.ts';
-import type { History } from '../histories.ts';
+import type { History, State } from '../histories.ts';
 import type { Machine } from '../machine.ts';
 import { report } from '../operator.ts';
 import { DATA_DIR, keysIn, type Tables, type Volume } from '../volume.ts';
@@ -44,6 +44,8 @@ export type Holding = {
   /** Undefined for a snapshot or a timeline. */
   readonly machine?: Machine;
   readonly volume?: Volume;
+  /** The state of the volume at the time of the diagnosis. */
+  readonly state?: State | undefined;
 };
 
 /** The input of a diagnosis, and the truth about it. */
@@ -69,6 +71,7 @@ export async function gatherEvidence(
         history: volume.provenance.state?.history,
         machine,
         volume,
+        state: volume.provenance.state,
       });
     }
   }
