@@ -85,6 +85,11 @@ export function checkLeastLoss(
     const peers = holdings.filter(({ source }) => source.clusterId === holding?.source.clusterId);
     return own?.beganMs ?? Math.max(0, ...peers.map((x) => x.volume?.provenance.restoredMs ?? 0));
   };
+  // A directory does not record its timeline, so it may belong to any that its history has.
+  const rivalsOf = (other: Holding): (Holding | undefined)[] =>
+    periodOf(base) !== undefined || history === undefined || other.history === history
+      ? [base]
+      : holdings.filter((each) => each.history === history);
   for (const holding of holdings) {
     const { keys, source } = holding;
     const sharedCount = [...keys].filter((key) => kept.has(key)).length;
@@ -97,7 +102,7 @@ export function checkLeastLoss(
     if (!isSuccessor && sharedCount < kept.size) continue;
     const isExcused =
       isUnordered(source, holding.history, history) ||
-      isLikeDrill(periodOf(holding), periodOf(base));
+      rivalsOf(holding).some((each) => isLikeDrill(periodOf(holding), periodOf(each)));
     must(!isSuccessor && isExcused, Property.LeastLoss, detail);
     counters.count(UndetectableCase.Unordered);
   }
