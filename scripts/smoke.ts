@@ -35,7 +35,8 @@ const isEmulated = prefix.some((word) => word.endsWith(EMULATOR));
 const SLOWDOWN = isEmulated ? 30 : 1;
 
 const NODE_COUNT = 3;
-const VERSION_MS_MAX = 1_000 * SLOWDOWN;
+/** Only the binary has a code cache. */
+const VERSION_MS_MAX = (values.node === undefined ? 1_000 : 10_000) * SLOWDOWN;
 const COMMAND_MS_MAX = 10_000 * SLOWDOWN;
 const READY_MS_MAX = 30_000 * SLOWDOWN;
 const POLL_MS = isEmulated ? 1_000 : 100;
