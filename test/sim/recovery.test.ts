@@ -50,6 +50,7 @@ const VARIANT_REGRESSIONS = new Map([
   [1132, 'followers still name a leader that has lost its majority'],
   [1231, 'a follower with another log keeps a leader in office that cannot commit'],
   [1383, 'a member with another log has lost its leader'],
+  [3090, 'only a conflict marker shows that a timeline is the successor'],
 ]);
 
 t.setTimeout(1_200_000);

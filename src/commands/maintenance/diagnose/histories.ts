@@ -198,9 +198,18 @@ function describeGroup(group: readonly Source[], isForked: boolean): Unnamed {
   };
 }
 
-/** Adds the ancestors' own ancestors, which a restored directory does not record. */
+/**
+ * Adds the histories that it has superseded, which a snapshot or a timeline may not record, and the
+ * ancestors' own ancestors, which a restored directory does not record.
+ */
 function allAncestorsOf(history: Unnamed, all: readonly Unnamed[]): History['ancestors'] {
   const found = new Map(history.ancestors.toReversed().map((each) => [each.history, each]));
+  const isSuperseded = ({ conflict }: Source): boolean =>
+    conflict?.kind === ConflictKind.Superseded && conflict.history === history.id;
+  for (const { id, sources } of all) {
+    const isNew = id !== '' && history.id !== '' && id !== history.id && !found.has(id);
+    if (isNew && sources.some(isSuperseded)) found.set(id, { history: id, index: undefined });
+  }
   for (const id of found.keys()) {
     const earlier = all.find((each) => each.id === id)?.ancestors.toReversed() ?? [];
     for (const each of earlier)

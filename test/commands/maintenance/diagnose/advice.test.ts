@@ -103,6 +103,13 @@ t.test("a voter with another log does not count for its leader's majority", asyn
   t.strictSame(actionsOf(advise(member(0, 9, 0), other, member(2, 9, 0))), ['start', 'force']);
 });
 
+t.test('a backup of the history that has superseded a member comes first', async (t) => {
+  const conflict = { kind: ConflictKind.Superseded, peer: 0, history: SECOND };
+  const successor = backup(7, { history: SECOND, timeline: `${SECOND}-1` });
+  const advice = advise(directory(1, 9, { conflict }), directory(2, 9), successor);
+  t.strictSame(actionsOf(advice), ['inspect', 'restore', 'start']);
+});
+
 t.test('members of 0.3 that follow different leaders are two histories', async (t) => {
   const old = { history: '', lastTerm: undefined };
   const sources = [member(0, 9, 0, old), member(1, 9, 0, old), member(2, 12, 2, old)];
