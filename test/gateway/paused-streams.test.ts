@@ -95,7 +95,7 @@ t.test('beyond the limit, the stream paused longest ends, and not its connection
     await paused.at(-1).started;
   }
   t.equal(await get(), 1);
-  t.equal(paused[0].stream.rstCode, H2Error.EnhanceYourCalm);
+  t.equal(paused[0].stream.rstCode, H2Error.Internal);
   t.equal((await paused.at(-1).next()).prev_kv.value.length, MIB);
   t.ok(peakBytes() <= unreadBytesMax + MIB, `${peakBytes()} bytes were unread`);
 });

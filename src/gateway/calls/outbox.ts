@@ -117,6 +117,8 @@ export class Outbox implements Unread {
     this.#responseBytes += responseBytes;
     this.#congestedBytes += congestedBytes;
     if (deltaBytes !== 0) this.#all.changed(holder, deltaBytes);
+    // A client on a slow link is reading, and its backlog will end.
+    if (congestedBytes < 0 && responseBytes < 0 && !this.#isRationed) this.#stalledMs = 0;
     if (this.#isCongested) this.#pause();
     else if (responseBytes < 0 || congestedBytes < 0) this.#resume();
   }
@@ -214,7 +216,7 @@ export class Outbox implements Unread {
     this.#ticker ??= this.#all.clock.every(TICK_MS, () => this.#tick());
   }
 
-  /** Fails the waiting reads once none has been served for OUTBOX_WAIT_MS_MAX. */
+  /** Fails the waiting reads after OUTBOX_WAIT_MS_MAX without progress. */
   #tick(): void {
     this.#resume();
     this.#stalledMs += TICK_MS;

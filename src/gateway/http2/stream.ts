@@ -130,7 +130,9 @@ export class Http2Stream implements Unread {
   /** Resets the stream to free memory, or closes the connection if that is what does not read. */
   evict(): void {
     if (this.sendWindow > 0) return this.outbox.evict();
-    this.reset(H2Error.EnhanceYourCalm);
+    // etcd's clients resume a watch after Internal, but not after ResourceExhausted. REFUSED_STREAM
+    // would make gRPC repeat a write.
+    this.reset(H2Error.Internal);
     this.listener?.onClosed();
   }
 

@@ -130,6 +130,18 @@ t.test('waiting reads fail once the connection has had room for none of them', a
   t.equal(clock.alarmCount, 0);
 });
 
+t.test('reads wait for as long as the client keeps reading', async (t) => {
+  const clock = new ManualClock();
+  const { state, outbox, underWay, add } = open(new Outboxes(clock));
+  outbox.setQueuedBytes(OUTBOX_BYTES_MAX + 3);
+  add();
+  for (let count = 0; count < 4; count += 1) {
+    clock.advance(OUTBOX_WAIT_MS_MAX / 2);
+    outbox.setQueuedBytes(outbox.queuedBytes - 1);
+  }
+  t.strictSame([state.errors, underWay.length], [[], 1]);
+});
+
 t.test('while memory is short, paused responses delay only large ones', async (t) => {
   const clock = new ManualClock();
   const all = new Outboxes(clock);
