@@ -37,9 +37,6 @@ export const MEMORY_CHECK_MS = 50;
 /** Work of unanswered writes in the log at which a leader with low memory holds others back. */
 export const MEMORY_LOW_BATCH_BYTES: number = MIB;
 
-/** Bytes of writes that may wait to enter the log while memory is low. More are rejected. */
-export const MEMORY_LOW_WAITING_BYTES: number = 8 * MIB;
-
 /** Milliseconds for which a snapshot or defragmentation waits for others while memory is low. */
 export const LARGE_TASK_WAIT_MS_MAX = 30_000;
 

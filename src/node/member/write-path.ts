@@ -70,7 +70,6 @@ export function createWritePath(
   const leader = { v2Clock, store, options };
   const queue = new WriteQueue({
     clock,
-    pressure,
     admit: (isHeld) =>
       raft.uncommittedBytes + proposals.count * REQUEST_WORK <
         (pressure.isHigh ? MEMORY_LOW_BATCH_BYTES : PIPELINE_WORK_MAX) &&

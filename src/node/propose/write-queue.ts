@@ -10,7 +10,6 @@
  */
 
 import { REQUEST_WORK } from '../../../include/fairness.ts';
-import { MEMORY_LOW_WAITING_BYTES } from '../../../include/memory.ts';
 import {
   UNCOMMITTED_BYTES_MAX,
   WRITE_WAIT_MAX_MS,
@@ -37,7 +36,6 @@ export type ProposeWrite = (
 /** What a WriteQueue needs from its member. */
 export type WriteQueueOptions = {
   readonly clock: Pick<Clock, 'nowMs'>;
-  readonly pressure: { readonly isHigh: boolean };
   /** Returns whether a write may be proposed now: a new one, or one that has been held. */
   readonly admit: (isHeld: boolean) => boolean;
   readonly propose: ProposeWrite;
@@ -127,10 +125,8 @@ export class WriteQueue {
 
   get #isFull(): boolean {
     const { count, work } = this.#queue;
-    const bytesMax = this.#options.pressure.isHigh
-      ? MEMORY_LOW_WAITING_BYTES
-      : UNCOMMITTED_BYTES_MAX;
-    return count >= WRITES_WAITING_MAX || work - count * REQUEST_WORK >= bytesMax;
+    // Low memory must not lower this limit: a client retries a rejected write after its later ones.
+    return count >= WRITES_WAITING_MAX || work - count * REQUEST_WORK >= UNCOMMITTED_BYTES_MAX;
   }
 
   #remove(flow: Flow<HeldWrite>, write: HeldWrite, onRemoved: OnRemoved): void {

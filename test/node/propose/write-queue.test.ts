@@ -3,7 +3,6 @@
 import t from 'tap';
 import { PIPELINE_WORK_MAX } from '../../../include/fairness.ts';
 import type { Identity } from '../../../include/kvstore.ts';
-import { MEMORY_LOW_WAITING_BYTES } from '../../../include/memory.ts';
 import { UNCOMMITTED_BYTES_MAX, WRITE_WAIT_MAX_MS } from '../../../include/node.ts';
 import { ErrorCode, FrameType } from '../../../include/rpc.ts';
 import { createSystemClock } from '../../../src/base/clock.ts';
@@ -16,9 +15,8 @@ import { LoneMember } from '../lone-member.ts';
 const PUT = { type: FrameType.Put, body: putOf('a', 'v') } as const;
 
 function start() {
-  const state = { nowMs: 0, admitted: 0, events: [] as string[], isHigh: false };
+  const state = { nowMs: 0, admitted: 0, events: [] as string[] };
   const queue = new WriteQueue({
-    pressure: state,
     clock: { nowMs: () => state.nowMs },
     admit: () => {
       if (state.admitted === 0) return false;
@@ -61,17 +59,19 @@ t.test('clients take turns, and each keeps its order', async (t) => {
   t.strictSame(state.events, ['b2'], 'with an empty queue, a write does not wait');
 });
 
-t.test(
-  'while memory is low, fewer bytes wait, and the heaviest client loses a write',
-  async (t) => {
-    const { state, clientOf, admit } = start();
-    state.isHigh = true;
-    const heavy = clientOf('heavy');
-    for (const id of [1, 2]) heavy.write(id, Buffer.allocUnsafe(MEMORY_LOW_WAITING_BYTES / 2));
-    clientOf('light').write(1);
-    t.strictSame(admit(9), [`heavy2 failed: ${ErrorCode.TooManyRequests}`, 'light1', 'heavy1']);
-  },
-);
+t.test('while memory is low, a burst waits in order instead of being retried', async (t) => {
+  const lone = await LoneMember.start(t);
+  Object.defineProperty(lone.member.options.pressure, 'isHigh', { value: true });
+  const large = { type: FrameType.Put, body: putOf('a', 'v'.repeat(1_000_000)) };
+  const writes = Array.from({ length: 12 }, () => lone.write(large));
+  // A write that waits for too long is rejected too, which depends on the machine's speed.
+  lone.member.writes.queue.expire = () => {};
+  const revisions = (await Promise.all(writes)).map(({ revision }) => revision);
+  t.strictSame(
+    revisions,
+    revisions.map((_, at) => revisions[0] + at),
+  );
+});
 
 t.test('a held write keeps the user that sent it', async (t) => {
   const { clientOf, admit } = start();
