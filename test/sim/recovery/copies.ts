@@ -15,6 +15,7 @@ import { KEY_PATTERN } from './workload.ts';
 type Write = {
   readonly clusterId: bigint;
   readonly term: number;
+  readonly atMs: number;
   /** Whether a flushed store held it at the last check. */
   isStored: boolean;
 };
@@ -52,7 +53,8 @@ export class Copies {
 
   acknowledged({ clusterId, member }: Run, key: string): void {
     this.acknowledgedKeys.add(key);
-    this.#writes.set(key, { clusterId, term: member!.raft.term, isStored: false });
+    const atMs = this.#site.world.nowMs;
+    this.#writes.set(key, { clusterId, term: member!.raft.term, atMs, isStored: false });
     this.#site.world.counters.count('write acknowledged');
   }
 
@@ -72,10 +74,10 @@ export class Copies {
    * @param isStoreExcused whether a store has just been replaced without a sign of a conflict
    */
   check(isStoreExcused = false): void {
-    for (const [key, { clusterId, term, isStored }] of this.#missing()) {
+    for (const [key, { clusterId, term, atMs, isStored }] of this.#missing()) {
       // A member cannot know that an entry which it has only logged was committed.
       const isKnown = isStored && !isStoreExcused;
-      const excuse = isKnown ? undefined : this.#excuses.excuseOverwrite(clusterId, term);
+      const excuse = isKnown ? undefined : this.#excuses.excuseOverwrite(clusterId, term, atMs);
       must(excuse !== undefined, Property.CopySurvives, () => `${key} of term ${term} is gone`);
       this.#site.world.counters.count(excuse);
       this.#writes.delete(key);

@@ -158,7 +158,8 @@ export class Excuses {
     if (runs.get(run)?.excuse === loss.excuse) return;
     const isReached = this.#site.world.nowMs - run.startedMs >= REACH_MS;
     const isWarned = isReached && loss.excuse === UndetectableCase.RolledBack;
-    runs.set(run, { excuse: loss.excuse, shown: isWarned ? this.witnessedStates(run) : [] });
+    const shown = isWarned ? this.witnessedStates(run) : [];
+    runs.set(run, { excuse: loss.excuse, shown, sinceMs: this.#site.world.nowMs });
   }
 
   /** Returns whether a directory with an undetectable loss has taken part in a cluster. */
@@ -174,11 +175,19 @@ export class Excuses {
       .find(({ shown }) => !shown.some((state) => leadsTo(lost, state)))?.excuse;
   }
 
-  /** Returns the case that excuses a later leader for overwriting a write of this term, if any. */
-  excuseOverwrite(clusterId: bigint, term: Term): UndetectableCase | undefined {
-    const later = [...(this.#terms.get(clusterId) ?? [])].filter(([each]) => each >= term);
-    return later.flatMap(([, runs]) => [...runs.values()])[0]?.excuse;
+  /**
+   * Returns the case that excuses a later leader for overwriting a write, if any. A rolled-back
+   * majority may begin its branch in an earlier term than that of the write.
+   */
+  excuseOverwrite(clusterId: bigint, term: Term, atMs: number): UndetectableCase | undefined {
+    return [...(this.#terms.get(clusterId) ?? [])].flatMap(([each, runs]) =>
+      [...runs.values()].filter(({ sinceMs }) => each >= term || sinceMs > atMs),
+    )[0]?.excuse;
   }
 }
 
-type Participation = { readonly excuse: UndetectableCase; readonly shown: readonly State[] };
+type Participation = {
+  readonly excuse: UndetectableCase;
+  readonly shown: readonly State[];
+  readonly sinceMs: number;
+};
