@@ -59,7 +59,10 @@ export class Prevailing {
     );
     const open = this.#debts.filter(({ sinceMs }) => world.nowMs - sinceMs < this.#msMax);
     for (const { run, lacked } of this.#debts.filter((debt) => !open.includes(debt))) {
-      const excuse = excuseSecondCluster(run, lacked, this.#membersOf(lacked));
+      const members = this.#membersOf(lacked);
+      // The whole majority has ended just before the deadline, so the member reaches none of it.
+      if (members.length === 0) continue;
+      const excuse = excuseSecondCluster(run, lacked, members);
       const detail = (): string =>
         `${run.machine.name} serves ${nameOf(run.state)} without ${nameOf(lacked)}`;
       must(excuse !== undefined, Property.MajorityPrevails, detail);
