@@ -156,8 +156,8 @@ export type Collection<T> = {
    *
    * JSON that `change` leaves alone is stored as it was, and the rest as by `put`. Fields that the
    * schema does not know stay with their object and its copies; a new object in a list inherits
-   * none. To tell a copy from a new object, `change` may run up to three more times, also on a
-   * marked value. The result of its last run is stored.
+   * none. If a new object could lose stored data, `change` runs once more, on objects with an extra
+   * field, to show whether it is a copy. That result is never stored.
    */
   readonly update: (
     key: string,

@@ -52,15 +52,21 @@ async function useLibrary(t: Test, { library }: Unpacked, follower: string): Pro
   await t.rejects(client.put('full/a', ''), { code, message: /"full\/"/ });
 }
 
-async function compareUpdates(t: Test, { directory }: Unpacked): Promise<void> {
+async function compareUpdates(
+  t: Test,
+  { directory }: Unpacked,
+  release: ReleaseName,
+): Promise<void> {
   const load = (file: string) => import(join(directory, 'src/client/values', file));
   const old = { ...(await load('codecs.ts')), ...(await load('collection.ts')) };
   const broken: string[] = [];
   let rightCount = 0;
-  for (const { name, run } of CELLS) {
+  for (const { name, run, isRefused } of CELLS) {
     if ((await run(old)) !== 'right') continue;
     rightCount += 1;
-    if ((await run({ createCollection, jsonCodec })) !== 'right') broken.push(name);
+    // 0.4 matched items by resemblance, which happens to be right for some refused edits.
+    const expected = isRefused && release === '0.4' ? 'refused' : 'right';
+    if ((await run({ createCollection, jsonCodec })) !== expected) broken.push(name);
   }
   t.ok(rightCount > 0, `it is right in ${rightCount} of ${CELLS.length} cells`);
   t.strictSame(broken, []);
@@ -224,7 +230,9 @@ for (const release of RELEASE_NAMES) {
     await t.test('its command line works', (t) => useCommands(t, unpacked, cluster, release));
     await t.test('code written for its types compiles', (t) => checkTypes(t, unpacked));
     if (releasesSince('0.3').includes(release)) {
-      await t.test('updates that were right still are', (t) => compareUpdates(t, unpacked));
+      await t.test('updates that were right still are', (t) =>
+        compareUpdates(t, unpacked, release),
+      );
     }
   });
 }

@@ -4,13 +4,13 @@
  */
 
 import type { Source } from './json-source.ts';
-import { fieldOf, isContainer, isRecord, isSameValue, keyOf } from './json-values.ts';
+import { deepCopy, fieldOf, isContainer, isRecord, isSameValue, keyOf } from './json-values.ts';
 
 /** A stored part, and the value that it decodes to. A default has no source. */
 export type Base = {
   readonly source: Source | undefined;
   /** Undefined for a hidden field. */
-  readonly value: unknown;
+  value: unknown;
   /** Caches `partsOf`, so that a part has one identity. */
   parts?: ReadonlyMap<string, Base>;
 };
@@ -34,7 +34,9 @@ export function traceOrigins(
   base: Base,
   given: unknown,
   origins: Map<unknown, Base> = new Map(),
-): ReadonlyMap<unknown, Base> {
+): Map<unknown, Base> {
+  // A transform that reads the clock gives each copy another value.
+  if (base.source && isLeaf(base) && !isSameValue(base.value, given)) base.value = deepCopy(given);
   if (typeof given !== 'object' || given === null || origins.has(given)) return origins;
   origins.set(given, base);
   if (!isContainer(given)) return origins;
@@ -51,8 +53,14 @@ export function isLeaf({ source, value }: Base): boolean {
 /** Returns true for a leaf whose stored value would change if it were written again. */
 export function isAltered({ source, value }: Base): boolean {
   if (source === undefined) return true;
-  if (typeof value === 'number') return decimalOf(source.text) !== decimalOf(String(value));
-  return !isSameValue(JSON.parse(source.text), value);
+  if (typeof value === 'string' && source.text === `"${value}"`) return false;
+  if (typeof value !== 'number') {
+    return !isSameValue(JSON.parse(source.text), value instanceof Date ? value.toJSON() : value);
+  }
+  if (source.text === String(value)) return false;
+  // Some languages print 17 digits, so that 0.1 becomes 0.10000000000000001.
+  const spellings = [String(value), Number.isInteger(value) ? '' : value.toPrecision(17)];
+  return !spellings.map(decimalOf).includes(decimalOf(source.text));
 }
 
 /** Gives all spellings of a number, such as 2.50 and 25e-1, one form. Other text stays as it is. */

@@ -3,7 +3,7 @@
  * their text, and with it their digits and the fields that a schema hides.
  *
  * A part inherits from the very object that the application received, or from the one that a probe
- * has traced it to (json-probes.ts). Otherwise it inherits from its place: a field from the field
+ * has traced it to (json-probe.ts). Otherwise it inherits from its place: a field from the field
  * of that name, and a plain value in a list from the equal item of that list. An object inside a
  * list has no place, so a new one inherits nothing.
  */
@@ -29,39 +29,34 @@ export type NewPart = { readonly path: Path; readonly value: unknown; readonly p
 export type Knowledge = {
   /** The base of each object that the application received. */
   readonly origins: ReadonlyMap<unknown, Base>;
-  /** The base of new parts, by the JSON of their path. NO_BASE if a part is known to be no copy. */
+  /** The base of new parts, by the JSON of their path. */
   readonly traced: ReadonlyMap<string, Base>;
   /** The stored integers that JavaScript rounds, by their rounded value. */
   readonly digits: ReadonlyMap<unknown, ReadonlySet<string>>;
-  /** The leaves that decoding has altered, by `traitOf`. */
-  readonly altered: ReadonlyMap<string, readonly Base[]>;
-  /** Whether a new object stores the unchanged fields that the schema added. */
-  readonly storesDefaults: boolean;
 };
+
+/** The objects that store the unchanged fields which the schema added. */
+export type Defaults = 'all' | 'new' | 'none';
 
 /** The merged JSON, and the parts of it that may be copies. */
 export type Merged = {
   /** Undefined if JSON omits such a value. */
   text: string | undefined;
-  readonly newObjects: NewPart[];
-  /** New leaves that equal an altered one. They are written as they stand. */
-  readonly lookalikes: NewPart[];
-  /** The bases that the value inherits from. */
-  readonly used: Set<Base>;
+  /** The parts that are written as they stand, because they have no origin. */
+  readonly newParts: NewPart[];
+  /** The stored objects and unchanged leaves that the text still has. */
+  readonly kept: Set<Base>;
+  /** The error for a value that JSON cannot represent. The text has `null` in its place. */
+  error?: unknown;
 };
 
-type Merge = Knowledge & Merged;
+type Merge = Knowledge & Merged & { readonly defaults: Defaults };
 
 /** Merges `next`, which the application returned, into the stored JSON. */
-export function mergeJson(known: Knowledge, base: Base, next: unknown): Merged {
-  const merge: Merge = { ...known, text: '', newObjects: [], lookalikes: [], used: new Set() };
+export function mergeJson(known: Knowledge, base: Base, next: unknown, defaults: Defaults): Merged {
+  const merge: Merge = { ...known, defaults, text: '', newParts: [], kept: new Set() };
   merge.text = mergeValue(merge, base, next, []);
   return merge;
-}
-
-/** Identifies a value together with the name of the field that holds it or its list. */
-export function traitOf(path: Path, value: unknown): string {
-  return `${path.findLast((step) => typeof step === 'string')} ${keyOf(value)}`;
 }
 
 function mergeValue(merge: Merge, place: Base, next: unknown, path: Path): string | undefined {
@@ -69,19 +64,22 @@ function mergeValue(merge: Merge, place: Base, next: unknown, path: Path): strin
   const origin = merge.origins.get(next) ?? traced;
   const hasPlace = !isRecord(next) || path.every((step) => typeof step === 'string');
   const base = origin ?? (hasPlace ? place : NO_BASE);
-  merge.used.add(base);
-  if (base.source && isLeaf(base)) {
-    if (isSameValue(base.value, next)) return base.source.text;
-    if (isContainer(next)) return mergeContainer(merge, NO_BASE, next, path, origin === undefined);
-  }
-  if (isContainer(next)) return mergeContainer(merge, base, next, path, origin === undefined);
+  const isKept = isLeaf(base) && isSameValue(base.value, next);
+  if (isKept || (isContainer(next) && !isLeaf(base))) merge.kept.add(base);
+  if (isKept && base.source) return base.source.text;
   const [digits, other] = merge.digits.get(next) ?? [];
   if (digits !== undefined && other === undefined) return digits;
-  const isLookalike = other !== undefined || merge.altered.has(traitOf(path, next));
-  if (origin !== undefined || !isLookalike) return stringify(next);
-  merge.lookalikes.push({ path, value: next, place });
-  // Infinity may yet be traced to a stored number such as 1e400.
-  return JSON.stringify(next);
+  if (!isKept && origin === undefined) merge.newParts.push({ path, value: next, place: base });
+  if (isContainer(next)) {
+    return mergeContainer(merge, isLeaf(base) ? NO_BASE : base, next, path, origin === undefined);
+  }
+  try {
+    return stringify(next);
+  } catch (error) {
+    // A probe may yet trace the value to a stored one, such as Infinity to 1e400.
+    merge.error ??= error;
+    return 'null';
+  }
 }
 
 function mergeContainer(
@@ -94,8 +92,8 @@ function mergeContainer(
   if (Array.isArray(next)) {
     return mergeItems(merge, Array.isArray(base.value) ? base : NO_BASE, [...next], path);
   }
-  if (isNew && path.length > 0) merge.newObjects.push({ path, value: next, place: base });
-  const storesDefaults = merge.storesDefaults && (isNew || base.source === undefined);
+  const storesDefaults =
+    merge.defaults === 'all' || (merge.defaults === 'new' && (isNew || !base.source));
   return mergeFields(merge, isRecord(base.value) ? base : NO_BASE, next, path, storesDefaults);
 }
 
@@ -110,7 +108,10 @@ function mergeFields(
   let isChanged = false;
   for (const name of new Set([...(base.source?.fields?.keys() ?? []), ...Object.keys(next)])) {
     const [field, value] = [partOf(base, name), fieldOf(next, name)];
-    if (!storesDefaults && !field.source && isSameValue(field.value, value)) continue;
+    if (!storesDefaults && !field.source && isSameValue(field.value, value)) {
+      merge.kept.add(field);
+      continue;
+    }
     const text = mergeValue(merge, field, value, [...path, name]);
     isChanged ||= text !== field.source?.text;
     if (text !== undefined) parts.push(`${JSON.stringify(name)}:${text}`);

@@ -1,61 +1,56 @@
 /**
- * Runs the function of an `update` on stored JSON, and computes the text to store. The function
- * runs once, unless its result may hold copies (json-probes.ts). Then it also runs for one or two
- * probes, and once more afterwards. That last run is stored, so that it agrees with whatever the
- * function has left in its variables.
- *
- * A function with side effects may not repeat its first result. That result is then stored if it
- * replaces nothing that needs care, and otherwise the update is refused.
+ * Runs the function of an `update` on stored JSON, and computes the text to store. Only the result
+ * of the first call is stored or returned. The function is called a second time only if writing a
+ * new object as it stands could damage data, and only to learn its origin (json-probe.ts).
  */
 
-import { type Base, NO_BASE, partsOf, traceOrigins } from './json-base.ts';
-import { type Knowledge, type Merged, mergeJson, type NewPart, traitOf } from './json-merge.ts';
+import { type Base, NO_BASE, partOf, partsOf, traceOrigins } from './json-base.ts';
 import {
-  isTraceable,
-  keepsAll,
+  type Defaults,
+  type Knowledge,
+  type Merged,
+  mergeJson,
+  type NewPart,
+  type Path,
+} from './json-merge.ts';
+import {
+  leavesLike,
+  losesFields,
   mayHaveCopies,
-  mayLoseFields,
-  type Probe,
-  probeLeaves,
-  probeObjects,
+  probe,
   type Survey,
   survey,
-} from './json-probes.ts';
+} from './json-probe.ts';
 import { parseSource, roundedIntegers, type Source } from './json-source.ts';
-import { fieldOf, isContainer, isSameValue, keyOf, required, stringify } from './json-values.ts';
+import { deepCopy, fieldOf, isContainer, isSameValue, required, stringify } from './json-values.ts';
 
 /** Parses and validates a text. It throws if the schema rejects the value. */
 export type Parse<T> = (text: string) => Promise<T>;
 
-type Tracer = ReturnType<Probe['read']>;
-
-/** The stored value, and what the probes have shown so far. */
-type Update = {
+/** The stored value, and the result of the function. */
+type Update = Knowledge & {
+  readonly parse: Parse<unknown>;
   readonly root: Base;
-  readonly digits: Knowledge['digits'];
   readonly found: Survey;
-  /** The new objects of the first run. One that a later run returns too is no copy. */
-  earlier?: ReadonlySet<unknown>;
-  objects?: Tracer;
-  leaves?: Tracer;
+  readonly traced: Map<string, Base>;
+  next: unknown;
+  /** The value that a `put` of the result would read back as. */
+  readonly readAsPut: unknown;
 };
 
-/** One real run of the application's function. */
-type Run<T> = {
-  readonly next: T;
-  readonly origins: Knowledge['origins'];
-  /** It returned its argument as it was, although the schema generates values on each read. */
-  readonly isUnchanged: boolean;
+/** A text that could be stored. */
+type Draft = {
+  readonly merged: Merged;
+  readonly defaults: Defaults;
+  readonly text: string;
+  /** The value that the text reads back as. */
+  readonly read: unknown;
+  /** Whether that is the value that the application returned. */
+  readonly fits: boolean;
 };
-
-/** A merge, and its new objects about which a probe and the real run disagree. */
-type Traced = Merged & { readonly untraced: readonly NewPart[] };
 
 /** Stands for the value of a text that the schema rejects. */
 const INVALID = Symbol('invalid');
-
-const HOW_TO_EDIT =
-  'modify the objects that the function receives in place, or replace the whole value with put';
 
 /** Returns the result of `change`, and the text to store: `stored` if nothing has changed. */
 export async function updateJson<T>(
@@ -63,90 +58,111 @@ export async function updateJson<T>(
   parse: Parse<T>,
   change: (current: T) => Promise<T>,
 ): Promise<{ value: T; text: string }> {
-  const root: Base = { value: await parse(stored), source: parseSource(stored) };
-  const digits = roundedIntegers(root.source);
-  const update: Update = { root, digits, found: survey(root, digits) };
-  const runChange = async (): Promise<Run<T>> => {
-    // The application may modify its copy in place.
-    const current = await parse(stored);
-    const origins = traceOrigins(root, current);
-    const before = isSameValue(root.value, current) ? undefined : keyOf(current);
-    const next = await change(current);
-    const isUnchanged = before !== undefined && next === current && keyOf(next) === before;
-    return { next, origins, isUnchanged };
-  };
-  const probes: Probe[] = [];
-  const runProbe = async (mark: typeof probeObjects): Promise<Tracer> => {
-    probes.push(mark(update.found, root, await parse(stored)));
-    const { given, read } = probes.at(-1)!;
-    // A function that fails on the marks leaves every part untraced.
-    return read(await change(given as T).catch(() => undefined));
-  };
-
-  const finish = async (run: Run<T>): Promise<{ value: T; text: string }> => {
-    const text = await textOf(update, run, parse);
-    return { value: run.next, text: text === root.source?.text ? stored : text };
-  };
-  const hasLeaves = ({ lookalikes }: Merged): boolean =>
-    lookalikes.some((part) => isTraceable(update.found, part));
-
-  const first = await runChange();
-  if (first.isUnchanged) return { value: first.next, text: stored };
-  let merged = trace(update, first, false);
-  if (merged.text === root.source?.text && first.origins.has(first.next)) {
-    return { value: first.next, text: stored };
+  // The application may modify its value in place, and the two may share the inside of a default.
+  const root: Base = { value: deepCopy(await parse(stored)), source: parseSource(stored) };
+  const current = await parse(stored);
+  const origins = traceOrigins(root, current);
+  let value: T = await change(current);
+  const known = { origins, traced: new Map<string, Base>(), digits: roundedIntegers(root.source) };
+  if (value === current) {
+    const { text, error } = mergeJson(known, root, value, 'none');
+    if (text === root.source?.text && error === undefined) return { value, text: stored };
   }
-  const hasObjects = mayHaveCopies(update.found, merged);
-  if (!hasObjects && !hasLeaves(merged)) return finish(first);
 
-  // Both are taken now, because further runs may modify objects that the first result shares.
-  const shape = shapeOf(first.next, probes);
-  const isSafe = keepsAll(update.found, merged);
-  const untraced = isSafe ? await finish(first).catch(() => undefined) : undefined;
-  if (hasObjects) {
-    update.objects = await runProbe(probeObjects);
-    merged = trace(update, first, false);
+  const [found, readAsPut] = [survey(root, known.digits), await readBack(parse, value)];
+  const update: Update = { ...known, parse, root, found, next: value, readAsPut };
+  let draft = await draftOf(update);
+  let damaged = await damagedParts(update, draft);
+  if (mayHaveCopies(found, draft.merged, damaged.length > 0)) {
+    // The second call may modify objects that the first result shares with the application.
+    const next = deepCopy(value, (copy, original) => {
+      if (origins.has(original)) origins.set(copy, origins.get(original)!);
+    });
+    update.next = next;
+    const { newParts } = mergeJson(update, root, next, 'none');
+    const originOf = await probe(found, root, await parse(stored), change, next);
+    const untraced = newParts.filter((part) => {
+      const origin = originOf(part);
+      if (origin && origin !== NO_BASE) update.traced.set(JSON.stringify(part.path), origin);
+      return origin === undefined;
+    });
+    if (!isSameValue(value, next)) value = next;
+    draft = await draftOf(update);
+    refuse(untraced.find((part) => losesFields(found, draft.merged, part)));
+    damaged = await damagedParts(update, draft);
   }
-  if (hasLeaves(merged)) update.leaves = await runProbe(probeLeaves);
-  update.earlier = new Set(merged.newObjects.map(({ value }) => value));
-  const last = await runChange().catch(() => undefined);
-  if (last !== undefined && shapeOf(last.next, probes) === shape) return finish(last);
-  if (untraced !== undefined) return untraced;
+  refuse(damaged.find((part) => isDoubtful(update, draft, part)));
+  const text = await textOf(update, draft);
+  return { value, text: text === root.source?.text ? stored : text };
+}
+
+/** Returns what a value would be read as after a `put`. */
+async function readBack(parse: Parse<unknown>, value: unknown): Promise<unknown> {
+  try {
+    return await parse(required(stringify(value), value));
+  } catch {
+    return INVALID;
+  }
+}
+
+/** Merges the result, with its defaults unless the next read would transform them again. */
+async function draftOf(update: Update): Promise<Draft> {
+  const { root, next, readAsPut, parse } = update;
+  const choices: Defaults[] = isSameValue(readAsPut, next)
+    ? [isSameValue(root.value, next) ? 'new' : 'all', 'none']
+    : ['none', 'new'];
+  const drafts: Draft[] = [];
+  for (const defaults of choices) {
+    const merged = mergeJson(update, root, next, defaults);
+    const text = required(merged.text, next);
+    const read = await parse(text).catch(() => INVALID);
+    const fits = read !== INVALID && isMixOf(read, next, readAsPut, JSON.parse(text));
+    drafts.push({ merged, defaults, text, read, fits });
+    if (fits) return drafts.at(-1)!;
+  }
+  return drafts.find(({ read }) => read !== INVALID) ?? drafts[0]!;
+}
+
+/** Returns the new parts that would lose digits or be transformed twice, if they are copies. */
+async function damagedParts(update: Update, { merged, read }: Draft): Promise<NewPart[]> {
+  const { found, digits, parse, root } = update;
+  const damaged: NewPart[] = [];
+  let reread: Promise<unknown> | undefined;
+  for (const part of merged.newParts) {
+    const { path, value } = part;
+    const altered = leavesLike(found, part).filter((leaf) => leaf.isAltered);
+    const isRounded = altered.some(({ base }) => Number(base.source?.text) === value);
+    if (isRounded || digits.has(value)) damaged.push(part);
+    else if (altered.length > 0 && !isSameValue(valueAt(read, path), value)) {
+      // The schema may only have moved the part, or rejected another one.
+      reread ??= readBack(parse, root.value);
+      if (!isSameValue(valueAt(await reread, altered[0]!.path), value)) damaged.push(part);
+    }
+  }
+  return damaged;
+}
+
+/** Returns false if a damaged part counts as the schema's input, because nothing stored is lost. */
+function isDoubtful({ root, found, digits }: Update, draft: Draft, part: NewPart): boolean {
+  const { kept, error } = draft.merged;
+  const before = part.path.reduce<Base>((base, step) => partOf(base, String(step)), root);
+  const isConvertedBack =
+    !error && before.value !== part.value && before.source?.text === stringify(part.value);
+  if (isConvertedBack && !kept.has(before)) return false;
+  if (digits.has(part.value)) return true;
+  // The schema's own error says more.
+  if (draft.read === INVALID && draft.merged.error === undefined) return false;
+  const isLost = leavesLike(found, part).some((leaf) => leaf.isAltered && !kept.has(leaf.base));
+  return isLost || part.place !== NO_BASE;
+}
+
+function refuse(part: NewPart | undefined): void {
+  if (part === undefined) return;
   throw new Error(
-    'update ran the function again to trace its copies, and got another result: ' +
-      `remove its side effects, ${HOW_TO_EDIT}`,
+    `update cannot tell whether ${part.path.join('.') || 'the value'} is new or a copy that must ` +
+      'keep hidden fields, digits or the input of a transform: modify the objects that the ' +
+      'function receives in place, or replace the whole value with put',
   );
-}
-
-/** Returns a text that shows the containers of a value and its marks, but no other leaves. */
-function shapeOf(value: unknown, probes: readonly Probe[]): string {
-  if (isContainer(value)) return `[${Object.values(value).map((part) => shapeOf(part, probes))}]`;
-  return probes.some(({ marks }) => marks.has(value)) ? 'mark' : '.';
-}
-
-/** Merges the result of a run, with the origins that the probes show. */
-function trace(update: Update, { next, origins }: Run<unknown>, storesDefaults: boolean): Traced {
-  const { root, digits, found, earlier, objects, leaves } = update;
-  const traced = new Map<string, Base>();
-  const known = { origins, traced, digits, altered: found.altered, storesDefaults };
-  const untraced: NewPart[] = [];
-  let merged = mergeJson(known, root, next);
-  if (objects !== undefined) {
-    for (const part of merged.newObjects) {
-      const origin = objects(part, next) ?? (earlier?.has(part.value) ? NO_BASE : undefined);
-      if (origin === undefined) untraced.push(part);
-      else if (origin !== NO_BASE) traced.set(JSON.stringify(part.path), origin);
-    }
-    merged = mergeJson(known, root, next);
-  }
-  if (leaves !== undefined) {
-    for (const part of merged.lookalikes) {
-      const origin = isTraceable(found, part) ? leaves(part, next) : undefined;
-      if (origin !== undefined) traced.set(JSON.stringify(part.path), origin);
-    }
-    merged = mergeJson(known, root, next);
-  }
-  return { ...merged, untraced };
 }
 
 /**
@@ -154,52 +170,43 @@ function trace(update: Update, { next, origins }: Run<unknown>, storesDefaults: 
  * return: a schema may rename fields, or give a hidden field a meaning. Then it returns what `put`
  * would store, provided that this alters no part that the merge has kept.
  */
-async function textOf<T>(update: Update, run: Run<T>, parse: Parse<T>): Promise<string> {
-  const { next } = run;
-  const asPut = async (): Promise<string> => required(stringify(next), next);
-  const readBack = (text: Promise<string>): Promise<unknown> =>
-    text.then(parse).catch(() => INVALID);
-  const readAsPut = await readBack(asPut());
-  // A default that the schema transforms would be transformed again by the next read.
-  const canStoreDefaults = isSameValue(readAsPut, next);
-  const tried: { text: string; read: unknown }[] = [];
-  for (const storesDefaults of [canStoreDefaults, !canStoreDefaults]) {
-    const merged = trace(update, run, storesDefaults);
-    const text = required(merged.text, next);
-    if (text === tried[0]?.text) break;
-    const read = await readBack(Promise.resolve(text));
-    refuseDoubts(update, merged, read);
-    if (read !== INVALID && isMixOf(read, next, readAsPut, JSON.parse(text))) return text;
-    tried.push({ text, read });
-  }
-  const { text, read } = tried.find((each) => each.read !== INVALID) ?? tried[0]!;
-  if (readAsPut !== INVALID && !contradicts(parseSource(text), parseSource(await asPut()))) {
-    return await asPut();
-  }
-  if (read !== INVALID && !ignoresChange(update.root, next, read)) return text;
-  await parse(read === INVALID ? text : await asPut()); // throws if the schema has a reason
+async function textOf(update: Update, draft: Draft): Promise<string> {
+  const { root, next, readAsPut, parse } = update;
+  const { merged, text, read, fits } = draft;
+  if (merged.error !== undefined) throw merged.error;
+  if (fits) return await withStoredSpellings(update, draft);
+  const asPut = (): string => required(stringify(next), next);
+  if (readAsPut !== INVALID && !contradicts(parseSource(text), parseSource(asPut())))
+    return asPut();
+  if (read !== INVALID && !ignoresChange(root, next, read)) return text;
+  await parse(read === INVALID ? text : asPut()); // throws if the schema has a reason
   throw new Error(
     'the schema computes a field that the function changed, so the change would have no effect: ' +
       'change the stored field through a collection without the schema',
   );
 }
 
-/** Throws if a part that could not be traced would be damaged in case it is a copy. */
-function refuseDoubts({ found, digits }: Update, merged: Traced, read: unknown): void {
-  const isDamaged = ({ path, value }: NewPart): boolean => {
-    const isRounded = ({ source }: Base): boolean => Number(source?.text) === value;
-    if (digits.has(value) || found.altered.get(traitOf(path, value))?.some(isRounded)) return true;
-    const step = (part: unknown, name: string | number): unknown =>
-      isContainer(part) ? fieldOf(part, String(name)) : undefined;
-    return read !== INVALID && !isSameValue(path.reduce(step, read), value);
-  };
-  const doubted = keepsAll(found, merged) ? [] : merged.untraced;
-  const part =
-    doubted.find((each) => mayLoseFields(found, each)) ?? merged.lookalikes.find(isDamaged);
-  if (part === undefined) return;
-  throw new Error(
-    `update cannot tell whether ${part.path.join('.') || 'the value'} is new or a copy that must ` +
-      `keep hidden fields, digits or the input of a transform: ${HOW_TO_EDIT}`,
+/** Keeps a stored text such as "Bob" for a new "bob", if the whole reads back as the same value. */
+async function withStoredSpellings(update: Update, draft: Draft): Promise<string> {
+  const traced = new Map(update.traced);
+  for (const part of draft.merged.newParts) {
+    const leaves = part.place === NO_BASE ? leavesLike(update.found, part) : [];
+    const text = leaves[0]?.isAltered ? leaves[0].base.source?.text : undefined;
+    const isMoved = (base: Base): boolean =>
+      base.source?.text === text && !draft.merged.kept.has(base);
+    if (text !== undefined && leaves.every(({ base }) => isMoved(base))) {
+      traced.set(JSON.stringify(part.path), leaves[0]!.base);
+    }
+  }
+  if (traced.size === update.traced.size) return draft.text;
+  const text = mergeJson({ ...update, traced }, update.root, update.next, draft.defaults).text!;
+  return isSameValue(await update.parse(text).catch(() => INVALID), draft.read) ? text : draft.text;
+}
+
+function valueAt(value: unknown, path: Path): unknown {
+  return path.reduce(
+    (part, step) => (isContainer(part) ? fieldOf(part, `${step}`) : INVALID),
+    value,
   );
 }
 

@@ -20,14 +20,17 @@ export function fieldOf(record: JsonRecord, name: string): unknown {
   return Object.hasOwn(record, name) ? record[name] : undefined;
 }
 
-/** Returns a shallow copy of a record or an array, with each part replaced. */
-export function copyOf(
-  container: JsonRecord,
-  replace: (name: string, part: unknown) => unknown,
-): unknown {
-  if (Array.isArray(container)) return container.map((item, at) => replace(String(at), item));
-  const fields = Object.entries(container).map(([name, part]) => [name, replace(name, part)]);
-  return Object.setPrototypeOf(Object.fromEntries(fields), Object.getPrototypeOf(container));
+/** Copies the records, arrays and dates of a value. `onCopy` sees each copy with its original. */
+export function deepCopy<T>(value: T, onCopy?: (copy: unknown, original: unknown) => void): T {
+  let copy: unknown = value;
+  if (value instanceof Date && value.constructor === Date) copy = new Date(value);
+  else if (Array.isArray(value)) copy = value.map((item) => deepCopy(item, onCopy));
+  else if (isRecord(value)) {
+    const fields = Object.entries(value).map(([name, part]) => [name, deepCopy(part, onCopy)]);
+    copy = Object.setPrototypeOf(Object.fromEntries(fields), Object.getPrototypeOf(value));
+  }
+  if (typeof copy === 'object') onCopy?.(copy, value);
+  return copy as T;
 }
 
 /** Returns a text that equal values share, for use as the key of a map. */

@@ -103,7 +103,14 @@ t.test('large integers keep their digits wherever they move', async (t) => {
   t.equal(await updated<object[]>(alike, (old) => old.slice(0, 1)), `[{"id":${BIG}}]`);
   t.equal(await updated(alike, copy), alike.replaceAll('}', ',"n":1}'));
   const bare = `[${BIG},${Number(BIG)}]`;
-  t.equal(await updated<number[]>(bare, (old) => [0, ...old]), bare.replace('[', '[0,'));
+  await t.rejects(
+    updated<number[]>(bare, (old) => [0, ...old]),
+    /cannot tell whether 1 is/,
+  );
+  await t.rejects(
+    updated<number[]>(`[${Number(BIG)},${BIG}]`, (old) => old.slice(1)),
+    /cannot tell/,
+  );
 });
 
 t.test('programs that were right with 0.3 store what they return, as they did', async (t) => {
@@ -143,19 +150,34 @@ t.test('hidden fields stay with their item if the schema sorts or filters the li
   t.equal(await updated(text, (old) => [...old, ...old], filtering), `[${one},${one}]`);
 });
 
-t.test('returning the argument writes nothing, whatever the schema adds', async (t) => {
+t.test('returning the argument writes nothing, unless a default is generated', async (t) => {
+  let now = 0;
   const schema = z.object({
-    n: z.number(),
+    age: z.number().transform((born) => now++ - born),
     on: z.boolean().default(true),
-    id: z.string().default(randomUUID),
   });
-  t.equal(await updated('{"n":1}', (old) => old, schema), '{"n":1}');
+  t.equal(await updated('{"age":1}', (old) => old, schema), '{"age":1}');
   let id = '';
-  const change = (old: z.infer<typeof schema>): object => {
+  const keep = (old: { id: string }): object => {
     id = old.id;
-    return Object.assign(old, { n: 2 });
+    return old;
   };
-  t.equal(await updated('{"n":1}', change, schema), `{"n":2,"id":"${id}"}`);
+  t.equal(
+    await updated('{}', keep, z.object({ id: z.string().default(randomUUID) })),
+    `{"id":"${id}"}`,
+  );
+});
+
+t.test('a change stores the defaults too, and an edit inside one', async (t) => {
+  const retrying = z.object({ n: z.number(), retries: z.number().default(3) });
+  const assign = (old: object): object => Object.assign(old, { n: 2, retries: 3 });
+  t.equal(await updated('{"n":1}', assign, retrying), '{"n":2,"retries":3}');
+  // Zod copies only the outermost object of a default.
+  const prefs = z.object({ tags: z.array(z.string()) }).default({ tags: [] });
+  t.equal(
+    await updated('{}', (old) => old.prefs.tags.push('x') && old, z.object({ prefs })),
+    '{"prefs":{"tags":["x"]}}',
+  );
 });
 
 t.test('a transform that changes the type or adds a field is applied once', async (t) => {
@@ -171,8 +193,10 @@ t.test('a transform that changes the type or adds a field is applied once', asyn
   await t.rejects(run({ sum: 0 }), /computes a field.*without the schema/);
 
   const urls = z.array(z.object({ url: z.string().transform((host) => `https://${host}`) }));
-  const rebuild = (old: { url: string }[]): object[] => old.map(({ url }) => ({ url, n: 1 }));
-  t.equal(await updated('[{"url":"a"}]', rebuild, urls), '[{"url":"a","n":1}]');
+  const spread = (old: object[]): object[] => old.map((item) => ({ ...item, n: 1 }));
+  t.equal(await updated('[{"url":"a"}]', spread, urls), '[{"url":"a","n":1}]');
+  const big = z.array(z.object({ id: z.string().transform(BigInt) }));
+  t.equal(await updated('[{"id":"7"}]', spread, big), '[{"id":"7","n":1}]');
 });
 
 t.test('a change inside a default stores the rest of that default', async (t) => {
@@ -184,30 +208,40 @@ t.test('a change inside a default stores the rest of that default', async (t) =>
   );
 });
 
-t.test('copies keep hidden fields in frozen values and in maps by name', async (t) => {
+t.test('copies keep hidden fields in frozen values, beside instances and in maps', async (t) => {
   const frozen = z.array(ROUTES.element.readonly()).readonly();
   t.equal(await updated(`[${A},${B}]`, (old) => [{ ...old[1] }], frozen), `[${B}]`);
+  class Route {
+    readonly #step = 1;
+    n = 1;
+    next(): object {
+      return { ...this, n: this.n + this.#step };
+    }
+  }
+  const routes = z.array(ROUTES.element.transform((o) => Object.assign(new Route(), o)));
+  t.equal(await updated(`[${A}]`, (old) => [old[0]!.next()], routes), '[{"id":"a","n":2,"x":1}]');
   const byName = z.record(z.string(), ROUTES.element);
   t.equal(await updated(`{"a":${A}}`, ({ a }) => ({ c: { ...a } }), byName), `{"c":${A}}`);
 });
 
-t.test('the function runs again only for possible copies, and its last run counts', async (t) => {
+t.test('the function runs again only for possible copies, and its first run counts', async (t) => {
   type Routes = z.infer<typeof ROUTES>;
   const runsOf = async (text: string, change: (old: Routes) => Routes): Promise<number> => {
     const received: Routes[] = [];
     await updated(text, (old) => received.push(structuredClone(old)) && change(old), ROUTES);
-    for (const old of [received[0], received.at(-1)]) t.strictSame(old, [{ id: 'a', n: 1 }]);
+    t.strictSame(received[0], [{ id: 'a', n: 1 }]);
     return received.length;
   };
   const spread = (old: Routes): Routes => old.map((item) => ({ ...item, n: 2 }));
   t.equal(await runsOf('[{"id":"a","n":1}]', spread), 1);
   t.equal(await runsOf(`[${A}]`, (old) => [Object.assign(old[0]!, { n: 2 })]), 1);
   t.equal(await runsOf(`[${A}]`, (old) => [...old, { id: 'c', n: 2 }]), 1);
-  t.equal(await runsOf(`[${A}]`, spread), 3);
+  t.equal(await runsOf(`[${A}]`, spread), 2);
 
-  let id = '';
+  const ids: string[] = [];
   const renew = (old: Routes): Routes => {
-    id = randomUUID();
+    const id = randomUUID();
+    ids.push(id);
     return [
       { ...old[0]!, id },
       { id, n: 1 },
@@ -215,7 +249,51 @@ t.test('the function runs again only for possible copies, and its last run count
   };
   t.equal(
     await updated(`[${A}]`, renew, ROUTES),
-    `[{"id":"${id}","n":1,"x":1},{"id":"${id}","n":1}]`,
+    `[{"id":"${ids[0]}","n":1,"x":1},{"id":"${ids[0]}","n":1}]`,
+  );
+});
+
+t.test('defaults, dates and idempotent transforms cause no second call', async (t) => {
+  const visit = z.object({
+    by: z.string().toLowerCase(),
+    at: z.coerce.date(),
+    n: z.number().default(0),
+  });
+  type Visits = z.infer<typeof visit>[];
+  const run = async (change: (old: Visits) => unknown, schema: Schema<Visits> = visit.array()) => {
+    let calls = 0;
+    const text = await updated(
+      '[{"by":"Al","at":1},{"by":"Bo","at":2}]',
+      (old) => ++calls && change(old),
+      schema,
+    );
+    t.equal(calls, 1);
+    return text;
+  };
+  const spread = (old: Visits): Visits => old.map((item, at) => ({ ...item, n: 1 - at }));
+  const both = '[{"by":"Al","at":1,"n":1},{"by":"Bo","at":2,"n":0}]';
+  t.equal(await run(spread), both);
+  t.equal(await run((old) => spread(structuredClone(old))), both);
+  t.equal(
+    await run(
+      spread,
+      visit.array().transform((all) => all.sort((a, b) => a.n - b.n)),
+    ),
+    both,
+  );
+  t.equal(
+    await run((old) => [old[1], { by: 'bo', at: new Date(3), n: 0 }]),
+    '[{"by":"Bo","at":2,"n":0},{"by":"bo","at":"1970-01-01T00:00:00.003Z","n":0}]',
+  );
+});
+
+t.test('a window that slides between the two calls stores the first result', async (t) => {
+  const text = '[{"id":"a","n":1,"x":1},{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3}]';
+  let now = 4;
+  const slide = (old) => [...old.filter(({ n }) => now - n < 3), { id: 'a', n: now++ }];
+  t.equal(
+    await updated(text, slide, ROUTES),
+    '[{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3},{"id":"a","n":4}]',
   );
 });
 
@@ -256,9 +334,22 @@ t.test('a function with side effects loses no write, and stores no mark', async 
   const pending = [{ id: 'c', n: 1 }];
   const drain = (old) => [...old, ...pending.splice(0)];
   t.equal(await updated(`[${A}]`, drain, ROUTES), `[${A},{"id":"c","n":1}]`);
-  const patch = {};
-  const assign = (old) => [Object.assign(patch, old[0], { n: 2 })];
-  await t.rejects(updated(`[${A}]`, assign, ROUTES), /got another result: remove its side effects/);
+  pending.push({ id: 'c', n: 1 });
+  t.equal(
+    await updated(`[${A},${B}]`, (old) => drain(old).slice(1), ROUTES),
+    `[${B},{"id":"c","n":1}]`,
+  );
+
+  let calls = 0;
+  const [patch, received] = [{}, [] as object[]];
+  const assign = (old) =>
+    received.push(...old) && [Object.assign(patch, old[0], { n: 2 + calls++ })];
+  t.equal(await updated(`[${A}]`, assign, ROUTES), '[{"id":"a","n":2,"x":1}]');
+  t.notMatch(JSON.stringify([patch, received]), /kvorum/);
+
+  const buffered = [5];
+  const flush = (old) => old.map((item) => ({ ...item, n: item.n + (buffered.pop() ?? 0) }));
+  await t.rejects(updated(`[${A}]`, flush, ROUTES), /cannot tell/);
 });
 
 t.test('the spelling of a number causes no further run and no refusal', async (t) => {
@@ -268,10 +359,12 @@ t.test('the spelling of a number causes no further run and no refusal', async (t
     await updated('[{"n":0.0},{"n":2.50},{"n":1e2}]', replace),
     '[{"n":2.50},{"n":1e2},{"n":0}]',
   );
-  t.equal(runs, 1);
+  const rebuild = (old) => ++runs && old.map(({ n }) => ({ n, m: 1 }));
+  t.equal(await updated('[{"n":0.10000000000000001}]', rebuild), '[{"n":0.1,"m":1}]');
+  t.equal(runs, 2);
 });
 
-t.test('marks that change the order of a sort never swap the digits of two items', async (t) => {
+t.test('a literal never receives the digits of another item', async (t) => {
   const text = '[{"id":"x","n":1234567890123456789},{"id":"y","n":1234567890123456790}]';
   const rebuild = (old) => old.toSorted((a, b) => a.n - b.n).map(({ id, n }) => ({ id, n }));
   await t.rejects(updated(text, rebuild), /cannot tell/);

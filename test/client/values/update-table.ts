@@ -1,7 +1,7 @@
 /**
  * The table that specifies `update`: styles of editing a list, crossed with schemas, with stored
  * numbers and with the place of the list. The right result of a cell is that of the same edit on
- * the complete stored value.
+ * the complete stored value. It may also store the schema's defaults, as 0.5 did.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -23,7 +23,11 @@ export type Outcome = 'right' | 'refused' | `stored ${string}`;
 /** One combination. */
 export type Cell = {
   readonly name: string;
-  readonly run: (library: Library) => Promise<Outcome>;
+  /** How often `update` may call the function. */
+  readonly callsMax: number;
+  /** Only marks on single values could trace this edit, so `update` refuses it. */
+  readonly isRefused: boolean;
+  readonly run: (library: Library, onCall?: () => void) => Promise<Outcome>;
 };
 
 type Item = {
@@ -52,6 +56,12 @@ const ITEM_SCHEMAS = {
   'no schema': undefined,
   stripping: z.object(FIELDS),
   defaults: z.looseObject({ ...FIELDS, on: z.boolean().default(true) }),
+  'defaults that hide nothing': z.looseObject({
+    ...FIELDS,
+    id: z.string().toLowerCase(),
+    home: z.looseObject({}),
+    on: z.boolean().default(true),
+  }),
   transforms: z.looseObject({ ...FIELDS, wait: MS, retries: z.array(MS) }),
   'all three': z.object({ ...FIELDS, wait: MS, retries: z.array(MS), on: MS.prefault(1) }),
 };
@@ -178,17 +188,36 @@ async function outcomeOf(
   text: string,
   change: (old: never) => unknown,
   schema: Schema<unknown> | undefined,
+  onCall?: () => void,
 ): Promise<Outcome> {
   const right = change(parseExactly(text));
   try {
-    const written = await writtenBy(library, text, change as never, schema);
+    const counted = (old: unknown): unknown => {
+      onCall?.();
+      return change(old as never);
+    };
+    const written = await writtenBy(library, text, counted, schema);
+    const bare = written?.replaceAll(',"on":true', '');
     const isNeeded = !isDeepStrictEqual(right, parseExactly(text));
-    const isRight = isNeeded ? isDeepStrictEqual(parseExactly(written ?? text), right) : !written;
+    // A copy of an item looks as if the function had assigned its defaults.
+    const mayWrite = isNeeded || (bare !== written && makesObjects(change, text));
+    const isRight = mayWrite ? isDeepStrictEqual(parseExactly(bare ?? text), right) : !written;
     return isRight ? 'right' : `stored ${written ?? 'nothing'}`;
   } catch (error) {
     if ((error as Error).name !== 'InvalidValueError') throw error;
     return 'refused';
   }
+}
+
+/** Returns true if the result of an edit has an object, below its root, that it did not receive. */
+function makesObjects(change: (old: never) => unknown, text: string): boolean {
+  const objectsIn = (value: object): object[] =>
+    Object.values(value)
+      .filter((part) => typeof part === 'object')
+      .flatMap((part) => [...(Array.isArray(part) ? [] : [part]), ...objectsIn(part)]);
+  const old = parseExactly(text);
+  const received = new Set(objectsIn(old));
+  return objectsIn(change(old) as object).some((object) => !received.has(object));
 }
 
 function storedList(sizes: readonly string[]): string {
@@ -211,11 +240,21 @@ export const CELLS: readonly Cell[] = Object.entries(EDITS).flatMap(([style, edi
       ];
       const inField = (old: { items: Item[] }) => ({ ...old, items: edit(old.items) });
       const outer = list && z.object({ items: list });
+      const transforms = kind === 'transforms' || kind === 'all three';
+      const rounds = numbers !== 'small numbers' && numbers !== 'large integers';
+      const hides = kind !== 'no schema' && kind !== 'defaults that hide nothing';
+      const callsMax = (hides || rounds) && makesObjects(edit, text) ? 2 : 1;
+      const isRefused =
+        (style === 'copy a field between items' && transforms) ||
+        (style === 'literals with the fields of the items' && (transforms || rounds));
+      const field = `{"items":${text},"version":2}`;
+      const cell = { callsMax, isRefused };
       return [
-        { name, run: (library) => outcomeOf(library, text, edit, list) },
+        { ...cell, name, run: (library, onCall) => outcomeOf(library, text, edit, list, onCall) },
         {
+          ...cell,
           name: `${name}; in a field`,
-          run: (library) => outcomeOf(library, `{"items":${text},"version":2}`, inField, outer),
+          run: (library, onCall) => outcomeOf(library, field, inField, outer, onCall),
         },
       ];
     }),
