@@ -4,6 +4,7 @@
  */
 
 import { ReportedFailure } from './errors.ts';
+import { handleSignals, raiseSignal } from './signals.ts';
 
 /** Exit code after Ctrl-C (128 + SIGINT), as a shell reports it. */
 export const EXIT_INTERRUPTED = 130;
@@ -39,14 +40,13 @@ const SAME_REQUEST_MS = 1_000;
 const NEVER: AbortSignal = new AbortController().signal;
 
 const PROCESS_INTERRUPTS: Interrupts = {
-  listen: (listener) => {
-    process.on('SIGINT', listener).on('SIGTERM', listener);
-    return () => process.off('SIGINT', listener).off('SIGTERM', listener);
-  },
+  listen: (listener) => handleSignals(['SIGINT', 'SIGTERM'], listener),
 };
 
 /** The signals that are sent to end a process, with their numbers. */
 const ENDING_SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGQUIT: 3, SIGTERM: 15 } as const;
+
+type EndingSignal = keyof typeof ENDING_SIGNALS;
 
 /**
  * Makes signals end the first process of a container as they end any other process. The kernel
@@ -117,22 +117,22 @@ export async function whileJobRuns<T>(
   const survived = interrupts === undefined ? handled : [];
   let interruptMs = Number.NEGATIVE_INFINITY;
   let firstMs: number | undefined;
-  let fatal: keyof typeof ENDING_SIGNALS | undefined;
+  let fatal: EndingSignal | undefined;
   const request = (): void => {
     firstMs ??= performance.now();
     requested.abort(new ReportedFailure(EXIT_INTERRUPTED));
     if (performance.now() - firstMs >= SAME_REQUEST_MS) urgent.abort();
   };
-  const onSignal = (name: keyof typeof ENDING_SIGNALS): void => {
+  const onSignal = (name: EndingSignal): void => {
     if (!survived.includes(name)) fatal ??= name;
     if (name === 'SIGINT') interruptMs = performance.now();
     else if (name === 'SIGTERM' || !survived.includes(name)) request();
   };
   // The terminal sends Ctrl-C to the job too, so an unhandled one may end this process at once.
-  const names = Object.keys(ENDING_SIGNALS).filter(
+  const names = (Object.keys(ENDING_SIGNALS) as EndingSignal[]).filter(
     (name) => name !== 'SIGINT' || survived.includes(name),
   );
-  for (const name of names) process.on(name, onSignal);
+  const stopHandling = handleSignals(names, onSignal);
   const stopListening = interrupts?.listen(request);
   const stop = {
     requested: requested.signal,
@@ -141,9 +141,9 @@ export async function whileJobRuns<T>(
   };
   return run(stop).finally(() => {
     stopListening?.();
-    for (const name of names) process.off(name, onSignal);
+    stopHandling();
     if (fatal === undefined) return;
-    process.kill(process.pid, fatal);
+    raiseSignal(fatal);
     // Another listener, such as that of a second job, delays the end.
     throw new ReportedFailure(128 + ENDING_SIGNALS[fatal]);
   });

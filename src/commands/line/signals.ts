@@ -1,0 +1,48 @@
+/**
+ * Lets a task handle a signal that would otherwise end the process.
+ *
+ * Node.js catches a signal at once, but dispatches it later, and drops it if the last listener has
+ * been removed by then. The process's listener therefore stays after a task ends, until its signal
+ * arrives. If no task handles that signal, it is sent again to take its default action. The price
+ * is that synchronous work, such as a write to a full pipe, delays that action.
+ */
+
+/** The handlers of each signal for which the process has our listener. */
+const handlersByName = new Map<NodeJS.Signals, Set<() => void>>();
+
+/** Calls `handler` on each of these signals. Returns a function that removes the handler. */
+export function handleSignals<Name extends NodeJS.Signals>(
+  names: readonly Name[],
+  handler: (name: Name) => void,
+): () => void {
+  const removers = names.map((name) => {
+    if (!handlersByName.has(name)) process.on(name, dispatch);
+    const handlers = handlersByName.get(name) ?? new Set();
+    const own = (): void => handler(name);
+    handlersByName.set(name, handlers.add(own));
+    return () => handlers.delete(own);
+  });
+  return () => {
+    for (const remove of removers) remove();
+  };
+}
+
+/** Sends a signal to this process, which ends at once unless the signal has a handler. */
+export function raiseSignal(name: NodeJS.Signals): void {
+  releaseIfUnhandled(name);
+  process.kill(process.pid, name);
+}
+
+function dispatch(name: NodeJS.Signals): void {
+  const handlers = [...(handlersByName.get(name) ?? [])];
+  if (handlers.length === 0) raiseSignal(name);
+  for (const handler of handlers) handler();
+  // After a handler that runs only once, the next signal must end even a process that is blocked.
+  releaseIfUnhandled(name);
+}
+
+function releaseIfUnhandled(name: NodeJS.Signals): void {
+  if (handlersByName.get(name)?.size !== 0) return;
+  handlersByName.delete(name);
+  process.off(name, dispatch);
+}
