@@ -11,7 +11,8 @@ import { nextPoll, until } from '../wait.ts';
 
 t.setTimeout(300_000);
 
-const { client, environment } = await startOneNode(t);
+const { client, endpoint } = await startOneNode(t);
+const environment = { KVORUM_ENDPOINTS: endpoint, ETCDCTL_ENDPOINTS: endpoint };
 const { revision } = await client.put('watched', '');
 for (const value of ['1', '2']) await client.v2.put('/watched', value);
 
@@ -115,11 +116,28 @@ t.test('Ctrl-C lets the job clean up, and ends its background processes', async 
   t.match([job.read('output'), job.running().length], [/^clean\n$/, 0]);
 });
 
-t.test('SIGTERM reaches the child for which a shell defers its trap', async (t) => {
-  const job = await startJob(t, 'lock g', `trap 'sleep 0.2 && echo clean' TERM; step child`, [
-    'child',
-  ]);
-  t.match(await job.kvorum.stop('SIGTERM'), { code: 143 });
+t.test('after one SIGTERM, a command keeps its processes for as long as it runs', async (t) => {
+  t.jobs = 3;
+  const work = `until [ -e signalled ]; do sleep 0.05; done; sleep ${JOB_GRACE_MS / 1_000 + 2}`;
+  const script = `trap 'echo trap' TERM; (step helper &)
+    sh -c 'touch working; ${work}' && grep -qv ') Z' /proc/$(cat helper)/stat && echo finished`;
+  for (const line of ['lock g', 'etcdctl lock i', 'service register g --port=1']) {
+    t.test(line, async (t) => {
+      const job = await startJob(t, line, script, ['helper']);
+      await job.created('working');
+      job.kvorum.kill('SIGTERM');
+      job.create('signalled');
+      t.match(await job.kvorum.ended, { code: 0 });
+      t.strictSame([job.read('output'), job.running()], ['trap\nfinished\n', []]);
+    });
+  }
+});
+
+t.test('a second signal reaches the child for which a shell defers its trap', async (t) => {
+  const job = await startJob(t, 'lock j', `trap 'echo clean' TERM; step child`, ['child']);
+  const isEnded = (): boolean => job.running().length === 0 || !job.kvorum.process.kill('SIGTERM');
+  await until(isEnded, { pause: nextPoll });
+  await job.kvorum.ended;
   t.match([job.read('output'), job.running().length], [/clean/, 0]);
 });
 

@@ -26,10 +26,10 @@ Without a command, acquires the lock, prints its key and holds it until Ctrl-C.
 With a command, runs the command while holding the lock and exits with its exit code. The \
 command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVORUM_LOCK_TOKEN.
 
-On SIGTERM or SIGHUP, the command gets SIGTERM, and the processes that it started get it within \
-${JOB_GRACE_MS / 1_000} seconds. The lock is released when all have exited. If the lock is lost, \
-or after a second signal, all get SIGTERM at once and SIGKILL ${JOB_GRACE_MS / 1_000} seconds \
-later.`;
+On SIGTERM or SIGHUP, the command gets SIGTERM and may take as long as it needs. The processes \
+that it leaves behind get SIGTERM next, and the lock is released when all have exited. If the lock \
+is lost, or after a second signal, all get SIGTERM at once and SIGKILL ${JOB_GRACE_MS / 1_000} \
+seconds later.`;
 
 export const command: Command = defineCommand({
   summary: 'acquire a distributed lock, or run a command under it',

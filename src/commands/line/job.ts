@@ -43,32 +43,31 @@ export class Job {
   /**
    * Ends the job, and resolves when none of its processes is left.
    *
-   * Each process gets SIGTERM once its parent is gone, so a server can shut its workers down in its
-   * own way. A shell with a trap waits for its child instead, so after JOB_GRACE_MS all get it,
-   * except those that were started to clean up. In an urgent stop, all get SIGTERM at once, and
-   * SIGKILL after JOB_GRACE_MS. A stop that nobody has requested is urgent too, because nobody
-   * would kill a process that remains.
+   * The command gets SIGTERM first, and may take as long as it needs: its other processes are left
+   * alone, because it may need them to finish its work. Once it has exited, each of them gets
+   * SIGTERM when its parent is gone. In an urgent stop, all get SIGTERM at once, and SIGKILL after
+   * JOB_GRACE_MS. A stop that nobody has requested is urgent too, because nobody would kill a
+   * process that remains.
    */
   async end(command: ChildProcess, stop: JobStop): Promise<void> {
     const wasInterrupted = stop.sinceInterruptMs() < JOB_GRACE_MS;
     const startMs = performance.now();
     const terminated = new Set<string>();
-    let original: ReadonlySet<string> | undefined;
     let urgentMs: number | undefined;
     for (;;) {
       // One search can miss a process that is just being forked.
       const found = this.#find(command) ?? this.#find(command);
       if (found === undefined) return;
       const nowMs = performance.now();
-      original ??= this.#known;
       const isLate = nowMs - startMs >= JOB_GRACE_MS;
       // The terminal has sent Ctrl-C to every process, and SIGTERM would cut its cleanup short.
       const mayCleanUp = wasInterrupted && !isLate && !stop.requested.aborted;
       const isUrgent = stop.urgent.aborted || !(stop.requested.aborted || mayCleanUp);
       urgentMs = isUrgent ? (urgentMs ?? nowMs) : undefined;
+      const isCommandRunning = found.has(command.pid ?? 0);
       for (const { pid, identity, parent = 0, ignoresInterrupt } of found.values()) {
         const isOrphanDue = !found.has(parent) && (ignoresInterrupt || !mayCleanUp);
-        const isDue = isOrphanDue || (isLate && original.has(identity));
+        const isDue = isCommandRunning ? pid === command.pid : isOrphanDue;
         if (urgentMs !== undefined && nowMs - urgentMs >= JOB_GRACE_MS) {
           send(pid, 'SIGKILL');
         } else if ((isDue || urgentMs === nowMs) && !terminated.has(identity)) {
