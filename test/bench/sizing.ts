@@ -186,11 +186,12 @@ clearInterval(sampler);
 const backupErrors = members.filter(({ child }) => child.output.includes('backup target failed'));
 const peaks = members.map(({ peakMib }) => peakMib).join(', ');
 console.log(`${options.size}, limit ${memoryMib} MiB: peak anonymous memory ${peaks} MiB`, counts);
+// The requests that are still in flight fail with the members.
+const isIncomplete = !options.flood && (counts.failures > 0 || backupErrors.length > 0);
 for (const { child, groups } of members) {
   await child.stop('SIGKILL');
   for (const path of groups) await removeCgroup(path);
 }
-const isIncomplete = !options.flood && (counts.failures > 0 || backupErrors.length > 0);
 const verdict = failure ?? (isIncomplete ? 'requests or backups failed' : undefined);
 console.log(verdict ?? 'passed');
 process.exit(verdict === undefined ? 0 : 1);
