@@ -31,7 +31,7 @@ export const MEMORY_PAIR_BYTES = 256;
  */
 export const MEMORY_SPARE_BYTES: number = 128 * MIB;
 
-/** Milliseconds between two measurements of a busy member's memory. */
+/** Milliseconds between two measurements of a member's memory. */
 export const MEMORY_CHECK_MS = 50;
 
 /** Work of unanswered writes in the log at which a leader with low memory holds others back. */

@@ -48,7 +48,7 @@ function measure(): NodeJS.MemoryUsage | undefined {
   }
 }
 
-/** Returns a field of a `gc` performance entry, which Node's type definitions omit. */
-export function collectionDetailOf(entry: object, field: 'kind' | 'flags'): number {
-  return (entry as { readonly detail?: Readonly<Record<string, number>> }).detail?.[field] ?? 0;
+/** Returns the kind of a `gc` performance entry, from a field that Node's type definitions omit. */
+export function collectionKindOf(entry: object): number {
+  return (entry as { readonly detail?: { readonly kind?: number } }).detail?.kind ?? 0;
 }

@@ -1,6 +1,6 @@
 /**
  * Memory that a thread keeps only for speed, such as pools and caches. A server's thread drops all
- * of it when V8 finds the thread idle (server/threads/v8-tuning.ts), and demand builds it up again.
+ * of it when it is idle (server/threads/release-when-idle.ts), and demand builds it up again.
  * Nothing else drops it, so the simulator and the client library are not affected.
  */
 

@@ -7,10 +7,10 @@
  */
 
 import { constants, getPriority, setPriority } from 'node:os';
-import { runInNewContext } from 'node:vm';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Table } from '../../../include/kvstore.ts';
 import { createSystemClock } from '../../base/clock.ts';
+import { collectGarbage } from '../../base/collect-garbage.ts';
 import { codeOf } from '../../base/errors.ts';
 import { compareBytes, copyInto, type SharedRecords, type VisitRecord } from '../map/slabs.ts';
 import { visitSortedRecords } from '../map/sorted-records.ts';
@@ -81,8 +81,7 @@ function collectLater(): void {
   isCollectionDue = true;
   clock.after(COLLECTION_MS, () => {
     isCollectionDue = false;
-    // A server that owns its process sets `--expose-gc`, perhaps after this thread has started.
-    runInNewContext('globalThis.gc?.()');
+    collectGarbage();
   });
 }
 

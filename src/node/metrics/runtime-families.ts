@@ -4,7 +4,7 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { LOOP_SECONDS_BOUNDS, type MetricFamily } from '../../../include/metrics.ts';
 import {
   anonymousBytes,
-  collectionDetailOf,
+  collectionKindOf,
   residentBytes,
   threadMemorySamples,
 } from '../../base/memory-use.ts';
@@ -30,7 +30,7 @@ export function measureRuntime(): RuntimeMeter {
   const pauses = new Map(KINDS.map(([kind]) => [kind, new Histogram(LOOP_SECONDS_BOUNDS)]));
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
-      pauses.get(collectionDetailOf(entry, 'kind'))?.observe(entry.duration / 1_000);
+      pauses.get(collectionKindOf(entry))?.observe(entry.duration / 1_000);
     }
   });
   observer.observe({ entryTypes: ['gc'] });

@@ -14,8 +14,6 @@
  *   GROWTH_PERCENT.
  * - With a small live heap, large buffers use up that percentage at once, so a ballast grows with
  *   the load (base/ballast.ts). It allows garbage, so the memory limit caps it.
- * - When a load has ended, V8's memory reducer shrinks the heap in two or three collections. The
- *   thread drops its spare memory after the first, so that the next one frees it.
  * - With a single client, most functions run once per request, and V8 would optimise them only
  *   after tens of thousands of requests. Its thresholds are lowered.
  */
@@ -27,8 +25,8 @@ import { createBallastSizer } from '../../base/ballast.ts';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
 import { mappableBytes } from '../../base/mappable-bytes.ts';
 import { memoryBudget } from '../../base/memory.ts';
-import { collectionDetailOf } from '../../base/memory-use.ts';
-import { dropSpareMemory } from '../../base/spare-memory.ts';
+import { collectionKindOf } from '../../base/memory-use.ts';
+import { releaseWhenIdle } from './release-when-idle.ts';
 
 const MIB = 1024 * 1024;
 
@@ -84,7 +82,7 @@ export function runtimeFlags(
     '--invocation-count-for-maglev=30',
     '--invocation-count-for-turbofan=1000',
     '--minimum-invocations-after-ic-update=100',
-    // For kvstore/lmdb/writer-thread.ts.
+    // For collectGarbage.
     '--expose-gc',
     // V8 allows new buffers four times this size. In a running thread it has no other effect.
     ...(nodeMajor === 24
@@ -100,14 +98,11 @@ export function runtimeFlags(
  */
 const TUNING_DELAY_MS = 3_000;
 
-/** Marks the collections of V8's memory reducer. */
-const REDUCER_FLAG = constants.NODE_PERFORMANCE_GC_FLAGS_ALL_EXTERNAL_MEMORY;
-
 /** Tunes V8 for a thread that has started to serve. */
 export function tuneV8(
   ballast: Ballast,
   limits?: Limits,
-  clock: Pick<Clock, 'after'> = createSystemClock(),
+  clock: Pick<Clock, 'after' | 'every'> = createSystemClock(),
 ): void {
   clock.after(TUNING_DELAY_MS, () => {
     const { memoryBytes, responseBytesMax } = memoryBudget(limits);
@@ -116,18 +111,18 @@ export function tuneV8(
     // In one call, V8 would ignore all flags after an unknown one.
     for (const flag of flags) setFlagsFromString(flag);
     // Under `ulimit -v`, the store needs most of the spare address space.
-    followCollections(Math.min(ballast, 2 * responseBytesMax, mappableBytes() / 16));
+    keepBallast(Math.min(ballast, 2 * responseBytesMax, mappableBytes() / 16));
+    releaseWhenIdle(clock);
   });
 }
 
-/** Sizes the ballast by the pace of full collections, and drops spare memory when they shrink. */
-function followCollections(ballastBytesMax: number): void {
-  const sizeBallast = createBallastSizer(ballastBytesMax);
+/** Sizes the ballast by the pace of full collections. */
+function keepBallast(bytesMax: number): void {
+  const sizeBallast = createBallastSizer(bytesMax);
   new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
-      if (collectionDetailOf(entry, 'kind') !== constants.NODE_PERFORMANCE_GC_MAJOR) continue;
-      if ((collectionDetailOf(entry, 'flags') & REDUCER_FLAG) !== 0) dropSpareMemory();
-      else sizeBallast(entry.startTime);
+      const isFull = collectionKindOf(entry) === constants.NODE_PERFORMANCE_GC_MAJOR;
+      if (isFull) sizeBallast(entry.startTime);
     }
   }).observe({ entryTypes: ['gc'] });
 }

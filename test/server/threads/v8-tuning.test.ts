@@ -24,7 +24,7 @@ async function inWorker(body: string, options: WorkerOptions): Promise<number> {
 
 const timers = [];
 const flagsTag = cachedDataVersionTag();
-tuneV8(Ballast.Node, undefined, { after: (_delayMs, run) => timers.push(run) });
+tuneV8(Ballast.Node, undefined, { after: (_delayMs, run) => timers.push(run), every: () => {} });
 
 t.test('the flags change only some time after the start', async (t) => {
   t.equal(cachedDataVersionTag(), flagsTag);
@@ -44,23 +44,28 @@ t.test('this version of V8 knows every flag that it gets', async (t) => {
   for (const untested of [20, 22, 25, 27]) t.strictSame(runtimeFlags(MIB, untested), []);
 });
 
-/** Grows its heap, and then idles until its spare memory has been freed. */
+/** Fills a pool twice, and prints whether the next check of the idle thread has freed it. */
 const IDLING = `
+  import { setImmediate } from 'node:timers/promises';
   import { Spare } from '${import.meta.resolve('../../../src/base/spare-memory.ts')}';
   import { tuneV8 } from '${import.meta.resolve('../../../src/server/threads/v8-tuning.ts')}';
-  tuneV8(0, undefined, { after: (_delayMs, run) => run() });
-  const spare = new Spare(() => ({}));
-  const idling = setInterval(() => {}, 1_000);
-  globalThis.registry = new FinalizationRegistry(() => {
-    console.log('freed');
-    clearInterval(idling);
-  });
-  registry.register(spare.value);
-  globalThis.kept = [spare, Array.from({ length: 300_000 }, (_, id) => ({ id }))];`;
+  let check;
+  tuneV8(0, undefined, { after: (_delayMs, run) => run(), every: (_ms, run) => (check = run) });
+  performance.eventLoopUtilization = () => ({ active: 0 });
+  const spare = new Spare(() => new ArrayBuffer(${64 * MIB}));
+  for (let load = 0; load < 2; load += 1) {
+    const pool = new WeakRef(spare.value);
+    await setImmediate();
+    check();
+    console.log(pool.deref() === undefined);
+    // This collection waits until the previous one has freed its buffers.
+    (await import('node:vm')).runInNewContext('gc()');
+    check();
+  }`;
 
-t.test('an idle thread drops its spare memory, and V8 frees it', async (t) => {
-  const args = ['--gc-memory-reducer-start-delay-ms=100', '--input-type=module', '-e', IDLING];
-  t.equal(execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 100_000 }), 'freed\n');
+t.test('an idle thread frees its spare memory after every load', async (t) => {
+  const args = ['--input-type=module', '-e', IDLING];
+  t.equal(execFileSync(process.execPath, args, { encoding: 'utf8' }), 'true\ntrue\n');
 });
 
 /**
