@@ -36,19 +36,23 @@ const THIS_THREAD: ReleasedThread = {
   },
 };
 
-/** Releases whenever the thread is idle, and its buffers have grown since the last release. */
+/** Releases when the thread is idle, if it has been busy or its buffers have grown since. */
 export function releaseWhenIdle(
   clock: Pick<Clock, 'every'>,
   thread: ReleasedThread = THIS_THREAD,
 ): void {
   let lastActiveMs = thread.activeMs();
   let leastBytes = thread.bufferBytes();
+  // V8 does not count shared memory, so the slabs that writes leave behind show only as work.
+  let wasBusy = false;
   clock.every(IDLE_CHECK_MS, () => {
     const [activeMs, bytes] = [thread.activeMs(), thread.bufferBytes()];
     const isIdle = activeMs - lastActiveMs < IDLE_FRACTION * IDLE_CHECK_MS;
     lastActiveMs = activeMs;
     leastBytes = Math.min(leastBytes, bytes);
-    if (!isIdle || bytes - leastBytes < RELEASE_BYTES_MIN) return;
+    const isDue = isIdle && (wasBusy || bytes - leastBytes >= RELEASE_BYTES_MIN);
+    wasBusy = !isIdle;
+    if (!isDue) return;
     thread.release();
     leastBytes = thread.bufferBytes();
   });

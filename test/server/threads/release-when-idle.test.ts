@@ -29,4 +29,7 @@ t.test('a thread releases once after each load, and never during one', async (t)
     t.notOk(releasesAfter(0, 0));
     t.notOk(releasesAfter(0, RELEASE_BYTES_MIN - 1), 'a little garbage is left to V8');
   }
+  t.ok(releasesAfter(0.05, RELEASE_BYTES_MIN), 'after a short load of large values');
+  t.notOk(releasesAfter(0.5, 0));
+  t.ok(releasesAfter(0, 0), 'after a load whose buffers V8 does not count');
 });
