@@ -22,7 +22,15 @@ import {
   survey,
 } from './json-probe.ts';
 import { parseSource, roundedIntegers, type Source } from './json-source.ts';
-import { deepCopy, fieldOf, isContainer, isSameValue, required, stringify } from './json-values.ts';
+import {
+  deepCopy,
+  fieldOf,
+  isContainer,
+  isSameValue,
+  keyOf,
+  required,
+  stringify,
+} from './json-values.ts';
 
 /** Parses and validates a text. It throws if the schema rejects the value. */
 export type Parse<T> = (text: string) => Promise<T>;
@@ -178,7 +186,17 @@ async function textOf(update: Update, draft: Draft): Promise<string> {
   const asPut = (): string => required(stringify(next), next);
   if (readAsPut !== INVALID && !contradicts(parseSource(text), parseSource(asPut())))
     return asPut();
-  if (read !== INVALID && !ignoresChange(root, next, read)) return text;
+  if (read !== INVALID && !ignoresChange(root, next, read)) {
+    // If the schema sorts a list, its items may have been paired with the wrong stored ones.
+    const isStable = isSameValue(await readBack(parse, root.value), root.value);
+    const putLosesData = update.found.hiding.size + update.digits.size > 0;
+    if (isStable && !putLosesData && readAsPut !== INVALID) return asPut();
+    if (!isSameValue(readAsPut, next) && !losesItem(root.value, next, read)) return text;
+    throw new Error(
+      'update cannot tell which stored item is which, because the schema reorders and transforms ' +
+        'them: change the list through a collection without the schema',
+    );
+  }
   await parse(read === INVALID ? text : asPut()); // throws if the schema has a reason
   throw new Error(
     'the schema computes a field that the function changed, so the change would have no effect: ' +
@@ -223,6 +241,17 @@ function isMixOf(value: unknown, one: unknown, other: unknown, stored: unknown):
   return Object.keys({ ...value, ...one }).every((name) =>
     isMixOf(field(value, name), field(one, name), field(other, name), field(stored, name)),
   );
+}
+
+/** Returns true if a list item that the function left alone is missing from what reads back. */
+function losesItem(old: unknown, next: unknown, read: unknown): boolean {
+  if (!isContainer(old) || !isContainer(next) || !isContainer(read)) return false;
+  if (!Array.isArray(next)) {
+    const names = Object.keys(next);
+    return names.some((name) => losesItem(fieldOf(old, name), next[name], fieldOf(read, name)));
+  }
+  const [before, after] = [old, read].map((list) => new Set(Object.values(list).map(keyOf)));
+  return next.map(keyOf).some((key) => before!.has(key) && !after!.has(key));
 }
 
 /** Returns true if a changed field that was not stored reads back as it was before. */

@@ -370,6 +370,28 @@ t.test('a literal never receives the digits of another item', async (t) => {
   await t.rejects(updated(text, rebuild), /cannot tell/);
 });
 
+t.test('a schema that sorts a list never makes an update change another item', async (t) => {
+  const sorted = (item, compare) => z.array(item).transform((list) => list.toSorted(compare));
+  const names = sorted(z.string().toLowerCase(), undefined);
+  t.equal(await updated('["Bob","Al"]', (old) => old.slice(1), names), '["bob"]');
+
+  const checks = sorted(z.object({ at: z.coerce.date(), ok: z.boolean() }), (a, b) => b.at - a.at);
+  const check = (ms, more = {}) => ({ at: new Date(ms), ok: true, ...more });
+  const failNewest = (old) => Object.assign(old[0], { ok: false }) && old;
+  t.equal(
+    await updated(JSON.stringify([check(1), check(2)]), failNewest, checks),
+    JSON.stringify([check(2, { ok: false }), check(1)]),
+  );
+
+  const hiding = JSON.stringify([check(1, { by: 'a' }), check(2, { by: 'b' })]);
+  await t.rejects(updated(hiding, failNewest, checks), /which stored item/);
+  const delays = sorted(MS, (a, b) => a - b);
+  await t.rejects(
+    updated('[3,1,2]', (old) => old.slice(1), delays),
+    /which stored item/,
+  );
+});
+
 t.test('an error of the function reaches the caller as it is', async (t) => {
   const error = new RangeError('mine');
   t.equal(await updated('1', () => Promise.reject(error)).catch((thrown) => thrown), error);
