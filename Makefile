@@ -40,6 +40,8 @@
 #                            with FAST=1, deb, dist and image omit compression, arm64's code
 #                            cache and the smoke test's cluster
 #   make release             build all files of a release in DIST_DIR; TAG=v1.2.3 checks the tag
+#   make release-notes       write the release's section of the changelog to DIST_DIR/NOTES.md
+#   make tarballs            pack both npm packages in DIST_DIR
 #   make check-runtime       fail if the pinned Node.js is not the newest of its line
 #   make uninstall           remove the installed files, except configuration, logs and data
 #   make clean               remove the build output
