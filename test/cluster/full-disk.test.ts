@@ -126,5 +126,7 @@ t.test('a node that fills its own disk can restart, delete and compact', needsMo
   const { revision } = await client.delete('fill/', { prefix: true });
   await client.compact(revision, { physical: true });
   await putUntilTaken(client, 'again');
-  t.strictSame((await client.alarms()).alarms, [], 'the alarm has ended by itself');
+  // Space is freed gradually, so a write can fit before the shortage has ended for good.
+  const hasNoAlarm = async (): Promise<boolean> => (await client.alarms()).alarms.length === 0;
+  await t.resolves(until(hasNoAlarm), 'the alarm ends by itself');
 });
