@@ -6,8 +6,10 @@
  * through the optional package koffi. Without that package or without glibc, nothing is trimmed.
  */
 
+import { fsyncSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { type Clock, createSystemClock } from '../../base/clock.ts';
+import { codeOf } from '../../base/errors.ts';
 import { anonymousBytes } from '../../base/memory-use.ts';
 
 /** Milliseconds between trims. */
@@ -43,8 +45,24 @@ async function loadMallocTrim(): Promise<MallocTrim | undefined> {
   // Other systems may search the working directory for the library.
   if (process.platform !== 'linux') return undefined;
   const { default: koffi } = await import('koffi');
-  const mallocTrim = koffi.load('libc.so.6').func('int malloc_trim(size_t pad)');
-  return promisify<number, number>(mallocTrim.async);
+  const libc = koffi.load('libc.so.6');
+  const exitAtOnce = libc.func('void _exit(int status)');
+  // koffi's native exit handler syncs stderr, and deadlocks if that fails. A member whose log is on
+  // a failed disk would then neither serve nor exit.
+  process.on('exit', (code) => {
+    if (isStderrBroken()) exitAtOnce(code);
+  });
+  return promisify<number, number>(libc.func('int malloc_trim(size_t pad)').async);
+}
+
+function isStderrBroken(): boolean {
+  try {
+    fsyncSync(2);
+    return false;
+  } catch (error) {
+    // Pipes, sockets and terminals cannot be synced.
+    return codeOf(error) !== 'EINVAL';
+  }
 }
 
 /** The process that keepTrimming measures and trims. */
