@@ -15,6 +15,8 @@ export type TourStep = {
   readonly begin: (view: RaftView) => readonly Fault[] | undefined;
   /** Returns true if the step is complete. @param before the view when the step started */
   readonly isComplete: (view: RaftView, before: RaftView) => boolean;
+  /** Returns true if the step must begin again, because its write missed the leader. */
+  readonly isMissed?: (view: RaftView, before: RaftView) => boolean;
 };
 
 /** With fewer members, a partition cannot leave the leader in a minority. */
@@ -26,10 +28,10 @@ export const TOUR: readonly TourStep[] = [
     watch:
       'All members restart without a leader. The first member whose election timer expires ' +
       'requests votes, and becomes the leader once a majority votes for it.',
-    begin: ({ members, faults }) => [
-      ...(faults?.cut ?? []).map((between) => ({ kind: 'mend', between }) as const),
-      ...members.map(({ id }) => ({ kind: 'kill', member: id }) as const),
-      ...members.map(({ id }) => ({ kind: 'restart', member: id }) as const),
+    begin: (view) => [
+      ...mendsOf(view),
+      ...view.members.map(({ id }) => ({ kind: 'kill', member: id }) as const),
+      ...view.members.map(({ id }) => ({ kind: 'restart', member: id }) as const),
     ],
     isComplete: (view, before) => isLed(view) && termOf(view) > termOf(before),
   },
@@ -53,6 +55,7 @@ export const TOUR: readonly TourStep[] = [
     begin: (view) => ofLeader(view, ({ id }) => [{ kind: 'write', member: id, key: 'much' }]),
     isComplete: ({ members }, before) =>
       members.every((member) => hasCommitted(member, 'much', before)),
+    isMissed: (view, before) => doesNewLeaderLack('much', view, before),
   },
   {
     title: 'The network is partitioned',
@@ -65,14 +68,18 @@ export const TOUR: readonly TourStep[] = [
         const cuts = minority.flatMap((a) =>
           majority.map((b) => ({ kind: 'cut', between: [a, b] }) as const),
         );
-        return [...cuts, { kind: 'write', member: id, key: 'wow' }];
+        return [...mendsOf(view), ...cuts, { kind: 'write', member: id, key: 'wow' }];
       }),
     isComplete: (view, before) => {
-      const old = view.members.find(({ id }) => id === leaderOf(before)?.id);
-      const isOpen = old?.log.some(
-        (entry) => entry.text === 'wow' && entry.index > old.commitIndex,
-      );
-      return isOpen === true && termOf(view) > termOf(before) && leaderOf(view)?.id !== old?.id;
+      const old = oldLeaderOf(view, before);
+      if (old === undefined || !hasUncommitted(old, 'wow')) return false;
+      return termOf(view) > termOf(before) && leaderOf(view)?.id !== old.id;
+    },
+    isMissed: (view, before) => {
+      const old = oldLeaderOf(view, before);
+      // The next attempt can mend only the cuts that it sees.
+      if (old === undefined || mendsOf(view).length === 0) return false;
+      return old.role !== 'leader' && old.role !== 'unreachable' && !hasUncommitted(old, 'wow');
     },
   },
   {
@@ -84,13 +91,14 @@ export const TOUR: readonly TourStep[] = [
       const holders = members.filter((member) => hasCommitted(member, 'cool', before));
       return holders.length > members.length / 2;
     },
+    isMissed: (view, before) => doesNewLeaderLack('cool', view, before),
   },
   {
     title: 'The partition heals',
     watch:
       'The old leader sees the higher term and becomes a follower. "wow" was never ' +
       'acknowledged and is discarded. All members now have "much" and "cool".',
-    begin: ({ faults }) => faults?.cut.map((between) => ({ kind: 'mend', between }) as const),
+    begin: mendsOf,
     isComplete: (view) =>
       isLed(view) && areLogsSame(view) && view.members.every(({ log }) => !hasKey(log, 'wow')),
   },
@@ -101,6 +109,15 @@ function sidesOf({ members }: RaftView, leader: number): [number[], number[]] {
   const ids = [leader, ...members.map(({ id }) => id).filter((id) => id !== leader)];
   const minority = Math.ceil(ids.length / 2) - 1;
   return [ids.slice(0, minority), ids.slice(minority)];
+}
+
+function mendsOf({ faults }: RaftView): readonly Fault[] {
+  return (faults?.cut ?? []).map((between) => ({ kind: 'mend', between }));
+}
+
+/** Returns the present state of the member that was the leader in the view `before`. */
+function oldLeaderOf({ members }: RaftView, before: RaftView): RaftMemberView | undefined {
+  return members.find(({ id }) => id === leaderOf(before)?.id);
 }
 
 function ofLeader(
@@ -134,13 +151,26 @@ function areLogsSame({ members }: RaftView): boolean {
 }
 
 /** Returns true if a member has committed a write to `key` since the view `before`. */
-function hasCommitted(
-  { log, commitIndex }: RaftMemberView,
-  key: string,
-  before: RaftView,
-): boolean {
+function hasCommitted(member: RaftMemberView, key: string, before: RaftView): boolean {
+  return entriesSince(member, before).some(
+    ({ index, text }) => text === key && index <= member.commitIndex,
+  );
+}
+
+function hasUncommitted({ log, commitIndex }: RaftMemberView, key: string): boolean {
+  return log.some(({ index, text }) => text === key && index > commitIndex);
+}
+
+/** Returns true if a leader was elected since the view `before` without a new write to `key`. */
+function doesNewLeaderLack(key: string, view: RaftView, before: RaftView): boolean {
+  const leader = leaderOf(view);
+  if (leader === undefined || leader.term <= (leaderOf(before)?.term ?? 0)) return false;
+  return !hasKey(entriesSince(leader, before), key);
+}
+
+function entriesSince({ log }: RaftMemberView, before: RaftView): RaftMemberView['log'] {
   const from = leaderOf(before)?.log.at(-1)?.index ?? 0;
-  return log.some(({ index, text }) => text === key && index > from && index <= commitIndex);
+  return log.filter(({ index }) => index > from);
 }
 
 function hasKey(log: RaftMemberView['log'], key: string): boolean {

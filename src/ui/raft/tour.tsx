@@ -19,12 +19,18 @@ export function Tour({ view }: { readonly view: RaftView }) {
   const errorMessage = useSignal('');
   // A click during an election waits for the leader that the step needs.
   const isRequested = useSignal(false);
-  useEffect(() => {
-    const isDone = before.value && TOUR[stepIndex.value]?.isComplete(view, before.value);
-    if (isDone !== true) return;
+  const play = (): void => {
     before.value = undefined;
-    errorMessage.value = '';
-    stepIndex.value += 1;
+    isRequested.value = true;
+  };
+  useEffect(() => {
+    const playing = TOUR[stepIndex.value];
+    if (playing === undefined || before.value === undefined) return;
+    if (playing.isComplete(view, before.value)) {
+      before.value = undefined;
+      errorMessage.value = '';
+      stepIndex.value += 1;
+    } else if (playing.isMissed?.(view, before.value)) play();
   }, [view]);
   const step = TOUR[stepIndex.value];
   // A request may succeed although its response is lost, so a completed step is still ticked off.
@@ -33,10 +39,6 @@ export function Tour({ view }: { readonly view: RaftView }) {
     isRequested.value = false;
     before.value = undefined;
     stepIndex.value = 0;
-  };
-  const play = (): void => {
-    before.value = undefined;
-    isRequested.value = true;
   };
   useEffect(() => {
     const faults = isRequested.value ? (TOUR[stepIndex.value]?.begin(view) ?? []) : [];

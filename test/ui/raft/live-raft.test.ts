@@ -1,7 +1,11 @@
 /** The live Raft page in a real browser, injecting faults into a development cluster. */
 
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
 import type { Route } from 'playwright-core';
 import t from 'tap';
+import type { RaftView } from '../../../include/raft-view.ts';
 import { needsBrowser, openBrowser, openPage } from '../../browser.ts';
 import type { ProcessCluster } from '../../cluster/processes.ts';
 import { startDevelopment } from '../development.ts';
@@ -22,6 +26,14 @@ function heldKeys(cluster: ProcessCluster): Promise<string[]> {
   );
 }
 
+async function nextView(place: string): Promise<RaftView> {
+  const { body } = await fetch(`${place}/ui/live`);
+  const text = Readable.fromWeb(body!);
+  const [line] = await once(createInterface(text), 'line');
+  text.destroy();
+  return JSON.parse(line);
+}
+
 t.test('the live Raft page runs the tour and injects faults', needsBrowser(), async (t) => {
   const { cluster, process, place } = await startDevelopment(t, SIZE);
   const page = await openPage(t, await openBrowser(t), `${place}/ui/raft`);
@@ -40,6 +52,21 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   };
   await page.route('**/ui/faults*', lose, { times: 1 });
 
+  /** The leader changes after the page has chosen the member for the next step's write. */
+  const changeLeaderFirst = () => {
+    const change = async (route: Route): Promise<void> => {
+      const faults = JSON.parse(new URL(route.request().url()).searchParams.get('do')!);
+      const { member } = faults.at(-1);
+      const { members, faults: active } = await nextView(place);
+      const isCutOff = (id: number) =>
+        active?.cut.some((link) => link.includes(id) && link.includes(member));
+      const heir = members.find(({ id }) => id !== member && !isCutOff(id))!.id;
+      await cluster.client([member]).moveLeader(heir);
+      await route.continue();
+    };
+    return page.route('**/ui/faults*', change, { times: 1 });
+  };
+
   await t.test('a leader is elected, is killed and rejoins', async (t) => {
     const steps = [
       'A leader is elected',
@@ -57,9 +84,11 @@ t.test('the live Raft page runs the tour and injects faults', needsBrowser(), as
   });
 
   await t.test('a minority can append an entry but not commit it', async (t) => {
+    await changeLeaderFirst();
     await play();
     await title('The majority accepts a write').waitFor();
     t.ok((await entries('wow', 'not committed').count()) > 0);
+    await changeLeaderFirst();
     await play();
     await title('The partition heals').waitFor();
     const held = (await heldKeys(cluster)).sort();

@@ -69,3 +69,27 @@ t.test('the write step completes only when a new write of the key commits', asyn
   t.notOk(isComplete(all('1:a 1:much | 1:much'), before));
   t.ok(isComplete(all('1:a 1:much 1:much |'), before));
 });
+
+t.test('a step begins again only if its write can no longer take effect', async (t) => {
+  const heir = (log: string) => member(0, 'leader', 2, log);
+  for (const [title, key] of [
+    ['A write is replicated', 'much'],
+    ['The majority accepts a write', 'cool'],
+  ] as const) {
+    const isMissed = step(title).isMissed!;
+    t.notOk(isMissed(calm, calm), 'the write is on its way');
+    t.notOk(isMissed(view(heir(`1:a | 1:${key} 2:(leader)`)), calm), 'the next leader has it');
+    t.ok(isMissed(view(heir('1:a 2:(leader) |')), calm));
+  }
+  const { begin, isMissed } = step('The network is partitioned');
+  const cutOff = (old: RaftMemberView): RaftView => ({
+    ...view(heir('1:a 2:(leader) |'), old),
+    faults: { frozen: [], killed: [], cut: [[0, 1]] },
+  });
+  t.notOk(isMissed!(cutOff(member(1, 'leader', 1, '1:a |')), calm));
+  t.notOk(isMissed!(cutOff(member(1, 'unreachable', 0, '')), calm));
+  t.notOk(isMissed!(cutOff(member(1, 'follower', 1, '1:a | 1:wow')), calm));
+  const missed = cutOff(member(1, 'follower', 2, '1:a |'));
+  t.ok(isMissed!(missed, calm));
+  t.strictSame(begin(missed)?.[0], { kind: 'mend', between: [0, 1] });
+});
