@@ -46,13 +46,18 @@ async function loadMallocTrim(): Promise<MallocTrim | undefined> {
   if (process.platform !== 'linux') return undefined;
   const { default: koffi } = await import('koffi');
   const libc = koffi.load('libc.so.6');
-  const exitAtOnce = libc.func('void _exit(int status)');
-  // koffi's native exit handler syncs stderr, and deadlocks if that fails. A member whose log is on
-  // a failed disk would then neither serve nor exit.
+  avoidDeadlockAtExit(libc.func('void _exit(int status)'));
+  return promisify<number, number>(libc.func('int malloc_trim(size_t pad)').async);
+}
+
+/**
+ * koffi's native exit handler syncs stderr, and deadlocks if that fails. A member whose log is on a
+ * failed disk would then neither serve nor exit, so it skips the native handlers in that case.
+ */
+function avoidDeadlockAtExit(exitAtOnce: (code: number) => void): void {
   process.on('exit', (code) => {
     if (isStderrBroken()) exitAtOnce(code);
   });
-  return promisify<number, number>(libc.func('int malloc_trim(size_t pad)').async);
 }
 
 function isStderrBroken(): boolean {

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { registerHooks } from 'node:module';
 import t from 'tap';
 import {
@@ -26,6 +27,18 @@ t.test('without koffi, a trim does nothing', async (t) => {
   t.teardown(() => hooks.deregister());
   const without = await import('../../../src/server/threads/trim-allocator.ts?without-koffi');
   t.strictSame([await without.trimAllocator(), await without.trimAllocator()], [false, false]);
+});
+
+t.test('a process that has trimmed exits although stderr cannot be synced', async (t) => {
+  const module = import.meta.resolve('../../../src/server/threads/trim-allocator.ts');
+  const program = `
+    import { closeSync } from 'node:fs';
+    import { trimAllocator } from ${JSON.stringify(module)};
+    await trimAllocator();
+    closeSync(2);
+    process.exit(3);`;
+  const options = { timeout: 20_000, killSignal: 'SIGKILL' } as const;
+  t.equal(spawnSync(process.execPath, ['--input-type=module', '-e', program], options).status, 3);
 });
 
 t.test('a process is trimmed regularly, unless it is both busy and large', async (t) => {

@@ -176,8 +176,9 @@ export class Excuses {
   }
 
   /**
-   * Returns the case that excuses a later leader for overwriting a write, if any. A rolled-back
-   * majority may begin its branch in an earlier term than that of the write.
+   * Returns the case that excuses a later leader for overwriting a write, if any: a directory with
+   * an undetectable loss took part in the write's term or a later one, or in any term after the
+   * write. A rolled-back majority may begin its branch in an earlier term than that of the write.
    */
   excuseOverwrite(clusterId: bigint, term: Term, atMs: number): UndetectableCase | undefined {
     return [...(this.#terms.get(clusterId) ?? [])].flatMap(([each, runs]) =>
