@@ -28,6 +28,7 @@ async function startSecuredCluster(t: Test) {
   const authority = createAuthority(t.testdir());
   const server = authority.issue('server');
   // The common name of a client certificate is the user name. There is no user `unknown`.
+  // `names: ''` leaves out the host names, which only a server needs.
   const root = authority.issue('root', { names: '' });
   const unknown = authority.issue('unknown', { names: '' });
   operator.cluster.clientOptions = { tls: { trustedCaFile: authority.caFile, ...root } };
@@ -112,6 +113,7 @@ t.test(
   'diagnose reads the directory of a killed member from a read-only mount',
   needsAll({ 'permission to mount': probeMachine().hasMounts }),
   async (t) => {
+    // This makes one write, which takes the store from revision 1 to 2.
     const operator = await startOperated(t, { size: 1 });
     await operator.kill(0);
     const directory = operator.directory(0);

@@ -28,7 +28,10 @@ import { METHOD_OPTIONS, type OptionsArgument, V2_OPTIONS } from './method-optio
 import type { Present } from './readable.ts';
 import { expiringWrites } from './ttl.ts';
 
-/** The core client's methods, with watches and leases that support `await using`. */
+/**
+ * The core client's methods, with watches and leases that support `await using`. `adoptLease` and
+ * `queryAuth` have only their older names here; extend-client.ts adds the current ones.
+ */
 export type CheckedClient = Omit<
   CoreClient,
   'adoptLease' | 'queryAuth' | 'watch' | 'holdLease' | 'keepLease'
@@ -131,6 +134,7 @@ class CallWrapper {
       // backup meanwhile, that number belongs to another history, so the iteration must fail.
       let clusterRestored: AbortSignal | undefined;
       for await (const item of open()) {
+        // The iteration belongs to the history that produced its first item.
         clusterRestored ??= runtimeOf(this.#client).restoredSignal();
         yield this.#present(item);
         options?.signal?.throwIfAborted();

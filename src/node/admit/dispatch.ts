@@ -113,6 +113,7 @@ function routeWrite(
   responder: Responder,
 ): void {
   const { member } = client;
+  // The second condition only narrows the type.
   if (isReadOnlyTxn && command.type === FrameType.Txn) {
     return handleRead(member, responder, id, command);
   }

@@ -86,6 +86,7 @@ export class Stamper {
   #appendStamp(wallMs: number): ProposeResult {
     const { raft, clock } = this.#options;
     const nowMs = clock.nowMs();
+    // Older releases ignore the data of an Empty entry, so they can still read the log.
     const result = core.propose(raft, EntryType.Empty, encodeStamp(wallMs));
     if (result !== ProposeResult.Accepted) return result;
     this.#stampTerm = raft.term;

@@ -1,7 +1,11 @@
 /**
- * Keeps a member from becoming leader while it cannot do a leader's work: its disk is full or hung,
- * or its store is corrupt. These functions affect only liveness. The member still votes and
- * replicates.
+ * Keeps a member out of elections, in two cases:
+ *
+ * - It cannot do a leader's work: its disk is full or hung, or its store is corrupt. It abstains
+ *   from campaigning, but still votes and replicates, so only liveness is affected.
+ * - It has just started with an empty or forced directory, and neither campaigns nor votes until
+ *   its peers have had time to dial it. Otherwise wiped members could bootstrap a second cluster
+ *   before a member with the data objects (peers/first-election.ts).
  */
 
 import { NO_NODE, Role } from '../../../include/node.ts';

@@ -1,7 +1,8 @@
 /**
  * Hints about connections, passed to the core by its caller. A wrong hint is harmless: hints change
- * when requests are sent, never how they are answered. A caller whose members may restart from an
- * older copy of their data must report every broken connection (read-index.ts).
+ * when requests are sent, never how they are answered. A missing hint can do harm if a member
+ * restarts from an older copy of its data: unless the broken connection is reported, the leader
+ * still lets that member's request confirm a read (isConfirmedBy in read-index.ts).
  *
  * Lost leader. When the leader's process dies, its connections break immediately. A follower that
  * gets this hint forgets the leader, so that it can vote for others, and starts a pre-vote after a
@@ -77,6 +78,7 @@ export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number)
   if (raft.role !== Role.Leader || progress === undefined) return;
   if (progress.state !== ProgressState.Snapshot) return;
   const sentIndex = ok ? Math.min(index, lastIndexOf(raft.log)) : 0;
+  // Stop retaining the entries after a snapshot that did not arrive, so that the log can shrink.
   if (!ok) progress.keptFrom = NOT_RETAINED;
   becomeProbe(progress, sentIndex + 1);
   // Replication resumes on the snapshot's acknowledgement or the next heartbeat reply.
@@ -91,7 +93,7 @@ export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number)
  */
 export function electSoon(raft: Raft): void {
   if (raft.role !== Role.Follower || raft.leader !== NO_NODE || !mayCampaign(raft)) return;
-  if (raft.hastyCampaignsLeft > 0) return;
+  if (raft.hastyCampaignsLeft > 0) return; // A hinted election is already scheduled.
   raft.hastyCampaignsLeft = FAST_CAMPAIGNS_MAX;
   raft.electionElapsedTicks = 0;
   raft.electionTimeoutTicks = 1 + staggerDelayTicks(raft);
@@ -102,6 +104,7 @@ function handleFollowerLost(raft: Raft, progress: Progress): void {
   // A snapshot has its own connection and may still arrive. A probe would request a second one.
   if (progress.state !== ProgressState.Snapshot) {
     becomeProbe(progress, progress.match + 1);
+    // The member may never return, so it must not hold back the compaction of the log.
     progress.keptFrom = NOT_RETAINED;
   }
   if (raft.transferTarget === progress.id)
@@ -127,8 +130,8 @@ function handleLeaderLost(raft: Raft): void {
  */
 function staggerDelayTicks(raft: Raft): number {
   const promisedTicks = promiseTicksLeft(raft);
-  const freeTicks = promisedTicks === 0 ? 0 : promisedTicks + 1;
-  return rankOf(raft) * raft.settings.lostLeaderStaggerTicks + freeTicks;
+  const untilFreeTicks = promisedTicks === 0 ? 0 : promisedTicks + 1;
+  return rankOf(raft) * raft.settings.lostLeaderStaggerTicks + untilFreeTicks;
 }
 
 /** Returns this member's position, by id, among the voters not known to be lost. */

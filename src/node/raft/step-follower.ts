@@ -2,7 +2,12 @@
  * Handles the leader's messages on a follower: the receiver side of AppendEntries (thesis figure
  * 3.1, 3.5), heartbeats, snapshots (5.1) and TimeoutNow (3.10).
  *
- * A message that contradicts committed entries changes no entry: see data-loss.ts.
+ * Unlike the thesis, it does not assume that disks keep their data. Three checks each report their
+ * own failure and return false, and the message then changes no entry:
+ *
+ *   checkAcknowledged  this member has lost an entry that it acknowledged (data-loss.ts)
+ *   checkCommitted     the leader contradicts an entry committed here: `isDiverged` (data-loss.ts)
+ *   verifyLogHashes    entries of one index and term differ: `isContradicted` (log-comparison.ts)
  */
 
 import type { CoreMessage, Entry, LogIndex, SnapshotMeta } from '../../../include/node.ts';
@@ -73,11 +78,12 @@ export function stepFollower(
 function handleAppend(raft: Raft, message: CoreMessage): void {
   const { log } = raft;
   if (!isWellFormed(message)) return;
-  // A plain rejection would stall: the leader never probes below what was acknowledged.
+  // The leader says that this member has acknowledged the previous entry. If that is lost, a plain
+  // rejection would stall: the leader never probes below what was acknowledged.
   if (message.wasAcknowledged && !checkAcknowledged(raft, message.logIndex, message.logTerm))
     return;
-  // A mismatch at or below the commit index is no lag that the leader could repair. The next check
-  // reports it.
+  // Raft's consistency check. The leader cannot repair a mismatch at or below the commit index, so
+  // that case is left to checkCommitted.
   if (message.logIndex > log.commitIndex && termAt(log, message.logIndex) !== message.logTerm) {
     rejectAppend(raft, message);
     return;
@@ -154,6 +160,7 @@ function acknowledge(raft: Raft, index: LogIndex): void {
   assert(index <= lastIndexOf(raft.log), 'an acknowledged entry is in the log', index);
   const reply = createMessage(raft, MessageType.AppendReply, raft.leader);
   reply.matchIndex = index;
+  // Tells the leader from which index this member can compare hashes (log-comparison.ts).
   reply.startIndex = raft.log.firstSumIndex;
   send(raft, reply);
 }
@@ -172,6 +179,7 @@ function handleHeartbeat(raft: Raft, message: CoreMessage): void {
 
 function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta): void {
   const { log, writes } = raft;
+  // Ignore a malformed snapshot. TERM_MAX bounds indexes too.
   if (snapshot.index > TERM_MAX || snapshot.term > message.term) return;
   // Installing it would take the store back, and could drop entries that this member acknowledged.
   if (snapshot.index <= log.commitIndex) {
@@ -191,6 +199,7 @@ function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta
   truncateWrites(writes, log.commitIndex + 1);
   restoreLog(log, snapshot);
   raft.isContradicted = false;
+  // The entries that the snapshot covers need no write to the WAL.
   writes.handedIndex = snapshot.index;
   restoreConfigurations(raft.configurations, snapshot.index, snapshot.configuration);
   activateConfiguration(raft);

@@ -6,18 +6,28 @@
  * A history is one cluster's sequence of committed entries. A force or a restore starts a new one,
  * which descends from the old one, its ancestor. Log positions count only within one history,
  * because after a fork both sides use the same indexes for different entries. No clock takes part.
+ *
+ * Two copies are compared in one of three ways:
+ *
+ *   one history                by their logs, as Raft does
+ *   a history and an ancestor  the descendant is later. It contains the other copy if that ends at
+ *                              or before the fork, and otherwise only replaces it
+ *   two backup timelines       by which cluster took over from the other (backup/lineage.ts)
  */
 
 /** A history that a copy was forced or restored from. */
 export type Fork<History> = {
   readonly history: History;
-  /** The last entry that the copy took over. */
+  /** The last entry that the copy took over; undefined if that was not recorded. */
   readonly index: number | undefined;
-  /** That history has gone on: only a copy of a member was forced, or a minority was restored. */
+  /**
+   * Whether that history kept serving after the fork, because only a copy of a member's directory
+   * was forced, or only a minority was restored.
+   */
   readonly hasGoneOn?: boolean;
 };
 
-/** What is known about one copy. A history is named by its number, in any one notation. */
+/** What is known about one copy. All copies must name histories alike: as numbers or as text. */
 export type Copy<History = string | number> = {
   /** 0 or empty if it is unknown. */
   readonly history: History;
@@ -27,16 +37,16 @@ export type Copy<History = string | number> = {
   readonly isIdle?: boolean;
   readonly lastIndex: number;
   readonly lastTerm?: number | undefined;
-  /** A lower bound. */
+  /** The entries up to here are known to be committed. Later ones may be too. */
   readonly commitIndex: number;
   /** The revision after the last entry, which counts only if it is exact. */
   readonly revision?: number;
   readonly isRevisionExact?: boolean;
-  /** The id of a backup timeline. */
+  /** Set if the copy is a backup timeline: its id. */
   readonly timeline?: string;
-  /** The related timelines that have not been written since this one's cluster took over. */
+  /** The timelines of the same origin that have not been written since this cluster took over. */
   readonly replaces?: readonly string[];
-  /** Whether this timeline's history has others, as after a rollback of all members. */
+  /** Whether the history has several branches, as after a rollback of all members. */
   readonly isForked?: boolean;
 };
 
@@ -60,6 +70,7 @@ export type Descent = (typeof Descent)[keyof typeof Descent];
 export function compareDescent(a: Copy, b: Copy): Descent {
   const [forwards, backwards] = [follows(a, b), follows(b, a)];
   if (backwards === undefined) return forwards ?? Descent.Unknown;
+  // Each follows the other: they are equal or, in different histories, contradict each other.
   if (forwards !== undefined) return a.history === b.history ? Descent.Same : Descent.Unknown;
   return backwards === Descent.Contains ? Descent.Contained : Descent.Replaced;
 }
@@ -74,7 +85,7 @@ export function hasAll(descent: Descent): boolean {
   return descent === Descent.Contains || descent === Descent.Same;
 }
 
-/** Returns the copies than which no other is later. If there are several, none is the latest. */
+/** Drops each copy that has a later one. If several remain, none is known to be the latest. */
 export function findLatest<T extends Copy>(copies: readonly T[]): T[] {
   return copies.filter((copy) => !copies.some((other) => isLater(compareDescent(other, copy))));
 }
@@ -87,28 +98,34 @@ export function sortByDescent<T>(items: readonly T[], compare: (a: T, b: T) => D
   return items.toSorted((a, b) => ranks.get(a)! - ranks.get(b)!);
 }
 
-/** Returns how `a` follows `b`, or undefined if nothing shows that it does. */
+/** Returns Contains or Replaces if `a` is known to be at least as late as `b`, else undefined. */
 function follows(a: Copy, b: Copy): Descent | undefined {
   const isSameHistory = Boolean(a.history) && a.history === b.history;
   // An idle restore stands for its source, so that it ranks below a restore that has had a leader.
-  const origin = b.isIdle && !a.isIdle ? b.ancestors.at(-1)?.history : b.history;
-  const fork = isSameHistory ? undefined : a.ancestors.findLast((x) => x.history === origin);
+  const historyOfB = b.isIdle && !a.isIdle ? b.ancestors.at(-1)?.history : b.history;
+  // Where `a` left the history of `b`, if it descends from it.
+  const fork = isSameHistory ? undefined : a.ancestors.findLast((x) => x.history === historyOfB);
   // If `b` is one of several branches, the fork's index may refer to another branch.
-  const tookAll = fork?.index !== undefined && b.lastIndex <= fork.index && !b.isForked;
+  const endsByFork = fork?.index !== undefined && b.lastIndex <= fork.index && !b.isForked;
   // A forced copy or a restored minority must not outrank the cluster that kept serving.
-  const replacement = b.isIdle || fork?.hasGoneOn ? undefined : Descent.Replaces;
-  const succession = tookAll ? Descent.Contains : replacement;
-  // A restore drill descends from production, but production ran last.
+  const ifReplacing = b.isIdle || fork?.hasGoneOn ? undefined : Descent.Replaces;
+  const ifSuccessor = endsByFork ? Descent.Contains : ifReplacing;
+
+  // Descent alone does not order two timelines: a trial restore descends from production, but
+  // production keeps writing its own timeline.
   if (a.timeline && b.timeline && a.timeline !== b.timeline) {
-    return a.replaces?.includes(b.timeline) ? succession : undefined;
+    return a.replaces?.includes(b.timeline) ? ifSuccessor : undefined;
   }
-  if (!isSameHistory) return fork && succession;
+  if (!isSameHistory) return fork && ifSuccessor;
   // Only a timeline records which branch of a forked history it is on.
   if ((a.isForked || b.isForked) && a.timeline !== b.timeline) return undefined;
   return continuesLog(a, b) ? Descent.Contains : undefined;
 }
 
-/** Raft's order of logs (thesis 3.6.1), unless the two cannot be one sequence of entries. */
+/**
+ * Returns whether the log of `a` is at least as up to date as that of `b` (thesis 3.6.1), and the
+ * two can be one sequence of entries.
+ */
 function continuesLog(a: Copy, b: Copy): boolean {
   if (a.lastTerm !== undefined && b.lastTerm !== undefined && a.lastTerm !== b.lastTerm) {
     // A leader of a later term appends after every committed entry.

@@ -37,7 +37,10 @@ export function settledConfiguration(raft: core.Raft): Configuration {
   return isAlone(raft.configuration, raft.id) ? raft.configuration : committedConfiguration(raft);
 }
 
-/** Returns the number of this member's history, or NO_INCARNATION. */
+/**
+ * Returns the random number that identifies this member's history, or NO_INCARNATION if it has none
+ * yet. The configuration stores it as the incarnation of the whole cluster.
+ */
 export function historyOf(raft: core.Raft): Incarnation {
   return settledConfiguration(raft).incarnations?.cluster ?? NO_INCARNATION;
 }
@@ -48,6 +51,7 @@ export function historyOf(raft: core.Raft): Incarnation {
  */
 export function generationOf({ voters, outgoing, learners, roster }: Configuration): number {
   if (roster === undefined) return 0;
+  // Removed ids are not listed, so count every id as 3, less 1 per voter and 2 per learner.
   return 3 * roster.nextId - new Set([...voters, ...outgoing]).size - 2 * learners.length;
 }
 
@@ -70,6 +74,7 @@ export function hasMajority(raft: core.Raft, peers: readonly PeerStatus[]): bool
 /** Returns whether no client has ever written a key, user or role, and no quota is set. */
 export function isStoreBlank(store: Pick<Store, 'revision' | 'auth' | 'v2' | 'quotas'>): boolean {
   if (!store.quotas.isEmpty()) return false;
+  // The revisions of the keys and of the auth data both start at 1.
   return store.revision() <= 1 && store.auth.status().revision <= 1 && store.v2.index() === 0;
 }
 
@@ -87,6 +92,7 @@ export function isBlank(
 export function isUnusedAfter(raft: core.Raft, start: LogIndex): boolean {
   for (let index = start + 1; index <= core.lastIndex(raft); index += 1) {
     const { type, data } = core.entryOf(raft, index);
+    // A command's first byte is its FrameType.
     if (type === EntryType.Command && !OWN_COMMANDS.includes(data[0])) return false;
   }
   return true;

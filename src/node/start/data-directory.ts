@@ -64,7 +64,10 @@ export type DataDirectory = IncarnationStorage & {
   readonly isNew: boolean;
   /** Other OS users can list the directory. They see file names and sizes, but no content. */
   readonly isOpenToOthers: boolean;
-  /** Whether the WAL or the store held incarnations, which 0.2 cannot read, when it was opened. */
+  /**
+   * Whether the WAL or the store recorded the members' incarnations when the directory was opened.
+   * Release 0.2 cannot read those, so `saveFormat` marks such a directory in the identity file.
+   */
   readonly holdsIncarnations: boolean;
   /** For how long an earlier run may have promised not to elect another leader, or 0. */
   readonly promisedMs: number;
@@ -115,7 +118,8 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
     makeDirectory(path);
     pin = pinDirectory(path);
     const isOpenToOthers = !restrictToOwner(path);
-    lock = await lockDirectory(path, options.volume?.hasOnlyRegularFiles !== true);
+    const usesSocketFile = options.volume?.hasOnlyRegularFiles !== true;
+    lock = await lockDirectory(path, usesSocketFile);
     // A volume that was mounted at the path meanwhile is not the directory that was locked.
     pin.check();
     return { ...openFiles(path, options, holdDirectory(lock, pin)), isOpenToOthers };
@@ -189,6 +193,7 @@ function openFiles(
     saveFormat: (holds) => ignoreFailure(() => identityFile.saveFormat(holds)),
     promisedMs: readPromise(path),
     savePromise: (promisedMs) => writePromise(path, promisedMs, guard),
+    // Writing `running` again replaces the copied file, which is the evidence of the copy.
     acceptReturnedCopy: running?.isReturnedCopy ? running.write : undefined,
     confirm: () => {
       identityFile.write();

@@ -36,12 +36,13 @@ export function listedIdentity(
 
   const belongsToList = stored.bornId === cluster.clusterId;
   const isForcedToNewAddress = forceNewCluster?.isAddressGiven === true;
-  // With `followsRestore`, a restored or forced directory may bring its own cluster id.
+  // `followsRestore` is set by `kvorum serve` and `kvorum etcd`, not by `dev` or an embedded node.
   const takesStoredId = followsRestore && (belongsToList || isForcedToNewAddress);
   // The node will refuse the directory, with an error that names both clusters.
   if (!takesStoredId) return { id, cluster };
 
   const { clusterId, nodeId } = stored;
+  // A list of several members names this member's id, so only the cluster id changes.
   if (cluster.nodes.length > 1) return { id, cluster: { ...cluster, clusterId } };
   // A list of one member implies a default id, but a forced member keeps the id that it had in its
   // old cluster.

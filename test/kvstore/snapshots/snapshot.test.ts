@@ -119,6 +119,7 @@ for (const { name, create: createLocation } of LOCATION_KINDS) {
         if (chunkSizes.length % 3 === 0) await source.flush();
         chunkSizes.push(chunk.length);
         await writer.write(chunk);
+        // The target is still at revision 2. A key shows as key=value create/mod/version.
         t.equal(showRange(target.range(rangeOf('old'))), '@2 count=1 [old=x 2/2/1]');
       }
       reader.close();
@@ -138,6 +139,7 @@ for (const { name, create: createLocation } of LOCATION_KINDS) {
     });
 
     await t.test('the target has the leases and their keys', async (t) => {
+      // The leases differ only in their ids and the entries that granted them.
       const grantIndex = grantIndexes.get(201n);
       t.strictSame(target.lease(201n), { ...target.lease(1n), id: 201n, grantIndex });
       t.equal(target.leaseKeys(1n).at(-1)?.length, LONG_KEY_BYTES);
