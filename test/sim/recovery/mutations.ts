@@ -198,6 +198,20 @@ export const RECOVERY_MUTATIONS: ReadonlyMap<string, RecoveryOptions> = new Map<
     },
   ],
   [
+    'rule 5: a follower ignores the hash in an Append',
+    {
+      isAdvised: false,
+      variant: { opening: 'term used again after a rollback' },
+      mutationHooks: {
+        started: ({ member }) => {
+          const receive = member.receive.bind(member);
+          member.receive = (message) =>
+            receive(message.type === MessageType.Append ? { ...message, context: 0 } : message);
+        },
+      },
+    },
+  ],
+  [
     'advice: diagnose ignores snapshots and timelines beside a directory',
     {
       isAdvised: true,
