@@ -3,7 +3,7 @@
  * include/standing.ts). From them the peer decides whether it may keep serving.
  */
 
-import type { Store } from '../../../include/kvstore.ts';
+import { AuthAction, CLUSTER, type Store } from '../../../include/kvstore.ts';
 import {
   type Configuration,
   EntryType,
@@ -17,12 +17,10 @@ import {
 } from '../../../include/node.ts';
 import { FrameType } from '../../../include/rpc.ts';
 import { isAlone, isMember } from '../../base/configuration.ts';
+import { decodeCommand } from '../../rpc/codecs/command.ts';
 import { wasRemoved } from '../peers/roster.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
-
-/** The commands that a leader proposes by itself in a cluster without clients. */
-const OWN_COMMANDS: readonly unknown[] = [FrameType.ClusterVersion, FrameType.HashCheck];
 
 /** Returns the newest configuration that is known to be committed. */
 export function committedConfiguration(raft: core.Raft): Configuration {
@@ -92,8 +90,18 @@ export function isBlank(
 export function isUnusedAfter(raft: core.Raft, start: LogIndex): boolean {
   for (let index = start + 1; index <= core.lastIndex(raft); index += 1) {
     const { type, data } = core.entryOf(raft, index);
-    // A command's first byte is its FrameType.
-    if (type === EntryType.Command && !OWN_COMMANDS.includes(data[0])) return false;
+    if (type === EntryType.Command && !isOwnCommand(data)) return false;
   }
   return true;
+}
+
+/** Returns whether a leader proposes a command by itself in a cluster without clients. */
+function isOwnCommand(data: Buffer): boolean {
+  // A command's first byte is its FrameType.
+  if (data[0] === FrameType.ClusterVersion || data[0] === FrameType.HashCheck) return true;
+  // A backup has no cluster secret, so a restored leader proposes one (cluster-secret.ts).
+  const logged = data[0] === FrameType.As ? decodeCommand(data) : undefined;
+  if (logged?.type !== FrameType.As || logged.principal !== CLUSTER) return false;
+  const { command } = logged;
+  return command.type === FrameType.Auth && command.body.action === AuthAction.Enable;
 }
