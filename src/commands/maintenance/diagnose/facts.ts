@@ -77,6 +77,8 @@ export type Source = {
   readonly home: Home | undefined;
   /** The timeline of a backup. */
   readonly timeline: string;
+  /** For a timeline, the last time at which its cluster found it up to date. */
+  readonly currentMs?: number | undefined;
   /** The related timelines whose place that one has taken. */
   readonly replaces: readonly string[];
   /** Whether its history has other timelines. */

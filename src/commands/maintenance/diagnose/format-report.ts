@@ -1,5 +1,6 @@
 /** The report of `kvorum diagnose` as text. Commands are never wrapped, so they can be copied. */
 
+import { formatTime } from '../../../backup/restore/point.ts';
 import { printable } from '../../../base/printable.ts';
 import { describeConflict } from '../../../node/standing/conflicts.ts';
 import { wrap } from '../../terminal/wrap.ts';
@@ -79,6 +80,7 @@ function sourceLines(source: Source, paragraph: Paragraph, history?: History): s
     ...(lastIndex === 0 ? [] : [`last index ${lastIndex}`]),
     ...(lastTerm === undefined ? [] : [`term ${lastTerm}`]),
     `revision ${revision}${source.isRevisionExact ? '' : ' or later'}`,
+    ...(source.currentMs === undefined ? [] : [`current until ${formatTime(source.currentMs)}`]),
   ];
   const details = [...(isEmpty(source) ? [] : [position.join(', ')]), ...statesOf(source, history)];
   return [

@@ -104,6 +104,7 @@ function describeTimeline(location: string, timeline: Timeline, copy: TimelineCo
     commitIndex: end.index,
     revision: end.revision,
     hasData: true,
+    currentMs: Math.floor(head.currentMs) || undefined,
     isEncrypted: end.isEncrypted,
   };
   return { sources: [source], unreadable: [] };

@@ -71,7 +71,7 @@ const CONFIGURATION = record({
   ),
 });
 
-const SOURCE: { readonly [Field in keyof Source]: Check } = {
+const SOURCE: { readonly [Field in keyof Source]-?: Check } = {
   kind: oneOf('member', 'directory', 'set-aside', 'snapshot', 'backup'),
   location: text,
   clusterId: text,
@@ -105,6 +105,7 @@ const SOURCE: { readonly [Field in keyof Source]: Check } = {
   ),
   home: optional(record({ dataDir: text, nodeDir: text, launcher: oneOf('serve', 'etcd') })),
   timeline: text,
+  currentMs: optional(count),
   replaces: optional(list(text)),
   isForked: optional(flag),
   isEncrypted: flag,
