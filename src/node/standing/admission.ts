@@ -1,6 +1,8 @@
 /**
- * The leader's part in incarnations, the ids of data directories (include/incarnation.ts). It gives
- * the cluster its history number, and records which directory may vote for each member.
+ * The leader's part in incarnations, the ids of data directories (include/incarnation.ts). It
+ * records in the Raft configuration which directory may vote for each member. With the first
+ * records it generates the history number, which tells this cluster from others with the same
+ * member list (docs/internals/recovery.md).
  *
  * When a member returns with a new directory, the leader appends three entries, one at a time:
  *
@@ -50,7 +52,7 @@ export type AdmissionOptions = {
   readonly versions: Pick<Versions, 'admitsFeature'>;
   readonly incarnationGuard: Pick<IncarnationGuard, 'hasUpgradedDirectory' | 'hasStartedEmpty'>;
   readonly health: Pick<MemberMaintenance, 'disarmAlarmsOf' | 'requestCheck'>;
-  /** The members, if the configuration has no roster. */
+  /** The initial members and their addresses, for a configuration that has no roster yet. */
   readonly roster: Roster;
   readonly random: Random;
   readonly log: Log;
@@ -71,6 +73,7 @@ export class Admission {
 
   /** Requests a check, which `run` makes as soon as the configuration can be changed. */
   schedule(): void {
+    // The claim names this member's directory. It has none if its protocol has no incarnations.
     this.#isDue = this.#options.raft.claim !== undefined;
   }
 
@@ -103,6 +106,7 @@ export class Admission {
     return true;
   }
 
+  /** Appends a configuration with these incarnations. Returns whether the core accepted it. */
   #change(incarnations: Incarnations | undefined): boolean {
     const { raft } = this.#options;
     const { roster = this.#options.roster } = raft.configuration;
@@ -110,6 +114,7 @@ export class Admission {
     return core.changeIncarnations(raft, withUrls, incarnations) === ChangeResult.Accepted;
   }
 
+  /** Returns the cluster's part of its first incarnations: `cluster` is the history number. */
   #generateIdentity(): Omit<Incarnations, 'members'> {
     const { random, incarnationGuard } = this.#options;
     return {
@@ -118,12 +123,14 @@ export class Admission {
     };
   }
 
+  /** Returns the records to append now, for members that are online. May append probes. */
   #changedRecords(): IncarnationRecord[] {
     const { raft, transport } = this.#options;
     const online = [raft.id];
     for (const peer of transport.peers()) if (peer.isOnline) online.push(peer.id);
     // A member that reconnects needs a new probe: the majority of the old one may be gone by then.
     for (const id of this.#probes.keys()) if (!online.includes(id)) this.#probes.delete(id);
+    // `isLearner` is also set for a voter whose directory is not admitted.
     const counts = (id: NodeId): boolean =>
       online.includes(id) && raft.progress.get(id)?.isLearner === false;
     // A configuration that cannot be committed would block every later one.
@@ -153,10 +160,14 @@ export class Admission {
     return false;
   }
 
-  /** Logs a member's new record. Disarms the alarms of a lost store, or checks a kept one. */
+  /**
+   * Acts on a record that was just appended in place of `before`. The member has either lost its
+   * store, or kept it, as after the loss of its WAL or a rollback of its disk.
+   */
   #follow(record: IncarnationRecord, before: IncarnationRecord | undefined): void {
     const { raft, log, incarnationGuard, health } = this.#options;
     const { id: peer, incarnation, isAdmitted } = record;
+    // A member's first record replaces no directory.
     if (before === undefined) return;
     const isOneStep = isAdmitted && incarnation !== before.incarnation;
     assert(
@@ -170,7 +181,7 @@ export class Admission {
     if (incarnation !== before.incarnation && hasNewStore) health.disarmAlarmsOf(peer);
     if (!isAdmitted) return log.warn('member has a new data directory, catching it up', { peer });
     log.info('readmitting member', { peer });
-    // A kept store comes from a disk that has lost data, so its hash is compared early.
+    // A kept store comes from a disk that has lost data, so the hash check runs early.
     if (!hasNewStore) health.requestCheck();
   }
 }

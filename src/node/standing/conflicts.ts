@@ -1,4 +1,8 @@
-/** The texts that explain a conflict to operators, clients and peers. */
+/**
+ * The texts that explain a conflict to operators, clients and peers. A conflict is a contradiction
+ * between a member's data and a peer's, which stops the member until an operator acts (ConflictKind
+ * in include/standing.ts). docs/concepts/glossary.md defines history, force and successor.
+ */
 
 import { type Conflict, ConflictKind, type NodeId } from '../../../include/node.ts';
 import { ErrorCode, KvorumError } from '../../../include/rpc.ts';
@@ -22,7 +26,10 @@ export function describeConflict({ kind, peer }: Pick<Conflict, 'kind' | 'peer'>
   }
 }
 
-/** Returns a clause about the entries that only a superseded member holds, if there are any. */
+/**
+ * Returns a clause to append to the text for Superseded. It names the entries that this member has
+ * committed after the point from which the successor was forced, and is empty if there are none.
+ */
 export function describeSuccession(own: Side, successor: Side): string {
   const { commitIndex } = own.evidence;
   const fork = successor.evidence.ancestors.findLast(({ history }) => history === own.cluster);
@@ -30,7 +37,7 @@ export function describeSuccession(own: Side, successor: Side): string {
   return `, and lacks the entries ${fork.index + 1} to ${commitIndex} that are committed here`;
 }
 
-/** Returns the error with which members of two histories refuse each other. */
+/** Returns the error with which members of two histories refuse each other. Both may run on. */
 export function foreignError(peer: NodeId, self: NodeId): KvorumError {
   const reason = `nodes ${peer} and ${self} belong to different clusters with the same member list`;
   return new KvorumError(ErrorCode.ClusterMismatch, `${reason}: ${CONFLICT_REMEDY}`);

@@ -3,16 +3,17 @@
  * backup timelines (docs/internals/recovery.md#which-data-is-the-latest). Peers, restores and
  * `kvorum diagnose` all decide with it. Pure.
  *
- * A history is one cluster's sequence of committed entries. A force or a restore starts a new one,
- * which descends from the old one, its ancestor. Log positions count only within one history,
- * because after a fork both sides use the same indexes for different entries. No clock takes part.
+ * A history is one cluster's sequence of committed entries. A force (`--force-new-cluster`) or a
+ * restore starts a new one, which descends from the old one, its ancestor. Log positions count only
+ * within one history, because after a fork both sides use the same indexes for different entries.
+ * A timeline is the folder of a backup target to which one cluster writes. No clock takes part.
  *
  * Two copies are compared in one of three ways:
  *
  *   one history                by their logs, as Raft does
  *   a history and an ancestor  the descendant is later. It contains the other copy if that ends at
  *                              or before the fork, and otherwise only replaces it
- *   two backup timelines       by which cluster took over from the other (backup/lineage.ts)
+ *   two backup timelines       by which cluster took over from the other (src/backup/lineage.ts)
  */
 
 /** A history that a copy was forced or restored from. */
@@ -39,14 +40,18 @@ export type Copy<History = string | number> = {
   readonly lastTerm?: number | undefined;
   /** The entries up to here are known to be committed. Later ones may be too. */
   readonly commitIndex: number;
-  /** The revision after the last entry, which counts only if it is exact. */
+  /** The store's revision after the last entry. */
   readonly revision?: number;
+  /** False if `revision` is only a lower bound, because some entries are not applied. */
   readonly isRevisionExact?: boolean;
   /** Set if the copy is a backup timeline: its id. */
   readonly timeline?: string;
-  /** The timelines of the same origin that have not been written since this cluster took over. */
+  /** For a timeline: the related ones that have not been written since its cluster took over. */
   readonly replaces?: readonly string[];
-  /** Whether the history has several branches, as after a rollback of all members. */
+  /**
+   * Whether the history has several branches under one name, as after a rollback of all members.
+   * Unlike a Fork, a branch starts no new history.
+   */
   readonly isForked?: boolean;
 };
 
@@ -109,6 +114,7 @@ function follows(a: Copy, b: Copy): Descent | undefined {
   const endsByFork = fork?.index !== undefined && b.lastIndex <= fork.index && !b.isForked;
   // A forced copy or a restored minority must not outrank the cluster that kept serving.
   const ifReplacing = b.isIdle || fork?.hasGoneOn ? undefined : Descent.Replaces;
+  // The result if `a` turns out to come after `b`, which the branches below decide.
   const ifSuccessor = endsByFork ? Descent.Contains : ifReplacing;
 
   // Descent alone does not order two timelines: a trial restore descends from production, but
@@ -128,7 +134,8 @@ function follows(a: Copy, b: Copy): Descent | undefined {
  */
 function continuesLog(a: Copy, b: Copy): boolean {
   if (a.lastTerm !== undefined && b.lastTerm !== undefined && a.lastTerm !== b.lastTerm) {
-    // A leader of a later term appends after every committed entry.
+    // A leader of a later term appends after every committed entry. If `a` does not reach past the
+    // commit index of `b`, it has lost entries, and its term does not make it later.
     return a.lastTerm > b.lastTerm && a.lastIndex > b.commitIndex;
   }
   if (a.lastIndex < b.lastIndex) return false;

@@ -1,6 +1,7 @@
 /**
  * Computes the facts that a member sends to each peer in the handshake (Evidence in
  * include/standing.ts). From them the peer decides whether it may keep serving.
+ * docs/concepts/glossary.md defines history, incarnation, force and roster.
  */
 
 import { AuthAction, CLUSTER, type Store } from '../../../include/kvstore.ts';
@@ -28,8 +29,9 @@ export function committedConfiguration(raft: core.Raft): Configuration {
 }
 
 /**
- * Returns the configuration that names this member's history. An uncommitted one may still be
- * overwritten by another leader's, unless there is no other member, as after a force.
+ * Returns the newest configuration that no other leader can overwrite: the committed one, or the
+ * latest if that has no other member. A forced member thus shows its new history before it has
+ * committed anything.
  */
 export function settledConfiguration(raft: core.Raft): Configuration {
   return isAlone(raft.configuration, raft.id) ? raft.configuration : committedConfiguration(raft);
@@ -46,6 +48,7 @@ export function historyOf(raft: core.Raft): Incarnation {
 /**
  * Returns a number that orders the configurations of one history. An id only moves forwards, from
  * learner (1) to voter (2) to removed (3), and this is the sum over all ids that were handed out.
+ * So each addition, promotion and removal raises it. It is 0 without a roster.
  */
 export function generationOf({ voters, outgoing, learners, roster }: Configuration): number {
   if (roster === undefined) return 0;
@@ -73,6 +76,7 @@ export function hasMajority(raft: core.Raft, peers: readonly PeerStatus[]): bool
 export function isStoreBlank(store: Pick<Store, 'revision' | 'auth' | 'v2' | 'quotas'>): boolean {
   if (!store.quotas.isEmpty()) return false;
   // The revisions of the keys and of the auth data both start at 1.
+  // `v2` is the separate tree of etcd's v2 API, whose index starts at 0.
   return store.revision() <= 1 && store.auth.status().revision <= 1 && store.v2.index() === 0;
 }
 
@@ -86,7 +90,7 @@ export function isBlank(
   return isStoreBlank(store) && applied >= core.startIndex(raft) && isUnusedAfter(raft, applied);
 }
 
-/** Returns whether no entry after an index, which the log must hold, came from a client. */
+/** Returns whether the log has no client's command after `start`. It must hold those entries. */
 export function isUnusedAfter(raft: core.Raft, start: LogIndex): boolean {
   for (let index = start + 1; index <= core.lastIndex(raft); index += 1) {
     const { type, data } = core.entryOf(raft, index);

@@ -1,6 +1,9 @@
 /**
  * The nodes of other histories that a member has refused lately. The log and a metric name them,
  * and meeting.ts counts them, because a single one must not stop a working cluster.
+ *
+ * A history is one cluster's sequence of committed entries. A bootstrap, a force or a restore
+ * starts another, often with the same node ids and addresses (docs/internals/recovery.md).
  */
 
 import type { Log } from '../../../include/log.ts';
@@ -14,7 +17,7 @@ import { formatIncarnation } from './own-incarnation.ts';
 /** Milliseconds for which a node is remembered. One that runs is met again within three seconds. */
 const KEPT_MS = 10_000;
 
-/** Maximum nodes that are remembered. Further ones are refused without being named. */
+/** Maximum nodes that are remembered, except that one with `occupiesMember` is always added. */
 const NODES_MAX = 2 * MEMBERS_MAX;
 
 const REMEDY =
@@ -25,12 +28,16 @@ const REMEDY =
 export type ForeignNode = {
   /** The id that it claimed, or that of the member at whose address it answered. */
   readonly id: NodeId;
+  /** The random number that identifies its history, or 0 if it has none. */
   readonly history: Incarnation;
   /** The address that this member dialled, or the host that dialled this member. */
   readonly address: string;
-  /** It answered at the address of member `id`, and holds writes. */
+  /** This member dialled member `id`, and this node answered instead. It holds client writes. */
   readonly occupiesMember: boolean;
-  /** It dialled this member as one of its own, and has a working majority. */
+  /**
+   * It dialled this member, so its cluster expects a member of its own at this address. It also has
+   * a working majority: a leader, and connections to most of its voters.
+   */
   readonly claimsPlace: boolean;
 };
 
@@ -72,7 +79,8 @@ export class ForeignNodes {
   add(node: ForeignNode): void {
     const { id, address, occupiesMember } = node;
     const key = `${id} ${address}`;
-    // Nodes that dial in must not crowd out those at members' addresses, which decide a verdict.
+    // Nodes that dial in must not crowd out those at members' addresses, which decide whether this
+    // member stops.
     const isFull = this.list().length >= NODES_MAX && !occupiesMember;
     if (!this.#met.has(key)) {
       if (isFull) return;
@@ -96,7 +104,7 @@ export class ForeignNodes {
     return new Set(callers.map(({ id }) => id)).size > 1;
   }
 
-  /** Forgets what answered at a member's address, because the member itself has. */
+  /** Forgets what answered at a member's address, because the member itself answers there. */
   vacate(member: NodeId): void {
     for (const [key, { id, occupiesMember }] of this.#met) {
       if (occupiesMember && id === member) this.#met.delete(key);

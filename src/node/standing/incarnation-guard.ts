@@ -1,7 +1,9 @@
 /**
  * Checks every peer connection before it carries Raft messages. Raft assumes that no member loses
  * its disk, so the handshake includes an introduction: the sender's incarnation (the id of its data
- * directory), its history and its commit position (docs/internals/recovery.md).
+ * directory), its history (which cluster's log it holds) and its commit position. The fields are in
+ * include/incarnation.ts, the rules in docs/internals/recovery.md, and terms such as force and born
+ * id in docs/concepts/glossary.md. Release 0.2 and earlier ones have no incarnations.
  *
  *   The introduction shows                 This member
  *   another history                        refuses the peer, and may stop (meeting.ts)
@@ -78,12 +80,16 @@ export type IncarnationGuardOptions = Omit<MeetingHost, 'stop'> & {
 /** A peer's last introduction, and whether its directory was empty at the first. */
 type KnownPeer = FullIntroduction & { readonly hasStartedEmpty: boolean };
 
-/** Guards one member's connections. Inactive if its protocol version has no incarnations. */
+/**
+ * Guards one member's connections. Inactive if its protocol version has no incarnations, in which
+ * case `raft.claim`, the directory that the core runs on, is undefined.
+ */
 export class IncarnationGuard {
   readonly #options: IncarnationGuardOptions;
   readonly #peers: Map<NodeId, KnownPeer> = new Map();
   /** The history last announced to the peers. */
   #history = NO_INCARNATION;
+  /** The state that was last logged. Only logging depends on this field and the next two. */
   #isAdmitted = true;
   /** The member rejoins only because it started late, and no peer knows of an earlier directory. */
   #isLate = false;
@@ -94,11 +100,16 @@ export class IncarnationGuard {
     const { raft, standing } = options;
     if (raft.claim === undefined) return;
     this.#history = standing.history;
-    // A full disk may have kept the previous run from recording the format.
+    // The format mark keeps 0.2 from opening this directory. A full disk may have kept the previous
+    // run from writing it.
     if (raft.configuration.incarnations !== undefined) options.directory.saveFormat(true);
   }
 
-  /** Whether this release created the directory, and no leader has set a cluster version yet. */
+  /**
+   * Whether no known directory has been used without incarnations, and no leader has set a cluster
+   * version yet. Members that have never connected are then assumed to run this release, so that
+   * one that never starts cannot keep the cluster from getting its history number.
+   */
   get isClusterNew(): boolean {
     const { raft, store } = this.#options;
     if (raft.claim === undefined || this.hasUpgradedDirectory) return false;
@@ -115,14 +126,21 @@ export class IncarnationGuard {
     return this.#peers.get(peer)?.hasStartedEmpty ?? false;
   }
 
-  /** On the leader, returns whether a peer has neither shown nor acknowledged any entry. */
+  /**
+   * On the leader, returns whether a peer has neither shown nor acknowledged any entry. Unlike
+   * hasStartedEmpty, this ends when the peer gets data.
+   */
   isStillEmpty(peer: NodeId): boolean {
     const known = this.#peers.get(peer);
     if (known === undefined || known.incarnation === NO_INCARNATION) return false;
     return !showsData(known) && this.#options.raft.progress.get(peer)?.match === 0;
   }
 
-  /** Returns whether the log has caught up with a leader whose cluster records no incarnations. */
+  /**
+   * Returns whether the log has caught up with the leader. In a cluster that records no
+   * incarnations, this stands in for the admission. The leader must have no history number either:
+   * otherwise the records exist, and this member has only not received them yet.
+   */
   hasCaughtUpUnrecorded(): boolean {
     const { raft } = this.#options;
     const isLeaderWithout = this.#peers.get(raft.leader)?.cluster === NO_INCARNATION;
@@ -136,7 +154,13 @@ export class IncarnationGuard {
     return { ...introductionTo(peer, raft, this.#own, standing.evidenceFor(peer)), ids };
   }
 
-  /** Handles a peer's introduction (Introducer). @throws KvorumError to refuse the connection */
+  /**
+   * Handles a peer's introduction (Introducer in src/rpc/connections/handshake.ts).
+   *
+   * @param isDialled this member dialled the peer. Only then is the peer known to run at the
+   *   configured address, because any process can dial in under a member's id.
+   * @throws KvorumError to refuse the connection
+   */
   handleIntroduction(
     peer: NodeId,
     sent: Introduction | undefined,
@@ -168,7 +192,8 @@ export class IncarnationGuard {
     if (isSole && wasRemoved(configuration, peer)) throw foreignError(peer, raft.id);
     this.#checkSameDirectory(peer, theirs, isDialled);
     const isFirst = this.#remember(peer, theirs);
-    // A peer that was empty at its first introduction got its data while this member was running.
+    // Only a first introduction shows a late start. A peer that was empty then got its data while
+    // this member was running, as in a normal bootstrap.
     if (isReplacement || (isFirst && this.#isLateStarter(theirs))) {
       this.#isLate = !isReplacement;
       const error = this.#rejoinAs({ ...this.#own, isRejoining: true });
@@ -187,12 +212,14 @@ export class IncarnationGuard {
   }
 
   /**
-   * Handles the introduction of a node whose id does not match this member's configuration. Its
-   * history and position count, but not its directory or what it has recorded for an id. Two
-   * histories can give one id to different machines, and would otherwise never detect each other.
+   * Handles the introduction of a node that the handshake refuses anyway, for its node id or its
+   * cluster id. Two histories can give one id to different machines, and would otherwise never
+   * detect each other. Unlike handleIntroduction, this compares only histories and positions: the
+   * node may not be `peer`, so its directory is not remembered, nor a reported removal accepted.
    */
   compareHistories(peer: NodeId, sent: Introduction, isDialled: boolean, address: string): void {
     const { raft, onChanged } = this.#options;
+    // `true`: with the ids in doubt, dialling in does not show that the node lists this member.
     const theirs = withEvidence(sent, true);
     const own = this.introduce(peer);
     const contact = { peer, isDialled, address, isIdConfirmed: false };
@@ -235,6 +262,7 @@ export class IncarnationGuard {
   tick(): void {
     const { raft, standing } = this.#options;
     if (raft.claim === undefined || standing.conflict !== undefined) return;
+    // `isDiverged`: the member has left Raft, as it does when the write in #save fails.
     const isRecorded = raft.claim.incarnation === this.#own.incarnation || raft.isDiverged;
     assert(isRecorded, 'a member runs under the incarnation that its directory records');
     if (this.#own.isRejoining && this.#hasRejoined()) this.#finishRejoining();
@@ -257,8 +285,8 @@ export class IncarnationGuard {
 
   /** @throws KvorumError MemberRemoved if either side has committed the other's removal */
   #checkRemoval(own: FullIntroduction, { cluster, evidence }: FullIntroduction): void {
-    // A removal raises the generation, so a peer without a higher one cannot know of a removal that
-    // this member has missed. A stopped peer's configuration may be the wrong one.
+    // A removal raises the generation (evidence.ts), so a peer without a higher one cannot know of
+    // a removal that this member has missed. A stopped peer's configuration may be the wrong one.
     const isFurther = cluster === NO_INCARNATION || evidence.generation > own.evidence.generation;
     const isRemoved = evidence.relation === Relation.Removed && isFurther && !evidence.isStopped;
     if (isRemoved) this.#options.onRemoved();
@@ -299,14 +327,16 @@ export class IncarnationGuard {
       return this.#stop({ kind: ConflictKind.RolledBack, peer, history });
     }
     if (position === Position.Ahead) return;
-    // Without a history number only a missed change counts: committing past it is a conflict.
+    // Without a shared history number, the peer's position counts only if this member has missed a
+    // change of the members. As a leader it would commit past that change, and then have to stop.
     if (position === Position.Level && !shareHistory(own, theirs)) return;
-    // Keeps rolled-back members from electing a leader that lacks what the peer has committed.
+    // The floor (raft/floor.ts) keeps rolled-back members from electing a leader that lacks what
+    // the peer has committed.
     core.raiseFloor(raft, evidence.commitIndex, evidence.commitTerm);
     if (position === Position.Behind) standing.awaitIndex(evidence.commitIndex);
   }
 
-  /** A member that seemed only to lag when it met a peer may since have committed a fork. */
+  /** A member that seemed only to lag behind a peer may since have committed other entries. */
   #recheckPositions(): void {
     for (const [peer, known] of this.#peers) {
       if (!hasBypassedChange(this.#options.raft, known.evidence)) continue;
@@ -348,6 +378,7 @@ export class IncarnationGuard {
     core.setDirectoryClaim(raft, raft.id, own);
   }
 
+  /** Clears the rejoining flag, and tells the peers. Unlike #save, it survives a failed write. */
   #finishRejoining(): void {
     const { raft, directory, transport } = this.#options;
     const own = { ...this.#own, isRejoining: false };
@@ -361,7 +392,11 @@ export class IncarnationGuard {
     transport.introduce();
   }
 
-  /** Gives up this directory's vote, and disconnects, so that every peer learns of it. */
+  /**
+   * Gives up this directory's vote, and disconnects, so that every peer learns of it.
+   *
+   * @returns the error with which the connections were closed
+   */
   #rejoinAs(own: OwnIncarnation): KvorumError {
     const { raft, standing, transport } = this.#options;
     assert(own.isRejoining, 'a directory that rejoins says so', raft.id);
@@ -374,7 +409,11 @@ export class IncarnationGuard {
     return error;
   }
 
-  /** A rolled-back log is a valid prefix of the leader's, so the member keeps its data. */
+  /**
+   * Rejoins under a new incarnation, because the log lacks an entry that this member acknowledged.
+   * The directory may have forgotten votes too. It keeps its data, which the leader brings up to
+   * date as for any follower.
+   */
   #renew({ from, index }: RaftEvent & { kind: 'rolled-back' }): void {
     const { raft, directory, random, log, onFatal } = this.#options;
     const leader = this.#peers.get(from) ?? NOT_INTRODUCED;
@@ -397,6 +436,7 @@ export class IncarnationGuard {
     assert(raft.isDiverged || !core.isSelfAdmitted(raft), 'a rolled-back directory has no vote');
   }
 
+  /** Returns whether the admission is committed. Reads wait until it is applied (standing.ts). */
   #hasRejoined(): boolean {
     const { raft } = this.#options;
     // An admission that is not committed may still be overwritten.

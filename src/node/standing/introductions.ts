@@ -2,8 +2,13 @@
  * Builds the introduction that a member sends in the peer handshake (include/incarnation.ts), and
  * compares two of them. Pure.
  *
- * The field `cluster` is the sender's history number. It is NO_INCARNATION until the first leader
- * has committed one, and in a cluster that still has members of 0.2.
+ * A history is one cluster's sequence of committed entries, and an incarnation is the id of a data
+ * directory (docs/concepts/glossary.md). Three fields matter most here:
+ *
+ *   cluster      the sender's history number. NO_INCARNATION until the first leader has committed
+ *                one, and while the cluster has members of release 0.2, which has no incarnations
+ *   recorded     the incarnation that the sender's configuration has for the receiver
+ *   isUpgraded   the sender's cluster or directory has been used without incarnations
  */
 
 import {
@@ -48,7 +53,11 @@ export function introductionTo(
   };
 }
 
-/** Completes the introduction of a peer whose release sends no evidence. */
+/**
+ * Completes the introduction of a peer whose release (0.3 or earlier) sends no evidence.
+ *
+ * @param isDialled this member dialled the peer
+ */
 export function withEvidence(sent: Introduction, isDialled: boolean): FullIntroduction {
   // A peer that dialled this member must have it in its configuration.
   const isListed = !isDialled || sent.recorded !== NO_INCARNATION;
@@ -66,11 +75,15 @@ export function withEvidence(sent: Introduction, isDialled: boolean): FullIntrod
   return { ...sent, evidence };
 }
 
-/** Returns whether two members belong to different histories. The order does not matter. */
+/**
+ * Returns whether two members are known to belong to different histories. The order does not
+ * matter. This is not the opposite of shareHistory: for a new, empty member both are false.
+ */
 export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
   // First, because a forced member and its former peers could pass the exception below.
   if (descendsFrom(a, b) || descendsFrom(b, a)) return true;
-  // A downgrade to 0.2 and the next upgrade renumber a history, which a member may have missed.
+  // A downgrade to 0.2 and the next upgrade renumber a history, which a member may have missed. If
+  // one side has recorded the other's directory, they are then taken for one cluster.
   const mayBeRenumbered = a.isUpgraded || b.isUpgraded || isOlder(a) || isOlder(b);
   if (mayBeRenumbered && (hasRecorded(a, b) || hasRecorded(b, a))) return false;
   if (a.cluster !== NO_INCARNATION && b.cluster !== NO_INCARNATION) return a.cluster !== b.cluster;
@@ -79,7 +92,8 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
 
 /**
  * Returns whether two members have different cluster ids. They get as far as an introduction only
- * if one was restored, and dialled under its born id (ClusterIds in include/standing.ts).
+ * if one was restored, and dialled under its born id (ClusterIds in include/standing.ts). A force
+ * keeps the cluster id, so only areForeign detects that.
  */
 export function areOfDifferentClusters(
   { ids: a }: Introduction,
@@ -100,11 +114,15 @@ export function shareHistory(a: Introduction, b: Introduction): boolean {
 export function arePositionsComparable(a: FullIntroduction, b: FullIntroduction): boolean {
   // A stopped member's log may be the wrong one, and must not stop the healthy members too.
   if (a.evidence.isStopped || b.evidence.isStopped || areOfDifferentClusters(a, b)) return false;
+  // Positions are compared by generation (positions.ts), which is 0 without a roster.
   const haveRosters = a.evidence.generation > 0 && b.evidence.generation > 0;
   return shareHistory(a, b) || (a.isUpgraded && b.isUpgraded && haveRosters && !areForeign(a, b));
 }
 
-/** Returns whether a peer knows of an earlier directory of a member that has no history yet. */
+/**
+ * Returns whether this member has no history number yet, and the peer has recorded another
+ * directory for it. Its own directory then replaces one that was lost.
+ */
 export function revealsReplacement(own: Introduction, peer: Introduction): boolean {
   if (own.cluster !== NO_INCARNATION || peer.recorded === NO_INCARNATION) return false;
   return peer.recorded !== own.incarnation;
@@ -115,16 +133,23 @@ export function showsData({ cluster, isUpgraded, evidence }: FullIntroduction): 
   return cluster !== NO_INCARNATION || isUpgraded || evidence.commitIndex > 0;
 }
 
-/** Only a release that sends no evidence shows a history without a committed entry. */
+/**
+ * Returns whether a member runs 0.3, which has history numbers but sends no evidence. It is
+ * recognized by the commit index 0 that withEvidence fills in.
+ */
 function isOlder({ cluster, evidence }: FullIntroduction): boolean {
   return cluster !== NO_INCARNATION && evidence.commitIndex === 0;
 }
 
+/** Returns whether the configuration of `a` names the directory that `b` runs on. */
 function hasRecorded(a: Introduction, b: Introduction): boolean {
   return a.recorded !== NO_INCARNATION && a.recorded === b.incarnation;
 }
 
-/** A directory of an older release cannot belong to a cluster that began with incarnations. */
+/**
+ * Returns whether `a` has data from before incarnations, while the cluster of `b` has had them from
+ * its start. That data cannot come from the cluster of `b`.
+ */
 function predates(a: Introduction, b: Introduction): boolean {
   const isOld = a.cluster === NO_INCARNATION && a.isUpgraded;
   return isOld && b.cluster !== NO_INCARNATION && !b.isUpgraded;

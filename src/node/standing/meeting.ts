@@ -1,6 +1,9 @@
 /**
  * Handles a handshake with a node of another history, a foreign node. The member records the node,
  * gathers the facts for verdict.ts, and then continues, stops, or sets its data aside and rejoins.
+ *
+ * A history is one cluster's sequence of committed entries. docs/concepts/glossary.md defines
+ * force, successor and born id. Each side sends an Introduction (include/incarnation.ts).
  */
 
 import { type Conflict, NO_INCARNATION, type NodeId } from '../../../include/node.ts';
@@ -21,10 +24,11 @@ export type MeetingHost = {
   readonly foreignNodes: ForeignNodes;
   /** The directory was filled by `--backup-auto-restore`. */
   readonly isAutoRestored?: boolean | undefined;
-  /** The log and the store must be moved aside, and the node restarted, with this id if given. */
+  /** Moves the log and the store aside, and restarts the node, under `clusterId` if given. */
   readonly onDiscard: (reason: string, clusterId?: bigint) => void;
-  /** The member was removed, or its history was superseded for the given reason. */
+  /** Ends the node: it was removed, or its history was superseded for the given reason. */
   readonly onRemoved: (reason?: string) => void;
+  /** Takes the member out of service until an operator acts. The process keeps running. */
   readonly stop: (conflict: Conflict) => void;
 };
 
@@ -51,9 +55,11 @@ export function meetForeignNode(
   const occupiesMember = isDialled && !theirs.evidence.isBlank;
   const claimsPlace = !isDialled && theirs.evidence.hasMajority;
   foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember, claimsPlace });
+  // The peer's cluster has recorded a directory for the member that it expects at this address.
   const hadMemberHere = claimsPlace && theirs.recorded !== NO_INCARNATION;
   const isAcrossRestore = areOfDifferentClusters(own, theirs);
   const isProvisional = isRestoreUnused(host);
+  // The type Meeting in verdict.ts explains each field.
   const meeting = {
     isAcrossRestore,
     isProvisional,
@@ -103,7 +109,10 @@ export function isMistakenRestore(
   return isElsewhere && isRestoreUnused(host);
 }
 
-/** Returns whether the log still starts at an automatic restore, and has no command of a client. */
+/**
+ * Returns whether this member restored a backup by itself, and no client has written since. The log
+ * shows that only while it starts at the restored index, because compacted entries may be writes.
+ */
 function isRestoreUnused({ raft, standing, isAutoRestored = false }: MeetingHost): boolean {
   const index = core.startIndex(raft);
   return isAutoRestored && standing.ancestors.at(-1)?.index === index && isUnusedAfter(raft, index);

@@ -1,11 +1,15 @@
-/** What a data directory stores about its own incarnation (include/incarnation.ts). */
+/**
+ * What a data directory stores about itself, outside the Raft log. Its incarnation is a random id
+ * that changes when it loses data, so that the member cannot vote twice (include/incarnation.ts).
+ * docs/concepts/glossary.md defines history, ancestor, force and born id.
+ */
 
 import type { Ancestor, Conflict, DirectoryClaim, Incarnation } from '../../../include/node.ts';
 import type { Random } from '../../base/random.ts';
 
 /** The content of a directory's `incarnation` file. */
 export type OwnIncarnation = DirectoryClaim & {
-  /** The directory has been used without incarnations: by an older release, or in a downgrade. */
+  /** The directory has been used without incarnations: by 0.2 or earlier, or in a downgrade. */
   readonly isUpgraded: boolean;
 };
 
@@ -21,7 +25,7 @@ export type IncarnationStorage = {
   readonly conflict: () => Conflict | undefined;
   /** @throws NodeFault DirectoryUnusable */
   readonly saveConflict: (conflict: Conflict | undefined) => void;
-  /** The histories from which the directory was forced, oldest first. */
+  /** The histories from which the directory was forced or restored, oldest first. */
   readonly ancestors: () => readonly Ancestor[];
   /** @throws NodeFault DirectoryUnusable */
   readonly saveAncestors: (ancestors: readonly Ancestor[]) => void;
@@ -35,10 +39,11 @@ export type IncarnationStorage = {
 
 /** Returns a random incarnation, never NO_INCARNATION. */
 export function generateIncarnation({ below }: Random): Incarnation {
+  // 48 bits take two calls, because `below` yields at most 32. The low half is never 0.
   return below(2 ** 24) * 2 ** 24 + below(2 ** 24 - 1) + 1;
 }
 
-/** Returns the incarnation of a directory that replaces a lost or corrupt one. */
+/** Returns the incarnation of a directory that has lost data, and has no vote until admitted. */
 export function generateReplacement(random: Random): OwnIncarnation {
   return { incarnation: generateIncarnation(random), isRejoining: true, isUpgraded: false };
 }

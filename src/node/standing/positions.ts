@@ -1,6 +1,7 @@
 /**
- * Compares this member's log with what a peer of the same history has committed, to tell a member
- * that lags from one whose disk was rolled back. Pure.
+ * Compares this member's log with what a peer of the same history (docs/concepts/glossary.md) has
+ * committed, to tell a member that lags from one whose disk was rolled back to an earlier state.
+ * incarnation-guard.ts acts on the result. Pure.
  *
  * Members that were rolled back to before a change of the membership can form a majority of the old
  * configuration, and Raft alone would let both sides serve. The comparison therefore starts with
@@ -17,7 +18,7 @@ import { committedConfiguration, generationOf } from './evidence.ts';
 export const Position = {
   /** The peer has an earlier configuration. It lags or was rolled back, and proves nothing. */
   Ahead: 0,
-  /** Both have the same members. */
+  /** This member has missed no change of the members. It may still lack other entries. */
   Level: 1,
   /** This member has missed a change of the members. */
   Behind: 2,
@@ -44,7 +45,8 @@ export function positionOf(raft: core.Raft, peer: Evidence): Position {
 
 /**
  * Returns whether a peer has committed a change of the members, and this member has committed past
- * it without that change. Terms never fall along a log, so a later term is past it too.
+ * it without that change. The change is at or before the peer's commit position. Terms never fall
+ * along a log, so an entry of a later term should come after it too, whatever its index.
  */
 export function hasBypassedChange(raft: core.Raft, peer: Evidence): boolean {
   if (peer.generation <= generationOf(committedConfiguration(raft))) return false;
@@ -53,6 +55,7 @@ export function hasBypassedChange(raft: core.Raft, peer: Evidence): boolean {
   return commitIndex >= peer.commitIndex || commitTerm > peer.commitTerm;
 }
 
+/** Returns whether this log is known to lack the last entry that the peer has committed. */
 function lacksEntry(raft: core.Raft, { commitIndex, commitTerm }: Evidence): boolean {
   if (commitIndex > core.lastIndex(raft)) return true;
   const term = knownTermAt(raft.log, commitIndex);

@@ -7,6 +7,10 @@
  *              Serializable reads, watches and snapshots wait here until it has caught up.
  *   conflict   a peer's data contradicts its own. It serves nothing until an operator acts.
  *
+ * incarnation-guard.ts compares the member with its peers, and reports here what it finds. An
+ * incarnation is the id of a data directory, which the leader records and admits
+ * (include/incarnation.ts). docs/concepts/glossary.md defines history, ancestor and force.
+ *
  * Invariant: a member with a conflict is out of Raft, in this run and after every restart.
  */
 
@@ -86,8 +90,9 @@ export class Standing {
   #bornId: bigint;
   /** The store does not yet hold the entry that admits this directory. */
   #awaitsAdmission: boolean;
-  /** An index that the store must reach, because a peer has shown a later configuration. */
+  /** An index that the store must reach, because a peer has shown a later configuration; or 0. */
   #awaitedIndex: LogIndex = 0;
+  /** When the directory was last checked to be at its path. */
   #placeCheckedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: StandingOptions) {
@@ -98,8 +103,9 @@ export class Standing {
     const isRecorded =
       core.incarnationRecord(raft.configuration, raft.id)?.incarnation === incarnation;
     // An unrecorded directory may replace a lost one, and reads from it would go back in time. Two
-    // kinds are exempt: an upgraded directory has its data but no record yet, and a standalone node
-    // has no peer that could hold more.
+    // kinds are exempt: one upgraded from release 0.2 has its data but no record yet, and a
+    // standalone node has no peer that could hold more. `raft.claim` is undefined if the member's
+    // protocol version has no incarnations.
     this.#awaitsAdmission =
       raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
     const conflict = raft.claim && directory.conflict();
@@ -116,7 +122,10 @@ export class Standing {
     return this.#options.directory.ancestors();
   }
 
-  /** The born id of a restored cluster (ClusterIds in include/standing.ts); otherwise 0. */
+  /**
+   * The cluster id that the member list implies, if the cluster has another after a restore or a
+   * force at a new address (ClusterIds in include/standing.ts); otherwise 0.
+   */
   get bornId(): bigint {
     return this.#bornId;
   }
@@ -151,6 +160,7 @@ export class Standing {
       hasMajority: !isStopped && hasMajority(raft, transport.peers()),
       isBlank: isBlank(raft, store),
       isStopped,
+      // Only release 0.4 reads this field, and would stop if it named a history.
       rival: NO_INCARNATION,
       ancestors: this.ancestors,
     };
@@ -195,7 +205,10 @@ export class Standing {
     this.#awaitedIndex = Math.max(this.#awaitedIndex, index);
   }
 
-  /** Calls `serve` once the member is no longer behind, in order of arrival, or rejects. */
+  /**
+   * Calls `serve` once the member is no longer behind, in order of arrival. Rejects request `id` if
+   * too many are waiting, or if it waits for MEMBER_TIMEOUT_MS.
+   */
   hold(responder: Responder, id: number, serve: () => void): void {
     assert(this.isBehind, 'a request waits only while the member is behind');
     if (this.#held.count >= READS_WAITING_MAX) {
@@ -219,7 +232,7 @@ export class Standing {
     }
   }
 
-  /** Rejects the requests that have waited too long, and checks the directory's place. */
+  /** Rejects the requests that have waited too long, and checks the directory's path. */
   tick(nowMs: number): void {
     const { directory, onFatal } = this.#options;
     this.rejectHeld(nowMs, ErrorCode.NoLeader, BEHIND_DETAIL);

@@ -3,9 +3,18 @@
  * serve the same clients (docs/internals/recovery.md#which-history-gives-way). That happens after a
  * force or a restore, and when wiped members bootstrap again. Each side judges only itself. Pure.
  *
+ *   history            one cluster's sequence of committed entries
+ *   force              `--force-new-cluster`: one member's data becomes a new history
+ *   successor          a history that was forced from this one, and runs at a member's address
+ *   working majority   a leader, and connections to most voters (`hasMajority`)
+ *   blank              no client has stored anything
+ *
+ * Each side's Evidence (include/standing.ts) describes that side, except for `relation`, which is
+ * what its configuration says about the other. meeting.ts gathers the facts and acts on the result.
+ *
  * Invariant: a member of a history that has several voters and holds writes stops only for its
- * successor, for histories that leave it no majority, or for a working majority in whose member's
- * place it runs. A single node elsewhere never stops it.
+ * successor, for histories that leave it no majority, or because it runs where another working
+ * majority expects one of its own members. A single node elsewhere never stops it.
  */
 
 import {
@@ -22,11 +31,15 @@ export type Side = { readonly cluster: Incarnation; readonly evidence: Evidence 
 
 /** What a member knows about a meeting, besides the two introductions. */
 export type Meeting = {
-  /** The peer answered at the address and under the id of a member whose directory is recorded. */
+  /**
+   * The peer runs in the place of a member of this cluster: it answered at the address and under
+   * the id of one whose directory is recorded.
+   */
   readonly isInMembersPlace: boolean;
   /**
-   * Several members of the peer's working majority dial this member as one of their own, and have
-   * recorded a directory for it.
+   * The reverse: this member runs in the place of a member of the peer's cluster. Several nodes of
+   * that working majority dial it as one of their own, and the peer has recorded a directory
+   * for it.
    */
   readonly isInPeersCluster: boolean;
   readonly hasSeveralVoters: boolean;
@@ -34,11 +47,14 @@ export type Meeting = {
   readonly isOutnumbered: boolean;
   /** The two have different cluster ids, so one of them was restored. */
   readonly isAcrossRestore: boolean;
-  /** This member's history began with a restore, or descends from one that did. */
+  /**
+   * This member has a born id (ClusterIds in include/standing.ts): its history began with a
+   * restore, or descends from one that did. A force at a new address sets a born id too.
+   */
   readonly isRestored: boolean;
-  /** This member restored a backup by itself. */
+  /** This member restored a backup without an operator, by `--backup-auto-restore`. */
   readonly isAutoRestored: boolean;
-  /** This member restored a backup by itself, and no client has written to it since. */
+  /** As isAutoRestored, and no client has written since, so giving up the data loses nothing. */
   readonly isProvisional: boolean;
 };
 
@@ -47,13 +63,15 @@ export const Verdict = {
   Continue: 'continue',
   /** It has nothing to lose, so it sets its data aside and rejoins. */
   Rejoin: 'rejoin',
+  /** It stops serving, and keeps its data for the operator. */
   Rival: ConflictKind.Rival,
+  /** As Rival, but the peer is its successor, so it also exits like a removed member. */
   Superseded: ConflictKind.Superseded,
 } as const;
 /** One of the values of Verdict. */
 export type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
-/** Returns whether one side's history was forced or restored from the other's. */
+/** Returns whether the history of `one` was forced or restored from that of `other`. */
 export function descendsFrom(one: Side, other: Side): boolean {
   return one.cluster !== other.cluster && isLater(compareDescent(copyOf(one), copyOf(other)));
 }
@@ -65,7 +83,8 @@ function copyOf({ cluster: history, evidence: { ancestors, commitIndex } }: Side
 /** Returns what the side `own` must do about a peer of another history. */
 export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
   const { hasMajority, isBlank, isStopped, relation } = peer.evidence;
-  // The restore assumed that the cluster was gone. One old member does not outweigh a new cluster.
+  // An automatic restore assumed that the old cluster was gone. Until it has a history number, any
+  // old member with data refutes that. Afterwards it is a cluster, and only a majority does.
   if (meeting.isProvisional && meeting.isAcrossRestore && !isBlank && !isStopped) {
     if (hasMajority || own.cluster === NO_INCARNATION) return Verdict.Rejoin;
   }
@@ -97,6 +116,7 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
   const isWorking = hasMajority && !isBlank;
   // Several voters stop only if they can no longer form a majority. Otherwise one forgotten machine
   // that serves alone could stop a healthy cluster.
+  // A sole voter cannot be outnumbered, so for its history the peer's evidence alone decides.
   const yields = meeting.hasSeveralVoters
     ? isWorking && meeting.isOutnumbered
     : isWorking || isRefounded;
@@ -105,8 +125,9 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
 
 /**
  * Returns whether `own` began again from the initial member list, on a minority of the peer's
- * members. Two majorities need a change of the members, which the older history has had. The order
- * is strict, so that the two never stop each other.
+ * members. Those can be a majority of that list only if the peer's members have changed since, so
+ * the history with the higher generation (more such changes) is taken for the original. The
+ * comparison is strict, so that the two never stop each other.
  */
 function hasTakenMinority(own: Side, peer: Side, meeting: Meeting): boolean {
   // Of two histories, one without writes gives way, and needs no operator for that.
@@ -121,7 +142,7 @@ function hasTakenMinority(own: Side, peer: Side, meeting: Meeting): boolean {
  */
 function isChosen(own: Side, peer: Side, meeting: Meeting): boolean {
   const { isRestored, isAutoRestored, isAcrossRestore } = meeting;
-  // A restore records one ancestor, and each force adds one.
+  // A restore records one ancestor, and each force adds one, so a further one shows a force.
   if (own.evidence.ancestors.length > Number(isRestored)) return true;
   return isAcrossRestore ? isRestored && !isAutoRestored : descendsFrom(own, peer);
 }

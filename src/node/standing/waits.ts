@@ -1,6 +1,7 @@
 /**
  * Why a running member does not serve yet. The log, the metrics, `kvorum status` and
- * `kvorum diagnose` all show these texts. The reasons to stop for good are in conflicts.ts.
+ * `kvorum diagnose` all show these texts. The reasons to stop for good are in conflicts.ts, and
+ * the rules behind most waits in docs/internals/recovery.md. To found a cluster is to bootstrap it.
  */
 
 import type { MetricFamily } from '../../../include/metrics.ts';
@@ -58,14 +59,14 @@ export const WAITS = {
   },
 } as const satisfies Readonly<Record<string, Explanation>>;
 
-/** A reason to wait. */
+/** A reason to wait. The text for `backup` varies, and comes from `foundingObstacle`. */
 type Wait = Explanation & { readonly kind: keyof typeof WAITS | 'backup' };
 
 /** What decides whether a member waits. */
 type WaitFacts = {
   readonly raft: core.Raft;
   readonly standing: Pick<Standing, 'conflict' | 'isBehind' | 'own'>;
-  /** Why this empty member must not found a cluster, if it must not. */
+  /** Set if this empty member must not bootstrap, because the backup target holds its data. */
   readonly foundingObstacle: Explanation | undefined;
   readonly fitness: Pick<Fitness, 'isBarred'>;
   readonly transport: Pick<Transport, 'peers'>;
@@ -74,7 +75,7 @@ type WaitFacts = {
 /** What one member waits for. */
 export type Waits = {
   readonly current: () => Wait | undefined;
-  /** Returns the metric by which commands learn of it. */
+  /** Returns the metric from which `kvorum status` and `kvorum diagnose` read the wait. */
   readonly family: () => MetricFamily;
 };
 
@@ -83,7 +84,10 @@ export function createWaits(facts: WaitFacts): Waits {
   return { current: () => waitOf(facts), family: () => waitFamily(waitOf(facts)) };
 }
 
-/** Returns why a member waits, or undefined if it serves, has a conflict or holds an election. */
+/**
+ * Returns why a member waits, or undefined if it serves, has a conflict or holds an election. The
+ * first reason that applies is reported. The flags of `raft` are defined in raft/state.ts.
+ */
 function waitOf(facts: WaitFacts): Wait | undefined {
   const { raft, standing, foundingObstacle, fitness, transport } = facts;
   const wait = (kind: keyof typeof WAITS): Wait => ({ kind, ...WAITS[kind] });
@@ -91,7 +95,8 @@ function waitOf(facts: WaitFacts): Wait | undefined {
   // Checked first, with or without a leader: only this tells diagnose that the logs have forked.
   if (raft.isContradicted && raft.leader !== raft.id) return wait('log');
   if (raft.leader !== NO_NODE) return standing.isBehind ? wait('catch-up') : undefined;
-  // Checked before the founding wait: a peer has data, so advice to allow a new cluster is harmful.
+  // The member's directory has no vote (include/incarnation.ts). Checked before the founding wait:
+  // a peer has data, so advice to allow a new cluster is harmful.
   if (standing.own.isRejoining || !core.isSelfAdmitted(raft)) return wait('readmission');
   if (raft.isAwaitingPeers) {
     return foundingObstacle ? { kind: 'backup', ...foundingObstacle } : wait('founding');

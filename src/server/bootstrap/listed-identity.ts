@@ -9,8 +9,8 @@
  * - A restore generates a new cluster id, while the operator keeps the same list.
  * - `--force-new-cluster` at a new address keeps the cluster id, while the list changes.
  *
- * In both cases the directory records the list's id as its born id, by which later starts recognize
- * that the two belong together.
+ * In both cases the directory's identity file also records the cluster id that the list implies, as
+ * `bornId`. By that, later starts recognize that the directory and the list belong together.
  */
 
 import type { ClusterConfig, NodeId } from '../../../include/node.ts';
@@ -35,8 +35,10 @@ export function listedIdentity(
   if (stored === undefined || stored.clusterId === cluster.clusterId) return { id, cluster };
 
   const belongsToList = stored.bornId === cluster.clusterId;
+  // The start that forces cannot rely on `bornId`, because it is the one that records it.
   const isForcedToNewAddress = forceNewCluster?.isAddressGiven === true;
-  // `followsRestore` is set by `kvorum serve` and `kvorum etcd`, not by `dev` or an embedded node.
+  // `followsRestore` permits both exceptions, despite its name. `kvorum serve` and `kvorum etcd`
+  // set it, but `dev` and an embedded node do not.
   const takesStoredId = followsRestore && (belongsToList || isForcedToNewAddress);
   // The node will refuse the directory, with an error that names both clusters.
   if (!takesStoredId) return { id, cluster };
