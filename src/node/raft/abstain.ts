@@ -3,9 +3,12 @@
  *
  * - It cannot do a leader's work: its disk is full or hung, or its store is corrupt. It abstains
  *   from campaigning, but still votes and replicates, so only liveness is affected.
- * - It has just started with an empty or forced directory, and neither campaigns nor votes until
- *   its peers have had time to dial it. Otherwise wiped members could bootstrap a second cluster
- *   before a member with the data objects (peers/first-election.ts).
+ * - It has just started with a data directory that is empty, or was forced to form a new cluster
+ *   (docs/internals/recovery.md). It neither campaigns nor votes until its peers have had time to
+ *   dial it. Otherwise wiped members could bootstrap a second cluster before a member that still
+ *   has the data can object (peers/first-election.ts).
+ *
+ * mayCampaign (state.ts) checks both flags, and handleVoteRequest (election.ts) the second.
  */
 
 import { NO_NODE, Role } from '../../../include/node.ts';

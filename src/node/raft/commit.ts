@@ -23,8 +23,8 @@ export function advanceCommit(raft: Raft): void {
   // A later leader may still overwrite an entry of an earlier term, even if a majority has it.
   if (termAt(log, index) !== raft.term) return;
 
-  // Peers may have reported entries that differ from this leader's. A majority has now matched its
-  // log by hash, so theirs are the wrong ones.
+  // This member's entries may have differed from those of a former leader, or of most voters
+  // (log-comparison.ts). A majority has now accepted its log, so its version stands.
   raft.isContradicted = false;
   releaseUncommitted(raft, index);
   commitTo(log, index);
@@ -41,7 +41,7 @@ function matchOf(progress: Progress): LogIndex {
   return progress.match;
 }
 
-/** Stops counting the newly committed entries against uncommittedBytesMax. */
+/** Stops counting the newly committed entries against uncommittedBytesMax (propose.ts). */
 function releaseUncommitted(raft: Raft, index: LogIndex): void {
   for (let i = raft.log.commitIndex + 1; i <= index; i += 1) {
     raft.uncommittedBytes -= sizeOf(entryAt(raft.log, i));

@@ -1,7 +1,7 @@
 /**
  * Compacts the in-memory log (thesis 5.1). Only entries that are applied, committed and on disk are
- * dropped. A member that needs a dropped entry receives it from the caller's disk, or a snapshot.
- * The caller compacts the WAL.
+ * dropped. A member that needs a dropped entry receives it from the disk, or else a snapshot
+ * (replicate.ts). The core's caller (raft.ts) compacts the write-ahead log on disk separately.
  */
 
 import type { LogIndex } from '../../../include/node.ts';
@@ -59,7 +59,8 @@ export function setDiskStart(raft: Raft, index: LogIndex): void {
 }
 
 function drop(raft: Raft, index: LogIndex): void {
-  // A follower that ends where the disk starts is compared by its last entry.
+  // The hash sums outlast their entries (log-comparison.ts). A follower whose log ends at
+  // diskStartIndex is compared by that last entry, whose hash also needs the sum before it.
   dropUpTo(raft.log, index, raft.diskStartIndex - 1);
   compactConfigurations(raft.configurations, index);
 }

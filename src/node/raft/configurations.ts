@@ -1,14 +1,16 @@
 /**
  * The cluster configurations in the log. The latest one is active as soon as it is appended,
  * committed or not (thesis 4.1). If its entry is overwritten, the previous one becomes active
- * again. Older ones are kept back to the start of the log, because compaction, snapshots and the
- * record of the store's progress each need the membership at their index.
+ * again. Older ones are kept back to the start of the log, because a snapshot or an applied index
+ * is recorded with the membership at that index. In this example, C is a configuration entry:
  *
  *   log:             start | 1 2 3 C 5 6 C 8
  *   configurations:      0         4     7     7 is active; as of entry 6, 4 was
  *
  * Invariants: indexes ascend; the first is at or before the start of the log, and all others are
  * log entries; the list is never empty.
+ *
+ * These functions change only the list. activateConfiguration (state.ts) puts the latest into use.
  */
 
 import type { Configuration, Entry, LogIndex } from '../../../include/node.ts';

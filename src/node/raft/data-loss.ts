@@ -2,10 +2,15 @@
  * Detects that a disk has lost acknowledged entries, from messages of the current leader.
  *
  * Rolled back: this member acknowledged an entry and no longer has it. Its log is still a valid
- * prefix, but its votes may be forgotten, so its directory needs a new incarnation.
+ * prefix, but its votes may be forgotten, so its data directory needs a new incarnation: a new id,
+ * under which it cannot vote until a leader admits it (include/incarnation.ts).
  *
  * Diverged: the leader was elected without entries that are committed here, so another member lost
  * them. This member may have applied them, and its store is then wrong for the rest of the cluster.
+ *
+ * The core only emits events. standing/incarnation-guard.ts then renews the incarnation, or stops
+ * the diverged member. Entries that agree in index and term but differ in content are a third case,
+ * from which a member can recover (isContradicted, log-comparison.ts).
  */
 
 import { type LogIndex, NO_INCARNATION, NO_NODE, type Term } from '../../../include/node.ts';
@@ -15,12 +20,13 @@ import type { Raft } from './state.ts';
 
 /**
  * Checks that an entry of the leader's log can coexist with the entries committed here, and marks
- * this member as diverged if not. It also covers compacted entries, because terms never fall.
+ * this member as diverged if not.
  */
 export function checkCommitted(raft: Raft, index: LogIndex, term: Term): boolean {
   const { log } = raft;
   if (index > log.commitIndex) return true;
   const own = knownTermAt(log, index);
+  // Terms never fall, so a compacted entry of unknown term had at most the term of the log's start.
   if (own === TERM_UNKNOWN ? term <= log.startTerm : term === own) return true;
   markDiverged(raft, index);
   return false;
@@ -33,6 +39,7 @@ export function checkCommitted(raft: Raft, index: LogIndex, term: Term): boolean
  */
 export function checkAcknowledged(raft: Raft, index: LogIndex, term: Term): boolean {
   const { log, leader: from, claim } = raft;
+  // This member has the index, so another term there means divergence and not a rollback.
   if (index <= log.commitIndex) return term === 0 || checkCommitted(raft, index, term);
   if (index <= lastIndexOf(log) && (term === 0 || termAt(log, index) === term)) return true;
   const incarnation = claim?.incarnation ?? NO_INCARNATION;

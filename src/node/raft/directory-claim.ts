@@ -1,4 +1,9 @@
-/** Records which data directory each member runs on (include/incarnation.ts). */
+/**
+ * Records which data directory each member runs on. In its handshake, a member claims its
+ * directory's incarnation, a random id. Its votes and acknowledgements count only if that
+ * incarnation is admitted (incarnations.ts), because a replaced disk has forgotten the earlier
+ * ones.
+ */
 
 import { type DirectoryClaim, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
 import { lastIndexOf } from './log.ts';
@@ -17,10 +22,12 @@ export function setDirectoryClaim(raft: Raft, id: NodeId, claim: DirectoryClaim)
   if (id === raft.id) raft.claim = claim;
   const progress = raft.progress.get(id);
   if (progress === undefined) return;
+  // A member's first claim replaces nothing.
   const isReplaced = (progress.claim ?? claim).incarnation !== claim.incarnation;
   progress.claim = claim;
   rebuildVoterSets(raft);
   if (id !== raft.id && isReplaced) forgetDirectory(raft, progress);
+  // rebuildVoterSets has marked a voter whose directory is not admitted as a learner.
   if (id === raft.transferTarget && progress.isLearner) {
     abortTransfer(raft, 'the target has a new data directory');
   }
@@ -29,11 +36,11 @@ export function setDirectoryClaim(raft: Raft, id: NodeId, claim: DirectoryClaim)
   }
 }
 
-/** Forgets the entries, votes and promises of a peer's previous data directory. */
+/** Forgets the acknowledgements, vote and read-lease promise of a peer's previous directory. */
 function forgetDirectory(raft: Raft, progress: Progress): void {
   resetProgress(progress, lastIndexOf(raft.log));
   raft.votes.delete(progress.id);
-  // A queued heartbeat names what the old directory acknowledged. The new one would take that for a
-  // rollback.
+  // A queued heartbeat names an entry that the old directory acknowledged. The new one lacks it,
+  // and would report a rollback (data-loss.ts).
   raft.outbox.messages = raft.outbox.messages.filter(({ to }) => to !== progress.id);
 }

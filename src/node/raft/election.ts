@@ -4,6 +4,9 @@
  * check-quorum).
  *
  * A member votes for one candidate per term, whose log must be at least as up to date as its own.
+ * Beyond the thesis, it also denies its vote while it has promised a leader to elect no other
+ * (read-lease.ts), while it waits for its peers after start-up (abstain.ts), and to a candidate
+ * that lacks an entry that a peer has committed (floor.ts).
  */
 
 import type { CoreMessage, NodeId } from '../../../include/node.ts';
@@ -28,6 +31,7 @@ export function startPreVote(raft: Raft, reason: string): void {
     'a member does not campaign while bound by a read lease promise',
     raft.lease.boundUntilMs,
   );
+  // Uses up one of the fast retries of hints.ts.
   if (raft.hastyCampaignsLeft > 0) raft.hastyCampaignsLeft -= 1;
   becomePreCandidate(raft, reason);
   requestVotes(raft, MessageType.PreVote, 0);
@@ -36,7 +40,8 @@ export function startPreVote(raft: Raft, reason: string): void {
 }
 
 /**
- * Starts an election in the next term.
+ * Starts an election in the next term. Unlike in a pre-vote, this member's own vote counts only
+ * once it is synced (countOwnVote).
  *
  * @param context CONTEXT_TRANSFER during a leadership transfer, otherwise 0
  */
@@ -58,9 +63,11 @@ export function countOwnVote(raft: Raft): void {
 /** Replies to a PreVote or Vote for the current or a higher term, from any candidate. */
 export function handleVoteRequest(raft: Raft, message: CoreMessage): void {
   const isPreVote = message.type === MessageType.PreVote;
-  // A learner votes too, and the candidate decides whether that counts. An entry that the learner
-  // lacks may have promoted it, and every election might need its vote (thesis 4.2.1).
+  // There is no check for being a voter: the candidate decides whether the vote counts. A learner
+  // may lack the entry that promoted it, and every election might need its vote (thesis 4.2.1).
   const hasNoVoteOrLeader = raft.vote === NO_NODE && raft.leader === NO_NODE;
+  // A repeated request is granted again, since the reply may have been lost. A pre-vote for a later
+  // term is not affected by the vote or leader of this one.
   const mayVote =
     raft.vote === message.from || hasNoVoteOrLeader || (isPreVote && message.term > raft.term);
   // Only a leadership transfer releases a member from its read-lease promise.
@@ -89,11 +96,12 @@ export function handleVoteRequest(raft: Raft, message: CoreMessage): void {
 export function handleVoteReply(raft: Raft, message: CoreMessage): void {
   const isPreVote = message.type === MessageType.PreVoteReply;
   if (raft.role !== (isPreVote ? Role.PreCandidate : Role.Candidate)) return;
+  // A granted pre-vote carries the proposed term, and any other reply the voter's own.
   const isCurrentCampaign = message.term === raft.term + (isPreVote && !message.reject ? 1 : 0);
   if (!isCurrentCampaign) return;
   const voter = raft.progress.get(message.from);
-  // isLearner includes a directory that is not admitted. Its member may have voted for another
-  // candidate in this term, from the previous directory.
+  // isLearner includes a voter whose data directory is not admitted (incarnations.ts). It may have
+  // voted for another candidate in this term, from its previous directory.
   if (voter === undefined || voter.isLearner || raft.votes.has(message.from)) return;
   raft.votes.set(message.from, !message.reject);
   countVotes(raft);
@@ -103,7 +111,7 @@ function countVotes(raft: Raft): void {
   const { voters, outgoing } = raft.configuration;
   const result = tallyVotes(voters, outgoing, raft.votes);
   if (result === VoteResult.Lost) {
-    // Retries after the newly randomized timeout, which is short during a hinted election.
+    // Retries after the newly randomized timeout, which a hint may have shortened (hints.ts).
     becomeFollower(raft, raft.term, NO_NODE, 'a majority voted against it');
     return;
   }
@@ -128,13 +136,21 @@ function requestVotes(raft: Raft, type: MessageType, context: number): void {
   }
 }
 
-/** Returns whether a candidate without incarnations would count this unadmitted member's vote. */
+/**
+ * Returns whether the candidate would count a vote that must not count. A rejoining member has lost
+ * its data directory and may have voted in this term already (include/incarnation.ts). A candidate
+ * normally discards such a vote, but one without an incarnation runs an older release that does
+ * not.
+ */
 function wouldMiscount(raft: Raft, candidate: NodeId): boolean {
   if (raft.claim?.isRejoining !== true) return false;
   return (raft.progress.get(candidate)?.claim?.incarnation ?? NO_INCARNATION) === NO_INCARNATION;
 }
 
-/** Returns whether the candidate's log is as up to date as this member's, and reaches the floor. */
+/**
+ * Returns whether the candidate's log reaches both the end of this member's log (thesis 3.6.1) and
+ * the latest entry that a peer has reported as committed (floor.ts).
+ */
 function isUpToDate({ log, floor }: Raft, { logIndex, logTerm }: CoreMessage): boolean {
   const own = { index: lastIndexOf(log), term: lastTermOf(log) };
   return !endsBefore(logIndex, logTerm, own) && !endsBefore(logIndex, logTerm, floor);

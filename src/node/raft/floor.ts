@@ -1,9 +1,11 @@
 /**
- * The floor: the latest position that any peer has reported as committed.
+ * The floor: the index and term of the latest entry that any peer has reported as committed. Peers
+ * report it in their handshake (standing/incarnation-guard.ts), so it is known without a leader.
  *
- * Every legitimate leader holds all committed entries (thesis 3.6), so refusing a leader or a
- * candidate whose log ends before the floor costs no liveness. It matters after disks were rolled
- * back, when the members that lack those entries could otherwise form a majority.
+ * A member whose log ends before the floor does not campaign (mayCampaign in state.ts), and a
+ * candidate with such a log gets no vote (election.ts). Every legitimate leader holds all committed
+ * entries (thesis 3.6), so this costs no liveness. It matters after disks were restored from older
+ * copies, when the members that lack those entries could otherwise form a majority.
  */
 
 import { type LogIndex, NO_NODE, Role, type Term } from '../../../include/node.ts';

@@ -56,7 +56,7 @@ export function reportMessagesDropped(raft: Raft, id: NodeId): void {
   // Restore the peer's rank here: followers exchange no messages that would restore it.
   raft.lostPeers.delete(id);
   if (raft.role !== Role.Leader) {
-    // The dropped messages may include a ReadIndex request.
+    // The dropped messages may include a ReadIndex request. Its reads would wait for their timeout.
     if (raft.leader === id && raft.reads.running.length > 0) rejectRunningReads(raft);
     return;
   }
@@ -77,6 +77,7 @@ export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number)
   const progress = raft.progress.get(to);
   if (raft.role !== Role.Leader || progress === undefined) return;
   if (progress.state !== ProgressState.Snapshot) return;
+  // After a failure, 0 makes becomeProbe fall back to the member's match index.
   const sentIndex = ok ? Math.min(index, lastIndexOf(raft.log)) : 0;
   // Stop retaining the entries after a snapshot that did not arrive, so that the log can shrink.
   if (!ok) progress.keptFrom = NOT_RETAINED;

@@ -1,4 +1,12 @@
-/** Decides which data directories may vote and acknowledge entries (include/incarnation.ts). */
+/**
+ * Decides which data directories may vote and acknowledge entries. A member with a wiped or
+ * restored disk has forgotten its votes and entries, so each directory has a random id, its
+ * incarnation.
+ *
+ * A *claim* is the incarnation that a member says it runs on. A *record* is the one that the
+ * configuration lists for that member. include/incarnation.ts explains how a leader replaces a
+ * record and admits the new directory.
+ */
 
 import type {
   Configuration,
@@ -30,7 +38,8 @@ export function isAdmitted(
   if (record?.incarnation === claim.incarnation) return record.isAdmitted;
   // The directory knows that it replaces a lost one, whose votes and entries it has forgotten.
   if (claim.isRejoining) return false;
-  // No directory is recorded for this member, so this is taken for its first.
+  // No directory is recorded for this member, so this one is assumed to be its first. Otherwise a
+  // new cluster could not elect a leader.
   if (record === undefined) return true;
   // Any other directory waits until a leader admits it. But a sole voter has no other member that
   // could admit it, or that relies on its earlier votes.

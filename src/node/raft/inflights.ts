@@ -6,8 +6,8 @@
  *   slots:  [ . . c d e f . . ]      head points at c, count is 4
  *
  * Invariants: indexes ascend from head; sizeBytes is the sum of the occupied slots' sizes.
- * Limits: inflightMessagesMax, inflightBytesMax. The last Append may exceed the byte limit, because
- * the limit is checked before an Append is added.
+ * Limits: inflightMessagesMax and inflightBytesMax of RaftOptions. The last Append may exceed the
+ * byte limit, because the limit is checked before an Append is added.
  */
 
 import type { LogIndex } from '../../../include/node.ts';
@@ -17,10 +17,11 @@ import { assert } from '../../base/assert.ts';
 export type Inflights = {
   readonly countMax: number;
   readonly bytesMax: number;
-  /** The last index of each Append. */
+  /** The last index of each Append. Log indexes do not fit in 32 bits, hence the array type. */
   readonly indexes: Float64Array;
   /** The size of each Append's entries, in bytes. */
   readonly sizes: Float64Array;
+  /** The slot of the oldest Append. */
   head: number;
   count: number;
   sizeBytes: number;

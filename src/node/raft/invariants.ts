@@ -1,6 +1,9 @@
 /**
  * Asserts the core's invariants; tests and the simulator call it after every step. It walks the
  * whole log, so production code instead asserts at the points where state changes.
+ *
+ * An entry is *handed* to the write-ahead log (WAL) when the core asks for it to be written, and
+ * *persisted* once it is synced (writes.ts). state.ts describes the fields.
  */
 
 import { EntryType, NO_NODE, Role } from '../../../include/node.ts';

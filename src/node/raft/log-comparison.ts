@@ -4,15 +4,18 @@
  * majority that uses a term again can violate it. Each member would then apply its own version.
  *
  * The log keeps a running sum of entry hashes, so the sum over any range costs one subtraction. An
- * Append carries the sum from an index that both sides know up to the index before its own entries.
- * The follower's acknowledgement reports where its sums start. The sums cover every entry that an
- * Append can carry, also one that is read from the disk. They are not stored: the range starts
- * again after a restart or a snapshot.
+ * Append carries, in `context`, the sum over the entries before its own: (hashFromIndex, logIndex].
+ * The sums are not stored, so a member has them only from its last restart or snapshot on
+ * (Log.firstSumIndex). A follower skips a range that starts earlier, and its acknowledgement
+ * reports where its sums start. The leader's sums cover every entry that an Append can carry, also
+ * one that is read from the disk.
  *
- * A follower that finds a mismatch stops acknowledging, because the leader would count it for
- * entries that it does not hold. The majority decides which side is wrong. While most voters agree
- * with the leader, the leader continues and the follower must not serve. When most voters differ
- * from the leader, the leader must not serve, and steps down.
+ * A follower that finds a mismatch sets Raft.isContradicted and rejects the Append, because the
+ * leader would count it for entries that it does not hold. The majority decides which side is wrong
+ * (handleLogMismatch in step-leader.ts). While most voters agree with the leader, the leader
+ * continues and the follower must not serve. When most voters differ from the leader, the leader
+ * must not serve, and steps down. Unlike isDiverged (data-loss.ts), the flag can be cleared: by a
+ * comparison that matches, by a snapshot, or by a commit as the leader.
  */
 
 import type { CoreMessage, Entry, LogIndex, MutableMessage } from '../../../include/node.ts';
@@ -39,7 +42,8 @@ const NO_SUM = 0;
 
 /** On a leader: adds to an Append the hash sum of the earlier entries that both logs hold. */
 export function addHashSum(log: Log, progress: Progress, append: MutableMessage): void {
-  // A follower ignores a range that starts before its sums, so the first guess is a short one.
+  // Until the follower reports where its sums start, guess a short range that it is unlikely to
+  // skip: the entries in memory, or only the previous entry if that has left memory.
   const guess = Math.min(log.startIndex, append.logIndex - 1);
   const from = Math.max(log.firstSumIndex, progress.sumsFrom ?? guess);
   if (from >= append.logIndex || log.checksum === undefined) return;
@@ -50,7 +54,8 @@ export function addHashSum(log: Log, progress: Progress, append: MutableMessage)
 /** On a leader: records where the sums of a follower start, which has acknowledged an Append. */
 export function recordSumsStart(log: Log, progress: Progress, reply: CoreMessage): void {
   const { startIndex, matchIndex } = reply;
-  // The follower could not compare the probe, and in an idle cluster no other Append may follow.
+  // If the follower's sums start after the range that addHashSum chose, it skipped the comparison.
+  // Send another Append that it can compare, because in an idle cluster none may follow.
   const wasIgnored = startIndex > Math.max(log.firstSumIndex, progress.sumsFrom ?? log.startIndex);
   if (wasIgnored && startIndex < matchIndex && progress.state === ProgressState.Probe) {
     progress.isAppendOwed = true;
@@ -66,17 +71,20 @@ export function recordSumsStart(log: Log, progress: Progress, reply: CoreMessage
 export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
   const { log } = raft;
   const { logIndex: index, hashFromIndex: from, context, entries } = message;
+  // First the entries before the Append, by their sum.
   const isComparable =
     context !== NO_SUM && log.checksum !== undefined && from >= log.firstSumIndex && from < index;
   if (isComparable && index <= lastIndexOf(log) && knownTermAt(log, index) === message.logTerm) {
     const own = sumBetween(log, from, index);
     const isSame = own === context - 1;
-    // After a mismatch, keep rejecting until a comparison covers all locally committed entries.
+    // After a mismatch, a range that ends before the commit index may match only because it stops
+    // short of the differing entry.
     if (!isSame || (raft.isContradicted && index < log.commitIndex)) {
       return rejectMismatch(raft, message, index, own, context - 1);
     }
     raft.isContradicted = false;
   }
+  // Then the Append's own entries, where this log already has their index and term.
   for (let slot = 0; slot < entries.length; slot += 1) {
     const entry = entries[slot]!;
     if (entry.index > lastIndexOf(log)) break;
@@ -86,7 +94,8 @@ export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
     if (entry.index <= log.commitIndex) {
       return rejectMismatch(raft, message, entry.index, own, hashOf(log, entry));
     }
-    reportMismatch(raft, message, entry.index, own, hashOf(log, entry)); // The leader's entry wins.
+    // An uncommitted entry is only reported. handleAppend (step-follower.ts) overwrites it.
+    reportMismatch(raft, message, entry.index, own, hashOf(log, entry));
     break;
   }
   return true;

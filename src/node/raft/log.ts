@@ -7,7 +7,7 @@
  *
  * Invariants: indexes are contiguous and terms never decrease; startIndex <= commitIndex <=
  * lastIndex; committed entries are never truncated. handedOutIndex, the last entry passed to the
- * store, exceeds commitIndex only after a restart (RaftOptions.applied).
+ * store (the state machine), exceeds commitIndex only after a restart (RaftOptions.applied).
  *
  * Slots before head belong to compacted entries. They are cleared immediately, so that their data
  * can be garbage-collected, and removed once they make up half of the array, so that compaction
@@ -43,16 +43,18 @@ export type Log = {
   entries: Entry[];
   /** Per slot: startSum plus the hashes of all entries up to that slot, modulo 2^32. */
   sums: number[];
+  /** The running sum at startIndex. */
   startSum: number;
   /** The lowest index whose sum is known. At most startIndex. */
   firstSumIndex: LogIndex;
   /** The sums from firstSumIndex to before startIndex, each at its index modulo the length. */
   droppedSums: Uint32Array;
-  /** See RaftOptions. */
+  /** Hashes an entry's data. Without it, every hash is 0 and logs are not compared. */
   readonly checksum: RaftOptions['checksum'];
   /** The slot of the entry at startIndex + 1. */
   head: number;
   commitIndex: LogIndex;
+  /** The last entry handed out to be applied. Writes.handedIndex is the last one to be written. */
   handedOutIndex: LogIndex;
   /** The total size of the entries in memory, including ENTRY_OVERHEAD_BYTES for each. */
   sizeBytes: number;
@@ -150,6 +152,8 @@ export function entryAt(log: Log, index: LogIndex): Entry {
 /** Returns a hash of an entry's index, term, type and data, or 0 if the log has no checksum. */
 export function hashOf({ checksum }: Log, { index, term, type, data }: Entry): number {
   if (checksum === undefined) return 0;
+  // The multipliers spread index and term over 32 bits. All members must use the same formula
+  // (docs/internals/peer-protocol.md).
   const seed = Math.imul(index, 0x9e37_79b1) ^ Math.imul(term, 0x85eb_ca6b) ^ type;
   return checksum(data, seed >>> 0);
 }
@@ -226,6 +230,8 @@ export function boundSlice(log: Log, from: LogIndex, to: LogIndex, bytesMax: num
  * Returns the highest index from `floor` to `index` whose term is at most `term`, or `floor` if
  * there is none. Terms never decrease, so a binary search finds it. Leader and follower both use it
  * to skip whole terms after a conflict (Raft paper 5.3).
+ *
+ * @param floor the lower bound of the search; unrelated to floor.ts
  */
 export function lastIndexWithin(log: Log, floor: LogIndex, index: LogIndex, term: Term): LogIndex {
   assert(
@@ -284,10 +290,11 @@ export function dropUpTo(log: Log, index: LogIndex, sumsFrom: LogIndex = index):
   log.head = 0;
 }
 
-/** Makes droppedSums hold the sums from `from` to before `end`. */
+/** Makes the ring buffer droppedSums hold the sums from `from` to before `end`. */
 function keepSums(log: Log, from: LogIndex, end: LogIndex): void {
   const fits = end - from <= log.droppedSums.length;
   const sums = fits ? log.droppedSums : new Uint32Array(2 ** Math.ceil(Math.log2(end - from)));
+  // A reused buffer already has the sums before startIndex. A new one needs them copied.
   for (let index = fits ? Math.max(from, log.startIndex) : from; index < end; index += 1) {
     sums[index % sums.length] = sumAt(log, index);
   }

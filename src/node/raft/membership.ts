@@ -9,6 +9,10 @@
  *
  * A leader that is being removed keeps leading until the change is committed, without counting
  * itself (4.2.2). It then sends TimeoutNow to a voter that is fully caught up.
+ *
+ * A Configuration (include/configuration.ts) lists the old voters in `outgoing` while it is joint.
+ * It also carries the roster, which is the members' metadata, and the incarnations, which identify
+ * the data directories that may vote (include/incarnation.ts).
  */
 
 import type {
@@ -97,6 +101,7 @@ export function configurationAt(raft: Raft, index: LogIndex): Configuration {
 /** Returns whether the leader must now leave a committed joint configuration, or resign. */
 export function isChangeDue(raft: Raft): boolean {
   if (raft.role !== Role.Leader) return false;
+  // Neither joint nor removed, so no step remains.
   if (raft.configuration.outgoing.length === 0 && isVoter(raft)) return false;
   return latestConfiguration(raft.configurations).index <= raft.log.commitIndex;
 }
@@ -136,6 +141,7 @@ function withMemberIncarnations(
   target: Configuration,
   incarnations: Incarnations | undefined,
 ): Configuration {
+  // A cluster without incarnations may have members of a release that cannot decode newer fields.
   if (incarnations === undefined) return forOlderRelease(target);
   const members = incarnations.members.filter(({ id }) => isMember(target, id));
   return { ...target, incarnations: { ...incarnations, members } };
@@ -169,6 +175,8 @@ function joinRosters(from: Roster | undefined, to: Roster | undefined): Roster |
 
 /** Steps down as a removed leader, after sending the commit index and choosing a successor. */
 function resign(raft: Raft): void {
+  // An Append carries the commit index even without entries. Only a leader can send it, so do it
+  // now.
   for (const peer of raft.others) peer.isAppendOwed = true;
   flushAppends(raft);
   const successor = bestSuccessor(raft);

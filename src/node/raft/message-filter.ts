@@ -28,8 +28,10 @@ import type { Raft } from './state.ts';
 
 /** Returns whether a message should be processed, given its sender. */
 export function acceptsSender(raft: Raft, message: CoreMessage): boolean {
+  // Only a joining member has no progress records.
   if (isMember(raft, message.from) || raft.progress.size === 0) return true;
   const { roster } = raft.configuration;
+  // Ids are assigned in ascending order and never reused, so a newcomer has at least nextId.
   if (roster !== undefined && message.from < roster.nextId) return false; // A removed member.
   if (raft.silentTicks < UNKNOWN_PEER_ELECTION_TIMEOUTS * raft.settings.electionTicks) return false;
   switch (message.type) {
@@ -45,9 +47,9 @@ export function acceptsSender(raft: Raft, message: CoreMessage): boolean {
 }
 
 /**
- * Returns whether this type of message may carry a higher term. Vote requests and leaders' messages
- * carry the sender's term. A reply can have a higher term than its request only if it is a
- * rejection.
+ * Returns whether a higher term may be adopted from this type of message. Vote requests and
+ * leaders' messages carry the sender's term. A reply can have a higher term than its request only
+ * if it is a rejection. A PreVote and its grant only propose a term (handleHigherTerm in step.ts).
  */
 export function mayCarryHigherTerm({ type, reject }: CoreMessage): boolean {
   switch (type) {
@@ -69,6 +71,8 @@ export function mayCarryHigherTerm({ type, reject }: CoreMessage): boolean {
 /** Returns whether elections could have reached the message's term; emits an event if not. */
 export function isTermPlausible(raft: Raft, { from, term }: CoreMessage): boolean {
   const isJoining = raft.progress.size === 0;
+  // A joining member does not know the cluster's term yet, so it has nothing to measure a jump
+  // from.
   const termMax = isJoining ? TERM_USABLE_MAX : raft.windowTerm + TERM_JUMP_MAX;
   if (term <= Math.min(termMax, TERM_USABLE_MAX)) return true;
   if (!raft.hasReportedTerm) raft.outbox.events.push({ kind: 'term-refused', from, term });
@@ -91,6 +95,7 @@ function isMember(raft: Raft, id: NodeId): boolean {
   for (let slot = configurations.length - 1; slot >= 0; slot -= 1) {
     const { index, configuration } = configurations[slot]!;
     if (belongsTo(configuration, id)) return true;
+    // A committed configuration is never truncated, so no earlier one can become active again.
     if (index <= log.commitIndex) return false;
   }
   return false;

@@ -7,6 +7,8 @@
  *   and lead it twice).
  *
  * Only this file decides which queue a message takes.
+ *
+ * The core's caller takes both queues with each Ready (ready.ts), and does the sending.
  */
 
 import type { CoreMessage, MessageType, MutableMessage, NodeId } from '../../../include/node.ts';
@@ -23,8 +25,8 @@ export function createMessage(raft: Raft, type: MessageType, to: NodeId): Mutabl
 /** Queues a message for sending and takes ownership of the draft. */
 export function send(raft: Raft, message: MutableMessage): void {
   assert(message.to !== raft.id, 'a member sends no message to itself', raft.id, message.type);
-  // A diverged member sends nothing: its votes and acknowledgements would count for a history that
-  // it does not share.
+  // A diverged member (data-loss.ts) sends nothing: its votes and acknowledgements would count for
+  // a history that it does not share.
   if (raft.isDiverged) return;
   if (!needsSync(message)) {
     raft.outbox.messages.push(message);
@@ -47,6 +49,7 @@ function needsSync(message: CoreMessage): boolean {
   return !message.reject && (message.type === Type.VoteReply || message.type === Type.AppendReply);
 }
 
+/** Returns whether both acknowledge entries to the same leader and term, whatever their indexes. */
 function isSameAcknowledgement(a: CoreMessage, b: CoreMessage): boolean {
   return a.type === Type.AppendReply && b.type === a.type && b.to === a.to && b.term === a.term;
 }

@@ -12,7 +12,7 @@
  * find it. Replicate: it is known, and Appends are pipelined up to the in-flight window (thesis
  * 10.2.1). Snapshot: no Appends are sent.
  *
- * Invariants: match < next; the window is empty except in Replicate.
+ * Invariants: match < next; the window (inflights.ts) is empty except in Replicate.
  *
  * From the start of a snapshot until the member catches up or is lost, the leader retains the
  * entries that the member still needs. Writes continue during a large transfer, and without those
@@ -28,7 +28,10 @@ import { checkInflights, clearInflights, createInflights } from './inflights.ts'
 /** The leader's view of one member. The leader also keeps one for itself. */
 export type Progress = {
   readonly id: NodeId;
-  /** True if its votes and acknowledgements do not count: it is not a voter, or not admitted. */
+  /**
+   * True if its votes and acknowledgements do not count: it is not a voter, or its data directory
+   * is not admitted (incarnations.ts).
+   */
   isLearner: boolean;
   /** The data directory that it last connected from; undefined if it has not connected. */
   claim: DirectoryClaim | undefined;
@@ -39,25 +42,30 @@ export type Progress = {
   next: LogIndex;
   /** In Probe: an Append is in flight. The next waits for its reply or for a heartbeat reply. */
   isProbeSent: boolean;
-  /** An Append must be sent even if there are no new entries, to detect lost messages. */
+  /**
+   * An Append must be sent even without new entries: to detect lost messages, or to deliver the
+   * commit index or a hash sum.
+   */
   isAppendOwed: boolean;
-  /** The caller is reading the entries from `next` from its disk. */
+  /** The core's caller is reading entries for it from the disk. Only entriesRead clears this. */
   isReadingDisk: boolean;
   /** The commit index last sent. */
   commitSent: LogIndex;
-  /** An AppendReply has arrived since the last heartbeat tick, so replication is not stalled. */
+  /**
+   * An AppendReply has arrived since the last periodic heartbeat, so replication is not stalled.
+   */
   hasReplied: boolean;
-  /** The member has sent a message since the last quorum check. */
+  /** The member has sent any reply or read request since the last quorum check (tick.ts). */
   isActive: boolean;
-  /** The highest read sequence number that the member has echoed (thesis 6.4). */
+  /** The latest read round that the member has confirmed in a heartbeat reply (read-index.ts). */
   readEcho: number;
-  /** The member will elect no other leader before this time on the leader's clock (read lease). */
+  /** It will elect no other leader before this time on the leader's clock (read-lease.ts). */
   promisedUntilMs: number;
   /** Entries after this index are retained while it catches up from a snapshot; or NOT_RETAINED. */
   keptFrom: LogIndex;
   /** Where the member's hash sums start, if it has reported that (log-comparison.ts). */
   sumsFrom: LogIndex | undefined;
-  /** The member reported that its entries differ in content from the leader's. */
+  /** It reported that its entries differ in content from the leader's (log-comparison.ts). */
   differs: boolean;
   readonly inflights: Inflights;
 };
@@ -142,6 +150,7 @@ export function advanceMatch(progress: Progress, index: LogIndex): boolean {
   if (index >= progress.next) progress.next = index + 1;
   if (index <= progress.match) return false;
   progress.match = index;
+  // Release the retained entries that it now has. NOT_RETAINED is infinite, so it stays.
   if (progress.keptFrom < index) progress.keptFrom = index;
   return true;
 }
@@ -167,6 +176,7 @@ export function decrementNext(
   }
   // One lost Append gets every later one in the window rejected. Each would start another probe.
   if (rejectedIndex !== progress.next - 1) return false;
+  // Go back to the hint, and by at least one entry, but not into what the member has acknowledged.
   progress.next = Math.max(Math.min(rejectedIndex, hint + 1), progress.match + 1);
   progress.isProbeSent = false;
   return true;

@@ -1,6 +1,6 @@
 /**
  * Appends proposals to the leader's log (thesis 3.5). Proposing sends nothing: all proposals of one
- * event-loop iteration are sent together in the next Ready.
+ * event-loop iteration are sent together in the next Ready, the core's output (ready.ts).
  *
  * Limit: uncommittedBytesMax of uncommitted entries, beyond which the result is ProposeResult.Full.
  * If nothing is uncommitted, an entry of any size is accepted.
@@ -50,11 +50,15 @@ export function beginLeaderTerm(raft: Raft): void {
   for (let index = log.commitIndex + 1; index <= lastIndexOf(log); index += 1) {
     raft.uncommittedBytes += sizeOf(entryAt(log, index));
   }
+  // Inherited entries are committed only together with an entry of this term (commit.ts).
   appendAsLeader(raft, EntryType.Empty, NO_DATA);
   raft.termStartIndex = lastIndexOf(log);
 }
 
-/** Appends an entry in the leader's term. The caller must activate a configuration entry. */
+/**
+ * Appends an entry in the leader's term, without the checks of propose. After a configuration
+ * entry, call activateConfiguration (state.ts).
+ */
 export function appendAsLeader(raft: Raft, type: EntryType, data: Buffer): void {
   assert(raft.role === Role.Leader, 'only a leader appends proposals', raft.role);
   const entry: Entry = { index: lastIndexOf(raft.log) + 1, term: raft.term, type, data };

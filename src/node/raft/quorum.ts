@@ -1,6 +1,7 @@
 /**
  * Quorum arithmetic. Commits, elections, check-quorum and reads all need the highest value that a
- * majority of the members has reached.
+ * majority of the members has reached. A yes-or-no question is measured as 1 or 0 per member, and
+ * the result is then 1 exactly if a majority says yes.
  *
  * A joint configuration needs a majority of both voter lists (thesis 4.3). An empty list agrees to
  * everything, so a non-joint configuration needs no special case.
@@ -46,6 +47,7 @@ export function majorityValue(values: number[]): number {
     }
     values[slot] = value;
   }
+  // In ascending order, this value and those after it are exactly a majority.
   return values[count - majorityOf(count)]!;
 }
 

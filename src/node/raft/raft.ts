@@ -1,6 +1,6 @@
 /**
  * The Raft core: a pure, deterministic state machine for one member of a cluster. This file is its
- * entire public API; the types are in include/node.ts.
+ * public API; the types are in include/raft.ts.
  *
  *   step, tick, propose, readIndex, persisted, hints  ->  [ core ]  ->  ready
  *
@@ -25,12 +25,17 @@
  * One Ready batches many inputs: the proposals, reads and acknowledgements of one event-loop
  * iteration are sent in as few messages as possible.
  *
+ * Terms in this folder: a *member* is the thesis's server, and a *peer* any other member. The
+ * *store* is its state machine, and the *WAL* its log on disk. An *Append* is AppendEntries. The
+ * *caller* drives the core; in a server, that is the member loop (member/member.ts).
+ *
  * Further reading: step.ts (incoming messages), role.ts (role transitions), election.ts,
  * step-leader.ts and step-follower.ts with replicate.ts and commit.ts (replication), membership.ts
  * (membership changes), read-index.ts, read-lease.ts, transfer.ts, hints.ts, ready.ts. The state is
  * in state.ts, log.ts, configurations.ts, progress.ts and writes.ts.
  *
- * docs/internals/raft.md lists the departures from the thesis.
+ * docs/internals/raft.md lists the departures from the thesis. Most defend against disks that lose
+ * data: incarnations.ts, directory-claim.ts, data-loss.ts, floor.ts and log-comparison.ts.
  *
  * Sources: Ongaro, "Consensus: Bridging Theory and Practice", 2014 ("thesis"); Ongaro and
  * Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014 ("Raft paper").

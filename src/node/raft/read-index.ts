@@ -3,7 +3,8 @@
  * state at a commit index that was current after the read arrived. The leader has such an index
  * once a majority has confirmed its leadership after the read arrived.
  *
- * Reads are batched into rounds, and one round runs at a time:
+ * Reads are batched into rounds, and one round runs at a time. A round starts when the core's
+ * caller takes its output, a Ready (ready.ts):
  *
  *   readIndex -> open --(a Ready is taken, no round runs)--> running --(confirmed)--> granted
  *
@@ -93,7 +94,7 @@ export function handleReadIndex(raft: Raft, requester: Progress, message: CoreMe
   assert(raft.role === Role.Leader, 'only a leader grants a read index', raft.role);
   const read = { from: message.from, id: message.context };
   if (knowsCommitIndex(raft) && isConfirmedBy(raft, requester)) {
-    raft.lease.readMs = raft.lease.nowMs;
+    raft.lease.readMs = raft.lease.nowMs; // Keeps the read lease renewed (requestPromise).
     grantRead(raft, read, raft.log.commitIndex);
   } else if (raft.reads.open.length >= READS_WAITING_MAX) {
     rejectRead(raft, read);
@@ -146,8 +147,9 @@ function knowsCommitIndex(leader: Raft): boolean {
 }
 
 /**
- * Returns whether the leader and one member are a majority. A member that has reconnected counts
- * only after it has acknowledged an Append: its data directory may have been rolled back.
+ * Returns whether the leader and one member are a majority. A member that has reconnected is in
+ * Probe (hints.ts), and counts only after it has acknowledged an Append: its data directory may
+ * have been rolled back, so that it has forgotten a later term.
  */
 function isConfirmedBy(raft: Raft, requester: Progress): boolean {
   if (requester.state !== ProgressState.Replicate) return false;
@@ -156,7 +158,7 @@ function isConfirmedBy(raft: Raft, requester: Progress): boolean {
   return quorumValue(raft.voters, raft.outgoing, confirmationsOf) > 0;
 }
 
-/** Asks the voters to confirm leadership. A sole voter confirms the round immediately. */
+/** Asks the voters to confirm leadership. A lease or a sole voter confirms the round at once. */
 function confirmLeadership(raft: Raft): void {
   const { reads, lease } = raft;
   reads.runningIndex = raft.log.commitIndex;

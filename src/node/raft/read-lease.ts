@@ -37,7 +37,10 @@ export function promiseTicksLeft({ lease }: Raft): number {
   return Math.max(0, Math.ceil((lease.boundUntilMs - lease.nowMs) / TICK_MS));
 }
 
-/** On a leader: adds a request for a promise to a heartbeat. Returns false if none is needed. */
+/**
+ * On a leader: adds a request for a promise to a heartbeat. Returns false if none is needed. After
+ * LEASE_KEPT_MS without a read it asks for none, because promises cost replies and delay elections.
+ */
 export function requestPromise(
   { lease }: Raft,
   { isLearner }: Progress,
@@ -66,6 +69,8 @@ export function recordPromise({ lease }: Raft, progress: Progress, reply: CoreMe
   const promisedMs = Math.min(reply.promiseMs, lease.promiseMs);
   // An echoed time in the future would make the lease outlast the promise.
   if (promisedMs === 0 || reply.leaderClockMs > lease.nowMs) return;
+  // Counted from the request and shortened, so that it ends first even if the member's clock is
+  // fast.
   const untilMs = reply.leaderClockMs + promisedMs / CLOCK_RATIO_MAX;
   progress.promisedUntilMs = Math.max(progress.promisedUntilMs, untilMs);
 }

@@ -1,7 +1,9 @@
 /**
- * The core's output: a Ready holds all the work that the caller must do. The core treats that work
- * as done once the Ready is taken. Each entry is handed to the disk once and to the store once, and
- * the only acknowledgement is `persisted`, for disk writes.
+ * The core's output: a Ready (include/raft.ts) holds all the work that the core's caller must do.
+ * The core treats that work as done once the Ready is taken. Each entry is handed out twice: to be
+ * written to the disk (Writes.handedIndex), and, once committed, to be applied to the store, which
+ * is the state machine (Log.handedOutIndex). The only acknowledgement is `persisted`, for disk
+ * writes.
  *
  * Limit: a Ready holds at most COMMITTED_BYTES_MAX of committed entries, but at least one entry.
  * hasReady stays true while more remain.
@@ -53,6 +55,7 @@ export function ready(raft: Raft): CoreReady {
   const lastIndex = lastIndexOf(log);
   const { snapshot } = outbox;
   const before = writes.handedHardState;
+  // Before startWrite advances handedIndex, so that the commit index covers no entry of this write.
   const hardState = takeHardState(raft);
   const isNewVote = raft.term !== before.term || raft.vote !== before.vote;
   // A commit index alone needs no sync: a member that loses it learns it again from the leader.
@@ -98,7 +101,8 @@ export function persisted(raft: Raft, writeNumber: number): void {
  */
 export function resetApplied(raft: Raft, { index, term }: SnapshotMeta): boolean {
   const { log, outbox, isContradicted } = raft;
-  if (isContradicted) return false; // The local entries differ from the leader's.
+  // The local entries differ from the leader's (log-comparison.ts), and would spoil the new store.
+  if (isContradicted) return false;
   const isInLog = index >= log.startIndex && index <= log.commitIndex;
   if (!isInLog || termAt(log, index) !== term || outbox.snapshot !== undefined) return false;
   log.handedOutIndex = index;
@@ -125,6 +129,7 @@ function hasOutput(raft: Raft): boolean {
   );
 }
 
+/** Returns the term, vote and commit index to write, or undefined if none of them has changed. */
 function takeHardState(raft: Raft): HardState | undefined {
   const before = raft.writes.handedHardState;
   const now: HardState = { term: raft.term, vote: raft.vote, commit: commitToRecord(raft) };

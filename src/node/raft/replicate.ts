@@ -1,6 +1,7 @@
 /**
- * The leader's side of replication: heartbeats, and the Appends that each member is sent when a
- * Ready is taken (thesis 3.5, 10.2.1).
+ * The leader's side of replication: heartbeats, and the Appends that each member is sent when the
+ * core's caller takes its output, a Ready (thesis 3.5, 10.2.1). progress.ts explains a peer's
+ * states: Probe, Replicate and Snapshot. step-leader.ts handles the replies.
  *
  * flushAppends sends the entries in memory, once per Ready. It batches all since the previous Ready
  * into as few Appends per peer as the limits allow.
@@ -59,8 +60,9 @@ export function scheduleCommitUpdate(raft: Raft, progress: Progress): void {
 }
 
 /**
- * On a leader: once the whole log is committed, no later message would carry the commit index, so
- * sends it to every peer. A peer that has all entries gets a heartbeat, which needs no reply.
+ * On a leader: once the whole log is committed, no further entries would carry the commit index, so
+ * sends it to every peer now. A peer that has all entries gets a heartbeat, which unlike an Append
+ * can go without a reply.
  */
 export function announceIfIdle(raft: Raft): void {
   const { commitIndex } = raft.log;
@@ -84,6 +86,7 @@ export function sendHeartbeat(raft: Raft, progress: Progress): void {
   message.needsNoReply = !requestPromise(raft, progress, message) && !isReplyNeeded(raft, progress);
   // Cap it at match: the peer's log is only known to agree up to there.
   message.commit = Math.min(progress.match, raft.log.commitIndex);
+  // Lets the peer notice that it has lost that entry (data-loss.ts). 0 means an unknown term.
   message.logTerm = Math.max(0, knownTermAt(raft.log, message.commit));
   message.context = raft.reads.sequence;
   progress.commitSent = Math.max(progress.commitSent, message.commit);
@@ -103,6 +106,7 @@ function probe(raft: Raft, progress: Progress, chunk: Chunk): void {
   if (progress.isProbeSent) return;
   if (isBehindLog(raft, progress)) return requestOlder(raft, progress);
   fillChunk(raft, progress.next, chunk);
+  // A peer whose log differs in content gets no entries, only the hash sum (log-comparison.ts).
   sendAppend(raft, progress, progress.differs ? NO_ENTRIES : chunk.entries);
   progress.isProbeSent = true;
 }
@@ -120,14 +124,17 @@ function pipeline(raft: Raft, progress: Progress, chunk: Chunk): void {
   if (progress.isAppendOwed) sendAppend(raft, progress, NO_ENTRIES);
 }
 
+/** Returns whether the peer's next entry has left memory. */
 function isBehindLog(raft: Raft, progress: Progress): boolean {
   return progress.next <= raft.log.startIndex;
 }
 
 /** Returns whether an Append from the disk can bring a peer its next entry. */
 function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): boolean {
-  // A member gets a snapshot if its entries differ, or if not even its last one can be compared:
-  // it might continue another log. That includes an empty member, which is spared all past writes.
+  // The disk must have the entry at `next`, and the term and hash of the one before it must be
+  // known. Otherwise the peer might continue another log unnoticed (log-comparison.ts), so it gets
+  // a snapshot. So does a peer whose entries differ, and an empty one, which is spared all past
+  // writes.
   return !differs && next > Math.max(diskStartIndex, firstKnownIndex(log), log.firstSumIndex + 1);
 }
 
@@ -171,6 +178,7 @@ export function entriesRead(raft: Raft, to: NodeId, entries: readonly Entry[]): 
   const last = entries.at(-1)!;
   assert(last.index <= raft.log.commitIndex, 'only committed entries leave memory', last.index);
   assert(last.term === knownTermAt(raft.log, last.index), 'the disk has the same log', last.index);
+  // Splits the entries into Appends of up to appendBytesMax, each with at least one entry.
   for (let slot = 0; slot < entries.length && !isFull(progress.inflights); ) {
     const first = slot;
     let sizeBytes = sizeOf(entries[slot]!);
@@ -189,7 +197,8 @@ function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): 
   message.logIndex = progress.next - 1;
   message.logTerm = knownTermAt(raft.log, message.logIndex);
   message.commit = raft.log.commitIndex;
-  // Heartbeats reveal the loss of committed entries, and this flag the loss of the others.
+  // Lets a peer notice that it has lost an entry that it acknowledged (data-loss.ts). Heartbeats do
+  // that for committed entries, so only an uncommitted one needs the flag.
   const isProbe = progress.state === ProgressState.Probe;
   message.wasAcknowledged =
     isProbe && message.logIndex === progress.match && message.logIndex > message.commit;

@@ -7,6 +7,9 @@
  *      |  +---- leader, loss -------+----- leader, loss -------+    v
  *      +------------ later term, no quorum heard ---------------- Leader
  *
+ * A hint reports a broken connection to the leader (hints.ts). "leader, loss" means that the member
+ * hears from a leader or loses the vote. A leadership transfer skips PreCandidate (transfer.ts).
+ *
  * A transition clears the old role's state: votes, any leadership transfer and waiting reads.
  */
 
@@ -40,7 +43,11 @@ export function becomeFollower(raft: Raft, term: Term, leader: NodeId, reason: s
   followLeader(raft, leader);
 }
 
-/** Records the current leader. A new leader ends fast election retries (hints.ts). */
+/**
+ * Records contact with the leader, which restarts the election timer, or with NO_NODE forgets the
+ * leader. Unlike becomeFollower, it changes neither role nor term. A new leader ends fast election
+ * retries (hints.ts).
+ */
 export function followLeader(raft: Raft, leader: NodeId): void {
   if (leader !== NO_NODE) {
     raft.electionElapsedTicks = 0;
@@ -76,6 +83,7 @@ export function becomeCandidate(raft: Raft, reason: string): void {
 export function becomeLeader(raft: Raft): void {
   assert(raft.role === Role.Candidate, 'only a candidate becomes leader', raft.role);
   assert(raft.vote === raft.id, 'a leader voted for itself', raft.vote);
+  // mayCampaign (state.ts) has ruled out these three; see data-loss.ts, abstain.ts and floor.ts.
   assert(!raft.isDiverged, 'a member with a conflict does not lead', raft.id);
   assert(!raft.isAwaitingPeers, 'a member founds nothing before its peers could object', raft.id);
   assert(!isBelowFloor(raft), 'a leader has what its peers have committed', raft.floor.index);
@@ -90,7 +98,8 @@ export function becomeLeader(raft: Raft): void {
   const own = raft.progress.get(raft.id);
   if (own !== undefined) {
     own.isActive = true;
-    own.promisedUntilMs = Number.POSITIVE_INFINITY; // For as long as it leads.
+    // It counts towards its own read lease for as long as it leads (read-lease.ts).
+    own.promisedUntilMs = Number.POSITIVE_INFINITY;
   }
   raft.lease.isGivenUp = false;
   beginLeaderTerm(raft);

@@ -1,6 +1,6 @@
 /**
  * The state of the Raft core: a plain object that createRaft creates and only the functions in this
- * folder modify. Other code reads it through status.ts.
+ * folder modify. status.ts has accessors for other code, and raft.ts defines the common terms.
  *
  * It holds the server state of thesis figure 3.1 (term, vote, log, commit index, and next and match
  * index per peer), plus reads, leadership transfer, hints, and the queues that a Ready drains.
@@ -71,7 +71,7 @@ export type ReadLease = {
   readonly promiseMs: number;
   /** When this member's promise not to elect another leader expires. */
   boundUntilMs: number;
-  /** On a leader: when the last round of reads started. */
+  /** On a leader: when it last handled a read. It renews its lease for LEASE_KEPT_MS after that. */
   readMs: number;
   /** On a leader: it has sent TimeoutNow and cannot rely on promises for the rest of the term. */
   isGivenUp: boolean;
@@ -79,7 +79,7 @@ export type ReadLease = {
   leasedRounds: number;
 };
 
-/** What the next Ready will hand out. */
+/** What the next Ready (include/raft.ts) will hand out, in its fields of the same names. */
 export type Outbox = {
   messages: CoreMessage[];
   messagesAfterSync: CoreMessage[];
@@ -183,6 +183,7 @@ export function createRaft(options: RaftOptions): Raft {
   const log = createLog(snapshot, entries, hardState.commit, applied, settings.checksum);
   const configurations = createConfigurations(snapshot.index, snapshot.configuration, entries);
   const { configuration } = latestConfiguration(configurations);
+  // The entries of a write reached the disk, but its hard state did not.
   const isTorn = lastTermOf(log) > hardState.term;
   const raft: Raft = {
     id,
@@ -253,7 +254,8 @@ export function isVoter(raft: Raft): boolean {
  */
 export function mayCampaign(raft: Raft): boolean {
   if (raft.isAbstaining || raft.isAwaitingPeers || raft.isDiverged) return false;
-  // Such a log may lack committed entries, which this member would overwrite as the leader.
+  // A data directory that is not admitted (incarnations.ts), or a log below the floor, may lack
+  // committed entries, which this member would overwrite as the leader.
   if (!isSelfAdmitted(raft) || isBelowFloor(raft)) return false;
   if (isVoter(raft)) return true;
   const { configurations, log, id } = raft;
@@ -325,8 +327,9 @@ function installConfiguration(raft: Raft, configuration: Configuration): void {
 }
 
 /**
- * Decides whose progress counts towards majorities. A voter that is not admitted still raises the
- * size of a majority, but its seat holds an empty progress that never advances.
+ * Decides whose progress counts towards majorities. A voter whose data directory is not admitted
+ * (incarnations.ts) still raises the size of a majority, so a placeholder that never advances
+ * stands in for it.
  */
 export function rebuildVoterSets(raft: Raft): void {
   const { configuration } = raft;
@@ -344,7 +347,8 @@ export function rebuildVoterSets(raft: Raft): void {
 }
 
 function createReads(settings: RaftSettings): Reads {
-  // Start at random, so that a late reply from before a restart cannot match a new read.
+  // Start at random, so that a late reply from before a restart cannot match a new read. Starting
+  // points are 2^20 rounds apart and below 2^51, which leaves room to count within a safe integer.
   const sequence = settings.randomBelow(2 ** 31) * 2 ** 20;
   return { sequence, open: [], running: [], runningIndex: 0, runningTicks: 0 };
 }

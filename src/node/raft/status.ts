@@ -1,4 +1,7 @@
-/** Read-only accessors for the core. Use the single getters on hot paths, raftStatus to report. */
+/**
+ * Read-only accessors for the core's state (state.ts). raftStatus allocates a copy for reports, so
+ * hot paths use the single getters.
+ */
 
 import type {
   Entry,

@@ -8,6 +8,9 @@
  *   checkAcknowledged  this member has lost an entry that it acknowledged (data-loss.ts)
  *   checkCommitted     the leader contradicts an entry committed here: `isDiverged` (data-loss.ts)
  *   verifyLogHashes    entries of one index and term differ: `isContradicted` (log-comparison.ts)
+ *
+ * A diverged member leaves Raft for the rest of its run. A contradicted one stays, and recovers
+ * through a comparison that matches or through a snapshot.
  */
 
 import type { CoreMessage, Entry, LogIndex, SnapshotMeta } from '../../../include/node.ts';
@@ -90,7 +93,7 @@ function handleAppend(raft: Raft, message: CoreMessage): void {
   }
   if (!checkCommitted(raft, message.logIndex, message.logTerm)) return;
   const last = message.entries.at(-1);
-  // findConflict skips compacted entries, so it would acknowledge a fork among them.
+  // findConflict skips compacted entries, so a conflict among them would be acknowledged unnoticed.
   if (last !== undefined && !checkCommitted(raft, last.index, last.term)) return;
   if (!verifyLogHashes(raft, message)) return;
 
@@ -107,6 +110,7 @@ function handleAppend(raft: Raft, message: CoreMessage): void {
   const lastNewIndex = message.logIndex + message.entries.length;
   // Entries after this Append are not known to match. They may be a former leader's.
   commitTo(log, Math.min(message.commit, lastNewIndex));
+  // Every leader has all committed entries (thesis 3.6), so it need not send those again.
   acknowledge(raft, Math.max(lastNewIndex, log.commitIndex));
 }
 
@@ -117,6 +121,7 @@ function findConflict(raft: Raft, entries: readonly Entry[]): number {
     const entry = entries[slot]!;
     if (entry.index < log.startIndex) continue; // In a snapshot, hence committed.
     if (termAt(log, entry.index) !== entry.term) return slot;
+    // Same term but other content. verifyLogHashes has rejected that for committed entries.
     if (entry.index > log.commitIndex && hasDifferentContent(log, entry)) return slot;
   }
   return entries.length;
@@ -166,7 +171,8 @@ function acknowledge(raft: Raft, index: LogIndex): void {
 }
 
 function handleHeartbeat(raft: Raft, message: CoreMessage): void {
-  // The leader sends no commit index beyond what this member has acknowledged.
+  // The leader sends no commit index beyond what this member has acknowledged, so a log that lacks
+  // that entry has lost data.
   if (!checkAcknowledged(raft, message.commit, message.logTerm)) return;
   // A contradicted member would apply its own version of the leader's entries.
   if (!raft.isContradicted) commitTo(raft.log, message.commit);
@@ -190,7 +196,8 @@ function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta
   if (snapshot.term < termAt(log, log.commitIndex)) return markDiverged(raft, log.commitIndex);
   if (termAt(log, snapshot.index) === snapshot.term && !raft.isContradicted) {
     // The log has every entry that the snapshot covers. Replacing it would drop the later ones,
-    // which this member may have acknowledged.
+    // which this member may have acknowledged. A contradicted log has the wrong content, so it is
+    // replaced anyway.
     commitTo(log, snapshot.index);
     acknowledge(raft, snapshot.index);
     return;
@@ -213,7 +220,7 @@ function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta
  */
 function isWellFormed(message: CoreMessage): boolean {
   let { logIndex: index, logTerm: term } = message;
-  if (index + message.entries.length > TERM_MAX) return false;
+  if (index + message.entries.length > TERM_MAX) return false; // TERM_MAX bounds indexes too.
   for (const entry of message.entries) {
     if (entry.index !== index + 1 || entry.term < term) return false;
     const isUndecodable =

@@ -2,6 +2,9 @@
  * Handles members' replies on the leader: acknowledgements advance the match and commit indexes,
  * rejections locate where the logs match, and heartbeat replies confirm reads (thesis 3.5, 3.6.2,
  * 6.4).
+ *
+ * progress.ts explains a member's states (Probe, Replicate, Snapshot) and flags. The handlers send
+ * no Appends: they set areAppendsDue, and replicate.ts sends them in one batch.
  */
 
 import type { CoreMessage } from '../../../include/node.ts';
@@ -60,6 +63,7 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: CoreMess
   recordSumsStart(raft.log, progress, message);
   progress.differs = false;
   const hasAdvanced = advanceMatch(progress, index);
+  // It has caught up, so compaction need no longer retain entries for it.
   if (progress.match >= raft.log.commitIndex) progress.keptFrom = NOT_RETAINED;
   switch (progress.state) {
     case ProgressState.Probe:
@@ -82,16 +86,17 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: CoreMess
 }
 
 /**
- * Handles a member's report that its entries differ in content. The leader then sends it only empty
- * Appends, which repeat the comparison. If a majority of voters differs, the leader is the one that
- * is wrong, and it hands leadership to one of them.
+ * Handles a member's report that its entries differ in content (log-comparison.ts). The leader then
+ * sends it only empty Appends, which repeat the comparison, or a snapshot if its next entry has
+ * left memory. If a majority of voters differs, the leader is the one that is wrong, and it hands
+ * leadership to one of them.
  */
 function handleLogMismatch(raft: Raft, progress: Progress): void {
   progress.differs = true;
   becomeProbe(progress, progress.match + 1);
   // Wait for a heartbeat reply. An immediate probe would be rejected in a tight loop.
   progress.isProbeSent = true;
-  if (quorumValue(raft.voters, raft.outgoing, mismatchOf) === 0) return;
+  if (quorumValue(raft.voters, raft.outgoing, mismatchOf) === 0) return; // No majority differs.
   const successor = raft.voters.find((voter) => voter.differs && voter.isActive);
   raft.isContradicted = true;
   if (successor !== undefined)
@@ -110,6 +115,7 @@ function mismatchOf(progress: Progress): number {
 function handleRejection(raft: Raft, progress: Progress, message: CoreMessage): void {
   const { log } = raft;
   const floor = firstKnownIndex(log);
+  // The leader knows no terms before `floor`, so it takes an earlier hint as it is.
   const hint =
     message.rejectHint <= floor
       ? message.rejectHint
@@ -129,7 +135,8 @@ function handleHeartbeatReply(raft: Raft, progress: Progress, message: CoreMessa
   }
   continueTransfer(raft, progress); // Repeats a TimeoutNow that was lost.
   recordPromise(raft, progress, message);
-  // The echo of a round that has not begun would confirm its reads in advance.
+  // `context` echoes the number of a read round (read-index.ts). The echo of a round that has not
+  // begun would confirm its reads in advance.
   if (message.context <= progress.readEcho || message.context > raft.reads.sequence) return;
   progress.readEcho = message.context;
   confirmReadRound(raft);

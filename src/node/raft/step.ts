@@ -1,7 +1,7 @@
 /**
- * The entry point for incoming messages, and the only place that compares their terms (thesis 3.3).
- * A higher term is adopted. A message from a lower term is rejected so that its sender learns the
- * current one. Only messages of the current term reach the role handlers.
+ * The entry point for incoming messages, which checks their terms (thesis 3.3). A higher term is
+ * adopted. A request from a lower term is rejected so that its sender learns the current one. Only
+ * messages of the current term reach stepLeader and stepFollower.
  *
  * Stale, duplicated, reordered or nonsensical messages are ignored, as are messages from
  * non-members (message-filter.ts).
@@ -48,6 +48,7 @@ export function stepSnapshot(raft: Raft, from: NodeId, term: Term, snapshot: Sna
 function dispatch(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta | undefined): void {
   if (message.to !== raft.id || message.from === raft.id) return;
   if (!acceptsSender(raft, message)) return;
+  // A message shows that the connection works again (hints.ts).
   if (raft.lostPeers.size > 0) raft.lostPeers.delete(message.from);
   if (message.term < raft.term) {
     rejectStaleTerm(raft, message);
@@ -120,8 +121,9 @@ function handleHigherTerm(raft: Raft, message: CoreMessage): boolean {
 /**
  * Returns whether this member must ignore vote requests. That is so if it heard from a leader
  * within an election timeout, since the candidate is then partitioned or too early (thesis 4.2.3).
- * A leader counts as hearing from itself while it passes check-quorum. A read-lease promise holds
- * even after the leader is lost.
+ * A leader counts as hearing from itself while it passes check-quorum (tick.ts). Despite the name,
+ * this applies without read leases too. With them, a promise to elect no other leader
+ * (read-lease.ts) holds even after the leader is lost.
  */
 function isInLeaderLease(raft: Raft): boolean {
   if (isBoundByPromise(raft)) return true;

@@ -1,5 +1,5 @@
 /**
- * Logical time: the caller calls tick at a fixed interval.
+ * Logical time: the core's caller (raft.ts) calls tick at a fixed interval.
  *
  * A leader sends heartbeats and checks that a majority responds (check-quorum, thesis 6.2: a
  * partitioned leader steps down so that its clients try another member). The other members run the
@@ -35,13 +35,14 @@ function tickElection(raft: Raft): void {
   assert(raft.role !== Role.Leader, 'a leader has no election timeout', raft.id, raft.term);
   raft.electionElapsedTicks += 1;
   raft.silentTicks += 1;
+  // A promise to elect no other leader (read-lease.ts) can outlast the election timeout.
   if (raft.electionElapsedTicks < campaignTicks(raft) || isBoundByPromise(raft)) return;
   if (mayCampaign(raft)) {
     startPreVote(raft, 'the election timeout elapsed');
     return;
   }
 
-  // A learner cannot win and must not disrupt the cluster, so it only forgets the silent leader.
+  // A learner, or another member that may not campaign, only forgets the silent leader.
   raft.electionElapsedTicks = 0;
   randomizeElectionTimeout(raft);
   followLeader(raft, NO_NODE);
@@ -57,11 +58,13 @@ function tickLeader(raft: Raft): void {
     }
   }
   tickTransfer(raft);
+  // Sends a commit index that no Append has carried yet.
   for (const progress of raft.others) scheduleCommitUpdate(raft, progress);
   raft.heartbeatElapsedTicks += 1;
   if (raft.heartbeatElapsedTicks < raft.settings.heartbeatTicks) return;
   raft.heartbeatElapsedTicks = 0;
   for (const progress of raft.others) {
+    // If it is still false at the reply, Appends may have been lost (step-leader.ts).
     progress.hasReplied = false;
     sendHeartbeat(raft, progress);
   }
@@ -69,6 +72,7 @@ function tickLeader(raft: Raft): void {
 
 /** Returns whether a majority has responded since the last check, and resets the activity flags. */
 function checkQuorum(raft: Raft): boolean {
+  // The leader's own flag is set when it is elected, and is not reset here.
   const isQuorumActive = quorumValue(raft.voters, raft.outgoing, activityOf) >= 1;
   for (const progress of raft.others) {
     // The outcome of a snapshot in progress is reported by its sender (snapshotSent).
@@ -99,6 +103,7 @@ function leaderTicksToDue(raft: Raft): number {
   const { settings, transferTarget, others, log } = raft;
   for (let slot = 0; slot < others.length; slot += 1) {
     const { state, commitSent } = others[slot]!;
+    // The next tick sends this peer the commit index (scheduleCommitUpdate).
     if (state === ProgressState.Replicate && commitSent < log.commitIndex) return 1;
   }
   const heartbeat = settings.heartbeatTicks - raft.heartbeatElapsedTicks;

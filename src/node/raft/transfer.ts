@@ -38,7 +38,8 @@ export function continueTransfer(raft: Raft, progress: Progress): void {
   if (progress.id !== raft.transferTarget) return;
   // A target that lacks entries could lose the election, after its term has deposed this leader.
   if (progress.match !== lastIndexOf(raft.log)) return;
-  // TimeoutNow may arrive even after the transfer is aborted, so the lease ends for the whole term.
+  // The target's election overrides the promises behind the read lease (read-lease.ts). TimeoutNow
+  // may arrive even after the transfer is aborted, so the lease ends for the whole term.
   raft.lease.isGivenUp = true;
   send(raft, createMessage(raft, MessageType.TimeoutNow, progress.id));
 }

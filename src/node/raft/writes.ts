@@ -1,5 +1,7 @@
 /**
- * Tracks which writes were handed to the disk and which have been synced.
+ * Tracks the core's disk writes. A write is *handed* to the caller in a Ready, the core's output
+ * (ready.ts), and is *persisted* once the caller confirms that it is synced. The hard state is the
+ * term, the vote and a commit index.
  *
  * A leader counts its own copy of an entry, and a candidate its own vote, only after the local
  * sync, although the leader sends entries to peers at once (thesis 10.2.1). Each Ready that needs a
