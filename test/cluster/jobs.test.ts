@@ -82,6 +82,39 @@ for (const [line, signal, ending] of CASES) {
   });
 }
 
+t.test('a watch with a command, and a reader that falls behind', async (t) => {
+  const large = 'x'.repeat(1024 * 1024);
+  // A second event in the same response would be printed before the first command runs.
+  const startWatch = async (t: Test) => {
+    const { revision } = await client.put('piped', 'small');
+    const words = ['watch', 'piped', `--rev=${revision}`, '--', 'echo', 'ran'];
+    const kvorum = new Child([process.execPath, PROGRAM, ...words], { environment }).endWith(t);
+    await kvorum.printed('ran');
+    const reader = kvorum.process.stdout!.pause();
+    await client.put('piped', large);
+    await until(() => reader.readableLength > 0, { pause: nextPoll });
+    return { kvorum, reader };
+  };
+  await t.test('SIGTERM ends it while the pipe is full', async (t) => {
+    const { kvorum } = await startWatch(t);
+    kvorum.kill('SIGTERM');
+    await until(() => !kvorum.isRunning, { pause: nextPoll });
+    t.equal(kvorum.process.signalCode, 'SIGTERM');
+  });
+  await t.test('its output is complete and in order', async (t) => {
+    const { kvorum, reader } = await startWatch(t);
+    reader.resume();
+    const expected = `PUT\npiped\nsmall\nran\nPUT\npiped\n${large}\n`;
+    await kvorum.until(() => kvorum.output.length >= expected.length);
+    t.ok(kvorum.output.startsWith(expected));
+  });
+  await t.test('a closed pipe ends it', async (t) => {
+    const { kvorum, reader } = await startWatch(t);
+    reader.destroy();
+    t.match(await kvorum.ended, { code: 141 });
+  });
+});
+
 t.test('a lost lock ends the job, with SIGKILL if it ignores SIGTERM', async (t) => {
   const script = `(trap '' TERM; step stubborn) & ${TREE}`;
   const job = await startJob(t, 'lock b --ttl=2', script, ['stubborn', ...TREE_STEPS]);

@@ -4,9 +4,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { onAbort } from '../../base/abort.ts';
 import { codeOf } from '../../base/errors.ts';
+import { sharePipes } from '../terminal/shared-pipes.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { CommandContext } from './context.ts';
-import { EXIT_INTERRUPTED, type JobStop, whileJobRuns } from './interrupts.ts';
+import { EXIT_INTERRUPTED, type JobStop, whenAborted, whileJobRuns } from './interrupts.ts';
 import { JOB_GRACE_MS, Job } from './job.ts';
 
 /** The command to run and its environment. */
@@ -37,7 +38,8 @@ const EXIT_NOT_RUN = 127;
  */
 export async function runChild(options: ChildOptions): Promise<ChildFailure | undefined> {
   const { words, terminal, stop, passedOn = [] } = options;
-  await terminal.drained();
+  // A full pipe must not delay a stop.
+  await Promise.race([prepareOutput(terminal), whenAborted(stop.requested)]);
   const job = new Job();
   let child: ChildProcess | undefined;
   let ended: Promise<void> | undefined;
@@ -84,6 +86,12 @@ export function runForEvent(
     stop.requested.throwIfAborted();
     return failure;
   });
+}
+
+/** Writes out what precedes the child's output. */
+async function prepareOutput(terminal: Terminal): Promise<void> {
+  await terminal.drained();
+  if (terminal.output === process.stdout) await sharePipes();
 }
 
 function start({ words, terminal, environment, input }: ChildOptions, job: Job): ChildProcess {

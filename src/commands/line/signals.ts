@@ -4,7 +4,7 @@
  * Node.js catches a signal at once, but dispatches it later, and drops it if the last listener has
  * been removed by then. The process's listener therefore stays after a task ends, until its signal
  * arrives. If no task handles that signal, it is sent again to take its default action. The price
- * is that synchronous work, such as a write to a full pipe, delays that action.
+ * is that synchronous work delays that action (see shared-pipes.ts).
  */
 
 /** The handlers of each signal for which the process has our listener. */

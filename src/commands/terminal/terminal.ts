@@ -16,6 +16,7 @@ import { printable, printableLines } from '../../base/printable.ts';
 import { UserTextDecoder } from '../../base/user-text.ts';
 import type { Output } from '../printers/printer.ts';
 import { LineQueue } from './line-queue.ts';
+import { sharedPipesDrained, writeOutput } from './shared-pipes.ts';
 
 /** The streams and environment of a command. */
 export type Terminal = {
@@ -78,7 +79,7 @@ export function createTerminal(
   let bufferedBytes = 0;
   let lines: LineQueue | undefined;
   const flush = (): void => {
-    if (bufferedBytes > 0) streams.output.write(Buffer.concat(buffered));
+    if (bufferedBytes > 0) writeOutput(streams.output, Buffer.concat(buffered));
     buffered = [];
     bufferedBytes = 0;
   };
@@ -93,11 +94,13 @@ export function createTerminal(
     },
     writeError: (chunk) => {
       flush();
-      streams.errorOutput.write(isTtyStream(streams.errorOutput) ? printableLines(chunk) : chunk);
+      const { errorOutput } = streams;
+      writeOutput(errorOutput, isTtyStream(errorOutput) ? printableLines(chunk) : chunk);
     },
     flush,
     drained: async () => {
       flush();
+      await sharedPipesDrained();
       if (streams.output.writableNeedDrain) await once(streams.output, 'drain');
     },
     nextLine: async (signal) => {
