@@ -57,6 +57,8 @@ const FEATURES = {
   'orphaned-markers': 9,
   /** A list of leases says whether it left some out. */
   'partial-leases': 9,
+  /** A member applies `--strict-reconfig-check`, and its status says if that is turned off. */
+  'reconfiguration-check': 9,
 };
 
 /** Something that a protocol version added: a named feature, or a frame or entry type. */

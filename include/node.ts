@@ -72,6 +72,8 @@ export type NodeStatus = {
   /** The members whose disk does not complete writes. Omitted if there is none. */
   readonly stalled?: readonly NodeId[];
   readonly peers: readonly PeerStatus[];
+  /** The member runs with `--strict-reconfig-check=false`. Omitted otherwise. */
+  readonly skipsReconfigurationCheck?: true;
 };
 
 /** A peer as one member sees it. */

@@ -232,6 +232,7 @@ function memberSettings(options: NodeOptions) {
     isAutoRestored: options.isAutoRestored,
     version: options.version,
     protocolVersion: options.protocolVersion ?? PROTOCOL_VERSION,
+    checksReconfiguration: options.checksReconfiguration,
     roster: rosterOfNodes(cluster.nodes),
     leaseTtlSecondsMin: Math.ceil((1.5 * electionMs) / 1_000),
     ...(watchProgressMs === undefined ? {} : { watchProgressMs }),

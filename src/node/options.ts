@@ -95,6 +95,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly stateVersion?: StateVersionMemory | undefined;
   /** Milliseconds between progress notifications of an idle watch. Default: WATCH_PROGRESS_MS. */
   readonly watchProgressMs?: number;
+  /** etcd's `--strict-reconfig-check`. The node only reports it in its status. Default: true. */
+  readonly checksReconfiguration?: boolean | undefined;
 };
 
 /** A member's peer address or listen address. */

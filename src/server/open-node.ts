@@ -136,6 +136,7 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     },
     watchProgressMs: config.watchProgressMs,
     slowRequestMs: config.slowRequestMs,
+    checksReconfiguration: config.gateway.checksReconfiguration,
     maintenance: config.maintenance,
     limits: config.limits,
     connectionsMax: config.connectionsMax,

@@ -149,7 +149,9 @@ t.test("etcd's API shows a new voter as a voter while it awaits promotion", asyn
 
   // A future voter that is offline delays the promotion of the other.
   const [absent] = await choosePlaces(['d']);
-  await add(absent!, false);
+  const words = ['etcdctl', 'member', 'add', 'd', `--peer-urls=${urlOf(absent!.peer)}`];
+  const added = await runCommand([...words, `--endpoints=${urlOf(first.client)}`]);
+  t.match(added, { code: 0 }, "kvorum etcdctl obeys the member's flag too");
   const cluster = `--initial-cluster=${initialCluster([...places, absent!])}`;
   for (const [place, isLearner] of [
     [second, undefined],

@@ -20,7 +20,10 @@ import {
 } from '../../base/placement.ts';
 import { parseCount } from '../../base/quantities.ts';
 import { parseReplicaName, REPLICAS_MAX } from '../../base/replica-names.ts';
-import { checkReconfiguration } from '../../client/operations/strict-reconfiguration.ts';
+import {
+  appliesCheck,
+  checkReconfiguration,
+} from '../../client/operations/strict-reconfiguration.ts';
 import { parseEndpoint } from '../../client/routing/endpoint.ts';
 import {
   commandArguments,
@@ -315,8 +318,10 @@ async function openChange(context: CommandContext, argv: Readonly<Record<string,
   };
   const check = async (change: MemberChange): Promise<void> => {
     if (!context.isEtcdctl || argv.force === true) return;
+    const status = await client.status();
+    if (!appliesCheck(status)) return;
     const { members } = await client.members({ serializable: true });
-    const rejection = checkReconfiguration(change, members, await client.status());
+    const rejection = checkReconfiguration(change, members, status);
     if (rejection !== undefined) throw new KvorumError(rejection);
   };
   return { client, check, print };

@@ -282,18 +282,20 @@ export class ClientResponder implements Responder {
 
 /** Leaves out the fields and alarms that a client of an older release would reject as malformed. */
 function decodableBy({ hello }: Connection, reply: Reply): Reply {
+  const version = hello?.version ?? 0;
   if (reply.type === FrameType.MemberList || reply.type === FrameType.MemberChange) {
-    const version = hello?.version ?? 0;
     if (supports(version, 'placement')) return reply;
     const unplaced = withoutPlacement(reply.body.configuration);
     const configuration = supports(version, 'member-urls') ? unplaced : withoutUrls(unplaced);
     return { ...reply, body: { ...reply.body, configuration } } as Reply;
   }
-  if (reply.type === FrameType.LeaseList && !supports(hello?.version ?? 0, 'partial-leases')) {
+  if (reply.type === FrameType.LeaseList && !supports(version, 'partial-leases')) {
     const { isPartial: _, ...body } = reply.body;
     return { ...reply, body };
   }
   if (reply.type !== FrameType.Status && reply.type !== FrameType.AlarmList) return reply;
-  if (supports(hello?.version ?? 0, 'stalled-alarm')) return reply;
-  return { ...reply, body: { ...reply.body, stalled: [] } } as Reply;
+  if (supports(version, 'reconfiguration-check')) return reply;
+  const body = { ...reply.body, skipsReconfigurationCheck: undefined };
+  if (!supports(version, 'stalled-alarm')) body.stalled = [];
+  return { ...reply, body } as Reply;
 }

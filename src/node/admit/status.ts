@@ -41,5 +41,6 @@ export function statusOf(member: Member): NodeStatus {
     quotaBytes: options.maintenance.quotaBytes,
     ...reportAlarms(background.maintenance.alarms),
     peers: options.transport.peers(),
+    ...(options.checksReconfiguration === false && { skipsReconfigurationCheck: true }),
   };
 }

@@ -29,6 +29,8 @@ export type MemberOptions = {
   readonly version: string;
   /** The newest protocol version that the member supports. */
   readonly protocolVersion: number;
+  /** etcd's `--strict-reconfig-check`. The node only reports it in its status. Default: true. */
+  readonly checksReconfiguration?: boolean | undefined;
   /** The member records to use while the configuration has no roster. */
   readonly roster: Roster;
   readonly raft: core.Raft;

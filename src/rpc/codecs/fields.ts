@@ -202,6 +202,21 @@ export function record<Value extends object>(fields: Fields<Value>): Field<Value
   };
 }
 
+/** A last byte that is present only if a property is true, so that a message can gain it later. */
+export function trailingFlag<Key extends string>(
+  key: Key,
+  name: string,
+  note: string,
+): Field<{ readonly [Name in Key]?: true }> {
+  const present = oneOf(name, [1], note);
+  return {
+    ...present,
+    bytesMin: 0,
+    put: (writer, value) => value[key] && present.put(writer, 1),
+    read: (body) => (body.leftBytes > 0 && present.read(body) ? { [key]: true } : {}),
+  } as Field<{ readonly [Name in Key]?: true }>;
+}
+
 /** One object with the properties of consecutive groups. */
 export function join<A extends object, B extends object>(
   first: Field<A>,

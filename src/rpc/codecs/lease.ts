@@ -44,18 +44,11 @@ export const LEASE_TIME_TO_LIVE_REPLY = f.join(
   f.record({ keys: f.list('keys', f.sized('key'), 'None unless requested') }),
 );
 
-const PARTIAL = f.oneOf(
+export const LEASE_LIST_END: f.Field<Pick<LeaseList, 'isPartial'>> = f.trailingFlag(
+  'isPartial',
   'partial',
-  [1],
   'Present only if leases were left out, for a client of version 9 or later',
 );
-
-export const LEASE_LIST_END: f.Field<Pick<LeaseList, 'isPartial'>> = {
-  ...PARTIAL,
-  bytesMin: 0,
-  put: (writer, { isPartial }) => isPartial && PARTIAL.put(writer, 1),
-  read: (body) => (body.leftBytes > 0 && PARTIAL.read(body) ? { isPartial: true } : {}),
-};
 
 export const LEASE_LIST_REPLY = f.join(
   f.record({ ids: f.list('leases', ID, 'In ascending order') }),

@@ -41,6 +41,12 @@ const PEER = f.convert(
   (peer) => ({ ...peer, flags: peer, roundTripMicros: Math.round(peer.roundTripMicros) }),
 );
 
+const SKIPS_CHECK = f.trailingFlag(
+  'skipsReconfigurationCheck',
+  'skips check',
+  'Present only with `--strict-reconfig-check=false`, for a client of version 9 or later',
+);
+
 export const STATUS_REPLY = f.join(
   f.record({
     clusterId: f.id64('cluster id'),
@@ -60,7 +66,7 @@ export const STATUS_REPLY = f.join(
     dbSizeInUseBytes: f.u64('database size in use', 'In bytes'),
     quotaBytes: f.u64('quota', 'The limit on bytes in use'),
   }),
-  f.join(ALARMS, f.record({ peers: f.list('peers', PEER) })),
+  f.join(f.join(ALARMS, f.record({ peers: f.list('peers', PEER) })), SKIPS_CHECK),
 );
 
 const ENTRY = f.record({

@@ -84,6 +84,20 @@ t.test('a partial list of leases is sent as each release expects it', async (t) 
   ]);
 });
 
+t.test('a status has the flag of a skipped check only for clients that know it', async (t) => {
+  const lone = await LoneMember.start(t, { checksReconfiguration: false });
+  const flag = async (version: number) => {
+    const port = Number(lone.endpoint.split(':')[1]);
+    const client = await RawClient.greet(port, { ...CLIENT_HELLO, version });
+    t.teardown(() => client.close());
+    ask(client, 1, { type: FrameType.Status });
+    await client.heard(2);
+    const { body } = client.frames[1]!;
+    return decodeReply(FrameType.Status, body, 0, body.length).body.skipsReconfigurationCheck;
+  };
+  t.strictSame(await Promise.all([5, 8, 9].map(flag)), [undefined, undefined, true]);
+});
+
 t.test('a client cannot send an internal command, even in a session', async (t) => {
   const lone = await LoneMember.start(t);
   const { port } = await startServer(t, { onClient: (each) => serveClient(lone.member, each) });
