@@ -95,7 +95,9 @@ export type Outbox = {
 export type Raft = {
   readonly id: NodeId;
   readonly settings: RaftSettings;
-  /** The data directory that this member runs on; undefined if incarnations are not used. */
+  /**
+   * The id of this member's data directory (incarnations.ts); undefined if such ids are not used.
+   */
   claim: DirectoryClaim | undefined;
 
   term: Term;
@@ -103,6 +105,7 @@ export type Raft = {
   role: Role;
   leader: NodeId;
   readonly log: Log;
+  /** How much of the log, term and vote is on disk. */
   readonly writes: Writes;
 
   /** The configurations in the log. `configuration` is the latest, which is the active one. */
@@ -110,11 +113,14 @@ export type Raft = {
   configuration: Configuration;
   /** All members by id, this one included. */
   readonly progress: Map<NodeId, Progress>;
-  /**
-   * The peers in ascending id order, then the progress that counts per voter (rebuildVoterSets).
-   */
+  /** All members except this one, learners included, in ascending id order. */
   others: Progress[];
+  /**
+   * One per voter of the configuration, for counting majorities. Some may be placeholders
+   * (rebuildVoterSets), so look a member up in `progress`.
+   */
   voters: Progress[];
+  /** The same for the old voters of a joint configuration (membership.ts); otherwise empty. */
   outgoing: Progress[];
 
   /** The votes of the current pre-vote or election, including this member's own. */
@@ -124,15 +130,19 @@ export type Raft = {
    * ticks since the last quorum check.
    */
   electionElapsedTicks: number;
-  /** When electionElapsedTicks reaches it, this member campaigns. */
+  /** When electionElapsedTicks reaches it, this member campaigns; but see campaignTicks. */
   electionTimeoutTicks: number;
   heartbeatElapsedTicks: number;
-  /** Ticks since this member last heard from a leader. */
+  /**
+   * Ticks since this member last heard from a leader. Unlike electionElapsedTicks, campaigns and
+   * votes do not reset it. It decides when unknown senders are accepted (message-filter.ts).
+   */
   silentTicks: number;
   /**
    * The term at the start of the window in which it may grow by TERM_JUMP_MAX (message-filter.ts).
    */
   windowTerm: Term;
+  /** Ticks since that window began. It lasts one election timeout. */
   windowTicks: number;
   /** Whether a rejected term has already been reported in that window. */
   hasReportedTerm: boolean;
@@ -142,14 +152,19 @@ export type Raft = {
   readonly lostPeers: Set<NodeId>;
 
   /**
-   * Its entries differ from its leader's or, on a leader, from most voters' (log-comparison.ts).
+   * Its entries differ in content from its leader's or, on a leader, from most voters'
+   * (log-comparison.ts), so it counts as corrupt. It stays in Raft and can recover, unless
+   * isDiverged is set too.
    */
   isContradicted: boolean;
   /** This member does not campaign; see abstain.ts. */
   isAbstaining: boolean;
-  /** It neither campaigns nor votes yet, because a peer may still contradict its directory. */
+  /** It neither campaigns nor votes yet, because a peer may object to its data (abstain.ts). */
   isAwaitingPeers: boolean;
-  /** Its history conflicts with a peer's, so it sends nothing (data-loss.ts). Never reset. */
+  /**
+   * Its committed history conflicts with a peer's, so it sends nothing (data-loss.ts). Never reset.
+   * Implies isContradicted.
+   */
   isDiverged: boolean;
   /** The latest position that a peer has reported as committed (floor.ts). */
   floor: { readonly index: LogIndex; readonly term: Term };
@@ -160,10 +175,14 @@ export type Raft = {
   uncommittedBytes: number;
   /** On a leader: an Append may be due for some peer. */
   areAppendsDue: boolean;
+  /** On a leader: the member that it is transferring leadership to, or NO_NODE (transfer.ts). */
   transferTarget: NodeId;
   transferElapsedTicks: number;
 
-  /** The caller can read the entries after this index from its disk (replicate.ts). */
+  /**
+   * The caller can read the entries after this index from its disk (replicate.ts). Infinity,
+   * meaning none, until it calls setDiskStart.
+   */
   diskStartIndex: LogIndex;
 
   readonly reads: Reads;
