@@ -84,6 +84,21 @@ t.test('a paused observer holds a bounded backlog and misses no value', async (t
   t.ok(peakBytes() < 8 * MIB, `${peakBytes()} bytes were unread`);
 });
 
+t.test('an observer that is paused across a compaction gets the current value', async (t) => {
+  const { client, native } = await start(t);
+  const name = Buffer.from('election');
+  const { leader } = await client.call(ElectionService.Campaign, { name });
+  const paused = client.start(ElectionService.Observe, { name });
+  await paused.next();
+  for (let number = 0; number <= 12; number += 1) {
+    await client.call(ElectionService.Proclaim, { leader, value: Buffer.alloc(MIB, number) });
+  }
+  await native.compact((await native.range('small')).revision);
+  const seen = [];
+  while (seen.at(-1) !== 12) seen.push((await paused.next()).kv.value[0]);
+  t.ok(seen.length < 13, 'the compacted values are skipped');
+});
+
 t.test('beyond the limit, the stream paused longest ends, and not its connection', async (t) => {
   const { client, native, get, peakBytes } = await start(t);
   const put = { key: Buffer.from('k'), value: Buffer.alloc(MIB), prev_kv: true };

@@ -2,7 +2,8 @@
 
 import { GrpcCode } from '../../../include/gateway.ts';
 import { EventKind, NO_RANGE_END, type WatchEvent } from '../../../include/kvstore.ts';
-import type { ReplyHeader } from '../../../include/rpc.ts';
+import { ErrorCode, type ReplyHeader } from '../../../include/rpc.ts';
+import { hasCode } from '../../base/errors.ts';
 import { prefixEnd } from '../../client/requests/key-requests.ts';
 import type { KeyValue } from '../../etcd/schema/mvccpb.ts';
 import {
@@ -132,7 +133,10 @@ async function observe(first: Contender, name: Buffer, call: Call<LeaderResponse
   }
 }
 
-/** Yields a range's events until the call ends. It has no watch while the client is behind. */
+/**
+ * Yields a range's events until the call ends, or until a compaction has discarded the next ones. It
+ * has no watch while the client is behind.
+ */
 async function* pacedEvents(
   contender: Contender,
   key: Buffer,
@@ -147,10 +151,15 @@ async function* pacedEvents(
     if (call.isEnded) return;
     const watch = watchFrom(contender, key, rangeEnd, next, isResumed || next > startRevision);
     call.onEnded = () => void watch.close();
-    for await (const { events, revision } of watch) {
-      yield events;
-      next = revision + 1;
-      if (isBehind()) break;
+    try {
+      for await (const { events, revision } of watch) {
+        yield events;
+        next = revision + 1;
+        if (isBehind()) break;
+      }
+    } catch (cause) {
+      if (hasCode(cause, ErrorCode.Compacted)) return;
+      throw cause;
     }
   }
 }
