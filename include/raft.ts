@@ -127,8 +127,8 @@ export const NO_ENTRIES: readonly Entry[] = Object.freeze([]);
  * - Append: `index` and `logTerm` identify the entry before `entries`; `commit` is the leader's
  *   commit index. `context` is 1 plus the sum of the entry hashes in (`hint`, `index`]. `reject`
  *   means that the receiver has previously acknowledged the entry at `index`.
- * - AppendReply: `index` is the last matching index, and `hint` the index before the sender's first
- *   in-memory entry. With `reject`, `index` is the rejected index, `hint` the highest index that
+ * - AppendReply: `index` is the last matching index, and `hint` the first index whose sum the
+ *   sender knows. With `reject`, `index` is the rejected index, `hint` the highest index that
  *   may match, and `logTerm` the term at `hint`; `context` 1 means that the entry hashes differ.
  * - Heartbeat: `commit` is the leader's commit index, capped at the receiver's match index, and
  *   `logTerm` is the term of that entry, or 0 if unknown. `context` is the newest read sequence
