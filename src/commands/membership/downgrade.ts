@@ -6,8 +6,10 @@
 
 import { ETCD_VERSION, etcdRelease } from '../../../include/gateway.ts';
 import { DowngradeAction } from '../../../include/kvstore.ts';
+import type { NodeId } from '../../../include/node.ts';
 import { previousRelease, protocolVersionOf, releaseOf } from '../../../include/release.ts';
 import { ErrorCode, KvorumError, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { ignoreRequestError } from '../../base/errors.ts';
 import { commandArguments } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { openInvocation } from '../line/context.ts';
@@ -62,8 +64,19 @@ function actionCommand(word: Subcommand, summary: string): Command {
       const reply = await client.downgrade({ action: ACTIONS[word], version });
       const printedVersion = versionName(reply.clusterVersion, isEtcdVersion);
       context.terminal.write(`Downgrade ${word} success, cluster version ${printedVersion}\n`);
+      if (word !== 'enable') return;
+      const status = await client.status().catch(ignoreRequestError);
+      for (const { id, isOnline } of status?.peers ?? []) {
+        if (!isOnline) context.terminal.writeError(offlineWarning(id));
+      }
     },
   });
+}
+
+/** A member that misses the downgrade can neither run the earlier release nor talk to it. */
+function offlineWarning(id: NodeId): string {
+  const remedy = 'start it with this release before you downgrade any member';
+  return `Warning: node ${id} is offline and has not stored the downgrade: ${remedy}\n`;
 }
 
 /**
