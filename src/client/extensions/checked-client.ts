@@ -1,6 +1,6 @@
 /**
- * The layer between an application and the core client, which sends the requests. Every call passes
- * through the same three steps:
+ * The layer between an application and the core client, which sends the requests. Every call that
+ * takes options passes through the same three steps:
  *
  *   before       its options are validated, so that a misspelled one is an error
  *   on success   `present` makes the result readable in console.log and JSON (readable.ts)
@@ -30,7 +30,8 @@ import { expiringWrites } from './ttl.ts';
 
 /**
  * The core client's methods, with watches and leases that support `await using`. `adoptLease` and
- * `queryAuth` have only their older names here; extend-client.ts adds the current ones.
+ * `queryAuth` have only their older names here, `keepLease` and `askAuth`; extend-client.ts adds
+ * the current ones.
  */
 export type CheckedClient = Omit<
   CoreClient,

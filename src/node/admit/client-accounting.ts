@@ -2,6 +2,9 @@
  * Tracks which client sent each request on one native connection, so that load reports, rate limits
  * and blocks apply to that client. Such a client is a Caller: a user on a client connection.
  *
+ * A gateway thread serves HTTP and gRPC. It sends its clients' requests to the node over a native
+ * connection (kvorum's own protocol), each in an envelope that says whose it is (envelope.ts).
+ *
  * The caller depends on what is at the other end of the native connection:
  *
  *   a client           the connection's user, on this connection
@@ -149,6 +152,7 @@ export class ClientAccounting {
         if (known !== undefined) this.#clients.connections.delete(known);
         gatewayClients.delete(connectionId);
         break;
+      // A gateway cancels a watch whose client does not read. It stays listed until it is released.
       case NoticeKind.Paused:
         this.watches?.pause(notice.watchId, notice.next);
         break;

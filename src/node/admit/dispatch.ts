@@ -75,6 +75,7 @@ function admitWrite(
 ): void {
   const { gate } = client;
   const caller = client.responder.accounting.callerOf(id);
+  // Every Txn has a write's frame type. routeWrite serves a read-only one as a read.
   const isReadOnlyTxn = command.type === FrameType.Txn && isReadOnly(command.body);
   // Once wraps a write in a session header, which makes it safe to retry.
   const request = command.type === FrameType.Once ? command.command : command;

@@ -9,7 +9,8 @@
  *
  * A stamp is appended only when a write needs one, so an idle cluster's log does not grow.
  *
- * Invariant: every write follows a stamp of its own term by less than STAMP_INTERVAL_MS.
+ * Invariant: every write that needs a time (isDated) follows a stamp of its own term by less than
+ * STAMP_INTERVAL_MS, if the member's protocol version has stamps.
  */
 
 import { STAMP_INTERVAL_MS, STAMP_SKEW_MS } from '../../../include/kvstore.ts';

@@ -1,8 +1,8 @@
 /**
  * Records which data directory each member runs on. In its handshake, a member claims its
  * directory's incarnation, a random id. Its votes and acknowledgements count only if that
- * incarnation is admitted (incarnations.ts), because a replaced disk has forgotten the earlier
- * ones.
+ * incarnation is admitted (incarnations.ts), because a replaced disk has forgotten the member's
+ * earlier votes and acknowledgements.
  */
 
 import { type DirectoryClaim, NO_NODE, type NodeId, Role } from '../../../include/node.ts';

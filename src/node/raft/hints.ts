@@ -1,8 +1,7 @@
 /**
- * Hints about connections, passed to the core by its caller. A wrong hint is harmless: hints change
- * when requests are sent, never how they are answered. A missing hint can do harm if a member
- * restarts from an older copy of its data: unless the broken connection is reported, the leader
- * still lets that member's request confirm a read (isConfirmedBy in read-index.ts).
+ * The core's caller reports broken connections, dropped messages and finished snapshot transfers,
+ * so that the core need not wait for a timeout. A wrong hint cannot break safety: it can only cause
+ * an early election, a resend or a rejected read.
  *
  * Lost leader. When the leader's process dies, its connections break immediately. A follower that
  * gets this hint forgets the leader, so that it can vote for others, and starts a pre-vote after a
@@ -16,9 +15,13 @@
  * early (campaignTicks). These fast retries ("hasty campaigns") are bounded: normal timeouts, and
  * with them Raft's normal liveness, return after FAST_CAMPAIGNS_MAX campaigns, after a vote for
  * another member, or on contact with a leader. They cannot depose a healthy leader either: members
- * that hear from it do not vote (election.ts), and a pre-vote changes no term.
+ * that hear from it do not vote (election.ts), and a pre-vote changes no term. This file only
+ * grants the retries (`hastyCampaignsLeft`) and sets the first timeout.
  *
  * A member that made a read-lease promise (read-lease.ts) first waits for the promise to expire.
+ *
+ * Lost follower. The caller must report it: the follower may restart from an older copy of its
+ * data, and its request must then no longer confirm a read (isConfirmedBy in read-index.ts).
  *
  * Cluster start. Members that can reach a majority need not wait out a timeout for a leader that
  * does not exist: electSoon uses the same ranks and bounds. If a leader does exist, it sends a
@@ -82,7 +85,8 @@ export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number)
   // Stop retaining the entries after a snapshot that did not arrive, so that the log can shrink.
   if (!ok) progress.keptFrom = NOT_RETAINED;
   becomeProbe(progress, sentIndex + 1);
-  // Replication resumes on the snapshot's acknowledgement or the next heartbeat reply.
+  // As if a probe were in flight: this pauses Appends until the snapshot's acknowledgement or the
+  // next heartbeat reply.
   progress.isProbeSent = true;
 }
 

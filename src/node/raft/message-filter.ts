@@ -8,8 +8,8 @@
  * members was replaced and another died, the lagging member must vote for the newcomer and then
  * follow it (thesis 4.2.1; etcd accepts any sender). A member therefore accepts a newcomer's
  * messages, but only after UNKNOWN_PEER_ELECTION_TIMEOUTS without a leader. While the known
- * members can communicate, a non-member has no effect. When they cannot, it could just as well
- * impersonate a silent member.
+ * members can communicate, a non-member has no effect. When they cannot, accepting one adds no
+ * risk, because an attacker could already use a silent member's id.
  *
  * A joining member has no configuration and trusts the first leader that contacts it.
  *

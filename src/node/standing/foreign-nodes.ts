@@ -1,6 +1,7 @@
 /**
- * The nodes of other histories that a member has refused lately. The log and a metric name them,
- * and meeting.ts counts them, because a single one must not stop a working cluster.
+ * The nodes of other histories that a member has refused lately. The log and a metric name them.
+ * meeting.ts counts them: a member may stop serving if such nodes answer at most voters' addresses,
+ * or if several dial it as one of their own. A single one must not stop a working cluster.
  *
  * A history is one cluster's sequence of committed entries. A bootstrap, a force or a restore
  * starts another, often with the same node ids and addresses (docs/internals/recovery.md).
@@ -32,7 +33,7 @@ export type ForeignNode = {
   readonly history: Incarnation;
   /** The address that this member dialled, or the host that dialled this member. */
   readonly address: string;
-  /** This member dialled member `id`, and this node answered instead. It holds client writes. */
+  /** This member dialled member `id`, this node answered instead, and clients have used it. */
   readonly occupiesMember: boolean;
   /**
    * It dialled this member, so its cluster expects a member of its own at this address. It also has
@@ -91,7 +92,7 @@ export class ForeignNodes {
   }
 
   /** Returns whether another history with writes answers at a member's address. */
-  occupy(member: NodeId): boolean {
+  isOccupied(member: NodeId): boolean {
     return this.list().some(({ id, occupiesMember }) => occupiesMember && id === member);
   }
 
@@ -99,7 +100,7 @@ export class ForeignNodes {
    * Returns whether several nodes of one history dial this member as one of their own. A single one
    * may be a forgotten machine.
    */
-  claimPlace(history: Incarnation): boolean {
+  isPlaceClaimed(history: Incarnation): boolean {
     const callers = this.list().filter((node) => node.claimsPlace && node.history === history);
     return new Set(callers.map(({ id }) => id)).size > 1;
   }

@@ -68,9 +68,9 @@ export function meetForeignNode(
     // A member without a recorded directory has never run, so a forced node at its address is a
     // copy of some other member, and no successor.
     isInMembersPlace: isDialled && isIdConfirmed && own.recorded !== NO_INCARNATION,
-    isInPeersCluster: hadMemberHere && foreignNodes.claimPlace(theirs.cluster),
+    isInPeersCluster: hadMemberHere && foreignNodes.isPlaceClaimed(theirs.cluster),
     hasSeveralVoters: configuration.voters.length > 1 || configuration.outgoing.length > 1,
-    isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.occupy(id)),
+    isOutnumbered: !isMajorityIn(configuration, (id) => !foreignNodes.isOccupied(id)),
   };
   const verdict = judgeRival(own, theirs, meeting);
   if (verdict === Verdict.Rejoin) {

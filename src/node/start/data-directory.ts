@@ -1,5 +1,6 @@
 /**
- * Opens and locks a member's data directory, the counterpart of etcd's `member/`. It holds:
+ * Opens and locks a member's data directory, the counterpart of etcd's `member/`. A running
+ * member keeps mainly these there; docs/internals/storage.md lists all:
  *
  *   wal/             the write-ahead log (docs/internals/storage.md#write-ahead-log)
  *   store/           the applied state
@@ -19,7 +20,7 @@
  *
  * Invariant: the WAL is created before the identity file and the store's data. If either exists
  * without a WAL, the member has lost its log and its vote (Raft thesis 3.8), and may start only as
- * a new incarnation.
+ * a new incarnation. A restore fills the store first, but in a temporary directory.
  */
 
 import * as fs from 'node:fs';
@@ -55,7 +56,10 @@ export type EtcdVolume = {
   readonly hasOnlyRegularFiles: boolean;
 };
 
-/** A data directory that this thread has locked. All writes are synchronous. */
+/**
+ * A data directory that this thread has locked. All writes are synchronous. IncarnationStorage adds
+ * what says whose data it is: the incarnation, the conflict, the ancestors and the born id.
+ */
 export type DataDirectory = IncarnationStorage & {
   readonly path: string;
   readonly walPath: string;
@@ -161,7 +165,8 @@ function openFiles(
   const walPath = join(path, 'wal');
   const storePath = join(path, 'store');
   const running = options.volume && openRunningFile(path, options.volume.path);
-  // The owner is checked before any file is moved, so that another member's data stays untouched.
+  // openIncarnationFile may finish an interrupted move into a set-aside directory. The owner is
+  // checked before that, so that another member's data stays untouched.
   const stored = checkIdentity(path, options);
   const incarnationFile = openIncarnationFile(path, guard);
   const standingFiles = openStandingFiles(path, guard);
@@ -228,14 +233,14 @@ function openFiles(
  * @returns whether only the owner has access now
  */
 function restrictToOwner(path: string): boolean {
-  const isClosed = (): boolean => (fs.statSync(path).mode & 0o077) === 0;
-  if (isClosed() || hasFiles(path)) return isClosed();
+  const isOwnerOnly = (): boolean => (fs.statSync(path).mode & 0o077) === 0;
+  if (isOwnerOnly() || hasFiles(path)) return isOwnerOnly();
   try {
     fs.chmodSync(path, DIRECTORY_MODE);
   } catch {
     // The directory belongs to another user, or its file system does not support modes.
   }
-  return isClosed();
+  return isOwnerOnly();
 }
 
 /** Reads the promise file. Malformed content counts as the longest possible promise. */

@@ -1,6 +1,7 @@
 /**
  * Decides the cluster id and node id of a member that starts from a member list: nodes.conf, or
- * etcd's `--initial-cluster`.
+ * etcd's `--initial-cluster`. The cluster id is computed from the list, so a list with another
+ * address implies another id.
  *
  * Normally both ids come from the list, and the node refuses a data directory that has others. That
  * catches a directory of another cluster. But in two cases the right directory has another cluster
@@ -35,7 +36,8 @@ export function listedIdentity(
   if (stored === undefined || stored.clusterId === cluster.clusterId) return { id, cluster };
 
   const belongsToList = stored.bornId === cluster.clusterId;
-  // The start that forces cannot rely on `bornId`, because it is the one that records it.
+  // At the first start with `--force-new-cluster` at a new address, `bornId` does not match the new
+  // list yet. That start records it.
   const isForcedToNewAddress = forceNewCluster?.isAddressGiven === true;
   // `followsRestore` permits both exceptions, despite its name. `kvorum serve` and `kvorum etcd`
   // set it, but `dev` and an embedded node do not.

@@ -42,7 +42,7 @@ function withoutClaims(autoRestores: boolean): RecoveryOptions {
     variant: { opening: 'minority wiped in an outgrown cluster', autoRestores },
     mutationHooks: {
       started: ({ member }) => {
-        member.cluster.foreignNodes.claimPlace = () => false;
+        member.cluster.foreignNodes.isPlaceClaimed = () => false;
       },
     },
   };
