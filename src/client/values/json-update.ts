@@ -21,13 +21,14 @@ import {
   type Survey,
   survey,
 } from './json-probe.ts';
+import { keepsOrder, losesItem, writeUnpaired } from './json-reordered.ts';
 import { parseSource, roundedIntegers, type Source } from './json-source.ts';
 import {
   deepCopy,
   fieldOf,
   isContainer,
+  isRecord,
   isSameValue,
-  keyOf,
   required,
   stringify,
 } from './json-values.ts';
@@ -186,21 +187,34 @@ async function textOf(update: Update, draft: Draft): Promise<string> {
   const asPut = (): string => required(stringify(next), next);
   if (readAsPut !== INVALID && !contradicts(parseSource(text), parseSource(asPut())))
     return asPut();
-  if (read !== INVALID && !ignoresChange(root, next, read)) {
-    // If the schema sorts a list, its items may have been paired with the wrong stored ones.
-    const isStable = isSameValue(await readBack(parse, root.value), root.value);
-    const putLosesData = update.found.hiding.size + update.digits.size > 0;
-    if (isStable && !putLosesData && readAsPut !== INVALID) return asPut();
-    if (!isSameValue(readAsPut, next) && !losesItem(root.value, next, read)) return text;
-    throw new Error(
-      'update cannot tell which stored item is which, because the schema reorders and transforms ' +
-        'them: change the list through a collection without the schema',
-    );
-  }
+  if (read !== INVALID && !ignoresChange(root, next, read)) return textIfReordered(update, draft);
   await parse(read === INVALID ? text : asPut()); // throws if the schema has a reason
   throw new Error(
     'the schema computes a field that the function changed, so the change would have no effect: ' +
       'change the stored field through a collection without the schema',
+  );
+}
+
+/** Returns a text that is right even if the schema has reordered a list (json-reordered.ts). */
+async function textIfReordered(update: Update, { merged, text, read }: Draft): Promise<string> {
+  const { root, next, readAsPut, parse, found, digits } = update;
+  const isStable = isSameValue(await readBack(parse, root.value), root.value);
+  if (isStable && digits.size === 0 && readAsPut !== INVALID) {
+    const kept = new Set<Base>();
+    const unpaired = required(writeUnpaired(root, next, kept), next);
+    const keepsHidden = [...found.hiding].every((base) => kept.has(base));
+    const isRead = isSameValue(await parse(unpaired).catch(() => INVALID), readAsPut);
+    if (keepsHidden && isRead) return unpaired;
+  }
+  // An edited item that reads back otherwise may have gone to the wrong stored one. A new item is
+  // the schema's input.
+  const isOrdered = await keepsOrder(root, parse);
+  const added = new Set<unknown>(merged.newParts.map(({ value }) => value).filter(isRecord));
+  const isEdited = (item: unknown): boolean => !isOrdered && isContainer(item) && !added.has(item);
+  if (!isSameValue(readAsPut, next) && !losesItem(root.value, next, read, isEdited)) return text;
+  throw new Error(
+    'update cannot tell which stored item is which, because the schema reorders and transforms ' +
+      'them: change the list through a collection without the schema',
   );
 }
 
@@ -241,17 +255,6 @@ function isMixOf(value: unknown, one: unknown, other: unknown, stored: unknown):
   return Object.keys({ ...value, ...one }).every((name) =>
     isMixOf(field(value, name), field(one, name), field(other, name), field(stored, name)),
   );
-}
-
-/** Returns true if a list item that the function left alone is missing from what reads back. */
-function losesItem(old: unknown, next: unknown, read: unknown): boolean {
-  if (!isContainer(old) || !isContainer(next) || !isContainer(read)) return false;
-  if (!Array.isArray(next)) {
-    const names = Object.keys(next);
-    return names.some((name) => losesItem(fieldOf(old, name), next[name], fieldOf(read, name)));
-  }
-  const [before, after] = [old, read].map((list) => new Set(Object.values(list).map(keyOf)));
-  return next.map(keyOf).some((key) => before!.has(key) && !after!.has(key));
 }
 
 /** Returns true if a changed field that was not stored reads back as it was before. */

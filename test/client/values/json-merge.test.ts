@@ -392,6 +392,34 @@ t.test('a schema that sorts a list never makes an update change another item', a
   );
 });
 
+t.test('hidden fields around a list that a schema sorts are kept', async (t) => {
+  const tags = z.array(z.string().toLowerCase()).transform((list) => list.toSorted());
+  const shift = (old) => old.tags.shift() && old;
+  const text = '{"tags":["Web","Db"],"owner":"ops"}';
+  t.equal(await updated(text, shift, z.object({ tags })), '{"tags":["web"],"owner":"ops"}');
+  const outer = z.object({ in: z.object({ tags }) });
+  t.equal(
+    await updated(`{"in":${text},"id":1}`, (old) => shift(old.in) && old, outer),
+    '{"in":{"tags":["web"],"owner":"ops"},"id":1}',
+  );
+});
+
+t.test('no edit reaches another item of a sorted list, at any depth', async (t) => {
+  const sorted = (item, compare) => z.array(item).transform((list) => list.toSorted(compare));
+  const nested = z.array(z.object({ delays: sorted(MS, (a, b) => a - b) }));
+  const shift = (old) => old[0].delays.shift() && old;
+  await t.rejects(updated('[{"delays":[3,1,2]}]', shift, nested), /which stored item/);
+
+  const counts = sorted(z.object({ at: MS, n: z.number() }), (a, b) => b.at - a.at);
+  const text = '[{"at":1,"n":0},{"at":2,"n":0}]';
+  const inPlace = (old) => old.map((item, at) => Object.assign(item, { n: at + 5 }));
+  const copied = (old) => old.map((item, at) => ({ ...item, n: at + 5 }));
+  await t.rejects(updated(text, inPlace, counts), /which stored item/);
+  await t.rejects(updated(text, copied, counts), /which stored item/);
+  const grown = await updated(text, (old) => [...old, { at: 3, n: 1 }], counts);
+  t.equal(grown, '[{"at":1,"n":0},{"at":2,"n":0},{"at":3,"n":1}]');
+});
+
 t.test('an error of the function reaches the caller as it is', async (t) => {
   const error = new RangeError('mine');
   t.equal(await updated('1', () => Promise.reject(error)).catch((thrown) => thrown), error);
