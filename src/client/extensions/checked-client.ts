@@ -45,7 +45,7 @@ type AsyncMethod = (...args: unknown[]) => Promise<unknown>;
 
 const PAGES_FIELDS: Fields = { ...PAGE_FIELDS, ...CALL_FIELDS };
 
-/** Wraps a client. Calling a method that it lacks, as a mock may, rejects with a TypeError. */
+/** Wraps a client. Calling a method that it lacks, as a mock may, fails with a TypeError. */
 export function checkedClient(client: Client, present: Present): CheckedClient {
   const wrap = new CallWrapper(client, present);
   const extended = extendedMethods(client);

@@ -83,6 +83,8 @@ export function announceCommit(raft: Raft, to: NodeId): void {
 /** Sends a peer a heartbeat with the commit index and the latest read sequence number. */
 export function sendHeartbeat(raft: Raft, progress: Progress): void {
   const message = createMessage(raft, MessageType.Heartbeat, progress.id);
+  // With read leases, requestPromise may add a request not to elect another leader for a time
+  // (read-lease.ts). That promise comes in the reply.
   message.needsNoReply = !requestPromise(raft, progress, message) && !isReplyNeeded(raft, progress);
   // Cap it at match: the peer's log is only known to agree up to there.
   message.commit = Math.min(progress.match, raft.log.commitIndex);
@@ -131,10 +133,10 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
 
 /** Returns whether an Append from the disk can bring a peer its next entry. */
 function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): boolean {
-  // The disk must have the entry at `next`, and the term and hash of the one before it must be
-  // known. Otherwise the peer might continue another log unnoticed (log-comparison.ts), so it gets
-  // a snapshot. So does a peer whose entries differ, and an empty one, which is spared all past
-  // writes.
+  // The bounds, in order: the disk has the entry at `next`; the term of the one before it is known;
+  // so is its hash, which takes two sums. Otherwise the peer might continue another log unnoticed
+  // (log-comparison.ts), so it gets a snapshot. So does a peer whose entries differ. An empty peer
+  // always fails the last bound, and is spared all past writes.
   return !differs && next > Math.max(diskStartIndex, firstKnownIndex(log), log.firstSumIndex + 1);
 }
 

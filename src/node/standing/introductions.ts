@@ -83,7 +83,8 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
   // First, because a forced member and its former peers could pass the exception below.
   if (descendsFrom(a, b) || descendsFrom(b, a)) return true;
   // A downgrade to 0.2 and the next upgrade renumber a history, which a member may have missed. If
-  // one side has recorded the other's directory, they are then taken for one cluster.
+  // one side has recorded the other's directory, they are then taken for one cluster. A member of
+  // 0.3 (isOlder) is given the same benefit of the doubt.
   const mayBeRenumbered = a.isUpgraded || b.isUpgraded || isOlder(a) || isOlder(b);
   if (mayBeRenumbered && (hasRecorded(a, b) || hasRecorded(b, a))) return false;
   if (a.cluster !== NO_INCARNATION && b.cluster !== NO_INCARNATION) return a.cluster !== b.cluster;
@@ -92,7 +93,7 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
 
 /**
  * Returns whether two members have different cluster ids. They get as far as an introduction only
- * if one was restored, and dialled under its born id (ClusterIds in include/standing.ts). A force
+ * if one has dialled under its born id (ClusterIds in include/standing.ts). A force
  * keeps the cluster id, so only areForeign detects that.
  */
 export function areOfDifferentClusters(

@@ -93,6 +93,7 @@ function waitOf(facts: WaitFacts): Wait | undefined {
   const wait = (kind: keyof typeof WAITS): Wait => ({ kind, ...WAITS[kind] });
   if (standing.conflict !== undefined) return undefined;
   // Checked first, with or without a leader: only this tells diagnose that the logs have forked.
+  // A leader need not wait: it steps down if most voters contradict it (step-leader.ts).
   if (raft.isContradicted && raft.leader !== raft.id) return wait('log');
   if (raft.leader !== NO_NODE) return standing.isBehind ? wait('catch-up') : undefined;
   // The member's directory has no vote (include/incarnation.ts). Checked before the founding wait:
