@@ -92,8 +92,8 @@ export type ClusterIds = {
   readonly clusterId: bigint;
   /**
    * The born id: the cluster id that a member with an empty directory computes from the member
-   * list. A cluster that was restored, or forced at a new address, has another id. It keeps this one
-   * so that it can still reach its wiped members. 0 in a cluster whose id comes from its list.
+   * list. A cluster that was restored, or forced at a new address, has another id. It keeps this
+   * one so that it can still reach its wiped members. 0 in a cluster whose id comes from its list.
    */
   readonly bornId: bigint;
 };

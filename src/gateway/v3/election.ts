@@ -134,8 +134,8 @@ async function observe(first: Contender, name: Buffer, call: Call<LeaderResponse
 }
 
 /**
- * Yields a range's events until the call ends, or until a compaction has discarded the next ones. It
- * has no watch while the client is behind.
+ * Yields a range's events until the call ends, or until a compaction has discarded the next ones.
+ * It has no watch while the client is behind.
  */
 async function* pacedEvents(
   contender: Contender,

@@ -190,8 +190,8 @@ export class ClientAccounting {
 /**
  * Maps a request id to an array index. kvorum's clients use ids below CLIENT_INFLIGHT_MAX, which
  * get a slot each. Their login has the id 2^32 - 1. Adding 1 moves it from the last slot to the
- * first, which it shares with the highest id. The arrays of a connection with few requests then stay
- * short.
+ * first, which it shares with the highest id. The arrays of a connection with few requests then
+ * stay short.
  */
 function slotOf(id: number): number {
   return (id + 1) & (CLIENT_INFLIGHT_MAX - 1);

@@ -93,8 +93,8 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
 
 /**
  * Returns whether two members have different cluster ids. They get as far as an introduction only
- * if one has dialled under its born id (ClusterIds in include/standing.ts). A force
- * keeps the cluster id, so only areForeign detects that.
+ * if one has dialled under its born id (ClusterIds in include/standing.ts). A force keeps the
+ * cluster id, so only areForeign detects that.
  */
 export function areOfDifferentClusters(
   { ids: a }: Introduction,
