@@ -155,7 +155,7 @@ export async function probe<T>(
 }
 
 /** Identifies a value together with the name of the field that holds it or its list. */
-function traitOf(path: Path, value: unknown): string {
+export function traitOf(path: Path, value: unknown): string {
   return `${path.findLast((step) => typeof step === 'string')} ${keyOf(value)}`;
 }
 

@@ -4,6 +4,8 @@
  */
 
 import { type Base, isHidden, isLeaf, partOf, partsOf } from './json-base.ts';
+import type { Path } from './json-merge.ts';
+import { traitOf } from './json-probe.ts';
 import type { Source } from './json-source.ts';
 import {
   deepCopy,
@@ -16,12 +18,16 @@ import {
 } from './json-values.ts';
 
 /**
- * Returns what `put` would store, plus the hidden fields of the objects outside lists. It pairs no
- * items, so it is right whenever writing a value again does not transform it twice.
+ * Writes each changed list as `put` would, and keeps what is unchanged or hidden around it. It
+ * pairs no items, so it is right whenever writing a value again does not transform it twice.
  *
  * @param kept receives the objects that keep their hidden fields
  */
 export function writeUnpaired(base: Base, next: unknown, kept: Set<Base>): string | undefined {
+  if (base.source && isSameValue(base.value, next)) {
+    keepAll(base, kept);
+    return base.source.text;
+  }
   if (!isRecord(next) || !isRecord(base.value) || isLeaf(base)) return stringify(next);
   kept.add(base);
   const parts = [...new Set([...partsOf(base).keys(), ...Object.keys(next)])].flatMap((name) => {
@@ -31,6 +37,35 @@ export function writeUnpaired(base: Base, next: unknown, kept: Set<Base>): strin
     return text === undefined ? [] : [`${JSON.stringify(name)}:${text}`];
   });
   return `{${parts.join()}}`;
+}
+
+function keepAll(base: Base, kept: Set<Base>): void {
+  kept.add(base);
+  for (const part of partsOf(base).values()) keepAll(part, kept);
+}
+
+/** Counts the leaves of a value by `traitOf`, which does not depend on the order of its lists. */
+export function countLeaves(value: unknown): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  const visit = (part: unknown, path: Path): void => {
+    if (Array.isArray(part)) for (const item of part) visit(item, path);
+    else if (isRecord(part)) for (const [name, field] of Object.entries(part)) visit(field, [name]);
+    else if (part !== undefined) {
+      const trait = traitOf(path, part);
+      counts.set(trait, (counts.get(trait) ?? 0) + 1);
+    }
+  };
+  visit(value, []);
+  return counts;
+}
+
+/** Returns true if `read` lacks a leaf that the function returned and that `put` would keep. */
+export function losesLeaf(next: unknown, readAsPut: unknown, read: unknown): boolean {
+  if (isSameValue(read, next) || isSameValue(read, readAsPut)) return false;
+  const [asPut, actual] = [countLeaves(readAsPut), countLeaves(read)];
+  return [...countLeaves(next)].some(
+    ([trait, count]) => (actual.get(trait) ?? 0) < Math.min(count, asPut.get(trait) ?? 0),
+  );
 }
 
 /** Returns true if reversing every stored list reverses the decoded ones, and does no more. */

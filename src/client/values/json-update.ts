@@ -20,8 +20,9 @@ import {
   probe,
   type Survey,
   survey,
+  traitOf,
 } from './json-probe.ts';
-import { keepsOrder, losesItem, writeUnpaired } from './json-reordered.ts';
+import { countLeaves, keepsOrder, losesItem, losesLeaf, writeUnpaired } from './json-reordered.ts';
 import { parseSource, roundedIntegers, type Source } from './json-source.ts';
 import {
   deepCopy,
@@ -125,7 +126,10 @@ async function draftOf(update: Update): Promise<Draft> {
     const merged = mergeJson(update, root, next, defaults);
     const text = required(merged.text, next);
     const read = await parse(text).catch(() => INVALID);
-    const fits = read !== INVALID && isMixOf(read, next, readAsPut, JSON.parse(text));
+    const fits =
+      read !== INVALID &&
+      isMixOf(read, next, readAsPut, JSON.parse(text)) &&
+      !losesLeaf(next, readAsPut, read);
     drafts.push({ merged, defaults, text, read, fits });
     if (fits) return drafts.at(-1)!;
   }
@@ -137,12 +141,20 @@ async function damagedParts(update: Update, { merged, read }: Draft): Promise<Ne
   const { found, digits, parse, root } = update;
   const damaged: NewPart[] = [];
   let reread: Promise<unknown> | undefined;
+  let counts: ReadonlyMap<string, number>[] | undefined;
+  // In a sorted list, another item with the same value may have taken the part's position.
+  const readsBack = ({ path, value }: NewPart): boolean => {
+    if (!isSameValue(valueAt(read, path), value)) return false;
+    counts ??= [read, update.next].map(countLeaves);
+    const [actual = 0, wanted = 0] = counts.map((each) => each.get(traitOf(path, value)));
+    return actual >= wanted;
+  };
   for (const part of merged.newParts) {
-    const { path, value } = part;
+    const { value } = part;
     const altered = leavesLike(found, part).filter((leaf) => leaf.isAltered);
     const isRounded = altered.some(({ base }) => Number(base.source?.text) === value);
     if (isRounded || digits.has(value)) damaged.push(part);
-    else if (altered.length > 0 && !isSameValue(valueAt(read, path), value)) {
+    else if (altered.length > 0 && !readsBack(part)) {
       // The schema may only have moved the part, or rejected another one.
       reread ??= readBack(parse, root.value);
       if (!isSameValue(valueAt(await reread, altered[0]!.path), value)) damaged.push(part);
@@ -211,7 +223,8 @@ async function textIfReordered(update: Update, { merged, text, read }: Draft): P
   const isOrdered = await keepsOrder(root, parse);
   const added = new Set<unknown>(merged.newParts.map(({ value }) => value).filter(isRecord));
   const isEdited = (item: unknown): boolean => !isOrdered && isContainer(item) && !added.has(item);
-  if (!isSameValue(readAsPut, next) && !losesItem(root.value, next, read, isEdited)) return text;
+  const isLossy = losesItem(root.value, next, read, isEdited) || losesLeaf(next, readAsPut, read);
+  if (!isSameValue(readAsPut, next) && !isLossy) return text;
   throw new Error(
     'update cannot tell which stored item is which, because the schema reorders and transforms ' +
       'them: change the list through a collection without the schema',

@@ -370,10 +370,11 @@ t.test('a literal never receives the digits of another item', async (t) => {
   await t.rejects(updated(text, rebuild), /cannot tell/);
 });
 
+const sorted = (item, compare) => z.array(item).transform((list) => list.toSorted(compare));
+const TAGS = sorted(z.string().toLowerCase(), undefined);
+
 t.test('a schema that sorts a list never makes an update change another item', async (t) => {
-  const sorted = (item, compare) => z.array(item).transform((list) => list.toSorted(compare));
-  const names = sorted(z.string().toLowerCase(), undefined);
-  t.equal(await updated('["Bob","Al"]', (old) => old.slice(1), names), '["bob"]');
+  t.equal(await updated('["Bob","Al"]', (old) => old.slice(1), TAGS), '["bob"]');
 
   const checks = sorted(z.object({ at: z.coerce.date(), ok: z.boolean() }), (a, b) => b.at - a.at);
   const check = (ms, more = {}) => ({ at: new Date(ms), ok: true, ...more });
@@ -393,11 +394,10 @@ t.test('a schema that sorts a list never makes an update change another item', a
 });
 
 t.test('hidden fields around a list that a schema sorts are kept', async (t) => {
-  const tags = z.array(z.string().toLowerCase()).transform((list) => list.toSorted());
   const shift = (old) => old.tags.shift() && old;
   const text = '{"tags":["Web","Db"],"owner":"ops"}';
-  t.equal(await updated(text, shift, z.object({ tags })), '{"tags":["web"],"owner":"ops"}');
-  const outer = z.object({ in: z.object({ tags }) });
+  t.equal(await updated(text, shift, z.object({ tags: TAGS })), '{"tags":["web"],"owner":"ops"}');
+  const outer = z.object({ in: z.object({ tags: TAGS }) });
   t.equal(
     await updated(`{"in":${text},"id":1}`, (old) => shift(old.in) && old, outer),
     '{"in":{"tags":["web"],"owner":"ops"},"id":1}',
@@ -405,7 +405,6 @@ t.test('hidden fields around a list that a schema sorts are kept', async (t) => 
 });
 
 t.test('no edit reaches another item of a sorted list, at any depth', async (t) => {
-  const sorted = (item, compare) => z.array(item).transform((list) => list.toSorted(compare));
   const nested = z.array(z.object({ delays: sorted(MS, (a, b) => a - b) }));
   const shift = (old) => old[0].delays.shift() && old;
   await t.rejects(updated('[{"delays":[3,1,2]}]', shift, nested), /which stored item/);
@@ -418,6 +417,28 @@ t.test('no edit reaches another item of a sorted list, at any depth', async (t) 
   await t.rejects(updated(text, copied, counts), /which stored item/);
   const grown = await updated(text, (old) => [...old, { at: 3, n: 1 }], counts);
   t.equal(grown, '[{"at":1,"n":0},{"at":2,"n":0},{"at":3,"n":1}]');
+});
+
+t.test('an item that is added to a sorted list displaces no other', async (t) => {
+  const text = await updated('["api","web","DB"]', (old) => [...old, 'cache'], TAGS);
+  t.strictSame(TAGS.parse(JSON.parse(text)), ['api', 'cache', 'db', 'web']);
+});
+
+t.test('a copy that moves in a sorted list is not transformed twice', async (t) => {
+  const jobs = sorted(z.object({ rank: z.number(), timeout: MS }), (a, b) => a.rank - b.rank);
+  const demote = (old) => old.map((job) => (job.rank === 1 ? { ...job, rank: 3 } : job));
+  t.equal(
+    await updated('[{"rank":1,"timeout":30},{"rank":2,"timeout":30}]', demote, jobs),
+    '[{"rank":3,"timeout":30},{"rank":2,"timeout":30}]',
+  );
+});
+
+t.test('an edit of a sorted list leaves the other fields as they are stored', async (t) => {
+  const schema = z.object({ tags: TAGS, max: z.number().transform((max) => Math.min(max, 100)) });
+  t.equal(
+    await updated('{"tags":["Web","Db"],"max":500}', (old) => old.tags.shift() && old, schema),
+    '{"tags":["web"],"max":500}',
+  );
 });
 
 t.test('an error of the function reaches the caller as it is', async (t) => {
