@@ -42,8 +42,8 @@ export function isEmpty({ lastIndex, hasData }: Source): boolean {
 
 /**
  * Groups the sources that are not empty. The order decides only where descent does not: histories
- * that serve come first, then those with more members, with a timeline, with a more recent one, and
- * with more revisions. Revisions come last, because every restore bumps them.
+ * that serve come first, then those with more members, with a timeline, and with more revisions.
+ * A timeline's age says nothing: an empty cluster that started by accident has the newest.
  */
 export function groupByHistory(all: readonly Source[]): History[] {
   const sources = all.filter((source) => !isEmpty(source));
@@ -59,7 +59,6 @@ export function groupByHistory(all: readonly Source[]): History[] {
     own.filter(isServing).length,
     own.filter(isLive).length,
     own.filter(({ kind }) => kind === 'backup').length,
-    Math.max(...own.map(({ currentMs = 0 }) => currentMs)),
     own[0]!.revision,
   ];
   const byWeight = (a: Unnamed, b: Unnamed): number =>

@@ -377,15 +377,13 @@ t.test('a shell reads back every word as it was', async (t) => {
   t.strictSame(printed.toString().split('\0').slice(0, -1), words);
 });
 
-t.test('of two timelines that ran at the same time, the one that ran on comes first', async (t) => {
+t.test('of two timelines that ran at the same time, the report says when each ended', async (t) => {
   const abandoned = backup(5, {
     ...{ history: SECOND, timeline: `${SECOND}-1`, clusterId: '00000000000000c2' },
     ...{ ancestors: [{ history: FIRST, index: undefined }], revision: 1e9, currentMs: 1_000 },
   });
   const facts = { sources: [abandoned, backup(9, { currentMs: 60_000 })], unreadable: [] };
-  const diagnosis = diagnose({ ...facts, caller: CALLER });
-  const [first, second] = diagnosis.advice.options.map((option) => JSON.stringify(option.steps));
-  t.match(first, `${FIRST}-1`);
-  t.match(second, `${SECOND}-1`);
-  t.match(formatReport(facts, diagnosis, 100), 'current until 1970-01-01T00:01:00.000Z');
+  const report = formatReport(facts, diagnose({ ...facts, caller: CALLER }), 100);
+  t.match(report, 'revision 1000000000, current until 1970-01-01T00:00:01.000Z');
+  t.match(report, 'revision 9, current until 1970-01-01T00:01:00.000Z');
 });
