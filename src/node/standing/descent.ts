@@ -50,7 +50,7 @@ export type Copy<History = string | number> = {
   readonly replaces?: readonly string[];
   /**
    * Whether the history has several branches under one name, as after a rollback of all members.
-   * Unlike a Fork, a branch starts no new history.
+   * This has nothing to do with `ancestors`: unlike a Fork, a branch starts no new history.
    */
   readonly isForked?: boolean;
 };
@@ -105,27 +105,49 @@ export function sortByDescent<T>(items: readonly T[], compare: (a: T, b: T) => D
 
 /** Returns Contains or Replaces if `a` is known to be at least as late as `b`, else undefined. */
 function follows(a: Copy, b: Copy): Descent | undefined {
-  const isSameHistory = Boolean(a.history) && a.history === b.history;
-  // An idle restore stands for its source, so that it ranks below a restore that has had a leader.
-  const historyOfB = b.isIdle && !a.isIdle ? b.ancestors.at(-1)?.history : b.history;
-  // Where `a` left the history of `b`, if it descends from it.
-  const fork = isSameHistory ? undefined : a.ancestors.findLast((x) => x.history === historyOfB);
-  // If `b` is one of several branches, the fork's index may refer to another branch.
-  const endsByFork = fork?.index !== undefined && b.lastIndex <= fork.index && !b.isForked;
-  // A forced copy or a restored minority must not outrank the cluster that kept serving.
-  const ifReplacing = b.isIdle || fork?.hasGoneOn ? undefined : Descent.Replaces;
-  // The result if `a` turns out to come after `b`, which the branches below decide.
-  const ifSuccessor = endsByFork ? Descent.Contains : ifReplacing;
-
-  // Descent alone does not order two timelines: a trial restore descends from production, but
-  // production keeps writing its own timeline.
   if (a.timeline && b.timeline && a.timeline !== b.timeline) {
-    return a.replaces?.includes(b.timeline) ? ifSuccessor : undefined;
+    // Descent alone does not order two timelines: a trial restore descends from production, but
+    // production keeps writing its own timeline.
+    return a.replaces?.includes(b.timeline) ? judgeSuccessor(findFork(a, b), b) : undefined;
   }
-  if (!isSameHistory) return fork && ifSuccessor;
-  // Only a timeline records which branch of a forked history it is on.
-  if ((a.isForked || b.isForked) && a.timeline !== b.timeline) return undefined;
-  return continuesLog(a, b) ? Descent.Contains : undefined;
+  if (isSameHistory(a, b)) {
+    // Logs on different branches cannot be compared, and only a timeline records its branch.
+    const mayBeOnOtherBranch = (a.isForked || b.isForked) && a.timeline !== b.timeline;
+    return !mayBeOnOtherBranch && continuesLog(a, b) ? Descent.Contains : undefined;
+  }
+  const fork = findFork(a, b);
+  return fork === undefined ? undefined : judgeSuccessor(fork, b);
+}
+
+/** Returns false if the history is unknown, because two such copies may be unrelated. */
+function isSameHistory(a: Copy, b: Copy): boolean {
+  return Boolean(a.history) && a.history === b.history;
+}
+
+/** Returns the point at which `a` left the history of `b`, if it descends from that history. */
+function findFork(a: Copy, b: Copy): Fork<Copy['history']> | undefined {
+  if (isSameHistory(a, b)) return undefined;
+  // Suppose that a backup is restored twice, and only `a` is started. Neither descends from the
+  // other, but `b` still holds just the backup's entries, so it counts as a copy of that history.
+  // If neither was started, each would count as the other's ancestor, so the rule does not apply.
+  const history = b.isIdle && !a.isIdle ? b.ancestors.at(-1)?.history : b.history;
+  return a.ancestors.findLast((fork) => fork.history === history);
+}
+
+/**
+ * Returns how a copy that came after `older` relates to it, or undefined if it must not outrank it.
+ *
+ * @param fork where the copy left the history of `older`; undefined if it does not descend from it
+ */
+function judgeSuccessor(fork: Fork<Copy['history']> | undefined, older: Copy): Descent | undefined {
+  // If the history has several branches, the fork's index may refer to another one than `older`.
+  const hasTakenAll = fork?.index !== undefined && older.lastIndex <= fork.index && !older.isForked;
+  if (hasTakenAll) return Descent.Contains;
+  // From here on, `older` may have writes that the copy lacks. An idle restore may have been made
+  // to get those writes back, and nothing shows which of the two restores the operator wants.
+  if (older.isIdle) return undefined;
+  // A forced copy or a restored minority must not outrank the cluster that kept serving.
+  return fork?.hasGoneOn ? undefined : Descent.Replaces;
 }
 
 /**
