@@ -4,13 +4,17 @@
  */
 
 import type { Source } from './json-source.ts';
-import { deepCopy, fieldOf, isContainer, isRecord, isSameValue, keyOf } from './json-values.ts';
+import { deepCopy, fieldOf, isContainer, isRecord, isSameValue } from './json-values.ts';
 
 /** A stored part, and the value that it decodes to. A default has no source. */
 export type Base = {
   readonly source: Source | undefined;
   /** Undefined for a hidden field. */
   value: unknown;
+  /** The source of each item, if the schema has reordered or filtered a list (json-pairing.ts). */
+  sources?: readonly Source[];
+  /** Set for a list whose items have no known source, and would be damaged by a write. */
+  isUnpaired?: boolean;
   /** Caches `partsOf`, so that a part has one identity. */
   parts?: ReadonlyMap<string, Base>;
 };
@@ -79,9 +83,8 @@ export function isHidden({ source, value }: Base): boolean {
   return source !== undefined && value === undefined;
 }
 
-function pairParts({ source, value }: Base): Map<string, Base> {
+function pairParts({ source, value, sources = source?.items ?? [] }: Base): Map<string, Base> {
   if (Array.isArray(value)) {
-    const sources = sourcesOf(source?.items ?? [], value);
     return new Map(
       [...value].map((item, at) => [String(at), { source: sources[at], value: item }]),
     );
@@ -91,30 +94,6 @@ function pairParts({ source, value }: Base): Map<string, Base> {
   return new Map(
     names.map((name) => [name, { source: source?.fields?.get(name), value: fieldOf(value, name) }]),
   );
-}
-
-/**
- * Returns the source of each item. A schema may sort or filter a list, so objects are paired by the
- * fields that it passes through. Items that are alike in these keep their order.
- */
-function sourcesOf(sources: readonly Source[], items: readonly unknown[]): (Source | undefined)[] {
-  const isComplete = sources.length === items.length;
-  const byPosition = isComplete ? [...sources] : [];
-  if (!items.every(isRecord) || items.length === 0) return byPosition;
-  const stored = sources.map((source) => ({ source, record: Object(JSON.parse(source.text)) }));
-  const names = Object.keys(items[0]!).filter((name) => {
-    if (items.some((item) => typeof item[name] === 'object' && item[name] !== null)) return false;
-    const values = new Set(stored.map(({ record }) => fieldOf(record, name)));
-    return items.every((item) => values.has(fieldOf(item, name)));
-  });
-  const traitsOf = (record: (typeof items)[number]): string =>
-    names.map((name) => keyOf(fieldOf(record, name))).join();
-  const alike = new Map<string, Source[]>();
-  for (const { source, record } of stored.reverse()) append(alike, traitsOf(record), source);
-  const paired = items.map((item) => alike.get(traitsOf(item))?.pop());
-  if (isComplete) return paired.includes(undefined) ? byPosition : paired;
-  // Of items that are alike, the schema may have dropped any.
-  return paired.map((source, at) => (alike.get(traitsOf(items[at]!))?.length ? undefined : source));
 }
 
 /** Adds a value to the list under a key. */

@@ -52,7 +52,14 @@ export type Merged = {
 
 type Merge = Knowledge & Merged & { readonly defaults: Defaults };
 
-/** Merges `next`, which the application returned, into the stored JSON. */
+const UNPAIRED =
+  'update cannot tell which stored item is which, because the schema reorders, adds or drops ' +
+  'items: change the list through a collection without the schema';
+
+/**
+ * Merges `next`, which the application returned, into the stored JSON.
+ * @throws if it changes a list whose items are unpaired
+ */
 export function mergeJson(known: Knowledge, base: Base, next: unknown, defaults: Defaults): Merged {
   const merge: Merge = { ...known, defaults, text: '', newParts: [], kept: new Set() };
   merge.text = mergeValue(merge, base, next, []);
@@ -122,6 +129,7 @@ function mergeFields(
 function mergeItems(merge: Merge, base: Base, next: readonly unknown[], path: Path): string {
   const old = [...partsOf(base).values()];
   const isSame = isSameValue(base.value, next);
+  if (base.isUnpaired && !isSame) throw new Error(UNPAIRED);
   const equalItem = isSame ? undefined : finderOfEqualItems(old);
   const texts = next.map((item, at) => {
     const inPlace = old[at] ?? NO_BASE;

@@ -159,6 +159,21 @@ export function traitOf(path: Path, value: unknown): string {
   return `${path.findLast((step) => typeof step === 'string')} ${keyOf(value)}`;
 }
 
+/** Counts the leaves of a value by `traitOf`, which does not depend on the order of its lists. */
+export function countLeaves(value: unknown): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  const visit = (part: unknown, path: Path): void => {
+    if (Array.isArray(part)) for (const item of part) visit(item, path);
+    else if (isRecord(part)) for (const [name, field] of Object.entries(part)) visit(field, [name]);
+    else if (part !== undefined) {
+      const trait = traitOf(path, part);
+      counts.set(trait, (counts.get(trait) ?? 0) + 1);
+    }
+  };
+  visit(value, []);
+  return counts;
+}
+
 function isObject({ path, value }: NewPart): boolean {
   return path.length > 0 && isRecord(value);
 }

@@ -13,7 +13,9 @@ import {
   type NewPart,
   type Path,
 } from './json-merge.ts';
+import { pairLists } from './json-pairing.ts';
 import {
+  countLeaves,
   leavesLike,
   losesFields,
   mayHaveCopies,
@@ -22,17 +24,8 @@ import {
   survey,
   traitOf,
 } from './json-probe.ts';
-import { countLeaves, keepsOrder, losesItem, losesLeaf, writeUnpaired } from './json-reordered.ts';
 import { parseSource, roundedIntegers, type Source } from './json-source.ts';
-import {
-  deepCopy,
-  fieldOf,
-  isContainer,
-  isRecord,
-  isSameValue,
-  required,
-  stringify,
-} from './json-values.ts';
+import { deepCopy, fieldOf, isContainer, isSameValue, required, stringify } from './json-values.ts';
 
 /** Parses and validates a text. It throws if the schema rejects the value. */
 export type Parse<T> = (text: string) => Promise<T>;
@@ -70,6 +63,7 @@ export async function updateJson<T>(
 ): Promise<{ value: T; text: string }> {
   // The application may modify its value in place, and the two may share the inside of a default.
   const root: Base = { value: deepCopy(await parse(stored)), source: parseSource(stored) };
+  await pairLists(root, parse);
   const current = await parse(stored);
   const origins = traceOrigins(root, current);
   let value: T = await change(current);
@@ -126,10 +120,7 @@ async function draftOf(update: Update): Promise<Draft> {
     const merged = mergeJson(update, root, next, defaults);
     const text = required(merged.text, next);
     const read = await parse(text).catch(() => INVALID);
-    const fits =
-      read !== INVALID &&
-      isMixOf(read, next, readAsPut, JSON.parse(text)) &&
-      !losesLeaf(next, readAsPut, read);
+    const fits = read !== INVALID && isMixOf(read, next, readAsPut, JSON.parse(text));
     drafts.push({ merged, defaults, text, read, fits });
     if (fits) return drafts.at(-1)!;
   }
@@ -199,35 +190,11 @@ async function textOf(update: Update, draft: Draft): Promise<string> {
   const asPut = (): string => required(stringify(next), next);
   if (readAsPut !== INVALID && !contradicts(parseSource(text), parseSource(asPut())))
     return asPut();
-  if (read !== INVALID && !ignoresChange(root, next, read)) return textIfReordered(update, draft);
+  if (read !== INVALID && !ignoresChange(root, next, read)) return text;
   await parse(read === INVALID ? text : asPut()); // throws if the schema has a reason
   throw new Error(
     'the schema computes a field that the function changed, so the change would have no effect: ' +
       'change the stored field through a collection without the schema',
-  );
-}
-
-/** Returns a text that is right even if the schema has reordered a list (json-reordered.ts). */
-async function textIfReordered(update: Update, { merged, text, read }: Draft): Promise<string> {
-  const { root, next, readAsPut, parse, found, digits } = update;
-  const isStable = isSameValue(await readBack(parse, root.value), root.value);
-  if (isStable && digits.size === 0 && readAsPut !== INVALID) {
-    const kept = new Set<Base>();
-    const unpaired = required(writeUnpaired(root, next, kept), next);
-    const keepsHidden = [...found.hiding].every((base) => kept.has(base));
-    const isRead = isSameValue(await parse(unpaired).catch(() => INVALID), readAsPut);
-    if (keepsHidden && isRead) return unpaired;
-  }
-  // An edited item that reads back otherwise may have gone to the wrong stored one. A new item is
-  // the schema's input.
-  const isOrdered = await keepsOrder(root, parse);
-  const added = new Set<unknown>(merged.newParts.map(({ value }) => value).filter(isRecord));
-  const isEdited = (item: unknown): boolean => !isOrdered && isContainer(item) && !added.has(item);
-  const isLossy = losesItem(root.value, next, read, isEdited) || losesLeaf(next, readAsPut, read);
-  if (!isSameValue(readAsPut, next) && !isLossy) return text;
-  throw new Error(
-    'update cannot tell which stored item is which, because the schema reorders and transforms ' +
-      'them: change the list through a collection without the schema',
   );
 }
 

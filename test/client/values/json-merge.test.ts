@@ -6,19 +6,9 @@ import { isDeepStrictEqual } from 'node:util';
 import t from 'tap';
 import { z } from 'zod';
 import type { Schema } from '../../../include/client-values.ts';
-import { jsonCodec } from '../../../src/client/values/codecs.ts';
-import { createCollection } from '../../../src/client/values/collection.ts';
-import { writtenBy } from './update-table.ts';
+import { updated } from './updated.ts';
 
 const BIG = '9007199254740993';
-
-async function updated<T>(
-  text: string,
-  change: (old: T) => unknown,
-  schema?: Schema<T>,
-): Promise<string> {
-  return (await writtenBy({ createCollection, jsonCodec }, text, change, schema)) ?? text;
-}
 
 const MS = z.number().transform((seconds) => seconds * 1_000);
 const ROUTES = z.array(z.object({ id: z.string(), n: z.number() }));
@@ -133,21 +123,6 @@ t.test('programs that were right with 0.3 store what they return, as they did', 
   await check('migrates', '{"a":1}', migrating, { b: 2 });
   const either = z.union([object({ a: number }), z.strictObject({ b: number })]);
   await check('changes the variant', '{"a":1,"x":1}', either, { b: 2 });
-});
-
-t.test('hidden fields stay with their item if the schema sorts or filters the list', async (t) => {
-  const list = z.array(z.object({ n: z.number(), ms: MS }));
-  const sorting = list.transform((all) => all.sort((a, b) => a.n - b.n));
-  const [one, two] = ['{"n":1,"ms":5,"x":1}', '{"n":2,"ms":6,"x":2}'];
-  const text = `[${two},${one}]`;
-  t.equal(await updated(text, (old) => old.slice(1), sorting), `[${two}]`);
-  t.equal(
-    await updated(text, (old) => old.map((item) => ({ ...item, n: -item.n })), sorting),
-    `[${one},${two}]`.replaceAll('"n":', '"n":-'),
-  );
-  const filtering = list.transform((all) => all.filter(({ n }) => n === 1));
-  t.equal(await updated(text, (old) => old, filtering), text);
-  t.equal(await updated(text, (old) => [...old, ...old], filtering), `[${one},${one}]`);
 });
 
 t.test('returning the argument writes nothing, unless a default is generated', async (t) => {
@@ -368,77 +343,6 @@ t.test('a literal never receives the digits of another item', async (t) => {
   const text = '[{"id":"x","n":1234567890123456789},{"id":"y","n":1234567890123456790}]';
   const rebuild = (old) => old.toSorted((a, b) => a.n - b.n).map(({ id, n }) => ({ id, n }));
   await t.rejects(updated(text, rebuild), /cannot tell/);
-});
-
-const sorted = (item, compare) => z.array(item).transform((list) => list.toSorted(compare));
-const TAGS = sorted(z.string().toLowerCase(), undefined);
-
-t.test('a schema that sorts a list never makes an update change another item', async (t) => {
-  t.equal(await updated('["Bob","Al"]', (old) => old.slice(1), TAGS), '["bob"]');
-
-  const checks = sorted(z.object({ at: z.coerce.date(), ok: z.boolean() }), (a, b) => b.at - a.at);
-  const check = (ms, more = {}) => ({ at: new Date(ms), ok: true, ...more });
-  const failNewest = (old) => Object.assign(old[0], { ok: false }) && old;
-  t.equal(
-    await updated(JSON.stringify([check(1), check(2)]), failNewest, checks),
-    JSON.stringify([check(2, { ok: false }), check(1)]),
-  );
-
-  const hiding = JSON.stringify([check(1, { by: 'a' }), check(2, { by: 'b' })]);
-  await t.rejects(updated(hiding, failNewest, checks), /which stored item/);
-  const delays = sorted(MS, (a, b) => a - b);
-  await t.rejects(
-    updated('[3,1,2]', (old) => old.slice(1), delays),
-    /which stored item/,
-  );
-});
-
-t.test('hidden fields around a list that a schema sorts are kept', async (t) => {
-  const shift = (old) => old.tags.shift() && old;
-  const text = '{"tags":["Web","Db"],"owner":"ops"}';
-  t.equal(await updated(text, shift, z.object({ tags: TAGS })), '{"tags":["web"],"owner":"ops"}');
-  const outer = z.object({ in: z.object({ tags: TAGS }) });
-  t.equal(
-    await updated(`{"in":${text},"id":1}`, (old) => shift(old.in) && old, outer),
-    '{"in":{"tags":["web"],"owner":"ops"},"id":1}',
-  );
-});
-
-t.test('no edit reaches another item of a sorted list, at any depth', async (t) => {
-  const nested = z.array(z.object({ delays: sorted(MS, (a, b) => a - b) }));
-  const shift = (old) => old[0].delays.shift() && old;
-  await t.rejects(updated('[{"delays":[3,1,2]}]', shift, nested), /which stored item/);
-
-  const counts = sorted(z.object({ at: MS, n: z.number() }), (a, b) => b.at - a.at);
-  const text = '[{"at":1,"n":0},{"at":2,"n":0}]';
-  const inPlace = (old) => old.map((item, at) => Object.assign(item, { n: at + 5 }));
-  const copied = (old) => old.map((item, at) => ({ ...item, n: at + 5 }));
-  await t.rejects(updated(text, inPlace, counts), /which stored item/);
-  await t.rejects(updated(text, copied, counts), /which stored item/);
-  const grown = await updated(text, (old) => [...old, { at: 3, n: 1 }], counts);
-  t.equal(grown, '[{"at":1,"n":0},{"at":2,"n":0},{"at":3,"n":1}]');
-});
-
-t.test('an item that is added to a sorted list displaces no other', async (t) => {
-  const text = await updated('["api","web","DB"]', (old) => [...old, 'cache'], TAGS);
-  t.strictSame(TAGS.parse(JSON.parse(text)), ['api', 'cache', 'db', 'web']);
-});
-
-t.test('a copy that moves in a sorted list is not transformed twice', async (t) => {
-  const jobs = sorted(z.object({ rank: z.number(), timeout: MS }), (a, b) => a.rank - b.rank);
-  const demote = (old) => old.map((job) => (job.rank === 1 ? { ...job, rank: 3 } : job));
-  t.equal(
-    await updated('[{"rank":1,"timeout":30},{"rank":2,"timeout":30}]', demote, jobs),
-    '[{"rank":3,"timeout":30},{"rank":2,"timeout":30}]',
-  );
-});
-
-t.test('an edit of a sorted list leaves the other fields as they are stored', async (t) => {
-  const schema = z.object({ tags: TAGS, max: z.number().transform((max) => Math.min(max, 100)) });
-  t.equal(
-    await updated('{"tags":["Web","Db"],"max":500}', (old) => old.tags.shift() && old, schema),
-    '{"tags":["web"],"max":500}',
-  );
 });
 
 t.test('an error of the function reaches the caller as it is', async (t) => {
