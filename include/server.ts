@@ -53,7 +53,7 @@ export type ServerConfig = ServerTuning &
       /** Whether to keep sockets and symbolic links out of `dataDir`. */
       readonly hasOnlyRegularFiles?: boolean;
     };
-    /** Whether the member follows its cluster to the new id that a snapshot restore gives it. */
+    /** Whether the member keeps the cluster id from a restore, or from a force at a new address. */
     readonly followsRestore: boolean;
     /**
      * If set, the member continues alone, and adds `bumpRevision` to its revision. A replica does

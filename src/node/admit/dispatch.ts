@@ -81,6 +81,8 @@ function admitWrite(
   const request = command.type === FrameType.Once ? command.command : command;
   const kind = isReadOnlyTxn ? 'reads' : 'writes';
   const arrival: Arrival | undefined = caller && { id, caller, request, kind, sizeBytes };
+  // If no block or limit exists, `admitFreely` counts the request and returns true. Otherwise
+  // `restrict` rejects the request, or calls `route` as soon as the limits allow.
   if (arrival === undefined || gate.admitFreely(arrival)) {
     return routeWrite(client, id, command, entryData, isReadOnlyTxn, responder);
   }
@@ -104,7 +106,10 @@ function admitNonWrite(
   gate.restrict(responder, arrival, routeNonWrite.bind(null, client, id, request, sizeBytes));
 }
 
-/** @param responder comes last, because the gate passes it after a delay */
+/**
+ * @param responder comes last, because the gate supplies it. For a delayed request it supplies
+ *   another one, which keeps the user who sent the request even if the connection's user changes.
+ */
 function routeWrite(
   client: Client,
   id: number,

@@ -8,7 +8,8 @@
  *   propose --> joint active --committed--> new active --committed--> a removed leader resigns
  *
  * A leader that is being removed keeps leading until the change is committed, without counting
- * itself (4.2.2). It then sends TimeoutNow to a voter that is fully caught up.
+ * itself (4.2.2). It then sends TimeoutNow to a voter that is fully caught up. This is a fallback:
+ * the node transfers its leadership before it proposes its own removal, if it can.
  *
  * A Configuration (include/configuration.ts) lists the old voters in `outgoing` while it is joint.
  * It also carries the roster, which is the members' metadata, and the incarnations, which identify

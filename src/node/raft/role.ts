@@ -1,5 +1,5 @@
 /**
- * The four roles and all transitions between them (thesis figure 3.3, plus 9.6's pre-candidate).
+ * The four roles and the main transitions between them (thesis figure 3.3, and section 9.6).
  *
  *              timeout, hint              majority would vote
  *   Follower ----------------> PreCandidate ----------------> Candidate
@@ -9,6 +9,7 @@
  *
  * A hint reports a broken connection to the leader (hints.ts). "leader, loss" means that the member
  * hears from a leader or loses the vote. A leadership transfer skips PreCandidate (transfer.ts).
+ * A candidate whose election times out starts again as a pre-candidate (tick.ts).
  *
  * A transition clears the old role's state: votes, any leadership transfer and waiting reads.
  */
@@ -83,9 +84,11 @@ export function becomeCandidate(raft: Raft, reason: string): void {
 export function becomeLeader(raft: Raft): void {
   assert(raft.role === Role.Candidate, 'only a candidate becomes leader', raft.role);
   assert(raft.vote === raft.id, 'a leader voted for itself', raft.vote);
-  // mayCampaign (state.ts) has ruled out these three; see data-loss.ts, abstain.ts and floor.ts.
+  // mayCampaign (state.ts) has ruled out these three. A member with an empty or forced directory
+  // first awaits its peers, which may have better data (abstain.ts). The floor is the latest entry
+  // that any peer has reported as committed (floor.ts).
   assert(!raft.isDiverged, 'a member with a conflict does not lead', raft.id);
-  assert(!raft.isAwaitingPeers, 'a member founds nothing before its peers could object', raft.id);
+  assert(!raft.isAwaitingPeers, 'a member that awaits its peers does not lead', raft.id);
   assert(!isBelowFloor(raft), 'a leader has what its peers have committed', raft.floor.index);
   enterRole(raft, Role.Leader, 'a majority voted for it');
   setLeader(raft, raft.id);

@@ -94,6 +94,7 @@ function handleAppend(raft: Raft, message: CoreMessage): void {
   if (!checkCommitted(raft, message.logIndex, message.logTerm)) return;
   const last = message.entries.at(-1);
   // findConflict skips compacted entries, so a conflict among them would be acknowledged unnoticed.
+  // If the last entry agrees with the committed log, so do the earlier ones (Log Matching).
   if (last !== undefined && !checkCommitted(raft, last.index, last.term)) return;
   if (!verifyLogHashes(raft, message)) return;
 
@@ -165,7 +166,8 @@ function acknowledge(raft: Raft, index: LogIndex): void {
   assert(index <= lastIndexOf(raft.log), 'an acknowledged entry is in the log', index);
   const reply = createMessage(raft, MessageType.AppendReply, raft.leader);
   reply.matchIndex = index;
-  // Tells the leader from which index this member can compare hashes (log-comparison.ts).
+  // This member has sums of its entries' hashes only from `firstSumIndex` on, so the leader must
+  // start its comparisons there (log-comparison.ts).
   reply.startIndex = raft.log.firstSumIndex;
   send(raft, reply);
 }

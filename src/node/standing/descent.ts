@@ -12,7 +12,8 @@
  *
  *   one history                by their logs, as Raft does
  *   a history and an ancestor  the descendant is later. It contains the other copy if that ends at
- *                              or before the fork, and otherwise only replaces it
+ *                              or before the fork. Otherwise it only replaces it, with the two
+ *                              exceptions in judgeSuccessor
  *   two backup timelines       by which cluster took over from the other (src/backup/lineage.ts)
  */
 
@@ -111,7 +112,8 @@ function follows(a: Copy, b: Copy): Descent | undefined {
     return a.replaces?.includes(b.timeline) ? judgeSuccessor(findFork(a, b), b) : undefined;
   }
   if (isSameHistory(a, b)) {
-    // Logs on different branches cannot be compared, and only a timeline records its branch.
+    // Logs on different branches cannot be compared. Only a timeline records its branch, so it
+    // cannot be compared with a directory or a snapshot, whose `timeline` is undefined.
     const mayBeOnOtherBranch = (a.isForked || b.isForked) && a.timeline !== b.timeline;
     return !mayBeOnOtherBranch && continuesLog(a, b) ? Descent.Contains : undefined;
   }
@@ -143,8 +145,9 @@ function judgeSuccessor(fork: Fork<Copy['history']> | undefined, older: Copy): D
   // If the history has several branches, the fork's index may refer to another one than `older`.
   const hasTakenAll = fork?.index !== undefined && older.lastIndex <= fork.index && !older.isForked;
   if (hasTakenAll) return Descent.Contains;
-  // From here on, `older` may have writes that the copy lacks. An idle restore may have been made
-  // to get those writes back, and nothing shows which of the two restores the operator wants.
+  // From here on, `older` may have writes that the copy lacks. Suppose that an operator restored
+  // and started Monday's backup, and has restored Tuesday's (`older`) without starting it yet. The
+  // operator may want either, so neither outranks the other.
   if (older.isIdle) return undefined;
   // A forced copy or a restored minority must not outrank the cluster that kept serving.
   return fork?.hasGoneOn ? undefined : Descent.Replaces;

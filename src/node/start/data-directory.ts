@@ -186,7 +186,8 @@ function openFiles(
     walPath,
     storePath,
     checkInPlace,
-    // `wasMoving` means that a crash interrupted `setAside`.
+    // With `wasMoving`, a crash interrupted `setAside` and this start has finished the move. The
+    // WAL is then missing on purpose, so a new one may be created.
     isNew: incarnationFile.wasMoving || (stored === undefined && !hasFiles(storePath)),
     ...standingFiles,
     incarnation: incarnationFile.own,
@@ -198,7 +199,8 @@ function openFiles(
     saveFormat: (holds) => ignoreFailure(() => identityFile.saveFormat(holds)),
     promisedMs: readPromise(path),
     savePromise: (promisedMs) => writePromise(path, promisedMs, guard),
-    // Writing `running` again replaces the copied file, which is the evidence of the copy.
+    // The file `running` records its own inode, so it no longer matches in a copy that was put
+    // back (running-file.ts). Writing it again clears that mismatch.
     acceptReturnedCopy: running?.isReturnedCopy ? running.write : undefined,
     confirm: () => {
       identityFile.write();
