@@ -148,7 +148,8 @@ function routeNonWrite(
 
 function callHandler(client: Client, responder: Responder, id: number, request: NonWrite): void {
   const { member, standing } = client;
-  // After a restart or the loss of its disk, the store may lack writes that clients have seen.
+  // A member that has lost its data, or missed a change of members, may lack writes that clients
+  // have seen.
   if (standing.isBehind && mustAwaitCatchUp(client, request)) {
     return standing.hold(responder, id, callHandler.bind(null, client, responder, id, request));
   }

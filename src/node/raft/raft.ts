@@ -6,21 +6,23 @@
  *
  * The core uses no clock, disk, socket or promise. Its caller drives it as follows:
  *
- *   on a message      step(raft, message), stepSnapshot(raft, from, term, meta)
- *   on a timer        tick(raft)                       every TICK_MS; may be batched, up to the
- *                                                      count that ticksToDue returns
- *   on a request      propose(raft, type, data), readIndex(raft, id), transferLeader(raft, id)
- *   to reconfigure    changeConfiguration(raft, target)
- *   before any input  setTime(raft, nowMs)             if read leases are enabled
- *   on a connection   peerLost(raft, id), reportMessagesDropped(raft, id), once electSoon(raft)
- *   on a handshake    setDirectoryClaim(raft, id, claim), raiseFloor(raft, index, term), withdraw
- *   after a snapshot  snapshotSent(raft, to, ok, index)
- *   after a read      entriesRead(raft, to, entries)
+ *   a message arrives         step(raft, message), stepSnapshot(raft, from, term, meta)
+ *   every TICK_MS             tick(raft); may be batched, up to the count that ticksToDue returns
+ *   a request arrives         propose(raft, type, data), readIndex(raft, id),
+ *                             transferLeader(raft, id), changeConfiguration(raft, target)
+ *   before any input          setTime(raft, nowMs), if read leases are enabled
+ *   a peer introduces itself  setDirectoryClaim(raft, id, claim): the data directory it runs from
+ *                             raiseFloor(raft, index, term): the last entry that it has committed
+ *   its data conflicts        withdraw(raft): this member leaves Raft for the rest of its run
+ *   a majority is connected   electSoon(raft), only for the first election after a start
+ *   a connection breaks       peerLost(raft, id), reportMessagesDropped(raft, id)
+ *   a snapshot was sent       snapshotSent(raft, to, ok, index)
+ *   the WAL was read          entriesRead(raft, to, entries), in answer to Ready.entriesWanted
  *   then, once per event-loop iteration:
- *     while (hasReady(raft)) process ready(raft)       see Ready for the steps and their order
- *   after a sync      persisted(raft, writeNumber)
- *   on a new store    resetApplied(raft, meta)
- *   periodically      compactTo(raft, limits, durable), setDiskStart(raft, index)
+ *     while (hasReady(raft)) process ready(raft); see Ready for the steps and their order
+ *   the WAL was synced        persisted(raft, writeNumber)
+ *   the store was replaced    resetApplied(raft, meta)
+ *   periodically              compactTo(raft, limits, durable), setDiskStart(raft, index)
  *
  * One Ready batches many inputs: the proposals, reads and acknowledgements of one event-loop
  * iteration are sent in as few messages as possible.

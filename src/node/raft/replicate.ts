@@ -133,10 +133,12 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
 
 /** Returns whether an Append from the disk can bring a peer its next entry. */
 function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): boolean {
-  // The bounds, in order: the disk has the entry at `next`; the term of the one before it is known;
-  // so is its hash, which takes two sums. Otherwise the peer might continue another log unnoticed
-  // (log-comparison.ts), so it gets a snapshot. So does a peer whose entries differ. An empty peer
-  // always fails the last bound, and is spared all past writes.
+  // The peer gets a snapshot instead if its entries differ, or unless the leader has all of these:
+  // - diskStartIndex: the entry at `next`;
+  // - firstKnownIndex: the term of the entry at `next - 1`;
+  // - firstSumIndex: that entry's hash, without which the peer might continue another log unnoticed
+  //   (log-comparison.ts). A hash is the difference of two running sums, at `next - 1` and before.
+  // An empty peer (`next` is 1) never meets the last bound, and so does not replay all past writes.
   return !differs && next > Math.max(diskStartIndex, firstKnownIndex(log), log.firstSumIndex + 1);
 }
 

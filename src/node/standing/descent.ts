@@ -112,8 +112,8 @@ function follows(a: Copy, b: Copy): Descent | undefined {
     return a.replaces?.includes(b.timeline) ? judgeSuccessor(findFork(a, b), b) : undefined;
   }
   if (isSameHistory(a, b)) {
-    // Logs on different branches cannot be compared. Only a timeline records its branch, so it
-    // cannot be compared with a directory or a snapshot, whose `timeline` is undefined.
+    // If the history has several timelines, nothing shows to which of them a directory or a
+    // snapshot belongs. Two directories or snapshots still have their logs to go by.
     const mayBeOnOtherBranch = (a.isForked || b.isForked) && a.timeline !== b.timeline;
     return !mayBeOnOtherBranch && continuesLog(a, b) ? Descent.Contains : undefined;
   }

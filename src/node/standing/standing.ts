@@ -3,15 +3,17 @@
  * (docs/internals/recovery.md). There are three states:
  *
  *   serving    the normal state
- *   behind     its store may lack writes that it served before, as after the loss of its disk.
- *              Serializable reads, watches and snapshots wait here until it has caught up.
+ *   behind     its store may lack writes that it served before, as after the loss of its disk, or
+ *              it has missed a change of members. Serializable reads, watches and snapshots wait
+ *              here until it has caught up.
  *   conflict   a peer's data contradicts its own. It serves nothing until an operator acts.
  *
  * incarnation-guard.ts compares the member with its peers, and reports here what it finds. An
  * incarnation is the id of a data directory, which the leader records and admits
  * (include/incarnation.ts). docs/concepts/glossary.md defines history, ancestor and force.
  *
- * Invariant: a member with a conflict is out of Raft, in this run and after every restart.
+ * Invariant: a member with a conflict is out of Raft, in this run and after every restart with a
+ * protocol version that has incarnations.
  */
 
 import type { Store } from '../../../include/kvstore.ts';
@@ -140,7 +142,7 @@ export class Standing {
     return this.#conflict;
   }
 
-  /** Whether the store may lack writes that this member has served or acknowledged before. */
+  /** Whether the store may lack writes that this member has served, or a change of members. */
   get isBehind(): boolean {
     return this.#conflict === undefined && (this.#awaitsAdmission || this.#awaitedIndex > 0);
   }

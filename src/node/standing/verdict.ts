@@ -82,44 +82,46 @@ function copyOf({ cluster: history, evidence: { ancestors, commitIndex } }: Side
 
 /** Returns what the side `own` must do about a peer of another history. */
 export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
-  const { hasMajority, isBlank, isStopped, relation } = peer.evidence;
+  const [ours, theirs] = [own.evidence, peer.evidence];
   // An automatic restore assumed that the old cluster was gone. Until it has a history number, any
   // old member with data refutes that. Afterwards it is a cluster, and only a majority does.
-  if (meeting.isProvisional && meeting.isAcrossRestore && !isBlank && !isStopped) {
-    if (hasMajority || own.cluster === NO_INCARNATION) return Verdict.Rejoin;
+  if (meeting.isProvisional && meeting.isAcrossRestore && !theirs.isBlank && !theirs.isStopped) {
+    if (theirs.hasMajority || own.cluster === NO_INCARNATION) return Verdict.Rejoin;
   }
-  // A descendant that is not in a member's place may be a copy, while the original still works. One
-  // without a majority may yet stop for this cluster (below), which would leave neither serving.
+  // Stop for a descendant only if it runs in a member's place: elsewhere it may be a copy, while
+  // the original still works. It must have a majority too. Without one, the peer may stop itself
+  // when it judges this meeting, and then neither side would serve.
   if (descendsFrom(peer, own)) {
-    return hasMajority && meeting.isInMembersPlace ? Verdict.Superseded : Verdict.Continue;
+    return theirs.hasMajority && meeting.isInMembersPlace ? Verdict.Superseded : Verdict.Continue;
   }
   // A history that has never listed this member does not compete for its place. A stopped member
   // must keep its data where it is, for the operator.
-  if (relation === Relation.Unknown || own.evidence.isStopped) return Verdict.Continue;
+  if (theirs.relation === Relation.Unknown || ours.isStopped) return Verdict.Continue;
   if (hasTakenMinority(own, peer, meeting)) return Verdict.Rival;
   // A force assumes that the old cluster has lost its majority. If it has not, the forced member
   // stops, but only before it leads. A successor that has grown and holds an election, or a
   // restored node that restarts, has no leader either, and must not stop.
   if (descendsFrom(own, peer)) {
-    const isWaiting = !own.evidence.hasMajority && !meeting.hasSeveralVoters;
-    return hasMajority && isWaiting && !meeting.isAcrossRestore ? Verdict.Rival : Verdict.Continue;
+    const isFreshForce = !ours.hasMajority && !meeting.hasSeveralVoters && !meeting.isAcrossRestore;
+    return theirs.hasMajority && isFreshForce ? Verdict.Rival : Verdict.Continue;
   }
 
   // Neither descends from the other. If the peer lists this member but is unknown here, the cluster
   // had grown, and this history was bootstrapped again from the initial member list.
-  const isRefounded = own.evidence.relation === Relation.Unknown && !isStopped;
-  if (own.evidence.isBlank) {
-    // Between two blank histories only one may give way, or both would set their data aside.
-    const isOutvoted = hasMajority && !own.evidence.hasMajority;
-    return isRefounded || isOutvoted || !isBlank ? Verdict.Rejoin : Verdict.Continue;
+  const isRefounded = ours.relation === Relation.Unknown && !theirs.isStopped;
+  if (ours.isBlank) {
+    // A blank history loses nothing, so it gives way to any peer with writes. If both are blank,
+    // only one may set its data aside: the one that began again, or the one without a majority.
+    const isOutvoted = theirs.hasMajority && !ours.hasMajority;
+    return !theirs.isBlank || isRefounded || isOutvoted ? Verdict.Rejoin : Verdict.Continue;
   }
-  const isWorking = hasMajority && !isBlank;
+  const isPeerWorking = theirs.hasMajority && !theirs.isBlank;
   // Several voters stop only if they can no longer form a majority. Otherwise one forgotten machine
   // that serves alone could stop a healthy cluster.
   // A sole voter cannot be outnumbered, so for its history the peer's evidence alone decides.
   const yields = meeting.hasSeveralVoters
-    ? isWorking && meeting.isOutnumbered
-    : isWorking || isRefounded;
+    ? isPeerWorking && meeting.isOutnumbered
+    : isPeerWorking || isRefounded;
   return yields ? Verdict.Rival : Verdict.Continue;
 }
 
@@ -144,5 +146,7 @@ function isChosen(own: Side, peer: Side, meeting: Meeting): boolean {
   const { isRestored, isAutoRestored, isAcrossRestore } = meeting;
   // A restore records one ancestor, and each force adds one, so a further one shows a force.
   if (own.evidence.ancestors.length > Number(isRestored)) return true;
+  // Another cluster id comes from a restore, which counts if it was manual, or from a force at a
+  // new address, which looks the same. With one cluster id, only descent shows a choice.
   return isAcrossRestore ? isRestored && !isAutoRestored : descendsFrom(own, peer);
 }

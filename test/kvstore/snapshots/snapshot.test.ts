@@ -237,7 +237,7 @@ t.test('a corrupt or truncated snapshot is always rejected', async (t) => {
 });
 
 t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
-  // A pair in the stream: table u8 | key length u16 | value length u32 | key | value.
+  // A pair with a short key: table u8 | key length u16 | value length u32 | key | value.
   const pairOf = (key: string): Buffer =>
     Buffer.concat([Buffer.of(Table.Sessions, 0, key.length, 0, 0, 0, 0), Buffer.from(key)]);
   const target = await openMemoryStore();
