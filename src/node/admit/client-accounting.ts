@@ -12,8 +12,9 @@
  *                      envelope names. The gateway's own requests name none, and have no caller
  *   another member     no caller: the member that forwards a request has already counted it
  *
- * Each request calls `setCaller` when it arrives. If it has a caller, it also calls
- * `expectResponse` when ClientGate admits it, and `chargeResponse` when it ends.
+ * Each request calls `setCaller` when it arrives. If it has a caller and is not free of charge
+ * (`load` in request-table.ts), it also calls `expectResponse` when ClientGate admits it, and
+ * `chargeResponse` when it ends.
  */
 
 import { type ClientNotice, NoticeKind } from '../../../include/clients.ts';

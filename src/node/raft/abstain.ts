@@ -1,8 +1,9 @@
 /**
  * Keeps a member out of elections, in two cases:
  *
- * - It cannot do a leader's work: its disk is full or hung, or its store is corrupt. It abstains
- *   from campaigning, but still votes and replicates, so only liveness is affected.
+ * - It is unfit to lead: its disk is full, low on space or hung, or its store is corrupt. When
+ *   maintenance/fitness.ts says so, it abstains from campaigning. It still votes and replicates,
+ *   so only liveness is affected.
  * - It has just started with a data directory that is empty, or was forced to form a new cluster
  *   (docs/internals/recovery.md). It neither campaigns nor votes until its peers have had time to
  *   dial it. Otherwise wiped members could bootstrap a second cluster before a member that still

@@ -78,6 +78,7 @@ export function recordPromise({ lease }: Raft, progress: Progress, reply: CoreMe
 /** On a leader: returns whether it holds a read lease, so that no other leader can exist now. */
 export function hasReadLease({ lease, voters, outgoing }: Raft): boolean {
   if (lease.promiseMs === 0 || lease.isGivenUp) return false;
+  // The leader counts too: becomeLeader (role.ts) sets its own promise to Infinity.
   return quorumValue(voters, outgoing, promiseOf) > lease.nowMs;
 }
 

@@ -104,8 +104,10 @@ export class Standing {
     const { incarnation, isRejoining, isUpgraded } = this.own;
     const isRecorded =
       core.incarnationRecord(raft.configuration, raft.id)?.incarnation === incarnation;
-    // An unrecorded directory may replace a lost one, and reads from it would go back in time. Two
-    // kinds are exempt: one upgraded from release 0.2 has its data but no record yet, and a
+    // An unrecorded directory may replace a lost one, and reads from it would go back in time. The
+    // leader first records such a directory, and admits it once it has caught up. Until then it is
+    // rejoining, so a record alone does not end its wait.
+    // Two unrecorded kinds need not wait: one upgraded from release 0.2 has its data, and a
     // standalone node has no peer that could hold more. `raft.claim` is undefined if the member's
     // protocol version has no incarnations.
     this.#awaitsAdmission =
@@ -222,6 +224,7 @@ export class Standing {
 
   /**
    * Serves the waiting requests if the member has caught up. Call it after entries were applied.
+   * A conflict ends their wait too. Reads and watches then fail like new ones (Member.isCorrupt).
    *
    * @param hasCaughtUp for a cluster without incarnations: whether the log has caught up
    */

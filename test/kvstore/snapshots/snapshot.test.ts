@@ -250,7 +250,7 @@ t.test('a snapshot whose pairs are out of order is rejected', async (t) => {
 
 /**
  * Returns an inconsistent store: its tables reach revision 8, but its metadata says revision 5.
- * Revision 8 is a put of the key `k`. All checksums are valid.
+ * Revisions 6 and 8 are puts of the key `k`. All checksums are valid.
  *
  * @param editTables makes further changes to the tables
  */
