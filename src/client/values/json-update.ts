@@ -120,7 +120,10 @@ async function draftOf(update: Update): Promise<Draft> {
     const merged = mergeJson(update, root, next, defaults);
     const text = required(merged.text, next);
     const read = await parse(text).catch(() => INVALID);
-    const fits = read !== INVALID && isMixOf(read, next, readAsPut, JSON.parse(text));
+    const fits =
+      read !== INVALID &&
+      isMixOf(read, next, readAsPut, JSON.parse(text)) &&
+      !losesLeaf(next, readAsPut, read);
     drafts.push({ merged, defaults, text, read, fits });
     if (fits) return drafts.at(-1)!;
   }
@@ -190,7 +193,9 @@ async function textOf(update: Update, draft: Draft): Promise<string> {
   const asPut = (): string => required(stringify(next), next);
   if (readAsPut !== INVALID && !contradicts(parseSource(text), parseSource(asPut())))
     return asPut();
-  if (read !== INVALID && !ignoresChange(root, next, read)) return text;
+  // If a `put` would read back as the result, no transform or new order explains the difference.
+  const isExplained = !isSameValue(readAsPut, next) && !losesLeaf(next, readAsPut, read);
+  if (read !== INVALID && isExplained && !ignoresChange(root, next, read)) return text;
   await parse(read === INVALID ? text : asPut()); // throws if the schema has a reason
   throw new Error(
     'the schema computes a field that the function changed, so the change would have no effect: ' +
@@ -234,6 +239,18 @@ function isMixOf(value: unknown, one: unknown, other: unknown, stored: unknown):
     isContainer(record) ? fieldOf(record, name) : record;
   return Object.keys({ ...value, ...one }).every((name) =>
     isMixOf(field(value, name), field(one, name), field(other, name), field(stored, name)),
+  );
+}
+
+/**
+ * Returns true if `read` lacks a leaf that the function returned and that `put` would keep. A field
+ * that a draft leaves out may read back as another default than the one that it had.
+ */
+function losesLeaf(next: unknown, readAsPut: unknown, read: unknown): boolean {
+  if (isSameValue(read, next) || isSameValue(read, readAsPut)) return false;
+  const [asPut, actual] = [countLeaves(readAsPut), countLeaves(read)];
+  return [...countLeaves(next)].some(
+    ([trait, count]) => (actual.get(trait) ?? 0) < Math.min(count, asPut.get(trait) ?? 0),
   );
 }
 

@@ -345,6 +345,26 @@ t.test('a literal never receives the digits of another item', async (t) => {
   await t.rejects(updated(text, rebuild), /cannot tell/);
 });
 
+t.test('the fields of a changed default do not fall back to their own defaults', async (t) => {
+  const db = z.object({ host: z.string(), port: z.number().default(80) });
+  const schema = z.object({ db: db.default({ host: 'a', port: 81 }), ttl: MS });
+  t.equal(
+    await updated('{"ttl":5}', (old) => Object.assign(old.db, { host: 'b' }) && old, schema),
+    '{"ttl":5,"db":{"host":"b","port":81}}',
+  );
+});
+
+t.test('a change that a hidden field would override is refused', async (t) => {
+  const schema = z
+    .object({ since: z.coerce.date(), name: z.string(), title: z.string().optional() })
+    .transform(({ title, ...rest }) => ({ ...rest, name: title ?? rest.name }));
+  const text = '{"since":"2020-01-01","name":"a","title":"old"}';
+  await t.rejects(
+    updated(text, (old) => ({ ...old, name: 'new' }), schema),
+    /no effect/,
+  );
+});
+
 t.test('an error of the function reaches the caller as it is', async (t) => {
   const error = new RangeError('mine');
   t.equal(await updated('1', () => Promise.reject(error)).catch((thrown) => thrown), error);

@@ -106,24 +106,53 @@ t.test('a generated field does not prevent the pairing', async (t) => {
   t.match(JSON.parse(await updated(text, dropFirst, jobs)), { length: 1, 0: { timeout: 1, x: 1 } });
 });
 
+t.test('items are paired although the schema rejects them alone', async (t) => {
+  const byValue = (list) => list.toSorted((a, b) => a - b);
+  t.equal(await updated('[3,1,2]', dropFirst, z.array(MS).min(2).transform(byValue)), '[2,3]');
+  const users = z
+    .array(z.object({ name: z.string(), role: z.string().default('member') }))
+    .refine((list) => list.some(({ role }) => role === 'owner'))
+    .transform((list) => list.toSorted((a, b) => a.name.localeCompare(b.name)));
+  const [b, c] = ['{"name":"b","role":"owner","x":2}', '{"name":"c","role":"member","x":3}'];
+  t.equal(await updated(`[${c},{"name":"a","x":1},${b}]`, dropFirst, users), `[${b},${c}]`);
+});
+
+t.test('equal items keep their places if the schema numbers them', async (t) => {
+  const numbered = z.array(JOB).transform((list) => list.map((job, rank) => ({ ...job, rank })));
+  const jobs = [1, 2, 1].map((timeout, x) => ({ timeout, runs: 0, x }));
+  const text = await updated(JSON.stringify(jobs), dropFirst, numbered);
+  t.equal(text, JSON.stringify(jobs.slice(1)));
+});
+
 t.test('items that cannot be paired are written only if nothing is lost', async (t) => {
-  const atLeastTwo = (item, compare) =>
+  // Only a list of several different items is valid.
+  const setOf = (item, compare) =>
     z
       .array(item)
-      .min(2)
+      .refine((list) => new Set(list.map((each) => JSON.stringify(each))).size > 1)
       .transform((list) => list.toSorted(compare));
-  const names = atLeastTwo(z.string().toLowerCase(), undefined);
+  const names = setOf(z.string().toLowerCase(), undefined);
   t.equal(await updated('["C","A","B"]', dropFirst, names), '["b","c"]');
-  const delays = atLeastTwo(MS, (a, b) => a - b);
+  const delays = setOf(MS, (a, b) => a - b);
   await t.rejects(updated('[3,1,2]', dropFirst, delays), /which stored item/);
-  const checks = atLeastTwo(z.object({ at: z.coerce.date() }), (a, b) => a.at - b.at);
-  const hiding = '[{"at":3,"x":1},{"at":1,"x":2},{"at":2,"x":3}]';
-  await t.rejects(updated(hiding, dropFirst, checks), /which stored item/);
+  const checks = setOf(z.object({ at: z.coerce.date(), n: z.number() }), (a, b) => a.at - b.at);
+  for (const rest of ['"n":0,"x":1', '"n":0.12345678901234567890123']) {
+    const text = `[${[3, 1, 2].map((at) => `{"at":${at},${rest}}`)}]`;
+    await t.rejects(updated(text, dropFirst, checks), /which stored item/);
+  }
   const count = (old) => ({ ...old, n: 1 });
   t.equal(
     await updated('{"delays":[3,1,2],"n":0}', count, z.object({ delays, n: z.number() })),
     '{"delays":[3,1,2],"n":1}',
   );
+});
+
+t.test('a schema that keeps the order is not run once per list', async (t) => {
+  let runCount = 0;
+  const schema = z.array(z.object({ delays: z.array(MS) })).refine(() => ++runCount);
+  const text = JSON.stringify(Array.from({ length: 200 }, (_, n) => ({ delays: [n, n + 1] })));
+  await updated(text, dropFirst, schema);
+  t.ok(runCount < 50, `${runCount} runs`);
 });
 
 t.test('the work of pairing grows in proportion to the value', async (t) => {
@@ -140,6 +169,6 @@ t.test('the work of pairing grows in proportion to the value', async (t) => {
     await updated(text, (old) => ({ ...old, n: 1 }), schema);
     return decoded;
   };
-  const [small, large] = [await decodedFor(50), await decodedFor(200)];
-  t.ok(large < 5 * small, `${small} and ${large} values were decoded`);
+  const [small, large] = [await decodedFor(400), await decodedFor(800)];
+  t.ok(large < 2.5 * small, `${small} and ${large} values were decoded`);
 });
