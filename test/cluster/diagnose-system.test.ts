@@ -49,7 +49,7 @@ async function startSecuredCluster(t: Test) {
   const rootTls = tlsFlags(root);
   const byCertificate = [...operator.everyEndpoint, ...rootTls];
   const asUnknownUser = [...operator.everyEndpoint, ...tlsFlags(unknown)];
-  // TLS needs a client certificate. This one names no user, so only the password can log in.
+  // TLS needs a client certificate. Its user does not exist, so only the password can log in.
   const byPassword = [...asUnknownUser, '--user=root:secret', '--command-timeout=2s'];
 
   for (const command of ['user add root:secret', 'user grant-role root root', 'auth enable']) {

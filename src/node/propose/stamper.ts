@@ -7,7 +7,7 @@
  *
  *   stamp 12:00:00.000 | put | put | txn | stamp 12:00:00.100 | put | stamp 12:07:31.520 | put
  *
- * A stamp is appended only when a write needs one, so an idle cluster's log does not grow.
+ * A stamp is appended only for a write or a jump of the clock, so an idle log does not grow.
  *
  * Invariant: every write that needs a time (isDated) follows a stamp of its own term by less than
  * STAMP_INTERVAL_MS, if the member's protocol version has stamps.

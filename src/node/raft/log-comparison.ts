@@ -5,10 +5,10 @@
  *
  * The log keeps a running sum of entry hashes, so the sum over any range costs one subtraction. An
  * Append carries, in `context`, the sum over the entries before its own: (hashFromIndex, logIndex].
- * The sums are not stored, so a member has them only from its last restart or snapshot on
- * (Log.firstSumIndex). A follower skips a range that starts earlier, and its acknowledgement
- * reports where its sums start. The leader's sums cover every entry that an Append can carry, also
- * one that is read from the disk.
+ * The sums are not stored. A member has them only for the entries that it loaded at its start or
+ * has appended since, from Log.firstSumIndex on. A follower skips a range that starts earlier, and
+ * its acknowledgement reports where its sums start. The leader's sums cover every entry that an
+ * Append can carry, also one that is read from the disk.
  *
  * A follower that finds a mismatch sets Raft.isContradicted and rejects the Append, because the
  * leader would count it for entries that it does not hold. The majority decides which side is wrong
@@ -53,14 +53,16 @@ export function addHashSum(log: Log, progress: Progress, append: MutableMessage)
 
 /** On a leader: records where the sums of a follower start, which has acknowledged an Append. */
 export function recordSumsStart(log: Log, progress: Progress, reply: CoreMessage): void {
-  const { startIndex, matchIndex } = reply;
-  // If the follower's sums start after the range that addHashSum chose, it skipped the comparison.
-  // Send another Append that it can compare, because in an idle cluster none may follow.
-  const wasIgnored = startIndex > Math.max(log.firstSumIndex, progress.sumsFrom ?? log.startIndex);
-  if (wasIgnored && startIndex < matchIndex && progress.state === ProgressState.Probe) {
+  const { startIndex: sumsFrom, matchIndex } = reply;
+  // The follower has skipped the comparison if its sums start later than addHashSum assumed.
+  const assumedFrom = Math.max(log.firstSumIndex, progress.sumsFrom ?? log.startIndex);
+  // After such a probe, send an Append that it can compare, because in an idle cluster none may
+  // follow. That needs an acknowledged entry for which the follower has a sum.
+  const canCompare = sumsFrom < matchIndex;
+  if (sumsFrom > assumedFrom && canCompare && progress.state === ProgressState.Probe) {
     progress.isAppendOwed = true;
   }
-  progress.sumsFrom = startIndex;
+  progress.sumsFrom = sumsFrom;
 }
 
 /**
@@ -121,6 +123,7 @@ function rejectMismatch(
   const reply = createMessage(raft, MessageType.AppendReply, message.from);
   reply.reject = true;
   reply.rejectedIndex = message.logIndex;
+  // A leader that ignores the context sees an ordinary rejection, which must have a hint.
   reply.rejectHint = raft.log.commitIndex;
   reply.logTerm = termAt(raft.log, raft.log.commitIndex);
   reply.context = CONTEXT_LOG_MISMATCH;

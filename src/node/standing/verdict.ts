@@ -45,7 +45,7 @@ export type Meeting = {
   readonly hasSeveralVoters: boolean;
   /** Other histories answer at so many voters' addresses that the rest are no majority. */
   readonly isOutnumbered: boolean;
-  /** The two have different cluster ids, so one of them was restored. */
+  /** The two have different cluster ids, as after a restore of one of them. */
   readonly isAcrossRestore: boolean;
   /**
    * This member has a born id (ClusterIds in include/standing.ts): its history began with a
@@ -118,7 +118,8 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
   const isPeerWorking = theirs.hasMajority && !theirs.isBlank;
   // Several voters stop only if they can no longer form a majority. Otherwise one forgotten machine
   // that serves alone could stop a healthy cluster.
-  // A sole voter cannot be outnumbered, so for its history the peer's evidence alone decides.
+  // A sole voter cannot be outnumbered. It stops for any working majority with writes, and for a
+  // peer of the grown original cluster (`isRefounded`), which may not have a majority yet.
   const yields = meeting.hasSeveralVoters
     ? isPeerWorking && meeting.isOutnumbered
     : isPeerWorking || isRefounded;
@@ -146,7 +147,8 @@ function isChosen(own: Side, peer: Side, meeting: Meeting): boolean {
   const { isRestored, isAutoRestored, isAcrossRestore } = meeting;
   // A restore records one ancestor, and each force adds one, so a further one shows a force.
   if (own.evidence.ancestors.length > Number(isRestored)) return true;
-  // Another cluster id comes from a restore, which counts if it was manual, or from a force at a
-  // new address, which looks the same. With one cluster id, only descent shows a choice.
+  // With different cluster ids, `own` counts if an operator restored it. A single force at a new
+  // address has one ancestor and a born id too, so the test above misses it, and it counts here.
+  // With one cluster id, only descent shows a choice.
   return isAcrossRestore ? isRestored && !isAutoRestored : descendsFrom(own, peer);
 }

@@ -96,8 +96,8 @@ function waitOf(facts: WaitFacts): Wait | undefined {
   // A leader need not wait: it steps down if most voters contradict it (step-leader.ts).
   if (raft.isContradicted && raft.leader !== raft.id) return wait('log');
   if (raft.leader !== NO_NODE) return standing.isBehind ? wait('catch-up') : undefined;
-  // The member's directory has no vote (include/incarnation.ts). Checked before the founding wait:
-  // a peer has data, so advice to allow a new cluster is harmful.
+  // The member's directory has no vote (include/incarnation.ts). This comes before `backup`, whose
+  // remedy says how to allow a new cluster. That would be harmful here, because a peer has data.
   if (standing.own.isRejoining || !core.isSelfAdmitted(raft)) return wait('readmission');
   if (raft.isAwaitingPeers) {
     return foundingObstacle ? { kind: 'backup', ...foundingObstacle } : wait('founding');

@@ -11,7 +11,7 @@ import { unwrapCommand } from './unwrap-command.ts';
 
 const STAMP_BYTES = 6;
 
-/** Returns whether a command is within STAMP_INTERVAL_MS of the stamp before it. */
+/** Returns whether a command must follow a stamp within STAMP_INTERVAL_MS. */
 export function isDated(command: LoggedCommand): boolean {
   return handlerOf(unwrapCommand(command)).isDated;
 }
