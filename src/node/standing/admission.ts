@@ -81,6 +81,7 @@ export class Admission {
   run(): boolean {
     if (!this.#isDue) return false;
     const { raft, store, versions } = this.#options;
+    // A leader that cannot change its configuration yet leaves the check due, for a later call.
     if (raft.role === Role.Leader && core.checkConfigurationChange(raft) !== ChangeResult.Accepted)
       return false;
     this.#isDue = false;
@@ -94,7 +95,7 @@ export class Admission {
     const lastIndex = core.lastIndex(raft);
     const changed = this.#changedRecords();
     if (changed.length === 0 || !versions.admitsFeature('incarnations')) {
-      // Either call may have appended an entry: a probe, or a higher cluster version.
+      // #changedRecords may have appended a probe, and admitsFeature a higher cluster version.
       return core.lastIndex(raft) > lastIndex;
     }
     assert(core.isSelfAdmitted(raft), 'only an admitted directory admits others');
@@ -114,7 +115,7 @@ export class Admission {
     return core.changeIncarnations(raft, withUrls, incarnations) === ChangeResult.Accepted;
   }
 
-  /** Returns the cluster's part of its first incarnations: `cluster` is the history number. */
+  /** Generates the history number (`cluster`), which is stored with the first records. */
   #generateIdentity(): Omit<Incarnations, 'members'> {
     const { random, incarnationGuard } = this.#options;
     return {

@@ -104,6 +104,7 @@ function isOwnCommand(data: Buffer): boolean {
   // A command's first byte is its FrameType.
   if (data[0] === FrameType.ClusterVersion || data[0] === FrameType.HashCheck) return true;
   // A backup has no cluster secret, so a restored leader proposes one (cluster-secret.ts).
+  // It is an Enable of authentication, wrapped in an As that names the principal CLUSTER.
   const logged = data[0] === FrameType.As ? decodeCommand(data) : undefined;
   if (logged?.type !== FrameType.As || logged.principal !== CLUSTER) return false;
   const { command } = logged;

@@ -1,7 +1,8 @@
 /**
  * The nodes of other histories that a member has refused lately. The log and a metric name them.
- * meeting.ts counts them: a member may stop serving if such nodes answer at most voters' addresses,
- * or if several dial it as one of their own. A single one must not stop a working cluster.
+ * meeting.ts counts them. A member may stop serving if they answer at so many voters' addresses
+ * that the rest are no majority, or if several dial it as one of their own. Counting keeps a single
+ * forgotten machine from stopping a working cluster.
  *
  * A history is one cluster's sequence of committed entries. A bootstrap, a force or a restore
  * starts another, often with the same node ids and addresses (docs/internals/recovery.md).

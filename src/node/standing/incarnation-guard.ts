@@ -132,6 +132,7 @@ export class IncarnationGuard {
    */
   isStillEmpty(peer: NodeId): boolean {
     const known = this.#peers.get(peer);
+    // A peer without incarnations sends no introduction, so it shows no data even if it has some.
     if (known === undefined || known.incarnation === NO_INCARNATION) return false;
     return !showsData(known) && this.#options.raft.progress.get(peer)?.match === 0;
   }
@@ -183,6 +184,7 @@ export class IncarnationGuard {
     }
     // A restored member may dial under its born id, which passes the handshake's cluster id check.
     if (areOfDifferentClusters(own, theirs)) throw foreignError(peer, raft.id);
+    // The member itself answers at its address, so no foreign node occupies that any more.
     if (isDialled) foreignNodes.vacate(peer);
 
     // Only after the checks above: another history may have removed its own member with this id.
@@ -216,6 +218,7 @@ export class IncarnationGuard {
    * cluster id. Two histories can give one id to different machines, and would otherwise never
    * detect each other. Unlike handleIntroduction, this compares only histories and positions: the
    * node may not be `peer`, so its directory is not remembered, nor a reported removal accepted.
+   * The position of a removed id is ignored, so that a removed member cannot stop this one.
    */
   compareHistories(peer: NodeId, sent: Introduction, isDialled: boolean, address: string): void {
     const { raft, onChanged } = this.#options;
@@ -286,7 +289,8 @@ export class IncarnationGuard {
   /** @throws KvorumError MemberRemoved if either side has committed the other's removal */
   #checkRemoval(own: FullIntroduction, { cluster, evidence }: FullIntroduction): void {
     // A removal raises the generation (evidence.ts), so a peer without a higher one cannot know of
-    // a removal that this member has missed. A stopped peer's configuration may be the wrong one.
+    // a removal that this member has missed. That test is skipped for a peer without a history
+    // number. A stopped peer's configuration may be the wrong one.
     const isFurther = cluster === NO_INCARNATION || evidence.generation > own.evidence.generation;
     const isRemoved = evidence.relation === Relation.Removed && isFurther && !evidence.isStopped;
     if (isRemoved) this.#options.onRemoved();
@@ -309,6 +313,7 @@ export class IncarnationGuard {
    * Returns whether this is an empty initial member of a cluster that already has data. It cannot
    * prove that it never ran, so it must rejoin like a wiped one, which may have voted before. A
    * member that was added later is not in its own configuration yet, and its join is that proof.
+   * A directory that the peer has recorded need not rejoin: the cluster already knows it.
    */
   #isLateStarter(theirs: FullIntroduction): boolean {
     const { raft } = this.#options;
@@ -328,7 +333,8 @@ export class IncarnationGuard {
     }
     if (position === Position.Ahead) return;
     // Without a shared history number, the peer's position counts only if this member has missed a
-    // change of the members. As a leader it would commit past that change, and then have to stop.
+    // change of the members (Behind). If this member then led, it would commit past that change,
+    // and have to stop as rolled back.
     if (position === Position.Level && !shareHistory(own, theirs)) return;
     // The floor (raft/floor.ts) keeps rolled-back members from electing a leader that lacks what
     // the peer has committed.
@@ -336,7 +342,10 @@ export class IncarnationGuard {
     if (position === Position.Behind) standing.awaitIndex(evidence.commitIndex);
   }
 
-  /** A member that seemed only to lag behind a peer may since have committed other entries. */
+  /**
+   * Stops this member if it has committed past a change of the members that a peer has shown. At
+   * the handshake, a rolled-back member can look like one that only lags.
+   */
   #recheckPositions(): void {
     for (const [peer, known] of this.#peers) {
       if (!hasBypassedChange(this.#options.raft, known.evidence)) continue;
@@ -446,7 +455,10 @@ export class IncarnationGuard {
     return this.hasCaughtUpUnrecorded();
   }
 
-  /** Peers that connected before this member had a history have not been checked against it. */
+  /**
+   * Sends the peers this member's changed history number, and disconnects those that it shows to be
+   * foreign. Their handshakes were checked against the previous number, or against none.
+   */
   #announceHistory(): void {
     const { raft, standing, transport } = this.#options;
     this.#history = standing.history;

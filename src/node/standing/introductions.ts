@@ -59,7 +59,8 @@ export function introductionTo(
  * @param isDialled this member dialled the peer
  */
 export function withEvidence(sent: Introduction, isDialled: boolean): FullIntroduction {
-  // A peer that dialled this member must have it in its configuration.
+  // A peer that dialled this member must have it in its configuration. A peer that only answered
+  // shows that by having recorded a directory for this member.
   const isListed = !isDialled || sent.recorded !== NO_INCARNATION;
   const evidence = sent.evidence ?? {
     commitIndex: 0,

@@ -52,6 +52,7 @@ export function meetForeignNode(
   const { raft, foreignNodes } = host;
   const { configuration } = raft;
   // Any copy can dial in under a member's id. Only the address shows that it replaced that member.
+  // A blank node does not count, so that a history without writes cannot stop one that has them.
   const occupiesMember = isDialled && !theirs.evidence.isBlank;
   const claimsPlace = !isDialled && theirs.evidence.hasMajority;
   foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember, claimsPlace });
@@ -78,6 +79,7 @@ export function meetForeignNode(
     // Nothing may be acknowledged between now and the restart.
     core.withdraw(raft);
     const reason = `node ${peer} belongs to an older cluster of which this node is a member`;
+    // Across a restore it takes the peer's cluster id. With its own, it would be refused again.
     host.onDiscard(reason, isAcrossRestore ? theirs.ids?.clusterId : undefined);
   } else if (verdict !== Verdict.Continue) {
     const isReplaced = meeting.isInMembersPlace && descendsFrom(theirs, own);

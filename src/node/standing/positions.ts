@@ -45,8 +45,9 @@ export function positionOf(raft: core.Raft, peer: Evidence): Position {
 
 /**
  * Returns whether a peer has committed a change of the members, and this member has committed past
- * it without that change. The change is at or before the peer's commit position. Terms never fall
- * along a log, so an entry of a later term should come after it too, whatever its index.
+ * it without that change. The change is at or before the peer's last committed entry. This member
+ * is past that entry if it has committed the same index, or any entry of a later term, because
+ * terms never fall along a log.
  */
 export function hasBypassedChange(raft: core.Raft, peer: Evidence): boolean {
   if (peer.generation <= generationOf(committedConfiguration(raft))) return false;

@@ -112,6 +112,7 @@ export class Standing {
     // protocol version has no incarnations.
     this.#awaitsAdmission =
       raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
+    // A conflict from an earlier run stops the member again, so a restart does not clear it.
     const conflict = raft.claim && directory.conflict();
     if (conflict !== undefined) this.#enter(conflict);
   }

@@ -4,6 +4,7 @@
  * force or a restore, and when wiped members bootstrap again. Each side judges only itself. Pure.
  *
  *   history            one cluster's sequence of committed entries
+ *   meeting            a handshake between members of two histories
  *   force              `--force-new-cluster`: one member's data becomes a new history
  *   successor          a history that was forced from this one, and runs at a member's address
  *   working majority   a leader, and connections to most voters (`hasMajority`)
@@ -129,8 +130,8 @@ export function judgeRival(own: Side, peer: Side, meeting: Meeting): Verdict {
 /**
  * Returns whether `own` began again from the initial member list, on a minority of the peer's
  * members. Those can be a majority of that list only if the peer's members have changed since, so
- * the history with the higher generation (more such changes) is taken for the original. The
- * comparison is strict, so that the two never stop each other.
+ * the history with the higher generation (more such changes; see evidence.ts) is taken for the
+ * original. The comparison is strict, so that the two never stop each other.
  */
 function hasTakenMinority(own: Side, peer: Side, meeting: Meeting): boolean {
   // Of two histories, one without writes gives way, and needs no operator for that.

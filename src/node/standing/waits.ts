@@ -108,6 +108,7 @@ function waitOf(facts: WaitFacts): Wait | undefined {
     ...transport.peers().flatMap(({ id, isOnline }) => (isOnline ? id : [])),
   ];
   if (!isMajorityIn(raft.configuration, (id) => online.includes(id))) return wait('quorum');
+  // It has just rejected a message whose term is too far ahead (raft/message-filter.ts).
   if (raft.hasReportedTerm) return wait('term');
   if (isBelowFloor(raft)) return wait('entries');
   return raft.isAbstaining ? wait('disk') : undefined;
