@@ -10,12 +10,12 @@
  * its acknowledgement reports where its sums start. The leader's sums cover every entry that an
  * Append can carry, also one that is read from the disk.
  *
- * A follower that finds a mismatch sets Raft.isContradicted and rejects the Append, because the
- * leader would count it for entries that it does not hold. The majority decides which side is wrong
- * (handleLogMismatch in step-leader.ts). While most voters agree with the leader, the leader
- * continues and the follower must not serve. When most voters differ from the leader, the leader
- * must not serve, and steps down. Unlike isDiverged (data-loss.ts), the flag can be cleared: by a
- * comparison that matches, by a snapshot, or by a commit as the leader.
+ * A follower whose sum or committed entry differs sets Raft.isContradicted and rejects the Append.
+ * An acknowledgement would count as a copy of entries that the follower does not hold. A member
+ * with that flag counts as corrupt (maintenance/alarms.ts). If a majority of the voters differs,
+ * the leader sets its own flag and steps down (handleLogMismatch in step-leader.ts). Otherwise it
+ * continues. Unlike isDiverged (data-loss.ts), the flag can be cleared: by a comparison that
+ * matches, by a snapshot, or by a commit as the leader.
  */
 
 import type { CoreMessage, Entry, LogIndex, MutableMessage } from '../../../include/node.ts';
@@ -37,7 +37,7 @@ import type { Raft } from './state.ts';
 /** The context of an AppendReply that rejects an Append because the two logs differ in content. */
 export const CONTEXT_LOG_MISMATCH = 1;
 
-/** Means that the sender does not compare logs. Real sums are sent with 1 added. */
+/** The context of an Append that carries no sum. Real sums are sent with 1 added. */
 const NO_SUM = 0;
 
 /** On a leader: adds to an Append the hash sum of the earlier entries that both logs hold. */
@@ -51,13 +51,13 @@ export function addHashSum(log: Log, progress: Progress, append: MutableMessage)
   append.context = sumBetween(log, from, append.logIndex) + 1;
 }
 
-/** On a leader: records where the sums of a follower start, which has acknowledged an Append. */
+/** On a leader: records where a follower's sums start, as its acknowledgement reports. */
 export function recordSumsStart(log: Log, progress: Progress, reply: CoreMessage): void {
   const { startIndex: sumsFrom, matchIndex } = reply;
   // The follower has skipped the comparison if its sums start later than addHashSum assumed.
   const assumedFrom = Math.max(log.firstSumIndex, progress.sumsFrom ?? log.startIndex);
-  // After such a probe, send an Append that it can compare, because in an idle cluster none may
-  // follow. That needs an acknowledged entry for which the follower has a sum.
+  // If it has skipped that of a probe, send another Append, or an idle cluster might never compare
+  // the logs. This helps only if the follower has acknowledged an entry after `sumsFrom`.
   const canCompare = sumsFrom < matchIndex;
   if (sumsFrom > assumedFrom && canCompare && progress.state === ProgressState.Probe) {
     progress.isAppendOwed = true;
@@ -79,8 +79,8 @@ export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
   if (isComparable && index <= lastIndexOf(log) && knownTermAt(log, index) === message.logTerm) {
     const own = sumBetween(log, from, index);
     const isSame = own === context - 1;
-    // After a mismatch, a range that ends before the commit index may match only because it stops
-    // short of the differing entry.
+    // A contradicted member also rejects a matching range that ends before its commit index. That
+    // range may stop short of the differing entry, so it must not clear the flag.
     if (!isSame || (raft.isContradicted && index < log.commitIndex)) {
       return rejectMismatch(raft, message, index, own, context - 1);
     }

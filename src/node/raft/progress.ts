@@ -1,16 +1,18 @@
 /**
  * The leader's replication state and flow control for one member.
  *
- *             success                        entries wanted are not on disk
+ *             success                        next entry cannot be sent
  *   Probe ----------------> Replicate          (from Probe or Replicate)
  *     ^  <----------------                     ----------------------> Snapshot
  *     |   rejection, loss                                                 |
  *     +-------------------------------------------------------------------+
- *             snapshot sent, failed, or overtaken by an acknowledgement
+ *                          snapshot sent or failed
  *
  * Probe: the index where the logs match is unknown, and the leader sends one Append at a time to
  * find it. Replicate: it is known, and Appends are pipelined up to the in-flight window (thesis
- * 10.2.1). Snapshot: no Appends are sent.
+ * 10.2.1). Snapshot: the member needs a snapshot (requestOlder in replicate.ts), and no Appends are
+ * sent. If it meanwhile acknowledges all entries that have left the leader's memory, it goes
+ * straight to Replicate.
  *
  * Invariants: match < next; the window (inflights.ts) is empty except in Replicate.
  *
@@ -52,7 +54,8 @@ export type Progress = {
   /** The commit index last sent. */
   commitSent: LogIndex;
   /**
-   * An AppendReply has arrived since the last periodic heartbeat, so replication is not stalled.
+   * An AppendReply has arrived since the last periodic heartbeat. If none has, the heartbeat's
+   * reply can trigger a resend (handleHeartbeatReply in step-leader.ts).
    */
   hasReplied: boolean;
   /** The member has sent any reply or read request since the last quorum check (tick.ts). */
@@ -174,7 +177,8 @@ export function decrementNext(
     becomeProbe(progress, progress.match + 1);
     return true;
   }
-  // One lost Append gets every later one in the window rejected. Each would start another probe.
+  // In Probe, only the rejection of the current probe counts. One lost Append gets every later one
+  // in the window rejected, and each of those rejections would start another probe.
   if (rejectedIndex !== progress.next - 1) return false;
   // Go back to the hint, and by at least one entry, but not into what the member has acknowledged.
   progress.next = Math.max(Math.min(rejectedIndex, hint + 1), progress.match + 1);

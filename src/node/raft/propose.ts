@@ -31,7 +31,7 @@ const NO_DATA = Buffer.alloc(0);
 export function propose(raft: Raft, type: EntryType, data: Buffer): ProposeResult {
   assert(type !== EntryType.Configuration, 'a configuration is not proposed as an ordinary entry');
   if (raft.role !== Role.Leader) return ProposeResult.NotLeader;
-  // If proposals continued, the target might never have the whole log.
+  // If proposals continued, the target of a leadership transfer might never have the whole log.
   if (raft.transferTarget !== NO_NODE) return ProposeResult.Transferring;
   const sizeBytes = data.length + ENTRY_OVERHEAD_BYTES;
   // Without this exception, an entry above the limit could never be proposed.

@@ -1,7 +1,8 @@
 /**
- * Quorum arithmetic. Commits, elections, check-quorum and reads all need the highest value that a
- * majority of the members has reached. A yes-or-no question is measured as 1 or 0 per member, and
- * the result is then 1 exactly if a majority says yes.
+ * Quorum arithmetic. Commits, check-quorum and reads all need the highest value that a majority of
+ * the voters has reached (quorumValue). A yes-or-no question is measured as 1 or 0 per voter, and
+ * the result is then 1 exactly if a majority says yes. Elections use tallyVotes, which also
+ * distinguishes a missing reply from a rejection.
  *
  * A joint configuration needs a majority of both voter lists (thesis 4.3). An empty list agrees to
  * everything, so a non-joint configuration needs no special case.
@@ -19,7 +20,7 @@ export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
-/** Returns whether the members that count are a majority, in both halves if joint. */
+/** Returns whether `counts` is true for a majority of the voters, in both lists if joint. */
 export function isMajorityIn(
   { voters, outgoing }: Pick<Configuration, 'voters' | 'outgoing'>,
   counts: (id: NodeId) => boolean,

@@ -94,7 +94,7 @@ export function handleReadIndex(raft: Raft, requester: Progress, message: CoreMe
   assert(raft.role === Role.Leader, 'only a leader grants a read index', raft.role);
   const read = { from: message.from, id: message.context };
   if (knowsCommitIndex(raft) && isConfirmedBy(raft, requester)) {
-    raft.lease.readMs = raft.lease.nowMs; // Keeps the read lease renewed (requestPromise).
+    raft.lease.readMs = raft.lease.nowMs; // Only reads keep the lease renewed (read-lease.ts).
     grantRead(raft, read, raft.log.commitIndex);
   } else if (raft.reads.open.length >= READS_WAITING_MAX) {
     rejectRead(raft, read);
@@ -113,7 +113,7 @@ export function handleReadIndexReply(raft: Raft, message: CoreMessage): void {
   const { reads } = raft;
   // The index of an older round may precede a write that completed before these reads began.
   if (message.from !== raft.leader || message.context !== reads.sequence) return;
-  if (reads.running.length === 0) return;
+  if (reads.running.length === 0) return; // The round has been answered or rejected already.
   if (message.reject) rejectRunningReads(raft);
   else grantRunningReads(raft, message.readIndex);
 }
@@ -147,9 +147,9 @@ function knowsCommitIndex(leader: Raft): boolean {
 }
 
 /**
- * Returns whether the leader and one member are a majority. A member that has reconnected is in
- * Probe (hints.ts), and counts only after it has acknowledged an Append: its data directory may
- * have been rolled back, so that it has forgotten a later term.
+ * Returns whether the leader and the requester are a majority. The requester counts only in
+ * Replicate (progress.ts). After a reconnection, it must first acknowledge an Append (hints.ts):
+ * its data directory may have been rolled back, so that it has forgotten a later term.
  */
 function isConfirmedBy(raft: Raft, requester: Progress): boolean {
   if (requester.state !== ProgressState.Replicate) return false;
@@ -171,6 +171,7 @@ function confirmLeadership(raft: Raft): void {
   for (const progress of raft.others) {
     if (!progress.isLearner) sendHeartbeat(raft, progress);
   }
+  // The leader confirms the round itself, unless a configuration change has removed it.
   const own = raft.progress.get(raft.id);
   if (own !== undefined) own.readEcho = reads.sequence;
   confirmReadRound(raft);

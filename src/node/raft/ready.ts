@@ -46,6 +46,7 @@ export function hasReady(raft: Raft): boolean {
 
 /** Returns all pending work. The Ready type documents the order in which to do it. */
 export function ready(raft: Raft): CoreReady {
+  // A membership change and a read round can both make Appends due, so flushAppends comes last.
   if (isChangeDue(raft)) continueChange(raft);
   if (isReadRoundDue(raft)) startReadRound(raft);
   if (raft.areAppendsDue) flushAppends(raft);
@@ -55,7 +56,7 @@ export function ready(raft: Raft): CoreReady {
   const lastIndex = lastIndexOf(log);
   const { snapshot } = outbox;
   const before = writes.handedHardState;
-  // Before startWrite advances handedIndex, so that the commit index covers no entry of this write.
+  // This must precede startWrite, which advances handedIndex; see commitToRecord.
   const hardState = takeHardState(raft);
   const isNewVote = raft.term !== before.term || raft.vote !== before.vote;
   // A commit index alone needs no sync: a member that loses it learns it again from the leader.
@@ -93,11 +94,12 @@ export function persisted(raft: Raft, writeNumber: number): void {
 }
 
 /**
- * Reports that the store was replaced by an intact one whose last applied entry is in this log. The
- * committed entries after that one are handed out again.
+ * Reports that a snapshot replaces the store but not the log, as in the repair of a corrupt store
+ * (snapshots/snapshot-installer.ts). The committed entries after the snapshot's last entry are
+ * handed out again.
  *
- * @returns false, changing nothing, if the log does not continue from that entry or is itself about
- *   to be replaced
+ * @returns false, changing nothing, if the log does not continue from that entry, has not committed
+ *   it, differs from the leader's, or is itself about to be replaced
  */
 export function resetApplied(raft: Raft, { index, term }: SnapshotMeta): boolean {
   const { log, outbox, isContradicted } = raft;

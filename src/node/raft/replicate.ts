@@ -48,9 +48,9 @@ export function flushAppends(raft: Raft): void {
 }
 
 /**
- * Schedules an Append for a peer in Replicate that has not been sent the latest commit index. That
- * index goes out with the next entries under load. It is sent alone if none follow within a tick,
- * if a client of the peer waits for it, or by announceIfIdle.
+ * Schedules an Append for a peer in Replicate that has not been sent the latest commit index. A
+ * commit alone does not call this, because under load the next entries carry the index. It is
+ * called at each tick, when a client of the peer waits for the index, and by announceIfIdle.
  */
 export function scheduleCommitUpdate(raft: Raft, progress: Progress): void {
   if (progress.state !== ProgressState.Replicate) return;
@@ -62,7 +62,7 @@ export function scheduleCommitUpdate(raft: Raft, progress: Progress): void {
 /**
  * On a leader: once the whole log is committed, no further entries would carry the commit index, so
  * sends it to every peer now. A peer that has all entries gets a heartbeat, which unlike an Append
- * can go without a reply.
+ * can go without a reply. Any other peer needs an Append: a heartbeat's index is capped at `match`.
  */
 export function announceIfIdle(raft: Raft): void {
   const { commitIndex } = raft.log;
@@ -97,8 +97,8 @@ export function sendHeartbeat(raft: Raft, progress: Progress): void {
 
 /** Returns whether the leader needs a heartbeat reply. Skipping it lets both sides stay idle. */
 function isReplyNeeded(raft: Raft, { isActive, state, match }: Progress): boolean {
-  // Without a reply, an idle leader would fail check-quorum, a read would never be confirmed, and a
-  // lost TimeoutNow would not be repeated.
+  // In the order of the conditions: without a reply, an idle leader would fail check-quorum, a read
+  // would never be confirmed, and a lost TimeoutNow would not be repeated.
   if (!isActive || raft.reads.running.length > 0 || raft.transferTarget !== NO_NODE) return true;
   // Only a reply makes the leader repeat a lost Append (handleHeartbeatReply).
   return state !== ProgressState.Replicate || match < lastIndexOf(raft.log);
@@ -122,7 +122,8 @@ function pipeline(raft: Raft, progress: Progress, chunk: Chunk): void {
     progress.next += chunk.entries.length;
     addInflight(progress.inflights, progress.next - 1, chunk.sizeBytes);
   }
-  // An empty Append ignores the window, which stays full if all that it holds was lost.
+  // An owed Append is sent even if the window is full. If all Appends in flight were lost, no reply
+  // would ever free the window.
   if (progress.isAppendOwed) sendAppend(raft, progress, NO_ENTRIES);
 }
 
@@ -133,7 +134,7 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
 
 /** Returns whether an Append from the disk can bring a peer its next entry. */
 function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): boolean {
-  // The peer gets a snapshot instead if its entries differ, or unless the leader has all of these:
+  // A peer whose entries differ needs a snapshot. For any other, the leader must have all of these:
   // - diskStartIndex: the entry at `next`;
   // - firstKnownIndex: the term of the entry at `next - 1`;
   // - firstSumIndex: that entry's hash, without which the peer might continue another log unnoticed
@@ -143,8 +144,8 @@ function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): b
 }
 
 /**
- * Requests entries from the disk, or else a snapshot, but only for an active peer: a dead one would
- * waste the transfer.
+ * Serves a peer whose next entry has left memory: requests entries from the disk, or else a
+ * snapshot. It waits until the peer is active, because a transfer to a dead one would be wasted.
  */
 function requestOlder(raft: Raft, progress: Progress): void {
   if (!progress.isActive) return;
@@ -152,7 +153,7 @@ function requestOlder(raft: Raft, progress: Progress): void {
     becomeSnapshot(progress, raft.log.startIndex);
     raft.outbox.snapshotsWanted.push({ to: progress.id });
   } else if (progress.state === ProgressState.Probe) {
-    // A rejection would waste the read, so the probe is empty.
+    // The probe is empty, because its rejection would waste entries read from the disk.
     sendAppend(raft, progress, NO_ENTRIES);
     progress.isProbeSent = true;
   } else {
@@ -175,6 +176,7 @@ export function entriesRead(raft: Raft, to: NodeId, entries: readonly Entry[]): 
   if (progress === undefined) return;
   progress.isReadingDisk = false;
   if (raft.role !== Role.Leader) return;
+  // Even if these entries go unused, the next Ready must decide what the peer needs now.
   raft.areAppendsDue = true;
   if (progress.state !== ProgressState.Replicate || !isOnDisk(raft, progress)) return;
   // A rejection may have moved `next` during the read, and the entries would not follow it.

@@ -116,8 +116,8 @@ export type Raft = {
   /** All members except this one, learners included, in ascending id order. */
   others: Progress[];
   /**
-   * One per voter of the configuration, for counting majorities. Some may be placeholders
-   * (rebuildVoterSets), so look a member up in `progress`.
+   * One per voter of the configuration, only for counting majorities. A voter that must not count
+   * has a placeholder here (rebuildVoterSets). Its real progress is in `progress`.
    */
   voters: Progress[];
   /** The same for the old voters of a joint configuration (membership.ts); otherwise empty. */
@@ -139,14 +139,15 @@ export type Raft = {
    */
   silentTicks: number;
   /**
-   * The term at the start of the window in which it may grow by TERM_JUMP_MAX (message-filter.ts).
+   * The term when the current time window began. Within one window, a message's term is adopted
+   * only up to TERM_JUMP_MAX above it, so that no sender can use up the terms (message-filter.ts).
    */
   windowTerm: Term;
   /** Ticks since that window began. It lasts one election timeout. */
   windowTicks: number;
   /** Whether a rejected term has already been reported in that window. */
   hasReportedTerm: boolean;
-  /** The fast election retries that remain; 0 outside a hinted election (hints.ts). */
+  /** The remaining campaigns with a short timeout, after a lost leader or a start (hints.ts). */
   hastyCampaignsLeft: number;
   /** Members whose connection broke and that have neither reconnected nor sent a message since. */
   readonly lostPeers: Set<NodeId>;
@@ -157,7 +158,7 @@ export type Raft = {
    * isDiverged is set too.
    */
   isContradicted: boolean;
-  /** This member does not campaign; see abstain.ts. */
+  /** This member is unfit to lead, so it does not campaign. It still votes (abstain.ts). */
   isAbstaining: boolean;
   /** It neither campaigns nor votes yet, because a peer may object to its data (abstain.ts). */
   isAwaitingPeers: boolean;
@@ -193,8 +194,9 @@ export type Raft = {
 /**
  * Creates a core from the state on disk. It starts as a follower.
  *
- * A crash between two records of one write can leave a last entry whose term is higher than the
- * hard state's. That write was never confirmed, so no vote was sent in that term either.
+ * A crash in the middle of a write can leave a last entry whose term is higher than that of the
+ * hard state (the stored term, vote and commit index). The core then starts in the entry's term,
+ * without a vote. That is safe: a vote is sent only after its write is synced.
  */
 export function createRaft(options: RaftOptions): Raft {
   checkOptions(options);
@@ -267,9 +269,9 @@ export function isVoter(raft: Raft): boolean {
 }
 
 /**
- * Returns whether this member may campaign. It must be a voter, or have been one until an entry
- * that may be uncommitted. In that case its log may be the only one that can win, although its own
- * vote does not count (thesis 4.2.2).
+ * Returns whether this member may campaign. It must be a voter in the latest configuration or in
+ * the latest committed one. While its removal is uncommitted, its log may be the only one that can
+ * win, although its own vote does not count (thesis 4.2.2).
  */
 export function mayCampaign(raft: Raft): boolean {
   if (raft.isAbstaining || raft.isAwaitingPeers || raft.isDiverged) return false;
@@ -285,8 +287,8 @@ export function mayCampaign(raft: Raft): boolean {
 
 /**
  * Picks the next election timeout at random from [n, 2n) ticks, so that members rarely campaign at
- * the same time (thesis 3.4). After a hint that the leader is lost, a limited number of campaigns
- * use a shorter range of one stagger interval per voter; see hints.ts.
+ * the same time (thesis 3.4); n is electionTicks. While hastyCampaignsLeft is positive (hints.ts),
+ * the range is 1 to 1 + voters times lostLeaderStaggerTicks instead, provided that it ends below n.
  */
 export function randomizeElectionTimeout(raft: Raft): void {
   const { electionTicks, lostLeaderStaggerTicks, randomBelow } = raft.settings;
@@ -299,8 +301,9 @@ export function randomizeElectionTimeout(raft: Raft): void {
 }
 
 /**
- * Returns the ticks after which this non-leader campaigns. An election that is merely slow is not
- * retried early: a new one would wait for the same disks and void the votes already granted.
+ * Returns the ticks after which this non-leader campaigns. A candidate that only awaits votes gets
+ * at least electionTicks, even if its timeout is a short one (hints.ts). A new election would wait
+ * for the same slow disks, and would void the votes already granted.
  */
 export function campaignTicks(raft: Raft): number {
   const { electionTimeoutTicks, settings } = raft;

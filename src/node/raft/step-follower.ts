@@ -66,7 +66,8 @@ export function stepFollower(
       if (snapshot !== undefined) handleSnapshot(raft, message, snapshot);
       return;
     case MessageType.ReadIndexReply:
-      // A read index is the leader's commit index, and that entry is from the leader's term.
+      // The entry at a read index is from the leader's term. If another entry is committed here at
+      // that index, the read would be served from a diverged store.
       if (message.reject || checkCommitted(raft, message.readIndex, message.term)) {
         handleReadIndexReply(raft, message);
       }
@@ -81,8 +82,8 @@ export function stepFollower(
 function handleAppend(raft: Raft, message: CoreMessage): void {
   const { log } = raft;
   if (!isWellFormed(message)) return;
-  // The leader says that this member has acknowledged the previous entry. If that is lost, a plain
-  // rejection would stall: the leader never probes below what was acknowledged.
+  // The flag says that this member has acknowledged the entry at logIndex. If it has lost that
+  // entry, a plain rejection would stall: the leader never probes below an acknowledged index.
   if (message.wasAcknowledged && !checkAcknowledged(raft, message.logIndex, message.logTerm))
     return;
   // Raft's consistency check. The leader cannot repair a mismatch at or below the commit index, so
@@ -102,6 +103,7 @@ function handleAppend(raft: Raft, message: CoreMessage): void {
   const conflict = findConflict(raft, message.entries);
   if (conflict < message.entries.length) {
     const index = message.logIndex + conflict + 1;
+    // A committed entry may have been applied, so it is never overwritten.
     if (index <= log.commitIndex) {
       markDiverged(raft, index);
       return;
@@ -111,7 +113,7 @@ function handleAppend(raft: Raft, message: CoreMessage): void {
   const lastNewIndex = message.logIndex + message.entries.length;
   // Entries after this Append are not known to match. They may be a former leader's.
   commitTo(log, Math.min(message.commit, lastNewIndex));
-  // Every leader has all committed entries (thesis 3.6), so it need not send those again.
+  // Committed entries match every leader's (thesis 3.6). Acknowledging them all saves a resend.
   acknowledge(raft, Math.max(lastNewIndex, log.commitIndex));
 }
 
@@ -176,7 +178,7 @@ function handleHeartbeat(raft: Raft, message: CoreMessage): void {
   // The leader sends no commit index beyond what this member has acknowledged, so a log that lacks
   // that entry has lost data.
   if (!checkAcknowledged(raft, message.commit, message.logTerm)) return;
-  // A contradicted member would apply its own version of the leader's entries.
+  // A contradicted member does not commit: it would apply its own version of the leader's entries.
   if (!raft.isContradicted) commitTo(raft.log, message.commit);
   if (message.needsNoReply) return;
   const reply = createMessage(raft, MessageType.HeartbeatReply, message.from);
@@ -189,7 +191,8 @@ function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta
   const { log, writes } = raft;
   // Ignore a malformed snapshot. TERM_MAX bounds indexes too.
   if (snapshot.index > TERM_MAX || snapshot.term > message.term) return;
-  // Installing it would take the store back, and could drop entries that this member acknowledged.
+  // An old snapshot is not installed: it would take the store back, and could drop entries that
+  // this member has acknowledged.
   if (snapshot.index <= log.commitIndex) {
     if (checkCommitted(raft, snapshot.index, snapshot.term)) acknowledge(raft, log.commitIndex);
     return;

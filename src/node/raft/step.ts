@@ -1,10 +1,11 @@
 /**
  * The entry point for incoming messages, which checks their terms (thesis 3.3). A higher term is
- * adopted. A request from a lower term is rejected so that its sender learns the current one. Only
- * messages of the current term reach stepLeader and stepFollower.
+ * adopted, with the exceptions in handleHigherTerm. A request from a lower term is rejected so that
+ * its sender learns the current one. Only messages of the current term reach stepLeader and
+ * stepFollower.
  *
- * Stale, duplicated, reordered or nonsensical messages are ignored, as are messages from
- * non-members (message-filter.ts).
+ * Messages may be delayed, duplicated or reordered. message-filter.ts decides which senders and
+ * which higher terms are ignored.
  */
 
 import type { CoreMessage, NodeId, SnapshotMeta, Term } from '../../../include/node.ts';
@@ -99,7 +100,8 @@ function handleHigherTerm(raft: Raft, message: CoreMessage): boolean {
     case MessageType.PreVote:
       return !isInLeaderLease(raft);
     case MessageType.Vote:
-      // Even adopting the term would depose a healthy leader, through this member's next rejection.
+      // Even adopting the term would depose a healthy leader: this member would reject its next
+      // message with the higher term. A transfer is exempt, because the leader has asked for it.
       if (message.context !== CONTEXT_TRANSFER && isInLeaderLease(raft)) return false;
       becomeFollower(raft, message.term, NO_NODE, 'a candidate has a higher term');
       return true;
@@ -113,6 +115,7 @@ function handleHigherTerm(raft: Raft, message: CoreMessage): boolean {
       becomeFollower(raft, message.term, message.from, 'a leader has a higher term');
       return true;
     default:
+      // Only rejections get here (mayCarryHigherTerm). Their sender need not be the leader.
       becomeFollower(raft, message.term, NO_NODE, 'a member has a higher term');
       return true;
   }
@@ -131,9 +134,9 @@ function isInLeaderLease(raft: Raft): boolean {
 }
 
 /**
- * Rejects a request from a lower term, so that its sender learns the current term. Otherwise a
- * leader of the lower term could continue forever, while this member ignores it and is ignored by
- * its followers.
+ * Rejects a request from a lower term, so that its sender learns the current term. Otherwise this
+ * member could stay excluded forever: it would ignore a leader of the lower term, and that leader's
+ * followers would ignore its vote requests (isInLeaderLease).
  */
 function rejectStaleTerm(raft: Raft, message: CoreMessage): void {
   switch (message.type) {

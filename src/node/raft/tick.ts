@@ -42,7 +42,8 @@ function tickElection(raft: Raft): void {
     return;
   }
 
-  // A learner, or another member that may not campaign, only forgets the silent leader.
+  // A learner, or another member that may not campaign, only forgets the silent leader. Its reads
+  // then fail at once, instead of waiting for that leader.
   raft.electionElapsedTicks = 0;
   randomizeElectionTimeout(raft);
   followLeader(raft, NO_NODE);
@@ -64,7 +65,7 @@ function tickLeader(raft: Raft): void {
   if (raft.heartbeatElapsedTicks < raft.settings.heartbeatTicks) return;
   raft.heartbeatElapsedTicks = 0;
   for (const progress of raft.others) {
-    // If it is still false at the reply, Appends may have been lost (step-leader.ts).
+    // If no AppendReply precedes the heartbeat's reply, Appends may be lost (step-leader.ts).
     progress.hasReplied = false;
     sendHeartbeat(raft, progress);
   }
@@ -75,9 +76,9 @@ function checkQuorum(raft: Raft): boolean {
   // The leader's own flag is set when it is elected, and is not reset here.
   const isQuorumActive = quorumValue(raft.voters, raft.outgoing, activityOf) >= 1;
   for (const progress of raft.others) {
-    // The outcome of a snapshot in progress is reported by its sender (snapshotSent).
+    // Stop retaining entries for a member that died while catching up, or the log could not shrink.
+    // During a snapshot transfer, snapshotSent (hints.ts) does that if the transfer fails.
     const isSilent = !progress.isActive && progress.state !== ProgressState.Snapshot;
-    // A member that died while catching up would otherwise pin its entries in memory.
     if (isSilent) progress.keptFrom = NOT_RETAINED;
     progress.isActive = false;
   }

@@ -3,8 +3,9 @@
  * has its whole log, and sends it TimeoutNow. The target requests votes with CONTEXT_TRANSFER, so
  * that members that still hear from the old leader vote too.
  *
- * A transfer ends with a higher term, or with a transfer-aborted event after an election timeout.
- * If the target wins after that, it is an ordinary election.
+ * A transfer ends when the leader steps down, normally for the target's higher term. Otherwise it
+ * is aborted with a transfer-aborted event, at the latest after an election timeout. A TimeoutNow
+ * that was already sent can still make the target the leader after that.
  */
 
 import type { NodeId } from '../../../include/node.ts';
@@ -27,7 +28,8 @@ export function transferLeader(raft: Raft, target: NodeId): TransferResult {
   if (raft.transferTarget !== NO_NODE) abortTransfer(raft, 'another target was chosen');
   raft.transferTarget = target;
   raft.transferElapsedTicks = 0;
-  progress.isAppendOwed = true; // Detects lost Appends immediately.
+  // If Appends to the target were lost, this reveals it without waiting for a heartbeat.
+  progress.isAppendOwed = true;
   raft.areAppendsDue = true;
   continueTransfer(raft, progress);
   return TransferResult.Accepted;
