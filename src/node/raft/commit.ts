@@ -23,8 +23,9 @@ export function advanceCommit(raft: Raft): void {
   // A later leader may still overwrite an entry of an earlier term, even if a majority has it.
   if (termAt(log, index) !== raft.term) return;
 
-  // This member's entries may have differed from those of a former leader, or of most voters
-  // (log-comparison.ts). A majority has now accepted its log, so its version stands.
+  // The flag marks a member as corrupt after a comparison found that its entries differ from a
+  // leader's or from most voters' (log-comparison.ts). A follower that finds a difference does not
+  // acknowledge, so this majority has accepted the leader's version.
   raft.isContradicted = false;
   releaseUncommitted(raft, index);
   commitTo(log, index);

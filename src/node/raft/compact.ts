@@ -1,7 +1,7 @@
 /**
  * Compacts the in-memory log (thesis 5.1). Only entries that are applied, committed and on disk are
- * dropped. A member that needs a dropped entry receives it from the disk, or else a snapshot
- * (replicate.ts). The core's caller (raft.ts) compacts the write-ahead log on disk separately.
+ * dropped. If a follower needs a dropped entry, the leader reads it from its WAL, or else sends a
+ * snapshot (replicate.ts). The core's caller trims the WAL separately (member/log-trim.ts).
  */
 
 import type { LogIndex } from '../../../include/node.ts';
@@ -21,7 +21,10 @@ export function compact(raft: Raft, index: LogIndex): void {
 export type CompactionLimits = {
   readonly entriesMax: number;
   readonly bytesMax: number;
-  /** Entries needed by members that catch up from a snapshot are retained up to this log size. */
+  /**
+   * While a member catches up from a snapshot, the log may exceed the other two limits, up to this
+   * size, to retain the entries that the member needs next.
+   */
   readonly catchUpBytesMax: number;
 };
 
@@ -50,22 +53,28 @@ export function compactTo(raft: Raft, limits: CompactionLimits, indexMax: LogInd
 }
 
 /**
- * Reports that the caller can read the entries after `index` from its disk, also once they have
- * been compacted. The core then lists such entries in Ready.entriesWanted, in place of a snapshot.
- * Call it before the first compaction, and whenever the disk gives entries up.
+ * Reports that the WAL has the entries after `index`. If a follower needs one that has left memory,
+ * the core can then request it in Ready.entriesWanted, in place of a snapshot.
+ *
+ * Call it whenever the WAL is trimmed, and before the first compaction, which would otherwise
+ * discard the hash sums that an Append of those entries needs (see drop).
  */
 export function setDiskStart(raft: Raft, index: LogIndex): void {
   raft.diskStartIndex = index;
 }
 
 function drop(raft: Raft, index: LogIndex): void {
-  // The hash sums outlast their entries (log-comparison.ts). A follower whose log ends at
-  // diskStartIndex is compared by that last entry, whose hash also needs the sum before it.
+  // Keep the running hash sums (log.ts) of the entries that the WAL still has. An Append from the
+  // WAL must carry at least the hash of the entry before it (isOnDisk in replicate.ts). That entry
+  // can be the one at diskStartIndex, and its hash is its sum minus the sum before it: hence - 1.
   dropUpTo(raft.log, index, raft.diskStartIndex - 1);
   compactConfigurations(raft.configurations, index);
 }
 
-/** Returns the lowest index after which entries are retained for a member that is catching up. */
+/**
+ * Returns the lowest index after which entries are retained for a member that is catching up from
+ * a snapshot (progress.ts), or NOT_RETAINED (Infinity) if there is no such member.
+ */
 export function lowestRetainedIndex(raft: Raft): LogIndex {
   let index = NOT_RETAINED;
   for (const progress of raft.others) index = Math.min(index, progress.keptFrom);
@@ -74,7 +83,8 @@ export function lowestRetainedIndex(raft: Raft): LogIndex {
 
 function droppableIndex(raft: Raft): LogIndex {
   const { log, writes } = raft;
-  // Followers can commit an entry before the leader has synced it, and a restarted store can be
-  // ahead of the commit index. An entry is needed until it is applied, committed and on disk.
+  // An entry is needed until it is handed to the store, committed and synced here. No one of these
+  // implies the others: the followers' copies can commit an entry before the leader has synced it,
+  // and a restarted store can be ahead of the commit index.
   return Math.min(log.handedOutIndex, log.commitIndex, writes.persistedIndex);
 }

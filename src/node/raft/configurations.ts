@@ -5,7 +5,7 @@
  * is recorded with the membership at that index. In this example, C is a configuration entry:
  *
  *   log:             start | 1 2 3 C 5 6 C 8
- *   configurations:      0         4     7     7 is active; as of entry 6, 4 was
+ *   configurations:      0         4     7     7 is active; at index 6, 4 was active
  *
  * Invariants: indexes ascend; the first is at or before the start of the log, and all others are
  * log entries; the list is never empty.
@@ -58,6 +58,7 @@ export function configurationAsOf(configurations: Configurations, index: LogInde
 export function trackConfiguration(configurations: Configurations, entry: Entry): void {
   if (entry.type !== EntryType.Configuration) return;
   const configuration = decodeConfiguration(entry.data);
+  // A peer cannot trigger this: isWellFormed (step-follower.ts) has checked its Append.
   assert(configuration !== undefined, 'an appended configuration entry can be decoded');
   assert(
     latestConfiguration(configurations).index < entry.index,
@@ -67,13 +68,13 @@ export function trackConfiguration(configurations: Configurations, entry: Entry)
   configurations.push({ index: entry.index, configuration });
 }
 
-/** Drops the configurations from `index` on after a truncation, reactivating the previous one. */
+/** Drops the configurations from `index` on, after the log was truncated there. */
 export function truncateConfigurations(configurations: Configurations, index: LogIndex): void {
   while (configurations.length > 1 && latestConfiguration(configurations).index >= index)
     configurations.pop();
 }
 
-/** Drops the configurations that are no longer needed once the log starts after `startIndex`. */
+/** After a compaction: drops the configurations before the one that was active at `startIndex`. */
 export function compactConfigurations(configurations: Configurations, startIndex: LogIndex): void {
   let count = 0;
   while (count + 1 < configurations.length && configurations[count + 1]!.index <= startIndex) {

@@ -1,7 +1,7 @@
 /**
  * Leader election (thesis 3.4, 3.6.1). A pre-vote (9.6) comes first, so that a member that cannot
- * win does not disrupt the cluster. A member does not vote while it hears from a leader (4.2.3,
- * check-quorum).
+ * win does not disrupt the cluster. A member does not vote while it hears from a leader, except in
+ * a leadership transfer (4.2.3): step.ts drops such requests before they get here.
  *
  * A member votes for one candidate per term, whose log must be at least as up to date as its own.
  * Beyond the thesis, it also denies its vote while it has promised a leader to elect no other
@@ -31,12 +31,13 @@ export function startPreVote(raft: Raft, reason: string): void {
     'a member does not campaign while bound by a read lease promise',
     raft.lease.boundUntilMs,
   );
-  // Uses up one of the fast retries of hints.ts.
+  // After a hint, campaigns are retried early (hints.ts). The count ends that, so that a member
+  // that cannot win returns to normal timeouts.
   if (raft.hastyCampaignsLeft > 0) raft.hastyCampaignsLeft -= 1;
   becomePreCandidate(raft, reason);
   requestVotes(raft, MessageType.PreVote, 0);
   raft.votes.set(raft.id, true);
-  countVotes(raft);
+  countVotes(raft); // A sole voter gets no replies, and wins here.
 }
 
 /**
@@ -63,8 +64,8 @@ export function countOwnVote(raft: Raft): void {
 /** Replies to a PreVote or Vote for the current or a higher term, from any candidate. */
 export function handleVoteRequest(raft: Raft, message: CoreMessage): void {
   const isPreVote = message.type === MessageType.PreVote;
-  // There is no check for being a voter: the candidate decides whether the vote counts. A learner
-  // may lack the entry that promoted it, and every election might need its vote (thesis 4.2.1).
+  // A learner votes too, and the candidate decides whether that counts. The learner may lack the
+  // entry that promoted it, and no candidate might win without its vote (thesis 4.2.1).
   const hasNoVoteOrLeader = raft.vote === NO_NODE && raft.leader === NO_NODE;
   // A repeated request is granted again, since the reply may have been lost. A pre-vote for a later
   // term is not affected by the vote or leader of this one.
@@ -80,7 +81,8 @@ export function handleVoteRequest(raft: Raft, message: CoreMessage): void {
   const type = isPreVote ? MessageType.PreVoteReply : MessageType.VoteReply;
   const reply = createMessage(raft, type, message.from);
   reply.reject = !isGranted;
-  // A granted pre-vote names the proposed term, so that it counts only for that campaign.
+  // A granted pre-vote names the proposed term, not this member's own, so that a late reply does
+  // not count in a pre-vote for another term.
   if (isGranted) reply.term = message.term;
   send(raft, reply);
   raft.outbox.events.push({
@@ -96,7 +98,7 @@ export function handleVoteRequest(raft: Raft, message: CoreMessage): void {
 export function handleVoteReply(raft: Raft, message: CoreMessage): void {
   const isPreVote = message.type === MessageType.PreVoteReply;
   if (raft.role !== (isPreVote ? Role.PreCandidate : Role.Candidate)) return;
-  // A granted pre-vote carries the proposed term, and any other reply the voter's own.
+  // A granted pre-vote carries the proposed term, raft.term + 1. Other replies carry the voter's.
   const isCurrentCampaign = message.term === raft.term + (isPreVote && !message.reject ? 1 : 0);
   if (!isCurrentCampaign) return;
   const voter = raft.progress.get(message.from);
@@ -119,7 +121,8 @@ function countVotes(raft: Raft): void {
   if (raft.role === Role.PreCandidate) {
     startElection(raft, 'a majority granted its pre-vote', 0);
   } else if (raft.votes.get(raft.id) === true) {
-    // Even with enough other votes, its own must be on disk, or it could forget that it led.
+    // Even with enough other votes, its own must be on disk (countOwnVote). After a crash, it could
+    // otherwise forget the term and lead it a second time.
     becomeLeader(raft);
   }
 }
@@ -137,10 +140,10 @@ function requestVotes(raft: Raft, type: MessageType, context: number): void {
 }
 
 /**
- * Returns whether the candidate would count a vote that must not count. A rejoining member has lost
- * its data directory and may have voted in this term already (include/incarnation.ts). A candidate
- * normally discards such a vote, but one without an incarnation runs an older release that does
- * not.
+ * Returns whether the candidate would count this member's vote although it must not. A rejoining
+ * member has lost data and may have voted in this term already (include/incarnation.ts). Normally
+ * the candidate discards its vote (handleVoteReply). A candidate that claims no incarnation runs an
+ * older release without that check, so this member must deny the vote itself.
  */
 function wouldMiscount(raft: Raft, candidate: NodeId): boolean {
   if (raft.claim?.isRejoining !== true) return false;

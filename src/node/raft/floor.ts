@@ -17,6 +17,8 @@ import { isBelowFloor, type Raft } from './state.ts';
 export function raiseFloor(raft: Raft, index: LogIndex, term: Term): void {
   if (endsBefore(index, term, raft.floor)) return;
   raft.floor = { index, term };
+  // mayCampaign only prevents new campaigns. A candidate or leader below the floor must stop too,
+  // or it could overwrite the committed entries that it lacks.
   if (raft.role !== Role.Follower && isBelowFloor(raft)) {
     becomeFollower(raft, raft.term, NO_NODE, 'a peer has committed entries that it lacks');
   }

@@ -1,7 +1,7 @@
 /**
- * The core's caller reports broken connections, dropped messages and finished snapshot transfers,
- * so that the core need not wait for a timeout. A wrong hint cannot break safety: it can only cause
- * an early election, a resend or a rejected read.
+ * Hints: the core's caller reports broken connections, dropped messages and finished snapshot
+ * transfers, so that the core need not wait for a timeout. A false alarm cannot break safety: it
+ * can only cause an early election, a resend or a rejected read.
  *
  * Lost leader. When the leader's process dies, its connections break immediately. A follower that
  * gets this hint forgets the leader, so that it can vote for others, and starts a pre-vote after a
@@ -20,8 +20,10 @@
  *
  * A member that made a read-lease promise (read-lease.ts) first waits for the promise to expire.
  *
- * Lost follower. The caller must report it: the follower may restart from an older copy of its
- * data, and its request must then no longer confirm a read (isConfirmedBy in read-index.ts).
+ * Lost follower. Safety does depend on this hint, so the caller must give it. The follower may
+ * restart from an older copy of its data. The hint takes it out of the Replicate state
+ * (progress.ts), so its ReadIndex requests stop confirming the leader (isConfirmedBy in
+ * read-index.ts).
  *
  * Cluster start. Members that can reach a majority need not wait out a timeout for a leader that
  * does not exist: electSoon uses the same ranks and bounds. If a leader does exist, it sends a
@@ -56,17 +58,20 @@ export function peerLost(raft: Raft, id: NodeId): void {
 
 /** Reports that messages to `id` may have been dropped, although it is connected or reconnected. */
 export function reportMessagesDropped(raft: Raft, id: NodeId): void {
-  // Restore the peer's rank here: followers exchange no messages that would restore it.
+  // The peer is connected, so rankOf must count it again. A message from it would have the same
+  // effect (step.ts), but followers send each other none outside elections.
   raft.lostPeers.delete(id);
   if (raft.role !== Role.Leader) {
-    // The dropped messages may include a ReadIndex request. Its reads would wait for their timeout.
+    // A ReadIndex request may have been dropped. Reject its reads now, not after their timeout.
     if (raft.leader === id && raft.reads.running.length > 0) rejectRunningReads(raft);
     return;
   }
   const progress = raft.progress.get(id);
   if (progress === undefined || id === raft.id) return;
+  // Pipelining assumes that the Appends in flight arrive. Resume after the last acknowledged entry.
   if (progress.state === ProgressState.Replicate) becomeProbe(progress, progress.match + 1);
-  // A restarted member is waiting for a leader, and its reply leads to finding what it lacks.
+  // The peer may have restarted. The heartbeat announces the leader before the peer campaigns
+  // (electSoon), and the reply makes the leader repeat a lost probe (step-leader.ts).
   sendHeartbeat(raft, progress);
 }
 
@@ -79,14 +84,15 @@ export function reportMessagesDropped(raft: Raft, id: NodeId): void {
 export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number): void {
   const progress = raft.progress.get(to);
   if (raft.role !== Role.Leader || progress === undefined) return;
+  // The member's acknowledgement can overtake this report, and Appends have then resumed.
   if (progress.state !== ProgressState.Snapshot) return;
   // After a failure, 0 makes becomeProbe fall back to the member's match index.
   const sentIndex = ok ? Math.min(index, lastIndexOf(raft.log)) : 0;
   // Stop retaining the entries after a snapshot that did not arrive, so that the log can shrink.
   if (!ok) progress.keptFrom = NOT_RETAINED;
   becomeProbe(progress, sentIndex + 1);
-  // As if a probe were in flight: this pauses Appends until the snapshot's acknowledgement or the
-  // next heartbeat reply.
+  // Pause Appends until the snapshot's acknowledgement or the next heartbeat reply. A member that
+  // has not installed the snapshot yet would reject a probe, which could request a second one.
   progress.isProbeSent = true;
 }
 
@@ -105,6 +111,7 @@ export function electSoon(raft: Raft): void {
 }
 
 function handleFollowerLost(raft: Raft, progress: Progress): void {
+  // Until it responds, it does not count for check-quorum, and no snapshot is requested for it.
   progress.isActive = false;
   // A snapshot has its own connection and may still arrive. A probe would request a second one.
   if (progress.state !== ProgressState.Snapshot) {
@@ -112,6 +119,7 @@ function handleFollowerLost(raft: Raft, progress: Progress): void {
     // The member may never return, so it must not hold back the compaction of the log.
     progress.keptFrom = NOT_RETAINED;
   }
+  // A leadership transfer blocks proposals (transfer.ts), so do not wait for its timeout.
   if (raft.transferTarget === progress.id)
     abortTransfer(raft, 'the connection to the target was lost');
 }

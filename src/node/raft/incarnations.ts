@@ -4,8 +4,9 @@
  * incarnation.
  *
  * A *claim* is the incarnation that a member says it runs on. A *record* is the one that the
- * configuration lists for that member. include/incarnation.ts explains how a leader replaces a
- * record and admits the new directory.
+ * configuration lists for that member, with a flag for whether it is *admitted*: whether its votes
+ * and acknowledgements count. include/incarnation.ts explains how a leader replaces a record and
+ * admits the new directory.
  */
 
 import type {
@@ -26,7 +27,8 @@ export function incarnationRecord(
 /**
  * Returns whether a directory may vote and acknowledge entries as member `id`.
  *
- * @param claim undefined if the member has not connected, so that it has sent nothing to count
+ * @param claim undefined if incarnations are not used, or if the member has not connected yet. Its
+ *   claim arrives before any vote or acknowledgement (directory-claim.ts)
  */
 export function isAdmitted(
   configuration: Configuration,
@@ -41,8 +43,8 @@ export function isAdmitted(
   // No directory is recorded for this member, so this one is assumed to be its first. Otherwise a
   // new cluster could not elect a leader.
   if (record === undefined) return true;
-  // Any other directory waits until a leader admits it. But a sole voter has no other member that
-  // could admit it, or that relies on its earlier votes.
+  // Another directory is recorded, so this one waits until a leader admits it. A sole voter is
+  // exempt: no other member could admit it, and none relies on its earlier votes.
   return isSoleVoter(configuration, id);
 }
 

@@ -21,6 +21,7 @@ export function checkRaft(raft: Raft): void {
   checkLog(log);
   checkWrites(writes);
   assert(writes.handedIndex <= lastIndexOf(log), 'only entries in the log are handed to the WAL');
+  // Only on a leader: a follower can receive an entry and its commit in the same Append.
   assert(
     writes.handedIndex >= log.commitIndex || raft.role !== Role.Leader,
     'a leader has handed all committed entries to the WAL',
@@ -63,7 +64,7 @@ function checkRole(raft: Raft): void {
     assert(raft.votes.size === 0, 'a follower counts no votes', raft.votes.size);
     return;
   }
-  // A leader may be in the process of being removed.
+  // A leader is exempt: it keeps leading while it is being removed, or is unfit (abstain.ts).
   assert(isLeading || mayCampaign(raft), 'only a voter campaigns', raft.id, raft.role);
   if (raft.role === Role.PreCandidate) {
     assert(raft.leader === NO_NODE, 'a campaigning member has no leader', raft.leader);
@@ -112,6 +113,7 @@ function checkConfigurations(raft: Raft): void {
   const { log, configurations } = raft;
   const { configuration } = latestConfiguration(configurations);
   assert(configuration === raft.configuration, 'the latest configuration is in effect', raft.id);
+  // The first configuration covers the start of the log, and the others are entries in it.
   for (const [slot, { index }] of configurations.entries()) {
     if (slot === 0) {
       assert(index <= log.startIndex, 'the start of the log has a configuration', index);
@@ -152,6 +154,7 @@ function checkLeader(raft: Raft): void {
     sizeBytes,
   );
   for (const progress of raft.progress.values()) checkProgress(progress, lastIndexOf(log));
+  // A leader that is being removed has no progress record of its own.
   const match = raft.progress.get(raft.id)?.match ?? 0;
   assert(
     match <= writes.persistedIndex,

@@ -13,8 +13,12 @@
  * can be garbage-collected, and removed once they make up half of the array, so that compaction
  * takes amortized constant time per entry.
  *
- * Each index has a running sum of the entry hashes up to it. Only the difference between two sums
- * is meaningful (log-comparison.ts). The sums outlast their entries while the disk still has those.
+ * Each index has a running sum of the entry hashes up to it, with which members compare their logs
+ * (log-comparison.ts). Members may start their sums at different indexes, so only the difference
+ * between two sums is comparable.
+ *
+ * The terms and sums of dropped entries are kept (droppedTerms, droppedSums), because an Append
+ * that the leader reads from its WAL needs both for the entry before it (replicate.ts).
  */
 
 import type { Entry, LogIndex, RaftOptions, SnapshotMeta, Term } from '../../../include/node.ts';
@@ -27,10 +31,10 @@ export const TERM_UNKNOWN = -1;
 /** Fills the slots of compacted entries. */
 const COMPACTED_ENTRY: Entry = { index: 0, term: 0, type: EntryType.Empty, data: Buffer.alloc(0) };
 
-/** The most terms that are remembered of dropped entries. */
+/** The maximum length of Log.droppedTerms. The oldest terms are forgotten first. */
 const DROPPED_TERMS_MAX = 1_000;
 
-/** The first index that is known to have a term. */
+/** A term, and the lowest index that is known to be in that term. */
 type TermStart = { readonly index: LogIndex; readonly term: Term };
 
 /** The log in memory. */
@@ -38,10 +42,10 @@ export type Log = {
   /** The index before the first entry in memory, and its term. */
   startIndex: LogIndex;
   startTerm: Term;
-  /** Where each term begins among the entries that were dropped since start-up, oldest first. */
+  /** The terms of the entries dropped since start-up or restoreLog, oldest first. Never empty. */
   droppedTerms: TermStart[];
   entries: Entry[];
-  /** Per slot: startSum plus the hashes of all entries up to that slot, modulo 2^32. */
+  /** For each slot of `entries`: the running sum up to and including that entry, modulo 2^32. */
   sums: number[];
   /** The running sum at startIndex. */
   startSum: number;
@@ -54,7 +58,7 @@ export type Log = {
   /** The slot of the entry at startIndex + 1. */
   head: number;
   commitIndex: LogIndex;
-  /** The last entry handed out to be applied. Writes.handedIndex is the last one to be written. */
+  /** The last entry handed out to be applied. Not Writes.handedIndex, which is for the WAL. */
   handedOutIndex: LogIndex;
   /** The total size of the entries in memory, including ENTRY_OVERHEAD_BYTES for each. */
   sizeBytes: number;
@@ -211,7 +215,7 @@ export function sliceLog(log: Log, from: LogIndex, to: LogIndex): Entry[] {
 
 /**
  * Returns the last index, at most `to`, of a slice from `from` that fits in `bytesMax`. The slice
- * always includes at least one entry.
+ * always includes at least one entry, or a larger entry would never be sent or applied.
  */
 export function boundSlice(log: Log, from: LogIndex, to: LogIndex, bytesMax: number): LogIndex {
   assert(from <= to, 'the slice is not empty', from, to);
@@ -269,6 +273,7 @@ export function dropUpTo(log: Log, index: LogIndex, sumsFrom: LogIndex = index):
     log.startIndex,
   );
   assert(index <= log.commitIndex, 'only committed entries are compacted', index, log.commitIndex);
+  // Sums that are already discarded cannot return, and those of the remaining entries always stay.
   keepSums(log, Math.max(log.firstSumIndex, Math.min(sumsFrom, index)), index);
   const newHead = log.head + index - log.startIndex;
   log.startTerm = log.entries[newHead - 1]!.term;
@@ -284,6 +289,7 @@ export function dropUpTo(log: Log, index: LogIndex, sumsFrom: LogIndex = index):
   log.entries.fill(COMPACTED_ENTRY, log.head, newHead);
   log.head = newHead;
   log.startIndex = index;
+  // Copying the arrays on every compaction would cost time in proportion to the whole log.
   if (log.head * 2 < log.entries.length) return;
   log.entries = log.entries.slice(log.head);
   log.sums = log.sums.slice(log.head);

@@ -14,7 +14,8 @@
  * A joining member has no configuration and trusts the first leader that contacts it.
  *
  * A higher term is adopted only from message types that can legitimately carry one, and only if
- * elections could have reached it: at most TERM_JUMP_MAX per election timeout.
+ * elections could have reached it: at most TERM_JUMP_MAX per election timeout. Terms are bounded
+ * and never fall, so one message with a huge term could otherwise prevent all further elections.
  */
 
 import type { Configuration, CoreMessage, NodeId } from '../../../include/node.ts';
@@ -28,10 +29,10 @@ import type { Raft } from './state.ts';
 
 /** Returns whether a message should be processed, given its sender. */
 export function acceptsSender(raft: Raft, message: CoreMessage): boolean {
-  // Only a joining member has no progress records.
+  // `progress` has a record per member of the configuration, so it is empty only while joining.
   if (isMember(raft, message.from) || raft.progress.size === 0) return true;
   const { roster } = raft.configuration;
-  // Ids are assigned in ascending order and never reused, so a newcomer has at least nextId.
+  // Ids are assigned in ascending order and never reused, so a newcomer's id is at least nextId.
   if (roster !== undefined && message.from < roster.nextId) return false; // A removed member.
   if (raft.silentTicks < UNKNOWN_PEER_ELECTION_TIMEOUTS * raft.settings.electionTicks) return false;
   switch (message.type) {
@@ -42,7 +43,7 @@ export function acceptsSender(raft: Raft, message: CoreMessage): boolean {
     case MessageType.Snapshot:
       return true;
     default:
-      return false; // A reply to a request that this member never sent.
+      return false; // The other types are not needed to elect a newcomer or to start following it.
   }
 }
 
@@ -75,6 +76,7 @@ export function isTermPlausible(raft: Raft, { from, term }: CoreMessage): boolea
   // from.
   const termMax = isJoining ? TERM_USABLE_MAX : raft.windowTerm + TERM_JUMP_MAX;
   if (term <= Math.min(termMax, TERM_USABLE_MAX)) return true;
+  // One event per window (tickTermWindow), however many such messages arrive.
   if (!raft.hasReportedTerm) raft.outbox.events.push({ kind: 'term-refused', from, term });
   raft.hasReportedTerm = true;
   return false;
@@ -90,6 +92,7 @@ export function tickTermWindow(raft: Raft): void {
 }
 
 function isMember(raft: Raft, id: NodeId): boolean {
+  // The leader may be in no configuration here: it may be a newcomer, or be removing itself.
   if (raft.progress.has(id) || raft.leader === id) return true;
   const { configurations, log } = raft;
   for (let slot = configurations.length - 1; slot >= 0; slot -= 1) {

@@ -1,10 +1,11 @@
 /**
  * Outgoing messages leave the core through one of two queues (thesis 3.8).
  *
- * - messages depend only on in-memory state. They are sent at once, in parallel with disk writes.
- * - messagesAfterSync depend on state that must be durable before a peer learns of it: a granted
- *   vote, an acknowledged entry, and a vote request (the candidate could otherwise forget the term
- *   and lead it twice).
+ * - `messages` are sent at once, in parallel with disk writes. That includes a leader's Appends,
+ *   because the leader counts its own copy of an entry only once it is synced (commit.ts).
+ * - `messagesAfterSync` wait for the WAL sync, because a crash must not undo what they report: a
+ *   granted vote (the member could vote twice), an acknowledgement (a committed entry could be
+ *   lost), and a vote request (the candidate could forget the term and lead it twice).
  *
  * Only this file decides which queue a message takes.
  *
@@ -22,7 +23,7 @@ export function createMessage(raft: Raft, type: MessageType, to: NodeId): Mutabl
   return emptyMessage(type, raft.id, to, raft.term);
 }
 
-/** Queues a message for sending and takes ownership of the draft. */
+/** Queues a message for sending. It is not copied, so do not change it afterwards. */
 export function send(raft: Raft, message: MutableMessage): void {
   assert(message.to !== raft.id, 'a member sends no message to itself', raft.id, message.type);
   // A diverged member (data-loss.ts) sends nothing: its votes and acknowledgements would count for
