@@ -81,7 +81,7 @@ function admitWrite(
   const request = command.type === FrameType.Once ? command.command : command;
   const kind = isReadOnlyTxn ? 'reads' : 'writes';
   const arrival: Arrival | undefined = caller && { id, caller, request, kind, sizeBytes };
-  // If no block or limit exists, `admitFreely` counts the request and returns true. Otherwise
+  // If nothing can restrict the request, `admitFreely` counts it and returns true. Otherwise
   // `restrict` rejects the request, or calls `route` as soon as the limits allow.
   if (arrival === undefined || gate.admitFreely(arrival)) {
     return routeWrite(client, id, command, entryData, isReadOnlyTxn, responder);

@@ -127,6 +127,8 @@ function appendConfiguration(
   const configuration = withMemberIncarnations(next, incarnations);
   appendAsLeader(raft, EntryType.Configuration, encodeConfiguration(configuration));
   activateConfiguration(raft);
+  // No change starts during a leadership transfer, but a transfer can start while the configuration
+  // is joint. Leaving that configuration may then remove the member that was to take over.
   const target = raft.progress.get(raft.transferTarget);
   const isTargetGone = target === undefined || target.isLearner;
   if (raft.transferTarget !== NO_NODE && isTargetGone) {

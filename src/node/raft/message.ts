@@ -26,8 +26,8 @@ export function createMessage(raft: Raft, type: MessageType, to: NodeId): Mutabl
 /** Queues a message for sending. It is not copied, so do not change it afterwards. */
 export function send(raft: Raft, message: MutableMessage): void {
   assert(message.to !== raft.id, 'a member sends no message to itself', raft.id, message.type);
-  // A diverged member (data-loss.ts) sends nothing: its votes and acknowledgements would count for
-  // a history that it does not share.
+  // A member that has diverged or withdrawn (data-loss.ts) sends nothing: its votes and
+  // acknowledgements would count for a history that it does not share.
   if (raft.isDiverged) return;
   if (!needsSync(message)) {
     raft.outbox.messages.push(message);

@@ -111,6 +111,8 @@ export class Admission {
   #change(incarnations: Incarnations | undefined): boolean {
     const { raft } = this.#options;
     const { roster = this.#options.roster } = raft.configuration;
+    // Peer URLs enter the log only together with incarnations, because a release that cannot read
+    // those cannot read URLs either. So this entry adds the URLs from the initial member list.
     const withUrls = withInitialUrls(roster, this.#options.roster);
     return core.changeIncarnations(raft, withUrls, incarnations) === ChangeResult.Accepted;
   }
@@ -129,7 +131,8 @@ export class Admission {
     const { raft, transport } = this.#options;
     const online = [raft.id];
     for (const peer of transport.peers()) if (peer.isOnline) online.push(peer.id);
-    // A member that reconnects needs a new probe: the majority of the old one may be gone by then.
+    // A member that reconnects needs a new probe, because the majority that committed its earlier
+    // probe may be gone by then.
     for (const id of this.#probes.keys()) if (!online.includes(id)) this.#probes.delete(id);
     // `isLearner` is also set for a voter whose directory is not admitted.
     const counts = (id: NodeId): boolean =>
@@ -148,6 +151,7 @@ export class Admission {
     const { raft } = this.#options;
     const isExclusion = !isAdmitted && core.incarnationRecord(raft.configuration, id)?.isAdmitted;
     if (!isExclusion) return true;
+    // The probe shows that a majority remains without this member, so it must not count for it.
     assert(raft.progress.get(id)?.isLearner === true, 'a new directory commits no probe', id);
     const probe = this.#probes.get(id);
     // Another leader may have overwritten the probe of an earlier term.
@@ -170,6 +174,8 @@ export class Admission {
     const { id: peer, incarnation, isAdmitted } = record;
     // A member's first record replaces no directory.
     if (before === undefined) return;
+    // Only a sole voter's new directory is admitted without an exclusion first, because no other
+    // member could commit one.
     const isOneStep = isAdmitted && incarnation !== before.incarnation;
     assert(
       !isOneStep || isSoleVoter(raft.configuration, peer),

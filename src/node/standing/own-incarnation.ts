@@ -19,7 +19,10 @@ export type IncarnationStorage = {
   readonly incarnation: () => OwnIncarnation | undefined;
   /** @throws NodeFault DirectoryUnusable */
   readonly saveIncarnation: (own: OwnIncarnation) => void;
-  /** Sets whether the log or the store holds incarnations, which older releases cannot read. */
+  /**
+   * Sets whether the log or the store holds incarnations, which older releases cannot read. It
+   * ignores a failed write; the next call tries again.
+   */
   readonly saveFormat: (holdsIncarnations: boolean) => void;
   /** The conflict that keeps the member stopped, if any. */
   readonly conflict: () => Conflict | undefined;

@@ -135,7 +135,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   }
 }
 
-/** This thread's exclusive use of a directory. `guard` wraps the writes of small files. */
+/** This thread's exclusive use of a directory. `guard` wraps most writes of small files. */
 type Hold = { readonly guard: WriteGuard; readonly release: () => Promise<void> };
 
 function holdDirectory(lock: DirectoryLock, pin: DirectoryPin): Hold {
