@@ -129,7 +129,9 @@ function mergeFields(
 function mergeItems(merge: Merge, base: Base, next: readonly unknown[], path: Path): string {
   const old = [...partsOf(base).values()];
   const isSame = isSameValue(base.value, next);
-  if (base.isUnpaired && !isSame) throw new Error(UNPAIRED);
+  const mayBeOld = (item: unknown): boolean =>
+    isContainer(item) || old.some(({ value }) => isSameValue(value, item));
+  if (base.isUnpaired && !isSame && next.some(mayBeOld)) throw new Error(UNPAIRED);
   const equalItem = isSame ? undefined : finderOfEqualItems(old);
   const texts = next.map((item, at) => {
     const inPlace = old[at] ?? NO_BASE;

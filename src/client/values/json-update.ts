@@ -4,7 +4,7 @@
  * new object as it stands could damage data, and only to learn its origin (json-probe.ts).
  */
 
-import { type Base, NO_BASE, partOf, partsOf, traceOrigins } from './json-base.ts';
+import { type Base, isLeaf, NO_BASE, partOf, partsOf, traceOrigins } from './json-base.ts';
 import {
   type Defaults,
   type Knowledge,
@@ -110,7 +110,7 @@ async function readBack(parse: Parse<unknown>, value: unknown): Promise<unknown>
 }
 
 /** Merges the result, with its defaults unless the next read would transform them again. */
-async function draftOf(update: Update): Promise<Draft> {
+async function draftOf(update: Update, isRetry: boolean = false): Promise<Draft> {
   const { root, next, readAsPut, parse } = update;
   const choices: Defaults[] = isSameValue(readAsPut, next)
     ? [isSameValue(root.value, next) ? 'new' : 'all', 'none']
@@ -127,7 +127,22 @@ async function draftOf(update: Update): Promise<Draft> {
     drafts.push({ merged, defaults, text, read, fits });
     if (fits) return drafts.at(-1)!;
   }
+  // A default that reads the clock may have passed for a constant, and been left out.
+  if (!isRetry && refreshDefaults(root, await parse(root.source!.text)))
+    return draftOf(update, true);
   return drafts.find(({ read }) => read !== INVALID) ?? drafts[0]!;
+}
+
+/** Makes each default that reads differently by now count as a change. Returns true if one does. */
+function refreshDefaults(base: Base, fresh: unknown): boolean {
+  if (isLeaf(base)) {
+    if (base.source || isSameValue(base.value, fresh)) return false;
+    base.value = fresh;
+    return true;
+  }
+  if (!isContainer(fresh)) return false;
+  const parts = [...partsOf(base)];
+  return parts.filter(([name, part]) => refreshDefaults(part, fieldOf(fresh, name))).length > 0;
 }
 
 /** Returns the new parts that would lose digits or be transformed twice, if they are copies. */
@@ -229,11 +244,12 @@ function valueAt(value: unknown, path: Path): unknown {
 
 /**
  * Returns true if each part of a value equals the same part of one of two others. Fields that the
- * schema computes, which are not in `stored`, may differ.
+ * schema computes or generates, which are not in `stored`, may differ.
  */
 function isMixOf(value: unknown, one: unknown, other: unknown, stored: unknown): boolean {
   if (isSameValue(value, one) || isSameValue(value, other)) return true;
-  if (stored === undefined && value !== undefined && one !== undefined) return true;
+  const isExpected = one !== undefined || (other !== undefined && other !== INVALID);
+  if (stored === undefined && value !== undefined && isExpected) return true;
   if (!isContainer(value) || !isContainer(one)) return false;
   const field = (record: unknown, name: string): unknown =>
     isContainer(record) ? fieldOf(record, name) : record;

@@ -365,6 +365,18 @@ t.test('a change that a hidden field would override is refused', async (t) => {
   );
 });
 
+t.test('a new item that gets a generated ID costs no hidden field', async (t) => {
+  const schema = z.array(z.object({ id: z.string().default(randomUUID), n: z.number() }));
+  t.equal(await updated(`[${A}]`, (old) => [...old, { n: 2 }], schema), `[${A},{"n":2}]`);
+});
+
+t.test('a default that changes while the function runs is stored as it was read', async (t) => {
+  let now = 1;
+  const schema = z.object({ at: z.number().default(() => now), ttl: MS, n: z.number() });
+  const slowly = (old) => ++now && Object.assign(old, { n: 1 });
+  t.equal(await updated('{"ttl":5,"n":0,"x":1}', slowly, schema), '{"ttl":5,"n":1,"x":1,"at":1}');
+});
+
 t.test('an error of the function reaches the caller as it is', async (t) => {
   const error = new RangeError('mine');
   t.equal(await updated('1', () => Promise.reject(error)).catch((thrown) => thrown), error);

@@ -147,6 +147,20 @@ t.test('items that cannot be paired are written only if nothing is lost', async 
   );
 });
 
+t.test('an unpaired list can be replaced or emptied', async (t) => {
+  t.equal(await updated('["a","b"]', () => [1, 2], z.array(MS).catch([1_000])), '[1,2]');
+  const withDefault = z.array(JOB).transform((list) => [{ timeout: 0, runs: 0 }, ...list]);
+  t.equal(await updated('[{"timeout":1,"runs":0,"x":1}]', () => [], withDefault), '[]');
+});
+
+t.test('the schema sees no shortened list in a small value', async (t) => {
+  const lengths = new Set();
+  const seen = (list) => list.refine(({ length }) => lengths.add(length));
+  const schema = seen(z.array(z.object({ delays: seen(sorted(MS, (a, b) => a - b)) })));
+  await updated('[{"delays":[2,1]},{"delays":[4,3]}]', (old) => old.toReversed(), schema);
+  t.strictSame([...lengths], [2]);
+});
+
 t.test('a schema that keeps the order is not run once per list', async (t) => {
   let runCount = 0;
   const schema = z.array(z.object({ delays: z.array(MS) })).refine(() => ++runCount);
