@@ -75,7 +75,8 @@ function admitWrite(
 ): void {
   const { gate } = client;
   const caller = client.responder.accounting.callerOf(id);
-  // Every Txn has a write's frame type. routeWrite serves a read-only one as a read.
+  // Every Txn has a write's frame type. routeWrite serves a read-only one as a read, unless it
+  // is wrapped in Once.
   const isReadOnlyTxn = command.type === FrameType.Txn && isReadOnly(command.body);
   // Once wraps a write in a session header, which makes it safe to retry.
   const request = command.type === FrameType.Once ? command.command : command;
@@ -128,7 +129,7 @@ function routeWrite(
   handleWrite(member, forwarding, id, entryData, command);
 }
 
-/** @param responder comes last, because the gate passes it after a delay */
+/** @param responder comes last, as in routeWrite */
 function routeNonWrite(
   client: Client,
   id: number,

@@ -5,7 +5,7 @@
  * distinguishes a missing reply from a rejection.
  *
  * A joint configuration needs a majority of both voter lists (thesis 4.3). An empty list agrees to
- * everything, so a non-joint configuration needs no special case.
+ * everything, so the same rule covers a configuration that is not joint.
  */
 
 import type { Configuration, NodeId } from '../../../include/node.ts';

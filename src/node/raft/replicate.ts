@@ -122,8 +122,8 @@ function pipeline(raft: Raft, progress: Progress, chunk: Chunk): void {
     progress.next += chunk.entries.length;
     addInflight(progress.inflights, progress.next - 1, chunk.sizeBytes);
   }
-  // An owed Append is sent even if the window is full. If all Appends in flight were lost, no reply
-  // would ever free the window.
+  // handleHeartbeatReply (step-leader.ts) also sets this flag, if Appends may have been lost. So
+  // this Append is sent even if the window is full, because no other reply may come to free it.
   if (progress.isAppendOwed) sendAppend(raft, progress, NO_ENTRIES);
 }
 
@@ -134,12 +134,12 @@ function isBehindLog(raft: Raft, progress: Progress): boolean {
 
 /** Returns whether an Append from the disk can bring a peer its next entry. */
 function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): boolean {
-  // A peer whose entries differ needs a snapshot. For any other, the leader must have all of these:
-  // - diskStartIndex: the entry at `next`;
-  // - firstKnownIndex: the term of the entry at `next - 1`;
-  // - firstSumIndex: that entry's hash, without which the peer might continue another log unnoticed
-  //   (log-comparison.ts). A hash is the difference of two running sums, at `next - 1` and before.
-  // An empty peer (`next` is 1) never meets the last bound, and so does not replay all past writes.
+  // A peer whose entries differ needs a snapshot. For any other peer, the leader needs:
+  // - the entry at `next`. The disk has the entries after diskStartIndex;
+  // - the term of entry `next - 1`. Terms are known from firstKnownIndex on;
+  // - the hash of entry `next - 1`, with which the peer verifies its log (log-comparison.ts). That
+  //   takes the running sums at `next - 2` and `next - 1`, which exist from firstSumIndex on.
+  // An empty peer (`next` is 1) fails the last test, so it gets a snapshot, not all past writes.
   return !differs && next > Math.max(diskStartIndex, firstKnownIndex(log), log.firstSumIndex + 1);
 }
 
@@ -204,7 +204,8 @@ function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): 
   message.logTerm = knownTermAt(raft.log, message.logIndex);
   message.commit = raft.log.commitIndex;
   // Lets a peer notice that it has lost an entry that it acknowledged (data-loss.ts). Heartbeats do
-  // that for committed entries, so only an uncommitted one needs the flag.
+  // that for committed entries, so only an uncommitted one needs the flag. Only a probe sets it:
+  // such a peer rejects Appends until the leader probes at `match`, and the leader goes no lower.
   const isProbe = progress.state === ProgressState.Probe;
   message.wasAcknowledged =
     isProbe && message.logIndex === progress.match && message.logIndex > message.commit;

@@ -104,12 +104,11 @@ export class Standing {
     const { incarnation, isRejoining, isUpgraded } = this.own;
     const isRecorded =
       core.incarnationRecord(raft.configuration, raft.id)?.incarnation === incarnation;
-    // An unrecorded directory may replace a lost one, and reads from it would go back in time. The
-    // leader first records such a directory, and admits it once it has caught up. Until then it is
-    // rejoining, so a record alone does not end its wait.
-    // Two unrecorded kinds need not wait: one upgraded from release 0.2 has its data, and a
-    // standalone node has no peer that could hold more. `raft.claim` is undefined if the member's
-    // protocol version has no incarnations.
+    // The member waits until a leader admits its directory in two cases:
+    // - It is rejoining: the directory is known to have lost data, even if it is recorded by now.
+    // - It is not recorded, as at a first start, so it may replace a lost one. A directory upgraded
+    //   from release 0.2 has its data, and a standalone node has no peers, so neither waits.
+    // `raft.claim` is undefined if the member's protocol version has no incarnations.
     this.#awaitsAdmission =
       raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
     // A conflict from an earlier run stops the member again, so a restart does not clear it.
