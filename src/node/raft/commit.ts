@@ -23,9 +23,9 @@ export function advanceCommit(raft: Raft): void {
   // A later leader may still overwrite an entry of an earlier term, even if a majority has it.
   if (termAt(log, index) !== raft.term) return;
 
-  // The flag marks a member as corrupt after a comparison found that its entries differ from a
-  // leader's or from most voters' (log-comparison.ts). A follower that finds a difference does not
-  // acknowledge, so this majority has accepted the leader's version.
+  // A member can be elected although its entries differed from an earlier leader's, or from most
+  // voters' (log-comparison.ts). A follower that finds a difference does not acknowledge, so this
+  // commit shows that a majority accepts the leader's version. It no longer counts as corrupt.
   raft.isContradicted = false;
   releaseUncommitted(raft, index);
   commitTo(log, index);

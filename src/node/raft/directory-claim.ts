@@ -3,6 +3,9 @@
  * directory's incarnation, a random id. Its votes and acknowledgements count only if that
  * incarnation is admitted (incarnations.ts), because a replaced disk has forgotten the member's
  * earlier votes and acknowledgements.
+ *
+ * A member's own claim can change too. If it finds that it has lost data, it takes a new
+ * incarnation without a restart (standing/incarnation-guard.ts).
  */
 
 import { type DirectoryClaim, NO_NODE, type NodeId, Role } from '../../../include/node.ts';
@@ -26,11 +29,13 @@ export function setDirectoryClaim(raft: Raft, id: NodeId, claim: DirectoryClaim)
   const isReplaced = (progress.claim ?? claim).incarnation !== claim.incarnation;
   progress.claim = claim;
   rebuildVoterSets(raft);
+  // Only a peer's progress is reset. This member still has the same log under its new incarnation.
   if (id !== raft.id && isReplaced) forgetDirectory(raft, progress);
   // rebuildVoterSets has marked a voter whose directory is not admitted as a learner.
   if (id === raft.transferTarget && progress.isLearner) {
     abortTransfer(raft, 'the target has a new data directory');
   }
+  // If this member's own new incarnation is not admitted, it must stop leading or campaigning.
   if (raft.role !== Role.Follower && !isSelfAdmitted(raft)) {
     becomeFollower(raft, raft.term, NO_NODE, 'its data directory is not admitted');
   }
