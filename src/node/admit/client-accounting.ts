@@ -94,7 +94,7 @@ export class ClientAccounting {
     this.#callers[slotOf(id)] = connection && callerOn(connection, user);
   }
 
-  /** Returns the caller of a request, if it has one. It stays known until the id is used again. */
+  /** Returns the caller of a request, if it has one. It is known until its slot is reused. */
   callerOf(id: number): Caller | undefined {
     return this.#callers[slotOf(id)];
   }

@@ -111,7 +111,8 @@ export class Standing {
     // `raft.claim` is undefined if the member's protocol version has no incarnations.
     this.#awaitsAdmission =
       raft.claim !== undefined && (isRejoining || !(isRecorded || isUpgraded || isStandalone));
-    // A conflict from an earlier run stops the member again, so a restart does not clear it.
+    // A conflict from an earlier run stops the member again. Conflicts belong to the protocol with
+    // incarnations, so a member without them ignores the file, as release 0.2 does.
     const conflict = raft.claim && directory.conflict();
     if (conflict !== undefined) this.#enter(conflict);
   }
@@ -226,7 +227,8 @@ export class Standing {
    * Serves the waiting requests if the member has caught up. Call it after entries were applied.
    * A conflict ends their wait too. Reads and watches then fail like new ones (Member.isCorrupt).
    *
-   * @param hasCaughtUp for a cluster without incarnations: whether the log has caught up
+   * @param hasCaughtUp whether the leader records no incarnations, and this member knows a
+   *   committed entry of the current term (IncarnationGuard.hasCaughtUpUnrecorded)
    */
   update(hasCaughtUp: () => boolean): void {
     if (this.isBehind) this.#checkProgress(hasCaughtUp);
@@ -268,7 +270,9 @@ export class Standing {
     if (!this.#awaitsAdmission) return;
     const record = core.incarnationRecord(configuration, raft.id);
     const isAdmitted = record?.incarnation === this.own.incarnation && record.isAdmitted;
-    // A cluster with members of 0.2 writes no admission, so the member would wait forever.
+    // A cluster with members of 0.2 writes no admission. The member then waits only until it has
+    // applied all committed entries. An empty member has no records and no such entries either, so
+    // `hasCaughtUp` checks that the leader has no records, and that the commit index is current.
     const hasNoRecords = configuration.incarnations === undefined;
     if (isAdmitted || (hasNoRecords && index >= core.commitIndex(raft) && hasCaughtUp())) {
       this.#awaitsAdmission = false;

@@ -66,7 +66,7 @@ export type DataDirectory = IncarnationStorage & {
   readonly storePath: string;
   /** Whether a WAL may be created: no member has run here, or its data was set aside. */
   readonly isNew: boolean;
-  /** Other OS users can list the directory. They see file names and sizes, but no content. */
+  /** Other OS users have access to the directory. They may see names and sizes, but no content. */
   readonly isOpenToOthers: boolean;
   /**
    * Whether the WAL or the store recorded the members' incarnations when the directory was opened.
