@@ -48,7 +48,9 @@ type Draft = {
   readonly text: string;
   /** The value that the text reads back as. */
   readonly read: unknown;
-  /** Whether that is the value that the application returned. */
+  /** A later read of a `put` of the result. It differs from `readAsPut` in generated parts. */
+  readonly again: unknown;
+  /** Whether `read` is the value that the application returned. */
   readonly fits: boolean;
 };
 
@@ -120,29 +122,36 @@ async function draftOf(update: Update, isRetry: boolean = false): Promise<Draft>
     const merged = mergeJson(update, root, next, defaults);
     const text = required(merged.text, next);
     const read = await parse(text).catch(() => INVALID);
+    const again = isSameValue(read, next) ? readAsPut : await readBack(parse, next);
     const fits =
       read !== INVALID &&
-      isMixOf(read, next, readAsPut, JSON.parse(text)) &&
+      isMixOf(read, [next, readAsPut, again, JSON.parse(text)]) &&
       !losesLeaf(next, readAsPut, read);
-    drafts.push({ merged, defaults, text, read, fits });
+    drafts.push({ merged, defaults, text, read, again, fits });
     if (fits) return drafts.at(-1)!;
   }
-  // A default that reads the clock may have passed for a constant, and been left out.
-  if (!isRetry && refreshDefaults(root, await parse(root.source!.text)))
+  // A generated value, such as the time, may have passed for a constant, and been left out.
+  const isPutExact = isSameValue(readAsPut, next);
+  if (!isRetry && refreshGenerated(root, await parse(root.source!.text), isPutExact)) {
     return draftOf(update, true);
+  }
   return drafts.find(({ read }) => read !== INVALID) ?? drafts[0]!;
 }
 
-/** Makes each default that reads differently by now count as a change. Returns true if one does. */
-function refreshDefaults(base: Base, fresh: unknown): boolean {
+/**
+ * Makes each default that reads differently by now count as a change. Returns true if one does.
+ * @param alsoStored includes a value that replaces a stored one, such as an ID for `null`
+ */
+function refreshGenerated(base: Base, fresh: unknown, alsoStored: boolean): boolean {
   if (isLeaf(base)) {
-    if (base.source || isSameValue(base.value, fresh)) return false;
+    if ((base.source && !alsoStored) || isSameValue(base.value, fresh)) return false;
     base.value = fresh;
     return true;
   }
   if (!isContainer(fresh)) return false;
-  const parts = [...partsOf(base)];
-  return parts.filter(([name, part]) => refreshDefaults(part, fieldOf(fresh, name))).length > 0;
+  return [...partsOf(base)]
+    .map(([name, part]) => refreshGenerated(part, fieldOf(fresh, name), alsoStored))
+    .includes(true);
 }
 
 /** Returns the new parts that would lose digits or be transformed twice, if they are copies. */
@@ -206,8 +215,10 @@ async function textOf(update: Update, draft: Draft): Promise<string> {
   if (merged.error !== undefined) throw merged.error;
   if (fits) return await withStoredSpellings(update, draft);
   const asPut = (): string => required(stringify(next), next);
-  if (readAsPut !== INVALID && !contradicts(parseSource(text), parseSource(asPut())))
-    return asPut();
+  if (readAsPut !== INVALID && !contradicts(parseSource(text), parseSource(asPut()))) {
+    // A `put` drops the hidden fields, so it must have an advantage.
+    return read !== INVALID && readsLikePut(update, draft) ? text : asPut();
+  }
   // If a `put` would read back as the result, no transform or new order explains the difference.
   const isExplained = !isSameValue(readAsPut, next) && !losesLeaf(next, readAsPut, read);
   if (read !== INVALID && isExplained && !ignoresChange(root, next, read)) return text;
@@ -243,19 +254,26 @@ function valueAt(value: unknown, path: Path): unknown {
 }
 
 /**
- * Returns true if each part of a value equals the same part of one of two others. Fields that the
- * schema computes or generates, which are not in `stored`, may differ.
+ * Returns true if each part of `read` equals the same part of the result, or of a read of its
+ * `put`. Two kinds may differ: a field that the schema computes, which is not in `stored`, and one
+ * that it generates, which differs between two reads of the `put`.
  */
-function isMixOf(value: unknown, one: unknown, other: unknown, stored: unknown): boolean {
-  if (isSameValue(value, one) || isSameValue(value, other)) return true;
-  const isExpected = one !== undefined || (other !== undefined && other !== INVALID);
-  if (stored === undefined && value !== undefined && isExpected) return true;
-  if (!isContainer(value) || !isContainer(one)) return false;
-  const field = (record: unknown, name: string): unknown =>
-    isContainer(record) ? fieldOf(record, name) : record;
-  return Object.keys({ ...value, ...one }).every((name) =>
-    isMixOf(field(value, name), field(one, name), field(other, name), field(stored, name)),
-  );
+function isMixOf(read: unknown, others: readonly unknown[]): boolean {
+  const [next, readAsPut, again, stored] = others;
+  if (isSameValue(read, next) || isSameValue(read, readAsPut)) return true;
+  if (stored === undefined && read !== undefined && next !== undefined) return true;
+  if (!isContainer(read) || !isContainer(next)) return !isSameValue(readAsPut, again);
+  return Object.keys({ ...read, ...next }).every((name) => {
+    const parts = others.map((other) => (isContainer(other) ? fieldOf(other, name) : other));
+    return isMixOf(fieldOf(read, name), parts);
+  });
+}
+
+/** Returns true if a draft reads back like a `put`, apart from generated parts and any order. */
+function readsLikePut({ readAsPut }: Update, { read, again }: Draft): boolean {
+  const sizeOf = (value: unknown): number =>
+    [...countLeaves(value).values()].reduce((sum, count) => sum + count, 0);
+  return sizeOf(read) === sizeOf(readAsPut) && !losesLeaf(again, readAsPut, read);
 }
 
 /**

@@ -368,6 +368,33 @@ t.test('a change that a hidden field would override is refused', async (t) => {
 t.test('a new item that gets a generated ID costs no hidden field', async (t) => {
   const schema = z.array(z.object({ id: z.string().default(randomUUID), n: z.number() }));
   t.equal(await updated(`[${A}]`, (old) => [...old, { n: 2 }], schema), `[${A},{"n":2}]`);
+  const byCount = schema.transform((list) => list.toSorted((a, b) => b.n - a.n));
+  t.equal(await updated(`[${A}]`, (old) => [...old, { n: 2 }], byCount), `[${A},{"n":2}]`);
+  // Every other read sorts the new item first.
+  let count = 0;
+  const byId = z
+    .array(
+      z.object({ id: z.string().default(() => `${'0z'[++count % 2]}${count}`), n: z.number() }),
+    )
+    .transform((list) => list.toSorted((a, b) => a.id.localeCompare(b.id)));
+  t.equal(await updated(`[${A}]`, (old) => [...old, { n: 2 }], byId), `[${A},{"n":2}]`);
+});
+
+t.test('a value that is generated for a stored null is stored as it was read', async (t) => {
+  const schema = z.object({ id: z.string().catch(() => randomUUID()), n: z.number() });
+  let id = '';
+  const count = (old) => {
+    id = old.id;
+    return { ...old, n: 1 };
+  };
+  t.equal(await updated('{"id":null,"n":0,"x":1}', count, schema), `{"id":"${id}","n":1,"x":1}`);
+});
+
+t.test('a removed field does not come back from a hidden one', async (t) => {
+  const schema = z
+    .object({ name: z.string().optional(), title: z.string().optional(), n: z.number() })
+    .transform(({ name, title, n }) => ({ n, title: title ?? name ?? 'untitled' }));
+  t.equal(await updated('{"name":"a","n":1}', () => ({ n: 2 }), schema), '{"n":2}');
 });
 
 t.test('a default that changes while the function runs is stored as it was read', async (t) => {
