@@ -65,7 +65,7 @@ function checkRole(raft: Raft): void {
     return;
   }
   // A leader is exempt: it keeps leading while it is being removed, or is unfit (abstain.ts).
-  assert(isLeading || mayCampaign(raft), 'only a voter campaigns', raft.id, raft.role);
+  assert(isLeading || mayCampaign(raft), 'only an eligible member campaigns', raft.id, raft.role);
   if (raft.role === Role.PreCandidate) {
     assert(raft.leader === NO_NODE, 'a campaigning member has no leader', raft.leader);
     return;

@@ -196,7 +196,7 @@ export function appendEntry(log: Log, entry: Entry): void {
 
 /** Drops the entry at `index` and all later ones. They must not be committed. */
 export function truncateLog(log: Log, index: LogIndex): void {
-  assert(index > log.commitIndex, 'a committed entry is never dropped', index, log.commitIndex);
+  assert(index > log.commitIndex, 'a committed entry is never truncated', index, log.commitIndex);
   const end = log.head + index - log.startIndex - 1;
   for (let slot = end; slot < log.entries.length; slot += 1) {
     log.sizeBytes -= sizeOf(log.entries[slot]!);
@@ -240,9 +240,9 @@ export function boundSlice(log: Log, from: LogIndex, to: LogIndex, bytesMax: num
 export function lastIndexWithin(log: Log, floor: LogIndex, index: LogIndex, term: Term): LogIndex {
   assert(
     floor >= firstKnownIndex(log),
-    'the lower bound of the search has not been compacted',
+    'the term at the lower bound of the search is known',
     floor,
-    log.startIndex,
+    firstKnownIndex(log),
   );
   let low = floor;
   let high = Math.min(index, lastIndexOf(log));

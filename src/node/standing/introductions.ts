@@ -84,8 +84,8 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
   // First, because a forced member and its former peers could pass the exception below.
   if (descendsFrom(a, b) || descendsFrom(b, a)) return true;
   // A downgrade to 0.2 and the next upgrade renumber a history, which a member may have missed. If
-  // one side has recorded the other's directory, they are then taken for one cluster. A member of
-  // 0.3 (isOlder) is given the same benefit of the doubt.
+  // one side has recorded the other's directory, they are then taken for one cluster. The record
+  // also decides if either runs 0.3 (isOlder), which sends no evidence to judge a history by.
   const mayBeRenumbered = a.isUpgraded || b.isUpgraded || isOlder(a) || isOlder(b);
   if (mayBeRenumbered && (hasRecorded(a, b) || hasRecorded(b, a))) return false;
   if (a.cluster !== NO_INCARNATION && b.cluster !== NO_INCARNATION) return a.cluster !== b.cluster;
@@ -95,7 +95,7 @@ export function areForeign(a: FullIntroduction, b: FullIntroduction): boolean {
 /**
  * Returns whether two members have different cluster ids. They get as far as an introduction only
  * if one has dialled under its born id (ClusterIds in include/standing.ts). A force keeps the
- * cluster id, so only areForeign detects that.
+ * cluster id, so this function misses it, and areForeign detects it.
  */
 export function areOfDifferentClusters(
   { ids: a }: Introduction,
@@ -116,7 +116,8 @@ export function shareHistory(a: Introduction, b: Introduction): boolean {
 export function arePositionsComparable(a: FullIntroduction, b: FullIntroduction): boolean {
   // A stopped member's log may be the wrong one, and must not stop the healthy members too.
   if (a.evidence.isStopped || b.evidence.isStopped || areOfDifferentClusters(a, b)) return false;
-  // Positions are compared by generation (positions.ts), which is 0 without a roster.
+  // Positions are compared by generation, a number that grows with each change of members
+  // (evidence.ts). It is 0 without a roster.
   const haveRosters = a.evidence.generation > 0 && b.evidence.generation > 0;
   return shareHistory(a, b) || (a.isUpgraded && b.isUpgraded && haveRosters && !areForeign(a, b));
 }

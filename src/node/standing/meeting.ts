@@ -54,6 +54,8 @@ export function meetForeignNode(
   // Any copy can dial in under a member's id. Only the address shows that it replaced that member.
   // A blank node does not count, so that a history without writes cannot stop one that has them.
   const occupiesMember = isDialled && !theirs.evidence.isBlank;
+  // The reverse: the node has dialled this member, so its cluster expects one of its own members
+  // here. That counts only if several nodes of a working majority do so (foreign-nodes.ts).
   const claimsPlace = !isDialled && theirs.evidence.hasMajority;
   foreignNodes.add({ id: peer, history: theirs.cluster, address, occupiesMember, claimsPlace });
   // The peer's cluster has recorded a directory for the member that it expects at this address.

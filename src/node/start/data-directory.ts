@@ -186,8 +186,8 @@ function openFiles(
     walPath,
     storePath,
     checkInPlace,
-    // With `wasMoving`, a crash interrupted `setAside` and this start has finished the move. The
-    // WAL is then missing on purpose, so a new one may be created.
+    // `wasMoving` holds for every opening between `setAside` and the next `confirm`. The WAL is
+    // then missing on purpose, so a new one may be created.
     isNew: incarnationFile.wasMoving || (stored === undefined && !hasFiles(storePath)),
     ...standingFiles,
     incarnation: incarnationFile.own,

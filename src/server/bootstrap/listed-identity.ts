@@ -7,7 +7,7 @@
  * catches a directory of another cluster. But in two cases the right directory has another cluster
  * id, and the member takes the id from the directory:
  *
- * - A restore generates a new cluster id, while the operator keeps the same list.
+ * - A restore computes a new cluster id, while the operator keeps the same list.
  * - `--force-new-cluster` at a new address keeps the cluster id, while the list changes.
  *
  * In both cases the directory's identity file also records the cluster id that the list implies, as
