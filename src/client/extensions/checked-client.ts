@@ -45,7 +45,10 @@ type AsyncMethod = (...args: unknown[]) => Promise<unknown>;
 
 const PAGES_FIELDS: Fields = { ...PAGE_FIELDS, ...CALL_FIELDS };
 
-/** Wraps a client. Calling a method that it lacks, as a mock may, fails with a TypeError. */
+/**
+ * Wraps a client. `Client` has the methods of release 0.2, and `CoreClient` adds the later ones. A
+ * mock may lack those, and calling one then fails with a TypeError.
+ */
 export function checkedClient(client: Client, present: Present): CheckedClient {
   const wrap = new CallWrapper(client, present);
   const extended = extendedMethods(client);
@@ -138,6 +141,7 @@ class CallWrapper {
         // The iteration belongs to the history that produced its first item.
         clusterRestored ??= runtimeOf(this.#client).restoredSignal();
         yield this.#present(item);
+        // After an abort, deliver no item that the source has buffered, and do not end normally.
         options?.signal?.throwIfAborted();
         clusterRestored.throwIfAborted();
       }

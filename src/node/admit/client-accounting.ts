@@ -142,6 +142,7 @@ export class ClientAccounting {
     const known = gatewayClients.get(connectionId);
     switch (notice.kind) {
       case NoticeKind.Opened: {
+        // If the id is already in use, its old record would otherwise stay listed for ever.
         if (known !== undefined) this.#clients.connections.delete(known);
         // The socket belongs to the gateway, so the member asks the gateway to close it.
         const disconnect = (): void =>
@@ -161,6 +162,7 @@ export class ClientAccounting {
         this.watches?.release(notice.watchId);
         break;
       case NoticeKind.CachedReads: {
+        // The gateway has served these v2 reads from its cache. The notice names no user.
         const { path, count, eachBytes } = notice;
         const connection = known ?? this.#direct;
         connection.requestCount += count;

@@ -55,6 +55,7 @@ export class Stamper {
     // change of that version cannot rely on an earlier stamp.
     if (command.type === FrameType.ClusterVersion) this.#stampExpiresMs = 0;
     const hasFreshStamp = raft.term === this.#stampTerm && clock.nowMs() < this.#stampExpiresMs;
+    // `protocolVersion` is this member's own. It lacks stamps only if it imitates an old release.
     const needsStamp = !hasFreshStamp && supports(protocolVersion, 'stamps') && isDated(command);
     if (!needsStamp) return ProposeResult.Accepted;
     // The new stamp resets the offset, which would hide a jump since the last one.

@@ -11,7 +11,7 @@
  * The core reports both as events, and a diverged core also stops sending (message.ts).
  * standing/incarnation-guard.ts then renews the incarnation, or stops the diverged member.
  *
- * Contradicted is a third case, from which a member can recover: entries agree in index and term
+ * Contradicted is a third case, which, unlike divergence, can end: entries agree in index and term
  * but differ in content (log-comparison.ts). Its flag, isContradicted, makes the member count as
  * corrupt, so a diverged member sets it too.
  */

@@ -32,6 +32,7 @@ export function describeConflict({ kind, peer }: Pick<Conflict, 'kind' | 'peer'>
  */
 export function describeSuccession(own: Side, successor: Side): string {
   const { commitIndex } = own.evidence;
+  // `own.cluster` is this member's history number. The fork is where the successor left it.
   const fork = successor.evidence.ancestors.findLast(({ history }) => history === own.cluster);
   if (fork === undefined || commitIndex <= fork.index) return '';
   return `, and lacks the entries ${fork.index + 1} to ${commitIndex} that are committed here`;

@@ -58,7 +58,7 @@ export type EtcdVolume = {
 
 /**
  * A data directory that this thread has locked. All writes are synchronous. IncarnationStorage adds
- * what says whose data it is: the incarnation, the conflict, the ancestors and the born id.
+ * the incarnation, the conflict, the ancestors, the born id and `saveFormat`.
  */
 export type DataDirectory = IncarnationStorage & {
   readonly path: string;
@@ -69,8 +69,8 @@ export type DataDirectory = IncarnationStorage & {
   /** Other OS users have access to the directory. They may see names and sizes, but no content. */
   readonly isOpenToOthers: boolean;
   /**
-   * Whether the WAL or the store recorded the members' incarnations when the directory was opened.
-   * Release 0.2 cannot read those, so `saveFormat` marks such a directory in the identity file.
+   * Whether the identity file said, at the opening, that the data records members' incarnations.
+   * `saveFormat` writes that mark, so that release 0.2 refuses data that it cannot read.
    */
   readonly holdsIncarnations: boolean;
   /** For how long an earlier run may have promised not to elect another leader, or 0. */
@@ -79,8 +79,8 @@ export type DataDirectory = IncarnationStorage & {
   readonly savePromise: (promisedMs: number) => void;
   /**
    * Defined only if the files were copied from a running member and later put back, so that they
-   * may lack votes and entries. Call it once the directory has a new incarnation; until then, every
-   * start detects the copy again.
+   * may lack votes and entries. Give the directory a new incarnation before calling this or
+   * `confirm`, because both erase the evidence by which a start detects the copy.
    */
   readonly acceptReturnedCopy?: (() => void) | undefined;
   /** Records that the WAL and the store exist. Later starts then treat a missing WAL as lost. */
