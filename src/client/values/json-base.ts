@@ -48,6 +48,20 @@ export function traceOrigins(
   return origins;
 }
 
+/** Returns true if another read has other items in a list, as under a sort or filter by time. */
+export function hasMoved(base: Base, other: unknown): boolean {
+  if (base.source === undefined || isHidden(base)) return false;
+  if (isLeaf(base)) return !isSameValue(base.value, other) && !isAltered(base);
+  if (!isContainer(other)) return true;
+  if (Array.isArray(base.value) && base.value.length !== other.length) return true;
+  return [...partsOf(base)].some(([name, part]) => hasMoved(part, fieldOf(other, name)));
+}
+
+/** Returns true if no value is stored for a part, so that the schema may have generated it. */
+export function isUnset({ source }: Base): boolean {
+  return source === undefined || source.text === 'null';
+}
+
 /** Returns true if the value has no parts that are stored separately. */
 export function isLeaf({ source, value }: Base): boolean {
   if (source === undefined) return !isContainer(value);

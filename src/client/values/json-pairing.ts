@@ -64,9 +64,9 @@ async function sourcesOf(
   const byIds = match(items, stored);
   const isInOrder = sources.every((source, at) => source === byIds?.[at]);
   if (byIds && (isInOrder || questionCount + sources.length > QUESTIONS_MAX)) return byIds;
-  if (items.length === sources.length) {
+  if (!byIds && items.length === sources.length) {
     const orderedCount = ordered.get(place) ?? 0;
-    if (!byIds && orderedCount >= ORDERED_LISTS_MIN) return sources;
+    if (orderedCount >= ORDERED_LISTS_MIN) return sources;
     const isOrdered = await keepsOrder(sources, items, ask);
     ordered.set(place, isOrdered ? orderedCount + 1 : Number.NEGATIVE_INFINITY);
     if (isOrdered) return sources;

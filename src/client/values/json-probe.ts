@@ -12,9 +12,11 @@
 import {
   append,
   type Base,
+  hasMoved,
   isAltered,
   isHidden,
   isLeaf,
+  isUnset,
   NO_BASE,
   partOf,
   partsOf,
@@ -117,16 +119,20 @@ export async function probe<T>(
   const thawed = deepCopy(fresh, (copy, original) => {
     isFrozen ||= isRecord(copy) && !Object.isExtensible(original);
   });
-  const given = isFrozen ? thawed : fresh;
+  const markable = isFrozen ? thawed : fresh;
+  const given = hasMoved(root, fresh) ? (deepCopy(root.value) as T) : markable;
   const objects = [...traceOrigins(root, given)].filter(([, base]) => found.marked.has(base));
   const bases = new Map(objects.map(([, base], at) => [`${MARK}${at}`, base]));
   for (const [at, [object]] of objects.entries()) Reflect.set(Object(object), `${MARK}${at}`, true);
 
   const marks = new Map<unknown, Base[]>();
   const literals = new Set<string>();
+  // An object can occur twice in the result, and has lost its marks by the second visit.
+  const seen = new Map<unknown, string[]>();
   const unmark = (copy: unknown, original: unknown): void => {
     if (!isRecord(copy)) return;
-    const names = Object.keys(copy).filter((name) => bases.has(name));
+    const names = seen.get(original) ?? Object.keys(copy).filter((name) => bases.has(name));
+    seen.set(original, names);
     for (const name of names) {
       for (const each of [copy, original]) Reflect.deleteProperty(Object(each), name);
     }
@@ -193,9 +199,10 @@ function storedFieldsOf(found: Survey, record: JsonRecord): string {
 
 /** Returns true if an object has each field that its twin in the probe took from `origin`. */
 function agrees(own: JsonRecord, twin: JsonRecord, origin: Base): boolean {
-  return [...partsOf(origin)].every(([name, { value }]) => {
+  return [...partsOf(origin)].every(([name, part]) => {
+    if (isUnset(part)) return true; // Each call may have got another generated value.
     const field = fieldOf(twin, name);
-    return isSameValue(fieldOf(own, name), field) || !isSameValue(value, field);
+    return isSameValue(fieldOf(own, name), field) || !isSameValue(part.value, field);
   });
 }
 

@@ -4,7 +4,16 @@
  * new object as it stands could damage data, and only to learn its origin (json-probe.ts).
  */
 
-import { type Base, isLeaf, NO_BASE, partOf, partsOf, traceOrigins } from './json-base.ts';
+import {
+  type Base,
+  hasMoved,
+  isLeaf,
+  isUnset,
+  NO_BASE,
+  partOf,
+  partsOf,
+  traceOrigins,
+} from './json-base.ts';
 import {
   type Defaults,
   type Knowledge,
@@ -63,10 +72,10 @@ export async function updateJson<T>(
   parse: Parse<T>,
   change: (current: T) => Promise<T>,
 ): Promise<{ value: T; text: string }> {
-  // The application may modify its value in place, and the two may share the inside of a default.
-  const root: Base = { value: deepCopy(await parse(stored)), source: parseSource(stored) };
-  await pairLists(root, parse);
+  const source = parseSource(stored);
+  let root = await baseOf(source, await parse(stored), parse);
   const current = await parse(stored);
+  if (hasMoved(root, current)) root = await baseOf(source, current, parse);
   const origins = traceOrigins(root, current);
   let value: T = await change(current);
   const known = { origins, traced: new Map<string, Base>(), digits: roundedIntegers(root.source) };
@@ -100,6 +109,13 @@ export async function updateJson<T>(
   refuse(damaged.find((part) => isDoubtful(update, draft, part)));
   const text = await textOf(update, draft);
   return { value, text: text === root.source?.text ? stored : text };
+}
+
+async function baseOf(source: Source, value: unknown, parse: Parse<unknown>): Promise<Base> {
+  // The application may modify its value in place, and two reads may share the inside of a default.
+  const root: Base = { source, value: deepCopy(value) };
+  await pairLists(root, parse);
+  return root;
 }
 
 /** Returns what a value would be read as after a `put`. */
@@ -140,15 +156,15 @@ async function draftOf(update: Update, isRetry: boolean = false): Promise<Draft>
 
 /**
  * Makes each default that reads differently by now count as a change. Returns true if one does.
- * @param alsoStored includes a value that replaces a stored one, such as an ID for `null`
+ * @param alsoStored includes a value that replaces a stored one, such as an ID for an empty string
  */
 function refreshGenerated(base: Base, fresh: unknown, alsoStored: boolean): boolean {
   if (isLeaf(base)) {
-    if ((base.source && !alsoStored) || isSameValue(base.value, fresh)) return false;
+    if (!(isUnset(base) || alsoStored) || isSameValue(base.value, fresh)) return false;
     base.value = fresh;
     return true;
   }
-  if (!isContainer(fresh)) return false;
+  if (!isContainer(fresh) || (Array.isArray(fresh) && hasMoved(base, fresh))) return false;
   return [...partsOf(base)]
     .map(([name, part]) => refreshGenerated(part, fieldOf(fresh, name), alsoStored))
     .includes(true);
@@ -270,7 +286,9 @@ function isMixOf(read: unknown, others: readonly unknown[]): boolean {
 }
 
 /** Returns true if a draft reads back like a `put`, apart from generated parts and any order. */
-function readsLikePut({ readAsPut }: Update, { read, again }: Draft): boolean {
+function readsLikePut({ next, readAsPut }: Update, { read, again }: Draft): boolean {
+  if (isSameValue(read, again)) return true;
+  if (isSameValue(again, next)) return false; // Nothing is generated or sorted.
   const sizeOf = (value: unknown): number =>
     [...countLeaves(value).values()].reduce((sum, count) => sum + count, 0);
   return sizeOf(read) === sizeOf(readAsPut) && !losesLeaf(again, readAsPut, read);

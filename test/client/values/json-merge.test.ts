@@ -404,6 +404,51 @@ t.test('a default that changes while the function runs is stored as it was read'
   t.equal(await updated('{"ttl":5,"n":0,"x":1}', slowly, schema), '{"ttl":5,"n":1,"x":1,"at":1}');
 });
 
+t.test('a copy of an item with a generated field keeps what is stored', async (t) => {
+  for (const at of ['', ',"at":null']) {
+    // The clock ticks while the function first runs, and then at every read.
+    let [now, step] = [1, 0];
+    const tick = () => {
+      now += step;
+      return now;
+    };
+    const time = z.number().nullish();
+    const item = z.object({
+      at: time.transform((own) => own ?? tick()),
+      n: z.number(),
+      ttl: MS,
+    });
+    const duplicate = (old) => ++step && [...old, { ...old[0], n: 2 }];
+    const text = await updated(`[{"n":1,"ttl":5,"x":1${at}}]`, duplicate, z.array(item));
+    const withoutTime = JSON.parse(text).map(({ at, ...rest }) => rest);
+    t.strictSame(
+      withoutTime,
+      [1, 2].map((n) => ({ n, ttl: 5, x: 1 })),
+    );
+  }
+});
+
+t.test('an object that occurs twice in a clone keeps its stored form', async (t) => {
+  const schema = z.array(z.object({ id: z.string(), limits: z.object({ ttl: MS }) }));
+  const duplicate = (old) => structuredClone(old).flatMap((item) => [{ ...item, id: 'b' }, item]);
+  const item = '{"id":"a","limits":{"ttl":5,"x":1}}';
+  t.equal(await updated(`[${item}]`, duplicate, schema), `[${item.replace('"a"', '"b"')},${item}]`);
+});
+
+t.test('an exchange that a hidden field would undo is stored without it', async (t) => {
+  const users = z.array(z.object({ isAdmin: z.boolean() })).optional();
+  const schema = z
+    .object({ users, members: users })
+    .transform((old) => ({ users: old.members ?? old.users }));
+  const exchanged = { users: [{ isAdmin: false }, { isAdmin: true }] };
+  const text = await updated(
+    '{"members":[{"isAdmin":true},{"isAdmin":false}]}',
+    () => exchanged,
+    schema,
+  );
+  t.strictSame(JSON.parse(text), exchanged);
+});
+
 t.test('an error of the function reaches the caller as it is', async (t) => {
   const error = new RangeError('mine');
   t.equal(await updated('1', () => Promise.reject(error)).catch((thrown) => thrown), error);

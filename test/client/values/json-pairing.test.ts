@@ -147,6 +147,19 @@ t.test('items that cannot be paired are written only if nothing is lost', async 
   );
 });
 
+t.test('an item that expires at any read costs the others nothing', async (t) => {
+  const [a, b, c] = ['a', 'b', 'c'].map((id) => ({ id, runs: 0, x: id }));
+  const count = (old) => Object.assign(old.at(-2), { runs: 1 }) && old;
+  for (let readsLeft = 1; readsLeft <= 10; readsLeft += 1) {
+    let readCount = 0;
+    const schema = z
+      .array(z.object({ id: z.string(), runs: z.number() }))
+      .transform((list) => (++readCount > readsLeft ? list.filter(({ id }) => id !== 'a') : list));
+    const text = await updated(JSON.stringify([a, b, c]), count, schema);
+    t.strictSame(JSON.parse(text).slice(-2), [{ ...b, runs: 1 }, c], `after ${readsLeft} reads`);
+  }
+});
+
 t.test('an unpaired list can be replaced or emptied', async (t) => {
   t.equal(await updated('["a","b"]', () => [1, 2], z.array(MS).catch([1_000])), '[1,2]');
   const withDefault = z.array(JOB).transform((list) => [{ timeout: 0, runs: 0 }, ...list]);
