@@ -57,7 +57,7 @@ export function compactTo(raft: Raft, limits: CompactionLimits, indexMax: LogInd
  * the core can then request it in Ready.entriesWanted, in place of a snapshot.
  *
  * Call it whenever the WAL is trimmed, and before the first compaction, which would otherwise
- * discard the hash sums that an Append of those entries needs (see drop).
+ * discard the hash sums that an Append of those entries needs.
  */
 export function setDiskStart(raft: Raft, index: LogIndex): void {
   raft.diskStartIndex = index;
