@@ -36,13 +36,14 @@ const REPLACED = /was replaced, moved or unmounted/;
 
 /** System calls, their error, and the reason for which the member may then stop. */
 const FAILING_CALLS = [
+  // First, so that no defragmentation of an earlier row is still being retried.
+  [REMOVALS, 'ENOENT'],
   [OPENS, 'EMFILE'],
   [OPENS, 'ENOMEM'],
   [OPENS, 'ENOSPC'],
   [OPENS, 'ENOENT', DISK_FAILED],
   [OPENS, 'EIO', DISK_FAILED],
   [REMOVALS, 'EIO', STORE_FAILED],
-  [REMOVALS, 'ENOENT'],
   [RENAMES, 'ENOSPC'],
   [RENAMES, 'EIO', DISK_FAILED],
   ['?mkdir,mkdirat,ftruncate,getdents64', 'EIO'],
@@ -85,16 +86,17 @@ function createWorkload(cluster, clientPort) {
     const response = await fetch(`http://127.0.0.1:${clientPort}/metrics`, { headers });
     if (!(await response.text()).includes('process_cpu')) throw new Error('no metrics');
   };
-  const parts = [write, logIn, scrape, () => client.defragment(), () => client.snapshot(() => {})];
+  const defragment = () => client.defragment();
+  const parts = [write, logIn, scrape, defragment, () => client.snapshot(() => {})];
   /** Runs each part of the workload once. Returns whether all of them succeeded. */
   const work = async () => {
     const outcomes = await Promise.allSettled(parts.map((part) => part()));
     return outcomes.every(({ status }) => status === 'fulfilled');
   };
   /** Repeats each part until the housekeeping that runs once per second has had two turns. */
-  const workThrough = async () => {
+  const workThrough = async (defragments = true) => {
     let isOver = false;
-    for (const part of parts) {
+    for (const part of parts.filter((each) => defragments || each !== defragment)) {
       void (async () => {
         while (!isOver) await Promise.allSettled([part(), sleep(200)]);
       })();
@@ -160,8 +162,11 @@ t.test('system calls fail', { timeout: 900_000 }, async (t) => {
       const target = `--attach=${cluster.node(0).pid}`;
       const strace = new Child(['strace', '-f', `--trace=${calls}`, inject, '-o', path, target]);
       await strace.endWith(t).printed('attached');
+      // An injected ENOENT leaves the file in place, unlike a real one. A defragmentation would
+      // then reuse the old store's lock file. REMOVED_FILES covers a lock file that is really gone.
+      const defragments = !(calls === REMOVALS && error === 'ENOENT');
       await until(async () => {
-        await workThrough();
+        await workThrough(defragments);
         return readFileSync(path, 'latin1').includes('(INJECTED)');
       });
       await strace.stop('SIGTERM');
