@@ -101,7 +101,7 @@ export type DataDirectory = IncarnationStorage & {
    * @throws NodeFault DirectoryUnusable
    */
   readonly setLogAside: (replacement: OwnIncarnation, wallMs: number) => string | undefined;
-  /** Unlocks the directory. */
+  /** Unlocks the directory. A second call does nothing. */
   readonly close: () => Promise<void>;
 };
 
@@ -148,10 +148,11 @@ function holdDirectory(lock: DirectoryLock, pin: DirectoryPin): Hold {
       pin.check();
       write();
     },
-    release: () => {
+    release: async () => {
+      if (isReleased) return;
       isReleased = true;
       pin.release();
-      return lock.release();
+      await lock.release();
     },
   };
 }
@@ -179,7 +180,7 @@ function openFiles(
   const changeRunning = (change: () => void): void =>
     ignoreFailure(() => {
       checkInPlace();
-      change();
+      guard(change);
     });
   return {
     path,

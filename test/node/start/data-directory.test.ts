@@ -167,6 +167,22 @@ t.test('a directory in use is refused to the same thread, by any path', async (t
   await (await open(path)).close();
 });
 
+t.test('closing a directory again does not affect its next owner', async (t) => {
+  const root = t.testdir();
+  const path = join(root, 'member');
+  const volume = { path: root, hasOnlyRegularFiles: false };
+  const options = { path, clusterId: 0xabcn, nodeId: 1, volume };
+  const first = await openDataDirectory(options);
+  await first.close();
+  // It gets the descriptor numbers that the first one had.
+  const next = await openDataDirectory(options);
+  next.confirm();
+  await first.close();
+  t.ok(fs.existsSync(join(path, 'running')), 'its running file stays');
+  await t.resolves(next.close(), 'its descriptors are still open');
+  t.notOk(fs.existsSync(join(path, 'running')));
+});
+
 t.test('exactly one of many concurrent opens succeeds', async (t) => {
   const path = t.testdir();
   const results = await Promise.allSettled(Array.from({ length: 20 }, () => open(path)));
