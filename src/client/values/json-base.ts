@@ -4,7 +4,7 @@
  */
 
 import type { Source } from './json-source.ts';
-import { deepCopy, fieldOf, isContainer, isRecord, isSameValue } from './json-values.ts';
+import { deepCopy, fieldOf, isContainer, isRecord, isSameValue, keyOf } from './json-values.ts';
 
 /** A stored part, and the value that it decodes to. A default has no source. */
 export type Base = {
@@ -48,6 +48,24 @@ export function traceOrigins(
   return origins;
 }
 
+/**
+ * Copies a value. An instance that cannot be copied, such as a URL, is taken from `spare`, another
+ * read, so that modifying it in place changes only one of the two values.
+ */
+export function copyApart<T>(value: T, spare: unknown): T {
+  const instances = new Map<string, unknown[]>();
+  deepCopy(spare, (copy, original) => {
+    if (copy === original) append(instances, keyOf(copy), copy);
+  });
+  return deepCopy(value, (copy) => {
+    if (!isContainer(copy)) return;
+    for (const [name, part] of Object.entries(copy)) {
+      const isInstance = typeof part === 'object' && !isContainer(part);
+      if (isInstance) Reflect.set(copy, name, instances.get(keyOf(part))?.pop() ?? part);
+    }
+  });
+}
+
 /** Returns true if another read has other items in a list, as under a sort or filter by time. */
 export function hasMoved(base: Base, other: unknown): boolean {
   if (base.source === undefined || isHidden(base)) return false;
@@ -79,6 +97,24 @@ export function isAltered({ source, value }: Base): boolean {
   // Some languages print 17 digits, so that 0.1 becomes 0.10000000000000001.
   const spellings = [String(value), Number.isInteger(value) ? '' : value.toPrecision(17)];
   return !spellings.map(decimalOf).includes(decimalOf(source.text));
+}
+
+/** Returns true for an altered leaf that has only lost digits. */
+export function isRounded(base: Base): boolean {
+  return Number(base.source?.text) === base.value && isAltered(base);
+}
+
+/**
+ * Returns true if a stored leaf means something else than its value, as behind a fallback. Another
+ * case, surrounding spaces, quotes around a number and the form of a date are only spellings.
+ */
+export function isReplaced({ source, value }: Base): boolean {
+  if (source === undefined) return false;
+  const stored: unknown = JSON.parse(source.text);
+  if (typeof stored === 'object') return !isSameValue(stored, value);
+  if (value instanceof Date) return new Date(stored as string).getTime() !== value.getTime();
+  const fold = (each: unknown): string => String(each).trim().toLowerCase();
+  return typeof value === 'object' || fold(stored) !== fold(value);
 }
 
 /** Gives all spellings of a number, such as 2.50 and 25e-1, one form. Other text stays as it is. */

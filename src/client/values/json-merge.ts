@@ -8,7 +8,16 @@
  * list has no place, so a new one inherits nothing.
  */
 
-import { append, type Base, isAltered, isLeaf, NO_BASE, partOf, partsOf } from './json-base.ts';
+import {
+  append,
+  type Base,
+  isAltered,
+  isLeaf,
+  isUnset,
+  NO_BASE,
+  partOf,
+  partsOf,
+} from './json-base.ts';
 import {
   fieldOf,
   isContainer,
@@ -78,7 +87,9 @@ function mergeValue(merge: Merge, place: Base, next: unknown, path: Path): strin
   if (digits !== undefined && other === undefined) return digits;
   if (!isKept && origin === undefined) merge.newParts.push({ path, value: next, place: base });
   if (isContainer(next)) {
-    return mergeContainer(merge, isLeaf(base) ? NO_BASE : base, next, path, origin === undefined);
+    // What the schema makes of a stored null is a default.
+    const forLeaf = isUnset(base) ? { source: undefined, value: base.value } : NO_BASE;
+    return mergeContainer(merge, isLeaf(base) ? forLeaf : base, next, path, origin === undefined);
   }
   try {
     return stringify(next);

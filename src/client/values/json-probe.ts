@@ -12,6 +12,7 @@
 import {
   append,
   type Base,
+  copyApart,
   hasMoved,
   isAltered,
   isHidden,
@@ -120,7 +121,7 @@ export async function probe<T>(
     isFrozen ||= isRecord(copy) && !Object.isExtensible(original);
   });
   const markable = isFrozen ? thawed : fresh;
-  const given = hasMoved(root, fresh) ? (deepCopy(root.value) as T) : markable;
+  const given = hasMoved(root, fresh) ? (copyApart(root.value, fresh) as T) : markable;
   const objects = [...traceOrigins(root, given)].filter(([, base]) => found.marked.has(base));
   const bases = new Map(objects.map(([, base], at) => [`${MARK}${at}`, base]));
   for (const [at, [object]] of objects.entries()) Reflect.set(Object(object), `${MARK}${at}`, true);

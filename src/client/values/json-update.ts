@@ -6,8 +6,11 @@
 
 import {
   type Base,
+  copyApart,
   hasMoved,
   isLeaf,
+  isReplaced,
+  isRounded,
   isUnset,
   NO_BASE,
   partOf,
@@ -66,6 +69,9 @@ type Draft = {
 /** Stands for the value of a text that the schema rejects. */
 const INVALID = Symbol('invalid');
 
+/** The clock may advance during a read, so its values can turn out to be generated in two steps. */
+const RETRIES_MAX = 2;
+
 /** Returns the result of `change`, and the text to store: `stored` if nothing has changed. */
 export async function updateJson<T>(
   stored: string,
@@ -73,9 +79,10 @@ export async function updateJson<T>(
   change: (current: T) => Promise<T>,
 ): Promise<{ value: T; text: string }> {
   const source = parseSource(stored);
-  let root = await baseOf(source, await parse(stored), parse);
+  // The application may modify its value in place, and two reads may share the inside of a default.
+  let root = await baseOf(source, deepCopy(await parse(stored)), parse);
   const current = await parse(stored);
-  if (hasMoved(root, current)) root = await baseOf(source, current, parse);
+  if (hasMoved(root, current)) root = await baseOf(source, copyApart(current, root.value), parse);
   const origins = traceOrigins(root, current);
   let value: T = await change(current);
   const known = { origins, traced: new Map<string, Base>(), digits: roundedIntegers(root.source) };
@@ -88,7 +95,10 @@ export async function updateJson<T>(
   const update: Update = { ...known, parse, root, found, next: value, readAsPut };
   let draft = await draftOf(update);
   let damaged = await damagedParts(update, draft);
-  if (mayHaveCopies(found, draft.merged, damaged.length > 0)) {
+  const mayBeReplaced = (part: NewPart): boolean =>
+    leavesLike(found, part).some((leaf) => leaf.isAltered && isReplaced(leaf.base));
+  const mayDamage = damaged.length > 0 || draft.merged.newParts.some(mayBeReplaced);
+  if (mayHaveCopies(found, draft.merged, mayDamage)) {
     // The second call may modify objects that the first result shares with the application.
     const next = deepCopy(value, (copy, original) => {
       if (origins.has(original)) origins.set(copy, origins.get(original)!);
@@ -112,8 +122,7 @@ export async function updateJson<T>(
 }
 
 async function baseOf(source: Source, value: unknown, parse: Parse<unknown>): Promise<Base> {
-  // The application may modify its value in place, and two reads may share the inside of a default.
-  const root: Base = { source, value: deepCopy(value) };
+  const root: Base = { source, value };
   await pairLists(root, parse);
   return root;
 }
@@ -128,7 +137,7 @@ async function readBack(parse: Parse<unknown>, value: unknown): Promise<unknown>
 }
 
 /** Merges the result, with its defaults unless the next read would transform them again. */
-async function draftOf(update: Update, isRetry: boolean = false): Promise<Draft> {
+async function draftOf(update: Update, retryCount: number = 0): Promise<Draft> {
   const { root, next, readAsPut, parse } = update;
   const choices: Defaults[] = isSameValue(readAsPut, next)
     ? [isSameValue(root.value, next) ? 'new' : 'all', 'none']
@@ -147,9 +156,9 @@ async function draftOf(update: Update, isRetry: boolean = false): Promise<Draft>
     if (fits) return drafts.at(-1)!;
   }
   // A generated value, such as the time, may have passed for a constant, and been left out.
-  const isPutExact = isSameValue(readAsPut, next);
-  if (!isRetry && refreshGenerated(root, await parse(root.source!.text), isPutExact)) {
-    return draftOf(update, true);
+  const [mayRetry, isPutExact] = [retryCount < RETRIES_MAX, isSameValue(readAsPut, next)];
+  if (mayRetry && refreshGenerated(root, await parse(root.source!.text), isPutExact)) {
+    return draftOf(update, retryCount + 1);
   }
   return drafts.find(({ read }) => read !== INVALID) ?? drafts[0]!;
 }
@@ -186,8 +195,7 @@ async function damagedParts(update: Update, { merged, read }: Draft): Promise<Ne
   for (const part of merged.newParts) {
     const { value } = part;
     const altered = leavesLike(found, part).filter((leaf) => leaf.isAltered);
-    const isRounded = altered.some(({ base }) => Number(base.source?.text) === value);
-    if (isRounded || digits.has(value)) damaged.push(part);
+    if (altered.some(({ base }) => isRounded(base)) || digits.has(value)) damaged.push(part);
     else if (altered.length > 0 && !readsBack(part)) {
       // The schema may only have moved the part, or rejected another one.
       reread ??= readBack(parse, root.value);
@@ -223,7 +231,8 @@ function refuse(part: NewPart | undefined): void {
 /**
  * Returns the merged text, unless that would read back as something that the application did not
  * return: a schema may rename fields, or give a hidden field a meaning. Then it returns what `put`
- * would store, provided that this alters no part that the merge has kept.
+ * would store, provided that this alters no part that the merge has kept, or that it reads back as
+ * the result with all digits, as the output of a migration does.
  */
 async function textOf(update: Update, draft: Draft): Promise<string> {
   const { root, next, readAsPut, parse } = update;
@@ -235,14 +244,20 @@ async function textOf(update: Update, draft: Draft): Promise<string> {
     // A `put` drops the hidden fields, so it must have an advantage.
     return read !== INVALID && readsLikePut(update, draft) ? text : asPut();
   }
+  const isPutExact = isSameValue(readAsPut, next);
+  if (isPutExact && !hasRounded(update)) return asPut();
   // If a `put` would read back as the result, no transform or new order explains the difference.
-  const isExplained = !isSameValue(readAsPut, next) && !losesLeaf(next, readAsPut, read);
+  const isExplained = !isPutExact && !losesLeaf(next, readAsPut, read);
   if (read !== INVALID && isExplained && !ignoresChange(root, next, read)) return text;
   await parse(read === INVALID ? text : asPut()); // throws if the schema has a reason
   throw new Error(
     'the schema computes a field that the function changed, so the change would have no effect: ' +
       'change the stored field through a collection without the schema',
   );
+}
+
+function hasRounded({ found, digits }: Update): boolean {
+  return digits.size > 0 || [...found.leaves.values()].flat().some(({ base }) => isRounded(base));
 }
 
 /** Keeps a stored text such as "Bob" for a new "bob", if the whole reads back as the same value. */
@@ -252,7 +267,7 @@ async function withStoredSpellings(update: Update, draft: Draft): Promise<string
     const leaves = part.place === NO_BASE ? leavesLike(update.found, part) : [];
     const text = leaves[0]?.isAltered ? leaves[0].base.source?.text : undefined;
     const isMoved = (base: Base): boolean =>
-      base.source?.text === text && !draft.merged.kept.has(base);
+      base.source?.text === text && !isReplaced(base) && !draft.merged.kept.has(base);
     if (text !== undefined && leaves.every(({ base }) => isMoved(base))) {
       traced.set(JSON.stringify(part.path), leaves[0]!.base);
     }

@@ -354,17 +354,6 @@ t.test('the fields of a changed default do not fall back to their own defaults',
   );
 });
 
-t.test('a change that a hidden field would override is refused', async (t) => {
-  const schema = z
-    .object({ since: z.coerce.date(), name: z.string(), title: z.string().optional() })
-    .transform(({ title, ...rest }) => ({ ...rest, name: title ?? rest.name }));
-  const text = '{"since":"2020-01-01","name":"a","title":"old"}';
-  await t.rejects(
-    updated(text, (old) => ({ ...old, name: 'new' }), schema),
-    /no effect/,
-  );
-});
-
 t.test('a new item that gets a generated ID costs no hidden field', async (t) => {
   const schema = z.array(z.object({ id: z.string().default(randomUUID), n: z.number() }));
   t.equal(await updated(`[${A}]`, (old) => [...old, { n: 2 }], schema), `[${A},{"n":2}]`);

@@ -199,3 +199,23 @@ t.test('the work of pairing grows in proportion to the value', async (t) => {
   const [small, large] = [await decodedFor(400), await decodedFor(800)];
   t.ok(large < 2.5 * small, `${small} and ${large} values were decoded`);
 });
+
+t.test('an instance that is modified in place is stored, although the reads differ', async (t) => {
+  // The list is reversed in the reads whose bit is set.
+  for (let pattern = 0; pattern < 64; pattern += 1) {
+    let reads = 0;
+    const schema = z.object({
+      hosts: z
+        .array(z.string())
+        .transform((all) => ((pattern >> reads++) & 1 ? all.toReversed() : all)),
+      url: z.string().transform((url) => new URL(url)),
+      routes: z.array(z.object({ n: z.number() })),
+    });
+    const change = (old) => {
+      old.url.pathname = '/x';
+      return { ...old, routes: [{ ...old.routes[0] }] }; // The copy causes a second call.
+    };
+    const text = '{"hosts":["a","b"],"url":"http://a/","routes":[{"n":1,"x":1}]}';
+    t.equal(JSON.parse(await updated(text, change, schema)).url, 'http://a/x', `reads ${pattern}`);
+  }
+});

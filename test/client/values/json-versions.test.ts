@@ -1,0 +1,99 @@
+/** An update with a schema that reads the values of other versions of an application. */
+
+import t from 'tap';
+import { z } from 'zod';
+import { updated } from './updated.ts';
+
+const MEMBERS = z.array(
+  z.object({ name: z.string(), role: z.enum(['viewer', 'editor']).catch('viewer') }),
+);
+const [AL, EVE] = ['{"name":"al","role":"owner"}', '{"name":"eve","role":"viewer"}'];
+
+t.test('a literal never receives the value behind the fallback of another item', async (t) => {
+  const eve = () => ({ name: 'eve', role: 'viewer' });
+  t.equal(await updated(`[${AL}]`, () => [eve()], MEMBERS), `[${EVE}]`);
+  const invite = (old) => [...structuredClone(old), eve()];
+  t.equal(await updated(`[${AL}]`, invite, MEMBERS), `[${AL},${EVE}]`);
+  const dated = z.array(z.object({ at: z.coerce.date().catch(new Date(0)) }));
+  t.equal(
+    await updated('[{"at":"never"}]', (old) => [{ at: new Date(0) }, { ...old[0] }], dated),
+    '[{"at":"1970-01-01T00:00:00.000Z"},{"at":"never"}]',
+  );
+});
+
+t.test('a copy keeps the value behind a fallback that another item really has', async (t) => {
+  const rename = (old) => old.map((member) => ({ ...member, name: member.name.toUpperCase() }));
+  t.equal(
+    await updated(`[${AL},${EVE}]`, rename, MEMBERS),
+    '[{"name":"AL","role":"owner"},{"name":"EVE","role":"viewer"}]',
+  );
+});
+
+t.test('a change to a migrated field stores the migrated value', async (t) => {
+  const current = z.object({ v: z.literal(2), tags: z.array(z.string()), ms: z.number() });
+  const schema = current.or(
+    z
+      .object({ v: z.literal(1), tag: z.string(), ms: z.number() })
+      .transform(({ tag, ms }) => ({ v: 2, tags: [tag], ms: ms * 1_000 })),
+  );
+  const text = '{"v":1,"tag":"a","ms":5}';
+  t.equal(
+    await updated(text, (old) => ({ ...old, tags: [...old.tags, 'b'] }), schema),
+    '{"v":2,"tags":["a","b"],"ms":5000}',
+  );
+  t.equal(
+    await updated(text, (old) => Object.assign(old, { ms: 7_000 }), schema),
+    '{"v":2,"tags":["a"],"ms":7000}',
+  );
+});
+
+t.test(
+  'a change that a hidden field would override is stored, unless digits are lost',
+  async (t) => {
+    const schema = z
+      .object({
+        since: z.coerce.date(),
+        n: z.number(),
+        name: z.string(),
+        title: z.string().optional(),
+      })
+      .transform(({ title, ...rest }) => ({ ...rest, name: title ?? rest.name }));
+    const rename = (n: string) =>
+      updated(
+        `{"since":"2020-01-01","n":${n},"name":"a","title":"old"}`,
+        (old) => ({ ...old, name: 'new' }),
+        schema,
+      );
+    t.equal(await rename('1'), '{"since":"2020-01-01T00:00:00.000Z","n":1,"name":"new"}');
+    await t.rejects(rename('9007199254740993'), /no effect/);
+    await t.rejects(rename('0.12345678901234567890123'), /no effect/);
+  },
+);
+
+t.test('the defaults that replace a null are not transformed twice', async (t) => {
+  const ms = z.number().transform((seconds) => seconds * 1_000);
+  const retry = z.object({ wait: ms.prefault(5), n: z.number().default(1) });
+  const schema = z.object({ retry: z.preprocess((stored) => stored ?? {}, retry) });
+  for (const change of [
+    (old) => Object.assign(old.retry, { n: 2 }) && old,
+    (old) => ({ retry: { ...old.retry, n: 2 } }),
+  ]) {
+    t.equal(await updated('{"retry":null}', change, schema), '{"retry":{"n":2}}');
+  }
+});
+
+t.test('a clock that fills in nulls costs no hidden field, whenever it advances', async (t) => {
+  const text = '[{"n":1,"at":null,"x":1},{"n":2,"at":null,"x":2}]';
+  const wrong: string[] = [];
+  for (let first = 0; first < 24; first += 1) {
+    for (let second = first; second < 24; second += 1) {
+      let calls = -1;
+      const now = () => 1_000 + Number(++calls > first) + Number(calls > second);
+      const at = z.preprocess((stored) => stored ?? now(), z.number());
+      const change = (old) => Object.assign(old[0], { n: 3 }) && old;
+      const stored = await updated(text, change, z.object({ n: z.number(), at }).array());
+      if (!/"n":3.*"x":1.*"x":2/.test(stored)) wrong.push(`${first}, ${second}: ${stored}`);
+    }
+  }
+  t.strictSame(wrong, []);
+});
