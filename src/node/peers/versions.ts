@@ -61,7 +61,7 @@ export class Versions {
   readonly #options: VersionsOptions;
   #checkedMs = Number.NEGATIVE_INFINITY;
   /** The last downgrade entry found. The next two fields give the index and term of the search. */
-  #downgradeIndex: LogIndex = 0;
+  #downgrade: { readonly index: LogIndex; readonly target: number } | undefined;
   #searchedIndex: LogIndex = 0;
   #searchedTerm = 0;
 
@@ -91,7 +91,10 @@ export class Versions {
     const isCancel =
       write.type === FrameType.Downgrade && write.body.action === DowngradeAction.Cancel;
     const next = Math.max(wanted, this.#options.store.clusterVersion() + 1);
-    return (isCancel && this.#tryRaise(next)) || this.#admitsVersion(wanted);
+    if (isCancel && this.#tryRaise(next)) return true;
+    // `checkDowngrade` sees only a downgrade that has been applied.
+    if (write.type === FrameType.Downgrade && this.#pendingTarget() !== undefined) return false;
+    return this.#admitsVersion(wanted);
   }
 
   /** Like `admits`, for a feature that is not a command. */
@@ -101,7 +104,7 @@ export class Versions {
 
   #admitsVersion(wanted: number): boolean {
     const { store } = this.#options;
-    if (wanted <= store.clusterVersion()) return !this.#hasPendingDowngrade();
+    if (wanted <= store.clusterVersion()) return wanted <= (this.#pendingTarget() ?? wanted);
     return !store.isDowngrading() && this.#tryRaise(wanted);
   }
 
@@ -124,12 +127,12 @@ export class Versions {
     return true;
   }
 
-  /** Returns whether the log holds an unapplied downgrade, even one from another leader. */
-  #hasPendingDowngrade(): boolean {
+  /** Returns the target of an unapplied downgrade in the log, even one from another leader. */
+  #pendingTarget(): number | undefined {
     const { raft, store } = this.#options;
     // The searched part of the log may have been overwritten if the term has changed.
     if (raft.term !== this.#searchedTerm) {
-      this.#downgradeIndex = 0;
+      this.#downgrade = undefined;
       this.#searchedIndex = 0;
       this.#searchedTerm = raft.term;
     }
@@ -137,10 +140,12 @@ export class Versions {
     const last = core.lastIndex(raft);
     for (let at = Math.max(this.#searchedIndex, applied) + 1; at <= last; at += 1) {
       const { type, data } = core.entryOf(raft, at);
-      if (type === EntryType.Command && enablesDowngrade(data)) this.#downgradeIndex = at;
+      const target = type === EntryType.Command ? targetOfDowngrade(data) : undefined;
+      if (target !== undefined) this.#downgrade = { index: at, target };
     }
     this.#searchedIndex = last;
-    return this.#downgradeIndex > applied && this.#downgradeIndex <= last;
+    const { index = 0, target } = this.#downgrade ?? {};
+    return index > applied && index <= last ? target : undefined;
   }
 
   /** Returns the lowest protocol version of all members, or 0 while any is unknown. */
@@ -156,10 +161,12 @@ export class Versions {
 /** Bytes of a logged downgrade: its type, action and version. An As envelope comes before them. */
 const DOWNGRADE_BYTES = 4;
 
-function enablesDowngrade(data: Buffer): boolean {
-  if (data[data.length - DOWNGRADE_BYTES] !== FrameType.Downgrade) return false;
+/** Returns the target version if a logged command enables a downgrade. */
+function targetOfDowngrade(data: Buffer): number | undefined {
+  if (data[data.length - DOWNGRADE_BYTES] !== FrameType.Downgrade) return undefined;
   const write = unwrapCommand(decodeCommand(data));
-  return write.type === FrameType.Downgrade && write.body.action === DowngradeAction.Enable;
+  if (write.type !== FrameType.Downgrade) return undefined;
+  return write.body.action === DowngradeAction.Enable ? write.body.version : undefined;
 }
 
 /** Returns the protocol version that a member needs to apply a logged command. */

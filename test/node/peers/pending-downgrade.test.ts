@@ -3,7 +3,7 @@
 import t from 'tap';
 import { CLUSTER, DowngradeAction } from '../../../include/kvstore.ts';
 import { EntryType, MessageType } from '../../../include/node.ts';
-import { FrameType, PROTOCOL_VERSION } from '../../../include/rpc.ts';
+import { FrameType, PROTOCOL_VERSION, sinceVersion } from '../../../include/rpc.ts';
 import { emptyMessage } from '../../../src/base/raft-message.ts';
 import { Versions } from '../../../src/node/peers/versions.ts';
 import { step } from '../../../src/node/raft/raft.ts';
@@ -11,6 +11,7 @@ import { encodeCommand } from '../../../src/rpc/codecs/command.ts';
 import { createCluster, DEFAULT_SETTINGS, memberOf } from '../../../src/sim/interaction/cluster.ts';
 
 const THREE = { voters: [1, 2, 3], outgoing: [], learners: [] };
+const TARGET = sinceVersion('job-markers') - 1;
 
 /** Returns the Versions of a member whose log holds an uncommitted downgrade of term 1. */
 function startWithDowngrade(isWrapped = false) {
@@ -27,7 +28,7 @@ function startWithDowngrade(isWrapped = false) {
     protocolVersion: PROTOCOL_VERSION,
     propose: () => {},
   });
-  const body = { action: DowngradeAction.Enable, version: PROTOCOL_VERSION - 1 };
+  const body = { action: DowngradeAction.Enable, version: TARGET };
   const command = { type: FrameType.Downgrade, body } as const;
   const data = encodeCommand(
     isWrapped ? { type: FrameType.As, principal: CLUSTER, command } : command,
@@ -54,4 +55,16 @@ t.test('a downgrade that survives a change of term still holds back features', a
 
 t.test('a downgrade holds back features while authentication is enabled', async (t) => {
   t.equal(startWithDowngrade(true).versions.admitsFeature('job-markers'), false);
+});
+
+t.test('a downgrade holds back no write that its target supports', async (t) => {
+  const { versions } = startWithDowngrade(true);
+  const command = { type: FrameType.Compact, body: { revision: 1, physical: false } };
+  t.equal(versions.admits({ type: FrameType.As, principal: CLUSTER, command }), true);
+  t.equal(versions.admitsFeature('incarnations'), true);
+});
+
+t.test('a downgrade holds back another one, which would lower the version twice', async (t) => {
+  const body = { action: DowngradeAction.Enable, version: TARGET - 1 };
+  t.equal(startWithDowngrade().versions.admits({ type: FrameType.Downgrade, body }), false);
 });
