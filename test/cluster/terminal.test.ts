@@ -218,6 +218,20 @@ t.test('client commands work on a terminal against a single node', async (t) => 
     t.equal((await readFile(join(directory, 'exported'), 'utf8')).split('\n').length, 301);
   });
 
+  await t.test('in a pipe that a job has shared, the prompt follows the output', async (t) => {
+    const shell = new PseudoTerminal(t, `${kvorum('shell')} 2>&1 | cat`, options);
+    await shell.shown('kvorum> ');
+    shell.type('lock shared true\retcd\retcd\retcd\rexit\r');
+    await shell.ended();
+    t.equal(
+      shell.output
+        .match(/kvorum> |Error/g)
+        ?.slice(-7)
+        .join(''),
+      `${'kvorum> Error'.repeat(3)}kvorum> `,
+    );
+  });
+
   await t.test('the shell rejects server commands and saves history when closed', async (t) => {
     const shell = new PseudoTerminal(t, kvorum('shell'), options);
     await shell.shown('kvorum> ');

@@ -119,6 +119,8 @@ async function runInteractive(
     reader.prompt();
     const line = await nextLine();
     if (line === undefined || (await runLine(line, within, commands)) === 'exit') break;
+    // The prompt bypasses the queue of a pipe that a child has shared (shared-pipes.ts).
+    await terminal.drained();
   }
   interrupts.raise();
   reader.close();
