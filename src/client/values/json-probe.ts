@@ -17,6 +17,7 @@ import {
   isAltered,
   isHidden,
   isLeaf,
+  isReplaced,
   isUnset,
   NO_BASE,
   partOf,
@@ -40,6 +41,8 @@ export type Leaf = {
   readonly path: Path;
   readonly owner: Base;
   readonly isAltered: boolean;
+  /** Altered in more than its spelling. */
+  readonly isReplaced: boolean;
 };
 
 /** The parts of a stored value that a copy could damage. */
@@ -68,7 +71,8 @@ export function survey(root: Base, digits: Knowledge['digits']): Survey {
     } else if (base.value !== undefined) {
       // The merge restores the digits of an integer, unless another one rounds alike.
       const count = digits.get(base.value)?.size;
-      all.push({ base, path, owner, isAltered: count ? count > 1 : isAltered(base) });
+      const altered = count ? count > 1 : isAltered(base);
+      all.push({ base, path, owner, isAltered: altered, isReplaced: altered && isReplaced(base) });
     } else if (isHidden(base) && owner !== root) hiding.add(owner);
   };
   visit(root, [], root);
@@ -93,6 +97,13 @@ export function mayHaveCopies(found: Survey, merged: Merged, hasDamage: boolean)
     ownersOf(found, part).some((leaves) => leaves.some(({ owner }) => hiding.has(owner)));
   return merged.newParts.some(
     (part) => isObject(part) && (hasDamage || (hiding.size > 0 && isSuspect(part))),
+  );
+}
+
+/** Returns true if a new part equals a fallback whose stored value the merge has dropped. */
+export function mayLoseReplaced(found: Survey, { newParts, kept }: Merged): boolean {
+  return newParts.some((part) =>
+    leavesLike(found, part).some((leaf) => leaf.isReplaced && !kept.has(leaf.base)),
   );
 }
 

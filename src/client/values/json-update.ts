@@ -9,7 +9,6 @@ import {
   copyApart,
   hasMoved,
   isLeaf,
-  isReplaced,
   isRounded,
   isUnset,
   NO_BASE,
@@ -31,6 +30,7 @@ import {
   leavesLike,
   losesFields,
   mayHaveCopies,
+  mayLoseReplaced,
   probe,
   type Survey,
   survey,
@@ -95,9 +95,7 @@ export async function updateJson<T>(
   const update: Update = { ...known, parse, root, found, next: value, readAsPut };
   let draft = await draftOf(update);
   let damaged = await damagedParts(update, draft);
-  const mayBeReplaced = (part: NewPart): boolean =>
-    leavesLike(found, part).some((leaf) => leaf.isAltered && isReplaced(leaf.base));
-  const mayDamage = damaged.length > 0 || draft.merged.newParts.some(mayBeReplaced);
+  const mayDamage = damaged.length > 0 || mayLoseReplaced(found, draft.merged);
   if (mayHaveCopies(found, draft.merged, mayDamage)) {
     // The second call may modify objects that the first result shares with the application.
     const next = deepCopy(value, (copy, original) => {
@@ -153,8 +151,12 @@ async function draftOf(update: Update, retryCount: number = 0): Promise<Draft> {
       isMixOf(read, [next, readAsPut, again, JSON.parse(text)]) &&
       !losesLeaf(next, readAsPut, read);
     drafts.push({ merged, defaults, text, read, again, fits });
-    if (fits) return drafts.at(-1)!;
+    if (isSameValue(read, next)) return drafts.at(-1)!;
   }
+  // A default that is left out may read back as another one.
+  drafts.sort((one, other) => countLost(next, one.read) - countLost(next, other.read));
+  const fitting = drafts.find(({ fits }) => fits);
+  if (fitting) return fitting;
   // A generated value, such as the time, may have passed for a constant, and been left out.
   const [mayRetry, isPutExact] = [retryCount < RETRIES_MAX, isSameValue(readAsPut, next)];
   if (mayRetry && refreshGenerated(root, await parse(root.source!.text), isPutExact)) {
@@ -265,9 +267,10 @@ async function withStoredSpellings(update: Update, draft: Draft): Promise<string
   const traced = new Map(update.traced);
   for (const part of draft.merged.newParts) {
     const leaves = part.place === NO_BASE ? leavesLike(update.found, part) : [];
-    const text = leaves[0]?.isAltered ? leaves[0].base.source?.text : undefined;
+    const isSpelling = leaves[0]?.isAltered && !leaves[0].isReplaced;
+    const text = isSpelling ? leaves[0]!.base.source?.text : undefined;
     const isMoved = (base: Base): boolean =>
-      base.source?.text === text && !isReplaced(base) && !draft.merged.kept.has(base);
+      base.source?.text === text && !draft.merged.kept.has(base);
     if (text !== undefined && leaves.every(({ base }) => isMoved(base))) {
       traced.set(JSON.stringify(part.path), leaves[0]!.base);
     }
@@ -318,6 +321,15 @@ function losesLeaf(next: unknown, readAsPut: unknown, read: unknown): boolean {
   const [asPut, actual] = [countLeaves(readAsPut), countLeaves(read)];
   return [...countLeaves(next)].some(
     ([trait, count]) => (actual.get(trait) ?? 0) < Math.min(count, asPut.get(trait) ?? 0),
+  );
+}
+
+/** Counts the leaves of `next` that `read` lacks. */
+function countLost(next: unknown, read: unknown): number {
+  const actual = countLeaves(read);
+  return [...countLeaves(next)].reduce(
+    (sum, [trait, count]) => sum + Math.max(0, count - (actual.get(trait) ?? 0)),
+    0,
   );
 }
 

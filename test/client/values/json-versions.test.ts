@@ -9,11 +9,15 @@ const MEMBERS = z.array(
 );
 const [AL, EVE] = ['{"name":"al","role":"owner"}', '{"name":"eve","role":"viewer"}'];
 
-t.test('a literal never receives the value behind the fallback of another item', async (t) => {
+t.test('a new item does not receive the value behind the fallback of another item', async (t) => {
   const eve = () => ({ name: 'eve', role: 'viewer' });
   t.equal(await updated(`[${AL}]`, () => [eve()], MEMBERS), `[${EVE}]`);
   const invite = (old) => [...structuredClone(old), eve()];
   t.equal(await updated(`[${AL}]`, invite, MEMBERS), `[${AL},${EVE}]`);
+  t.equal(
+    await updated(`[${AL}]`, (old) => [...old, { ...old[0], ...eve() }], MEMBERS),
+    `[${AL},${EVE}]`,
+  );
   const dated = z.array(z.object({ at: z.coerce.date().catch(new Date(0)) }));
   t.equal(
     await updated('[{"at":"never"}]', (old) => [{ at: new Date(0) }, { ...old[0] }], dated),
@@ -96,4 +100,18 @@ t.test('a clock that fills in nulls costs no hidden field, whenever it advances'
     }
   }
   t.strictSame(wrong, []);
+});
+
+t.test('a change to one field of a default leaves its other fields as they were', async (t) => {
+  const list = z.string().transform((text) => text.split(','));
+  const tls = z.object({ on: z.boolean().default(true), port: z.number().default(443) });
+  const off = tls.nullish().transform((stored) => stored ?? { on: false, port: 443 });
+  const schema = z.object({ hosts: list, tags: list, tls: off });
+  const move = (old) => ({ ...old, tls: { ...old.tls, port: 8443 } });
+  const moved = '{"hosts":"a,b","tags":"c","tls":{"on":false,"port":8443}}';
+  for (const rest of [',"tls":null', '']) {
+    const text = (tags: string): string => `{"hosts":"a,b","tags":"${tags}"${rest}}`;
+    t.equal(await updated(text('c'), move, schema), moved);
+    t.equal(await updated(text('d'), (old) => ({ ...move(old), tags: 'c' }), schema), moved);
+  }
 });
