@@ -44,8 +44,11 @@ export type Knowledge = {
   readonly digits: ReadonlyMap<unknown, ReadonlySet<string>>;
 };
 
-/** The objects that store the unchanged fields which the schema added. */
-export type Defaults = 'all' | 'new' | 'none';
+/**
+ * The objects that store the unchanged fields which the schema added. `unset` means those that are
+ * defaults themselves, and `new` also those that the application has made.
+ */
+export type Defaults = 'all' | 'new' | 'unset' | 'none';
 
 /** The merged JSON, and the parts of it that may be copies. */
 export type Merged = {
@@ -110,8 +113,8 @@ function mergeContainer(
   if (Array.isArray(next)) {
     return mergeItems(merge, Array.isArray(base.value) ? base : NO_BASE, [...next], path);
   }
-  const storesDefaults =
-    merge.defaults === 'all' || (merge.defaults === 'new' && (isNew || !base.source));
+  const unset = base.source === undefined;
+  const storesDefaults = { all: true, new: isNew || unset, unset, none: false }[merge.defaults];
   return mergeFields(merge, isRecord(base.value) ? base : NO_BASE, next, path, storesDefaults);
 }
 

@@ -95,8 +95,8 @@ export async function updateJson<T>(
   const update: Update = { ...known, parse, root, found, next: value, readAsPut };
   let draft = await draftOf(update);
   let damaged = await damagedParts(update, draft);
-  const mayDamage = damaged.length > 0 || mayLoseReplaced(found, draft.merged);
-  if (mayHaveCopies(found, draft.merged, mayDamage)) {
+  const mayLoseOthers = mayHaveCopies(found, draft.merged, damaged.length > 0);
+  if (mayLoseOthers || mayHaveCopies(found, draft.merged, mayLoseReplaced(found, draft.merged))) {
     // The second call may modify objects that the first result shares with the application.
     const next = deepCopy(value, (copy, original) => {
       if (origins.has(original)) origins.set(copy, origins.get(original)!);
@@ -106,6 +106,9 @@ export async function updateJson<T>(
     const originOf = await probe(found, root, await parse(stored), change, next);
     const untraced = newParts.filter((part) => {
       const origin = originOf(part);
+      // A new item that is made from a template must not get the value behind its fallback.
+      const isTemplate = origin && part.place === NO_BASE && draft.merged.kept.has(origin);
+      if (isTemplate && !mayLoseOthers) return false;
       if (origin && origin !== NO_BASE) update.traced.set(JSON.stringify(part.path), origin);
       return origin === undefined;
     });
@@ -139,7 +142,7 @@ async function draftOf(update: Update, retryCount: number = 0): Promise<Draft> {
   const { root, next, readAsPut, parse } = update;
   const choices: Defaults[] = isSameValue(readAsPut, next)
     ? [isSameValue(root.value, next) ? 'new' : 'all', 'none']
-    : ['none', 'new'];
+    : ['none', 'unset', 'new'];
   const drafts: Draft[] = [];
   for (const defaults of choices) {
     const merged = mergeJson(update, root, next, defaults);
@@ -153,16 +156,17 @@ async function draftOf(update: Update, retryCount: number = 0): Promise<Draft> {
     drafts.push({ merged, defaults, text, read, again, fits });
     if (isSameValue(read, next)) return drafts.at(-1)!;
   }
+  const isFirstFitting = drafts[0]!.fits;
   // A default that is left out may read back as another one.
   drafts.sort((one, other) => countLost(next, one.read) - countLost(next, other.read));
   const fitting = drafts.find(({ fits }) => fits);
-  if (fitting) return fitting;
+  if (fitting && isFirstFitting) return fitting;
   // A generated value, such as the time, may have passed for a constant, and been left out.
   const [mayRetry, isPutExact] = [retryCount < RETRIES_MAX, isSameValue(readAsPut, next)];
   if (mayRetry && refreshGenerated(root, await parse(root.source!.text), isPutExact)) {
     return draftOf(update, retryCount + 1);
   }
-  return drafts.find(({ read }) => read !== INVALID) ?? drafts[0]!;
+  return fitting ?? drafts.find(({ read }) => read !== INVALID) ?? drafts[0]!;
 }
 
 /**

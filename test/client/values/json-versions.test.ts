@@ -1,5 +1,6 @@
 /** An update with a schema that reads the values of other versions of an application. */
 
+import { randomUUID } from 'node:crypto';
 import t from 'tap';
 import { z } from 'zod';
 import { updated } from './updated.ts';
@@ -18,6 +19,8 @@ t.test('a new item does not receive the value behind the fallback of another ite
     await updated(`[${AL}]`, (old) => [...old, { ...old[0], ...eve() }], MEMBERS),
     `[${AL},${EVE}]`,
   );
+  const inviteAndRemove = (old) => [old[0], { ...old[0], ...eve() }];
+  t.equal(await updated(`[${AL},${AL}]`, inviteAndRemove, MEMBERS), `[${AL},${EVE}]`);
   const dated = z.array(z.object({ at: z.coerce.date().catch(new Date(0)) }));
   t.equal(
     await updated('[{"at":"never"}]', (old) => [{ at: new Date(0) }, { ...old[0] }], dated),
@@ -114,4 +117,25 @@ t.test('a change to one field of a default leaves its other fields as they were'
     t.equal(await updated(text('c'), move, schema), moved);
     t.equal(await updated(text('d'), (old) => ({ ...move(old), tags: 'c' }), schema), moved);
   }
+});
+
+t.test('storing one default does not store another one that is transformed', async (t) => {
+  const wait = z
+    .number()
+    .transform((seconds) => seconds * 1_000)
+    .prefault(30);
+  const edit = (old) => ({ ...old, job: { ...old.job, n: 9 } });
+  const job = z.object({ id: z.string().default('none'), n: z.number() }).nullish();
+  for (const idOf of [() => 'constant', randomUUID]) {
+    const schema = z.object({
+      wait,
+      job: job.transform((stored) => stored ?? { id: idOf(), n: 0 }),
+    });
+    for (const text of ['{"job":null}', '{}']) {
+      t.match(await updated(text, edit, schema), /^\{"job":\{"id":"[\w-]{8,}","n":9\}\}$/);
+    }
+  }
+  const inner = z.object({ id: z.string().default(randomUUID), wait, n: z.number().default(0) });
+  const nested = z.object({ job: z.preprocess((stored) => stored ?? {}, inner) });
+  t.match(await updated('{"job":null}', edit, nested), /^\{"job":\{"id":"[\w-]+","n":9\}\}$/);
 });
