@@ -80,7 +80,11 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
   'v2 updatedir': { lines: ['v2 updatedir /app/empty --ttl 600'], ...FIGURES },
   'v2 watch': { lines: ['v2 watch /app/mode --after-index {v2Before}'] },
   'v2 exec-watch': {
-    lines: ['v2 exec-watch /app/mode --after-index {v2Before} -- printenv ETCD_WATCH_VALUE'],
+    // The interrupt may arrive between the child's output and its exit, and must not kill it.
+    lines: [
+      'v2 exec-watch /app/mode --after-index {v2Before} -- ' +
+        'env --ignore-signal=TERM printenv ETCD_WATCH_VALUE',
+    ],
     until: 'output',
   },
   lock: { lines: ['lock deploy', 'lock deploy -- false'], until: 'output', ...FIGURES },
