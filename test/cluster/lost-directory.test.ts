@@ -143,9 +143,18 @@ t.test('a diverged member stops serving, logs once and keeps its data', async (t
   for (let count = 0; count < 30; count += 1) await first.put('k', 'lost');
   // Nothing can reveal this rollback: the only member that knows of it is down.
   await Promise.all([cluster.kill(leader), cluster.kill(victim)]);
+  const { term } = cluster.node(leader).lines.findLast(({ event }) => event === 'leader elected')!;
   rollBack();
   await Promise.all([cluster.start(victim), cluster.start(other)]);
   const rest = cluster.client([victim, other], REQUEST_MS);
+  // A stall may have caused an election since the copy. With that term used again, the logs would
+  // differ only in content, and the member would count as contradicted instead of diverged.
+  await until(async () => {
+    const elected = await cluster.leader([victim, other]);
+    if (elected.term > term) return true;
+    await rest.moveLeader(elected.nodeId === victim ? other : victim);
+    return false;
+  });
   await rest.put('k', 'new');
 
   const node = await cluster.start(leader);
