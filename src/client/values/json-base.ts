@@ -147,7 +147,7 @@ function pairParts({ source, value, sources = source?.items ?? [] }: Base): Map<
 }
 
 /** Adds a value to the list under a key. */
-export function append<T>(lists: Map<string, T[]>, key: string, value: T): void {
+export function append<K, T>(lists: Map<K, T[]>, key: K, value: T): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [value]);
   else list.push(value);

@@ -38,7 +38,7 @@ export type NewPart = { readonly path: Path; readonly value: unknown; readonly p
 export type Knowledge = {
   /** The base of each object that the application received. */
   readonly origins: ReadonlyMap<unknown, Base>;
-  /** The base of new parts, by the JSON of their path. */
+  /** The base of a part by the JSON of its path. It overrides `origins`. */
   readonly traced: ReadonlyMap<string, Base>;
   /** The stored integers that JavaScript rounds, by their rounded value. */
   readonly digits: ReadonlyMap<unknown, ReadonlySet<string>>;
@@ -56,8 +56,8 @@ export type Merged = {
   text: string | undefined;
   /** The parts that are written as they stand, because they have no origin. */
   readonly newParts: NewPart[];
-  /** The stored objects and unchanged leaves that the text still has. */
-  readonly kept: Set<Base>;
+  /** The stored objects and unchanged leaves that the text still has, and how many times. */
+  readonly kept: Map<Base, number>;
   /** The error for a value that JSON cannot represent. The text has `null` in its place. */
   error?: unknown;
 };
@@ -73,18 +73,18 @@ const UNPAIRED =
  * @throws if it changes a list whose items are unpaired
  */
 export function mergeJson(known: Knowledge, base: Base, next: unknown, defaults: Defaults): Merged {
-  const merge: Merge = { ...known, defaults, text: '', newParts: [], kept: new Set() };
+  const merge: Merge = { ...known, defaults, text: '', newParts: [], kept: new Map() };
   merge.text = mergeValue(merge, base, next, []);
   return merge;
 }
 
 function mergeValue(merge: Merge, place: Base, next: unknown, path: Path): string | undefined {
   const traced = merge.traced.size > 0 ? merge.traced.get(JSON.stringify(path)) : undefined;
-  const origin = merge.origins.get(next) ?? traced;
+  const origin = traced ?? merge.origins.get(next);
   const hasPlace = !isRecord(next) || path.every((step) => typeof step === 'string');
   const base = origin ?? (hasPlace ? place : NO_BASE);
   const isKept = isLeaf(base) && isSameValue(base.value, next);
-  if (isKept || (isContainer(next) && !isLeaf(base))) merge.kept.add(base);
+  if (isKept || (isContainer(next) && !isLeaf(base))) keep(merge, base);
   if (isKept && base.source) return base.source.text;
   const [digits, other] = merge.digits.get(next) ?? [];
   if (digits !== undefined && other === undefined) return digits;
@@ -101,6 +101,10 @@ function mergeValue(merge: Merge, place: Base, next: unknown, path: Path): strin
     merge.error ??= error;
     return 'null';
   }
+}
+
+function keep({ kept }: Merge, base: Base): void {
+  kept.set(base, (kept.get(base) ?? 0) + 1);
 }
 
 function mergeContainer(
@@ -130,7 +134,7 @@ function mergeFields(
   for (const name of new Set([...(base.source?.fields?.keys() ?? []), ...Object.keys(next)])) {
     const [field, value] = [partOf(base, name), fieldOf(next, name)];
     if (!storesDefaults && !field.source && isSameValue(field.value, value)) {
-      merge.kept.add(field);
+      keep(merge, field);
       continue;
     }
     const text = mergeValue(merge, field, value, [...path, name]);

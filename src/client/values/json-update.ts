@@ -16,13 +16,13 @@ import {
   partsOf,
   traceOrigins,
 } from './json-base.ts';
+import { inheritedFallbacks } from './json-fallbacks.ts';
 import {
   type Defaults,
   type Knowledge,
   type Merged,
   mergeJson,
   type NewPart,
-  type Path,
 } from './json-merge.ts';
 import { pairLists } from './json-pairing.ts';
 import {
@@ -37,7 +37,15 @@ import {
   traitOf,
 } from './json-probe.ts';
 import { parseSource, roundedIntegers, type Source } from './json-source.ts';
-import { deepCopy, fieldOf, isContainer, isSameValue, required, stringify } from './json-values.ts';
+import {
+  deepCopy,
+  fieldOf,
+  isContainer,
+  isSameValue,
+  required,
+  stringify,
+  valueAt,
+} from './json-values.ts';
 
 /** Parses and validates a text. It throws if the schema rejects the value. */
 export type Parse<T> = (text: string) => Promise<T>;
@@ -95,8 +103,8 @@ export async function updateJson<T>(
   const update: Update = { ...known, parse, root, found, next: value, readAsPut };
   let draft = await draftOf(update);
   let damaged = await damagedParts(update, draft);
-  const mayLoseOthers = mayHaveCopies(found, draft.merged, damaged.length > 0);
-  if (mayLoseOthers || mayHaveCopies(found, draft.merged, mayLoseReplaced(found, draft.merged))) {
+  const hasDamage = damaged.length > 0 || mayLoseReplaced(found, draft.merged);
+  if (mayHaveCopies(found, draft.merged, hasDamage)) {
     // The second call may modify objects that the first result shares with the application.
     const next = deepCopy(value, (copy, original) => {
       if (origins.has(original)) origins.set(copy, origins.get(original)!);
@@ -106,14 +114,11 @@ export async function updateJson<T>(
     const originOf = await probe(found, root, await parse(stored), change, next);
     const untraced = newParts.filter((part) => {
       const origin = originOf(part);
-      // A new item that is made from a template must not get the value behind its fallback.
-      const isTemplate = origin && part.place === NO_BASE && draft.merged.kept.has(origin);
-      if (isTemplate && !mayLoseOthers) return false;
       if (origin && origin !== NO_BASE) update.traced.set(JSON.stringify(part.path), origin);
       return origin === undefined;
     });
     if (!isSameValue(value, next)) value = next;
-    draft = await draftOf(update);
+    draft = await storeFallbacks(update, await draftOf(update), newParts);
     refuse(untraced.find((part) => losesFields(found, draft.merged, part)));
     damaged = await damagedParts(update, draft);
   }
@@ -149,10 +154,7 @@ async function draftOf(update: Update, retryCount: number = 0): Promise<Draft> {
     const text = required(merged.text, next);
     const read = await parse(text).catch(() => INVALID);
     const again = isSameValue(read, next) ? readAsPut : await readBack(parse, next);
-    const fits =
-      read !== INVALID &&
-      isMixOf(read, [next, readAsPut, again, JSON.parse(text)]) &&
-      !losesLeaf(next, readAsPut, read);
+    const fits = readsAs(read, text, next, readAsPut, again);
     drafts.push({ merged, defaults, text, read, again, fits });
     if (isSameValue(read, next)) return drafts.at(-1)!;
   }
@@ -183,6 +185,21 @@ function refreshGenerated(base: Base, fresh: unknown, alsoStored: boolean): bool
   return [...partsOf(base)]
     .map(([name, part]) => refreshGenerated(part, fieldOf(fresh, name), alsoStored))
     .includes(true);
+}
+
+/** Makes extra copies store a fallback itself, wherever that reads back as the same value. */
+async function storeFallbacks(update: Update, draft: Draft, parts: NewPart[]): Promise<Draft> {
+  const { traced, root, next, parse } = update;
+  const groups = inheritedFallbacks(update, draft.merged, parts);
+  for (const paths of groups) {
+    for (const path of paths) traced.set(path, NO_BASE);
+    const text = mergeJson(update, root, next, draft.defaults).text!;
+    const read = await parse(text).catch(() => INVALID);
+    const again = await parse(draft.text).catch(() => INVALID);
+    if (readsAs(read, text, draft.read, draft.read, again)) continue;
+    for (const path of paths) traced.delete(path);
+  }
+  return groups.length > 0 ? await draftOf(update) : draft;
 }
 
 /** Returns the new parts that would lose digits or be transformed twice, if they are copies. */
@@ -284,11 +301,10 @@ async function withStoredSpellings(update: Update, draft: Draft): Promise<string
   return isSameValue(await update.parse(text).catch(() => INVALID), draft.read) ? text : draft.text;
 }
 
-function valueAt(value: unknown, path: Path): unknown {
-  return path.reduce(
-    (part, step) => (isContainer(part) ? fieldOf(part, `${step}`) : INVALID),
-    value,
-  );
+/** Returns true if `read`, the value of `text`, is `wanted` apart from what two reads differ in. */
+function readsAs(read: unknown, text: string, wanted: unknown, ...reads: unknown[]): boolean {
+  if (read === INVALID) return false;
+  return isMixOf(read, [wanted, ...reads, JSON.parse(text)]) && !losesLeaf(wanted, reads[0], read);
 }
 
 /**

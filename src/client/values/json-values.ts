@@ -83,3 +83,11 @@ function rejectLossy(_name: string, value: unknown): unknown {
   }
   return value;
 }
+
+/** Returns the part at a path, or a unique symbol if the path leads through a leaf. */
+export function valueAt(value: unknown, path: readonly (string | number)[]): unknown {
+  return path.reduce(
+    (part, step) => (isContainer(part) ? fieldOf(part, `${step}`) : Symbol('missing')),
+    value,
+  );
+}

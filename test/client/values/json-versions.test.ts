@@ -28,6 +28,54 @@ t.test('a new item does not receive the value behind the fallback of another ite
   );
 });
 
+t.test('a copy of a template keeps all that is stored, except behind a fallback', async (t) => {
+  const role = z.enum(['viewer', 'editor']).catch('viewer');
+  const member = z.object({
+    name: z.string(),
+    role: role.optional(),
+    roles: role.array().optional(),
+    team: z.object({ role }).optional(),
+    price: z.number().transform((cents) => cents / 100),
+    count: z.string().transform(Number),
+    id: z.string().default(randomUUID),
+  });
+  const textOf = (name: string, rest: string): string =>
+    `{"name":"${name}",${rest},"price":250,"count":"7","x":1}`;
+  const copy = (old) => ({ ...structuredClone(old), name: 'eve' });
+  const withoutIds = (text: string): string => text.replace(/,"id":"[\w-]+"/g, '');
+  for (const rest of ['"role":"owner"', '"roles":["editor","owner"]', '"team":{"role":"owner"}']) {
+    const [al, eve] = [textOf('al', rest), textOf('eve', rest.replace('owner', 'viewer'))];
+    const listed = await updated(`[${al}]`, (old) => [copy(old[0]), ...old], member.array());
+    t.equal(withoutIds(listed), `[${eve},${al}]`);
+    const invite = (old) => ({ a: structuredClone(old.a), b: copy(old.a) });
+    const named = await updated(`{"a":${al}}`, invite, z.record(z.string(), member));
+    t.equal(withoutIds(named), `{"a":${al},"b":${eve}}`);
+  }
+});
+
+t.test('of several copies, only an unchanged one keeps the value behind a fallback', async (t) => {
+  const invite = ([al]) => [{ ...al, name: 'eve' }, { ...al }];
+  t.equal(await updated(`[${AL}]`, invite, MEMBERS), `[${EVE},${AL}]`);
+  const twice = ([al]) => ['eve', 'eve'].map((name) => ({ ...al, name }));
+  t.equal(await updated(`[${AL}]`, twice, MEMBERS), `[${EVE},${EVE}]`);
+  const lists = z.object({ guests: MEMBERS, staff: MEMBERS });
+  const share = (old) => ({
+    guests: structuredClone(old.staff),
+    staff: structuredClone(old.staff),
+  });
+  t.equal(
+    await updated(`{"guests":[],"staff":[${AL}]}`, share, lists),
+    `{"guests":[{"name":"al","role":"viewer"}],"staff":[${AL}]}`,
+  );
+});
+
+t.test('copies keep the input of a transform that only exchanges their values', async (t) => {
+  const schema = z.object({ off: z.boolean().transform((on) => !on) }).array();
+  const items = '{"off":true,"x":1},{"off":false,"x":2}';
+  const repeat = (old) => [...old, ...structuredClone(old)];
+  t.equal(await updated(`[${items}]`, repeat, schema), `[${items},${items}]`);
+});
+
 t.test('a copy keeps the value behind a fallback that another item really has', async (t) => {
   const rename = (old) => old.map((member) => ({ ...member, name: member.name.toUpperCase() }));
   t.equal(
