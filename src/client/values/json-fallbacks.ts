@@ -3,12 +3,26 @@
  * that is made from a template must not get a role that the application has never seen.
  */
 
-import { append, type Base, isHidden, isLeaf, isReplaced, partsOf } from './json-base.ts';
+import {
+  append,
+  type Base,
+  isHidden,
+  isLeaf,
+  isReplaced,
+  isUnset,
+  NO_BASE,
+  partOf,
+  partsOf,
+} from './json-base.ts';
 import type { Knowledge, Merged, NewPart, Path } from './json-merge.ts';
-import { isSameValue, keyOf, valueAt } from './json-values.ts';
+import { fieldOf, isContainer, isSameValue, valueAt } from './json-values.ts';
 
 /** The stored value, the result of the function, and the origins that a probe has found. */
 type Traced = Pick<Knowledge, 'traced'> & { readonly root: Base; readonly next: unknown };
+
+/** An item of a stored list, and the path of that list. */
+type Item = { readonly base: Base; readonly list: Path };
+type Items = Map<Base, Item>;
 
 /** Testing a group reads the whole value, so the many field names of a map must share groups. */
 const GROUPS_MAX = 32;
@@ -35,7 +49,7 @@ export function inheritedFallbacks(update: Traced, merged: Merged, parts: NewPar
 
 /**
  * Returns the copies of each object that the result has more than once, without the one that stands
- * for the original: the copy in its place, or else one whose item is unchanged in its list.
+ * for the original: the object in its place, or else one whose item is unchanged in its list.
  */
 function extraCopies(update: Traced, { kept }: Merged, parts: NewPart[]): Map<Base, NewPart[]> {
   const copiesOf = new Map<Base, NewPart[]>();
@@ -43,25 +57,41 @@ function extraCopies(update: Traced, { kept }: Merged, parts: NewPart[]): Map<Ba
     const origin = update.traced.get(JSON.stringify(part.path));
     if (origin && origin !== part.place && kept.get(origin)! > 1) append(copiesOf, origin, part);
   }
-  const isUnchanged = finderOfUnchangedItems(update);
+  let items: Items | undefined;
   for (const [origin, copies] of copiesOf) {
     if (kept.get(origin)! > copies.length) continue; // The original is there.
-    const original = copies.findIndex(({ path }) => isUnchanged(path));
+    items ??= findItems(update.root, []);
+    const item = items.get(origin);
+    if (item === undefined) continue;
+    const original = copies.findIndex(({ path }) => {
+      const own = path.slice(0, item.list.length + 1);
+      const isInList = isSameValue(own.slice(0, -1), item.list);
+      return isInList && isUnchanged(item.base, valueAt(update.next, own));
+    });
     if (original >= 0) copies.splice(original, 1);
   }
   return copiesOf;
 }
 
-/** Returns a function that says whether the innermost item on a path was already in its list. */
-function finderOfUnchangedItems({ root, next }: Traced): (path: Path) => boolean {
-  const keysOf = new Map<unknown, ReadonlySet<string>>();
-  return (path) => {
-    const depth = path.findLastIndex((step) => typeof step === 'number');
-    const list = depth < 0 ? undefined : valueAt(root.value, path.slice(0, depth));
-    if (!Array.isArray(list)) return false;
-    if (!keysOf.has(list)) keysOf.set(list, new Set(list.map((item) => keyOf(item))));
-    return keysOf.get(list)!.has(keyOf(valueAt(next, path.slice(0, depth + 1))));
-  };
+/** Records the innermost list item that each stored part is or lies in. */
+function findItems(base: Base, path: Path, item?: Item, items: Items = new Map()): Items {
+  if (item) items.set(base, item);
+  const isList = Array.isArray(base.value);
+  for (const [name, part] of partsOf(base)) {
+    const step = isList ? Number(name) : name;
+    findItems(part, [...path, step], isList ? { base: part, list: path } : item, items);
+  }
+  return items;
+}
+
+/** Returns true if a value equals its base, apart from defaults, which each read may generate. */
+function isUnchanged(base: Base, value: unknown): boolean {
+  if (isUnset(base)) return true;
+  if (isLeaf(base) || !isContainer(value)) return isSameValue(base.value, value);
+  return Object.keys({ ...(base.value as object), ...value }).every((name) => {
+    const [part, field] = [partOf(base, name), fieldOf(value, name)];
+    return part === NO_BASE ? field === undefined : isUnchanged(part, field);
+  });
 }
 
 /** Returns true for a replaced leaf, and for a list that has one outside its objects. */

@@ -193,8 +193,8 @@ async function storeFallbacks(update: Update, draft: Draft, parts: NewPart[]): P
   const groups = inheritedFallbacks(update, draft.merged, parts);
   for (const paths of groups) {
     for (const path of paths) traced.set(path, NO_BASE);
-    const text = mergeJson(update, root, next, draft.defaults).text!;
-    const read = await parse(text).catch(() => INVALID);
+    const { text = '', error } = mergeJson(update, root, next, draft.defaults);
+    const read = error === undefined ? await parse(text).catch(() => INVALID) : INVALID;
     const again = await parse(draft.text).catch(() => INVALID);
     if (readsAs(read, text, draft.read, draft.read, again)) continue;
     for (const path of paths) traced.delete(path);

@@ -69,6 +69,30 @@ t.test('of several copies, only an unchanged one keeps the value behind a fallba
   );
 });
 
+t.test('an object that is rebuilt in its field counts as the original', async (t) => {
+  const invite = ({ a }) => ({ a: { name: a.name, role: a.role }, b: { ...a, name: 'eve' } });
+  const schema = z.record(z.string(), MEMBERS.element);
+  const [al, eve] = [AL, EVE].map((text) => text.replace('}', ',"x":1}'));
+  t.equal(await updated(`{"a":${al}}`, invite, schema), `{"a":${al},"b":${eve}}`);
+});
+
+t.test('a generated ID or the order of fields does not make a copy count as changed', async (t) => {
+  const schema = MEMBERS.element.extend({ id: z.string().default(randomUUID) }).array();
+  const invite = ([al]) => [
+    { ...al, name: 'eve' },
+    { role: al.role, ...al },
+  ];
+  const stored = JSON.parse(await updated(`[${AL}]`, invite, schema));
+  t.match(stored, [JSON.parse(EVE), JSON.parse(AL)]);
+});
+
+t.test('a copy keeps the input of a value that JSON cannot represent', async (t) => {
+  const limit = z.nullable(z.number()).transform((stored) => stored ?? Number.POSITIVE_INFINITY);
+  const item = '{"limit":null,"x":1}';
+  const repeat = (old) => [...old, { ...old[0] }];
+  t.equal(await updated(`[${item}]`, repeat, z.object({ limit }).array()), `[${item},${item}]`);
+});
+
 t.test('copies keep the input of a transform that only exchanges their values', async (t) => {
   const schema = z.object({ off: z.boolean().transform((on) => !on) }).array();
   const items = '{"off":true,"x":1},{"off":false,"x":2}';
