@@ -3,19 +3,9 @@
  * that is made from a template must not get a role that the application has never seen.
  */
 
-import {
-  append,
-  type Base,
-  isHidden,
-  isLeaf,
-  isReplaced,
-  isUnset,
-  NO_BASE,
-  partOf,
-  partsOf,
-} from './json-base.ts';
+import { append, type Base, isHidden, isLeaf, isReplaced, partsOf } from './json-base.ts';
 import type { Knowledge, Merged, NewPart, Path } from './json-merge.ts';
-import { fieldOf, isContainer, isSameValue, valueAt } from './json-values.ts';
+import { isSameValue, valueAt } from './json-values.ts';
 
 /** The stored value, the result of the function, and the origins that a probe has found. */
 type Traced = Pick<Knowledge, 'traced'> & { readonly root: Base; readonly next: unknown };
@@ -28,19 +18,19 @@ type Items = Map<Base, Item>;
 const GROUPS_MAX = 32;
 
 /**
- * Returns the paths of those fields as JSON, grouped by field name. A group may instead hold the
+ * Returns the paths of those fields, grouped by field name. A group may instead hold the
  * outputs of a transform, whose input a copy must keep. Only a read tells the two apart.
  */
-export function inheritedFallbacks(update: Traced, merged: Merged, parts: NewPart[]): string[][] {
+export function inheritedFallbacks(update: Traced, merged: Merged, parts: NewPart[]): Path[][] {
   const groupOf = new Map<string, number>();
-  const groups = new Map<number, string[]>();
+  const groups = new Map<number, Path[]>();
   for (const [origin, copies] of extraCopies(update, merged, parts)) {
     for (const [name, field] of partsOf(origin)) {
       if (!hasReplaced(field)) continue;
       if (!groupOf.has(name)) groupOf.set(name, groupOf.size % GROUPS_MAX);
       for (const { path, value } of copies) {
         const isChanged = isLeaf(field) && !isSameValue(field.value, valueAt(value, [name]));
-        if (!isChanged) append(groups, groupOf.get(name)!, JSON.stringify([...path, name]));
+        if (!isChanged) append(groups, groupOf.get(name)!, [...path, name]);
       }
     }
   }
@@ -66,7 +56,7 @@ function extraCopies(update: Traced, { kept }: Merged, parts: NewPart[]): Map<Ba
     const original = copies.findIndex(({ path }) => {
       const own = path.slice(0, item.list.length + 1);
       const isInList = isSameValue(own.slice(0, -1), item.list);
-      return isInList && isUnchanged(item.base, valueAt(update.next, own));
+      return isInList && isSameValue(item.base.value, valueAt(update.next, own));
     });
     if (original >= 0) copies.splice(original, 1);
   }
@@ -82,16 +72,6 @@ function findItems(base: Base, path: Path, item?: Item, items: Items = new Map()
     findItems(part, [...path, step], isList ? { base: part, list: path } : item, items);
   }
   return items;
-}
-
-/** Returns true if a value equals its base, apart from defaults, which each read may generate. */
-function isUnchanged(base: Base, value: unknown): boolean {
-  if (isUnset(base)) return true;
-  if (isLeaf(base) || !isContainer(value)) return isSameValue(base.value, value);
-  return Object.keys({ ...(base.value as object), ...value }).every((name) => {
-    const [part, field] = [partOf(base, name), fieldOf(value, name)];
-    return part === NO_BASE ? field === undefined : isUnchanged(part, field);
-  });
 }
 
 /** Returns true for a replaced leaf, and for a list that has one outside its objects. */

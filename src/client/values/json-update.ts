@@ -23,6 +23,7 @@ import {
   type Merged,
   mergeJson,
   type NewPart,
+  type Path,
 } from './json-merge.ts';
 import { pairLists } from './json-pairing.ts';
 import {
@@ -190,16 +191,21 @@ function refreshGenerated(base: Base, fresh: unknown, alsoStored: boolean): bool
 /** Makes extra copies store a fallback itself, wherever that reads back as the same value. */
 async function storeFallbacks(update: Update, draft: Draft, parts: NewPart[]): Promise<Draft> {
   const { traced, root, next, parse } = update;
-  const groups = inheritedFallbacks(update, draft.merged, parts);
-  for (const paths of groups) {
-    for (const path of paths) traced.set(path, NO_BASE);
-    const { text = '', error } = mergeJson(update, root, next, draft.defaults);
-    const read = error === undefined ? await parse(text).catch(() => INVALID) : INVALID;
+  let result = draft;
+  for (const paths of inheritedFallbacks(update, draft.merged, parts)) {
+    for (const path of paths) traced.set(JSON.stringify(path), NO_BASE);
+    const merged = mergeJson(update, root, next, draft.defaults);
+    const text = merged.text!;
+    const read = merged.error === undefined ? await parse(text).catch(() => INVALID) : INVALID;
     const again = await parse(draft.text).catch(() => INVALID);
-    if (readsAs(read, text, draft.read, draft.read, again)) continue;
-    for (const path of paths) traced.delete(path);
+    // Other fields may differ between two reads. One of these that does is computed from the clock.
+    const isStable = (path: Path): boolean =>
+      isSameValue(valueAt(read, path), valueAt(draft.read, path));
+    if (paths.every(isStable) && readsAs(read, text, draft.read, again, draft.read)) {
+      result = { ...draft, merged, text };
+    } else for (const path of paths) traced.delete(JSON.stringify(path));
   }
-  return groups.length > 0 ? await draftOf(update) : draft;
+  return result;
 }
 
 /** Returns the new parts that would lose digits or be transformed twice, if they are copies. */

@@ -76,14 +76,14 @@ t.test('an object that is rebuilt in its field counts as the original', async (t
   t.equal(await updated(`{"a":${al}}`, invite, schema), `{"a":${al},"b":${eve}}`);
 });
 
-t.test('a generated ID or the order of fields does not make a copy count as changed', async (t) => {
-  const schema = MEMBERS.element.extend({ id: z.string().default(randomUUID) }).array();
-  const invite = ([al]) => [
-    { ...al, name: 'eve' },
-    { role: al.role, ...al },
+t.test('a copy that fills in a null is changed, and one that reorders fields is not', async (t) => {
+  const schema = MEMBERS.element.extend({ name: z.string().nullable() }).array();
+  const invite = ([seat]) => [
+    { ...seat, name: 'eve' },
+    { role: seat.role, ...seat },
   ];
-  const stored = JSON.parse(await updated(`[${AL}]`, invite, schema));
-  t.match(stored, [JSON.parse(EVE), JSON.parse(AL)]);
+  const vacant = '{"name":null,"role":"owner"}';
+  t.equal(await updated(`[${vacant}]`, invite, schema), `[${EVE},${vacant}]`);
 });
 
 t.test('a copy keeps the input of a value that JSON cannot represent', async (t) => {
@@ -91,6 +91,20 @@ t.test('a copy keeps the input of a value that JSON cannot represent', async (t)
   const item = '{"limit":null,"x":1}';
   const repeat = (old) => [...old, { ...old[0] }];
   t.equal(await updated(`[${item}]`, repeat, z.object({ limit }).array()), `[${item},${item}]`);
+});
+
+t.test('a copy keeps the input of a transform that reads the clock', async (t) => {
+  const item = '{"due":5000,"x":1}';
+  const results = new Set<string>();
+  for (let tick = 0; tick < 30; tick += 1) {
+    let calls = 0;
+    const due = z.number().transform((at) => at - 1_000 - Number(++calls > tick));
+    const repeat = (old) => [...old, { ...old[0] }];
+    const stored = updated(`[${item}]`, repeat, z.object({ due }).array());
+    results.add(await stored.catch(({ message }) => /cannot tell/.exec(message)?.[0] ?? message));
+  }
+  results.delete('cannot tell');
+  t.strictSame([...results], [`[${item},${item}]`]);
 });
 
 t.test('copies keep the input of a transform that only exchanges their values', async (t) => {
