@@ -201,7 +201,7 @@ async function storeFallbacks(update: Update, draft: Draft, parts: NewPart[]): P
     // Other fields may differ between two reads. One of these that does is computed from the clock.
     const isStable = (path: Path): boolean =>
       isSameValue(valueAt(read, path), valueAt(draft.read, path));
-    if (paths.every(isStable) && readsAs(read, text, draft.read, again, draft.read)) {
+    if (paths.every(isStable) && readsAs(read, text, draft.read, draft.read, again)) {
       result = { ...draft, merged, text };
     } else for (const path of paths) traced.delete(JSON.stringify(path));
   }
@@ -223,7 +223,10 @@ async function damagedParts(update: Update, { merged, read }: Draft): Promise<Ne
   };
   for (const part of merged.newParts) {
     const { value } = part;
-    const altered = leavesLike(found, part).filter((leaf) => leaf.isAltered);
+    // A default that `refreshGenerated` has changed was generated, so it counts as a change.
+    const altered = leavesLike(found, part).filter(
+      ({ base, isAltered }) => isAltered && (!isUnset(base) || isSameValue(base.value, value)),
+    );
     if (altered.some(({ base }) => isRounded(base)) || digits.has(value)) damaged.push(part);
     else if (altered.length > 0 && !readsBack(part)) {
       // The schema may only have moved the part, or rejected another one.
@@ -310,7 +313,8 @@ async function withStoredSpellings(update: Update, draft: Draft): Promise<string
 /** Returns true if `read`, the value of `text`, is `wanted` apart from what two reads differ in. */
 function readsAs(read: unknown, text: string, wanted: unknown, ...reads: unknown[]): boolean {
   if (read === INVALID) return false;
-  return isMixOf(read, [wanted, ...reads, JSON.parse(text)]) && !losesLeaf(wanted, reads[0], read);
+  const isLossy = reads.every((other) => losesLeaf(wanted, other, read));
+  return !isLossy && isMixOf(read, [wanted, ...reads, JSON.parse(text)]);
 }
 
 /**

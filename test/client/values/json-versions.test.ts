@@ -191,6 +191,22 @@ t.test('a clock that fills in nulls costs no hidden field, whenever it advances'
   t.strictSame(wrong, []);
 });
 
+t.test('a field that is set to the time of each read costs no stored data', async (t) => {
+  const text = '[{"name":"al","role":"owner","x":1}]';
+  const edit = (old) => [{ ...old[0], name: 'bo' }];
+  const invite = (old) => [...old, { ...old[0], name: 'eve' }];
+  const wrong: string[] = [];
+  for (let tick = 0; tick < 24; tick += 1) {
+    for (const change of [edit, invite]) {
+      let calls = 0;
+      const item = MEMBERS.element.transform((one) => ({ ...one, at: Number(++calls > tick) }));
+      const stored = await updated(text, change, item.array()).catch(String);
+      if (!stored.includes('"role":"owner","x":1')) wrong.push(`${tick}: ${stored}`);
+    }
+  }
+  t.strictSame(wrong, []);
+});
+
 t.test('a change to one field of a default leaves its other fields as they were', async (t) => {
   const list = z.string().transform((text) => text.split(','));
   const tls = z.object({ on: z.boolean().default(true), port: z.number().default(443) });
