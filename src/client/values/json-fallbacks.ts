@@ -7,12 +7,15 @@ import { append, type Base, isHidden, isLeaf, isReplaced, partsOf } from './json
 import type { Knowledge, Merged, NewPart, Path } from './json-merge.ts';
 import { isSameValue, valueAt } from './json-values.ts';
 
-/** The stored value, the result of the function, and the origins that a probe has found. */
-type Traced = Pick<Knowledge, 'traced'> & { readonly root: Base; readonly next: unknown };
+/** The stored value, the argument and the result of the function, and a probe's findings. */
+type Traced = Pick<Knowledge, 'traced'> & {
+  readonly root: Base;
+  readonly received: unknown;
+  readonly next: unknown;
+};
 
-/** An item of a stored list, and the path of that list. */
-type Item = { readonly base: Base; readonly list: Path };
-type Items = Map<Base, Item>;
+/** The path of the innermost list item that a stored part is or lies in. */
+type Items = Map<Base, Path>;
 
 /** Testing a group reads the whole value, so the many field names of a map must share groups. */
 const GROUPS_MAX = 32;
@@ -54,22 +57,21 @@ function extraCopies(update: Traced, { kept }: Merged, parts: NewPart[]): Map<Ba
     const item = items.get(origin);
     if (item === undefined) continue;
     const original = copies.findIndex(({ path }) => {
-      const own = path.slice(0, item.list.length + 1);
-      const isInList = isSameValue(own.slice(0, -1), item.list);
-      return isInList && isSameValue(item.base.value, valueAt(update.next, own));
+      const own = path.slice(0, item.length);
+      const isInList = isSameValue(own.slice(0, -1), item.slice(0, -1));
+      return isInList && isSameValue(valueAt(update.received, item), valueAt(update.next, own));
     });
     if (original >= 0) copies.splice(original, 1);
   }
   return copiesOf;
 }
 
-/** Records the innermost list item that each stored part is or lies in. */
-function findItems(base: Base, path: Path, item?: Item, items: Items = new Map()): Items {
+function findItems(base: Base, path: Path, item?: Path, items: Items = new Map()): Items {
   if (item) items.set(base, item);
   const isList = Array.isArray(base.value);
   for (const [name, part] of partsOf(base)) {
-    const step = isList ? Number(name) : name;
-    findItems(part, [...path, step], isList ? { base: part, list: path } : item, items);
+    const own = [...path, isList ? Number(name) : name];
+    findItems(part, own, isList ? own : item, items);
   }
   return items;
 }

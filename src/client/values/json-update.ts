@@ -57,6 +57,8 @@ type Update = Knowledge & {
   readonly root: Base;
   readonly found: Survey;
   readonly traced: Map<string, Base>;
+  /** The function's argument before the call. Its generated defaults differ from the root's. */
+  readonly received: unknown;
   next: unknown;
   /** The value that a `put` of the result would read back as. */
   readonly readAsPut: unknown;
@@ -93,6 +95,7 @@ export async function updateJson<T>(
   const current = await parse(stored);
   if (hasMoved(root, current)) root = await baseOf(source, copyApart(current, root.value), parse);
   const origins = traceOrigins(root, current);
+  const received = deepCopy(current);
   let value: T = await change(current);
   const known = { origins, traced: new Map<string, Base>(), digits: roundedIntegers(root.source) };
   if (value === current) {
@@ -101,7 +104,7 @@ export async function updateJson<T>(
   }
 
   const [found, readAsPut] = [survey(root, known.digits), await readBack(parse, value)];
-  const update: Update = { ...known, parse, root, found, next: value, readAsPut };
+  const update: Update = { ...known, parse, root, found, received, next: value, readAsPut };
   let draft = await draftOf(update);
   let damaged = await damagedParts(update, draft);
   const hasDamage = damaged.length > 0 || mayLoseReplaced(found, draft.merged);

@@ -84,6 +84,9 @@ t.test('a copy that fills in a null is changed, and one that reorders fields is 
   ];
   const vacant = '{"name":null,"role":"owner"}';
   t.equal(await updated(`[${vacant}]`, invite, schema), `[${EVE},${vacant}]`);
+  const withIds = schema.element.extend({ id: z.string().default(randomUUID) }).array();
+  const stored = JSON.parse(await updated(`[${vacant}]`, invite, withIds));
+  t.match(stored, [{ role: 'viewer' }, { role: 'owner' }], 'a generated ID is no change');
 });
 
 t.test('a copy keeps the input of a value that JSON cannot represent', async (t) => {
