@@ -201,9 +201,14 @@ async function storeFallbacks(update: Update, draft: Draft, parts: NewPart[]): P
     const text = merged.text!;
     const read = merged.error === undefined ? await parse(text).catch(() => INVALID) : INVALID;
     const again = await parse(draft.text).catch(() => INVALID);
-    // Other fields may differ between two reads. One of these that does is computed from the clock.
-    const isStable = (path: Path): boolean =>
-      isSameValue(valueAt(read, path), valueAt(draft.read, path));
+    // `readsAs` excuses what the clock changes, which must not include these fields. They are also
+    // counted, because a sorted list may have moved the copy away from its path.
+    const [actual, wanted] = [countLeaves(read), countLeaves(draft.read)];
+    const isStable = (path: Path): boolean => {
+      const trait = traitOf(path, valueAt(next, path));
+      const isKept = (actual.get(trait) ?? 0) >= (wanted.get(trait) ?? 0);
+      return isKept && isSameValue(valueAt(read, path), valueAt(draft.read, path));
+    };
     if (paths.every(isStable) && readsAs(read, text, draft.read, draft.read, again)) {
       result = { ...draft, merged, text };
     } else for (const path of paths) traced.delete(JSON.stringify(path));
@@ -226,15 +231,16 @@ async function damagedParts(update: Update, { merged, read }: Draft): Promise<Ne
   };
   for (const part of merged.newParts) {
     const { value } = part;
-    // A default that `refreshGenerated` has changed was generated, so it counts as a change.
-    const altered = leavesLike(found, part).filter(
-      ({ base, isAltered }) => isAltered && (!isUnset(base) || isSameValue(base.value, value)),
-    );
+    const altered = leavesLike(found, part).filter((leaf) => leaf.isAltered);
     if (altered.some(({ base }) => isRounded(base)) || digits.has(value)) damaged.push(part);
     else if (altered.length > 0 && !readsBack(part)) {
       // The schema may only have moved the part, or rejected another one.
       reread ??= readBack(parse, root.value);
-      if (!isSameValue(valueAt(await reread, altered[0]!.path), value)) damaged.push(part);
+      const { base, path } = altered[0]!;
+      const actual = valueAt(await reread, path);
+      // A field that each read sets anew ignores the stored value, so it cannot be damaged.
+      const isIgnored = isUnset(base) && isSameValue(actual, base.value);
+      if (!isIgnored && !isSameValue(actual, value)) damaged.push(part);
     }
   }
   return damaged;

@@ -97,17 +97,27 @@ t.test('a copy keeps the input of a value that JSON cannot represent', async (t)
 });
 
 t.test('a copy keeps the input of a transform that reads the clock', async (t) => {
-  const item = '{"due":5000,"x":1}';
+  const text = '[{"name":"bo","due":5000,"x":1},{"name":"cy","due":7000,"x":2}]';
+  const repeat = (old) => [...old, { ...old[0], name: 'al' }];
+  const byName = (list) => list.toSorted((one, other) => one.name.localeCompare(other.name));
   const results = new Set<string>();
-  for (let tick = 0; tick < 30; tick += 1) {
-    let calls = 0;
-    const due = z.number().transform((at) => at - 1_000 - Number(++calls > tick));
-    const repeat = (old) => [...old, { ...old[0] }];
-    const stored = updated(`[${item}]`, repeat, z.object({ due }).array());
-    results.add(await stored.catch(({ message }) => /cannot tell/.exec(message)?.[0] ?? message));
+  for (let tick = 0; tick < 70; tick += 1) {
+    for (const order of [(list) => list, byName]) {
+      let calls = 0;
+      const due = z.number().transform((at) => at - 1_000 - Number(++calls > tick));
+      const schema = z.object({ name: z.string(), due }).array().transform(order);
+      const stored = await updated(text, repeat, schema).catch(String);
+      if (!stored.includes('cannot tell')) results.add(stored);
+    }
   }
-  results.delete('cannot tell');
-  t.strictSame([...results], [`[${item},${item}]`]);
+  t.strictSame([...results], [text.replace(']', ',{"name":"al","due":5000,"x":1}]')]);
+});
+
+t.test('a value that is generated for a null is not transformed twice', async (t) => {
+  const id = z.nullable(z.string()).transform((stored) => `user:${stored ?? randomUUID()}`);
+  const schema = z.object({ id, n: z.number() }).array();
+  const edit = (old) => [{ ...old[0], n: 2 }];
+  await t.rejects(updated('[{"id":null,"n":1}]', edit, schema), /cannot tell/);
 });
 
 t.test('copies keep the input of a transform that only exchanges their values', async (t) => {
