@@ -9,6 +9,7 @@ export const RELEASES = {
   '0.3': { commit: '99b3d9a816d74c791026d32389bdae493d78ab21', protocolVersion: 6 },
   '0.4': { commit: '182bf9a7f2c9608f61fd3a6c4cfd41cc5745c3d5', protocolVersion: 7 },
   '0.5': { commit: '3a260de54e8160c6bea49fc583565aa62ede02ff', protocolVersion: 8 },
+  '0.6': { commit: '02122b5e256e64d6383784960f9650acd8368dee', protocolVersion: 9 },
 } as const;
 
 /** The name of an earlier release. */

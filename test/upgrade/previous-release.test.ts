@@ -14,13 +14,7 @@ import { type Case, createStage, type Result } from './comparison/stage.ts';
 import { needsHistory, ROOT, unpackRelease } from './releases.ts';
 
 /** The cases whose result has changed on purpose, and why the old one was wrong. */
-const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [
-  [
-    /^app: (lease list -w (simple|json|fields)|leases\(\))$/,
-    "another user's lease denied the whole list",
-  ],
-  [/: (top|serve|dev|completion) .*-w json$/, '0.4 accepted the flag'],
-];
+const CORRECTED: readonly (readonly [cases: RegExp, reason: string])[] = [];
 
 /** What has no case that succeeds, so that only its errors are compared. */
 const ONLY_ERRORS = [
