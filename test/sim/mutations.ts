@@ -102,6 +102,19 @@ export const MUTATIONS: ReadonlyMap<string, MutationHooks> = new Map<string, Mut
     { started: ({ member }) => onHeartbeatSent(member, () => ({ needsNoReply: true })) },
   ],
   [
+    "a leader takes a lost follower's log to end at its match index",
+    {
+      started: ({ member }) => {
+        const peerLost = member.peerLost.bind(member);
+        member.peerLost = (id) => {
+          peerLost(id);
+          const progress = member.raft.progress.get(id);
+          if (progress) Object.assign(progress, { next: progress.match + 1, mayBeAhead: false });
+        };
+      },
+    },
+  ],
+  [
     'a repaired member skips the entries after its snapshot',
     {
       started: ({ member }) => {

@@ -78,7 +78,7 @@ export function reportMessagesDropped(raft: Raft, id: NodeId): void {
 /**
  * Reports that sending a snapshot requested in Ready.snapshotsWanted has finished or failed.
  *
- * @param ok whether `to` received all of it; if not, it is requested again once `to` responds
+ * @param ok whether `to` received all of it; if not, it is requested again if `to` still needs it
  * @param index the snapshot's index
  */
 export function snapshotSent(raft: Raft, to: NodeId, ok: boolean, index: number): void {
@@ -115,7 +115,9 @@ function handleFollowerLost(raft: Raft, progress: Progress): void {
   progress.isActive = false;
   // A snapshot has its own connection and may still arrive. A probe would request a second one.
   if (progress.state !== ProgressState.Snapshot) {
-    becomeProbe(progress, progress.match + 1);
+    // A probe stays where it is: `match` may be 0, or from before a snapshot that has arrived.
+    const isProbing = progress.state === ProgressState.Probe;
+    becomeProbe(progress, isProbing ? progress.next : progress.match + 1);
     // The member may never return, so it must not hold back the compaction of the log.
     progress.keptFrom = NOT_RETAINED;
   }

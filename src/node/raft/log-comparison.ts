@@ -10,12 +10,12 @@
  * its acknowledgement reports where its sums start. The leader's sums cover every entry that an
  * Append can carry, also one that is read from the disk.
  *
- * A follower whose sum or committed entry differs sets Raft.isContradicted and rejects the Append.
- * An acknowledgement would count as a copy of entries that the follower does not hold. A member
- * with that flag counts as corrupt (maintenance/alarms.ts). If a majority of the voters differs,
- * the leader sets its own flag and steps down (handleLogMismatch in step-leader.ts). Otherwise it
- * continues. Unlike isDiverged (data-loss.ts), the flag can be cleared: by a comparison that
- * matches, by a snapshot, or by a commit as the leader.
+ * A follower whose sum or committed entry differs sets Raft.isContradicted. It then rejects every
+ * Append, also one that it cannot compare: an acknowledgement would count as a copy of entries that
+ * it does not hold. It counts as corrupt (maintenance/alarms.ts). If a majority of the voters
+ * differs, the leader sets its own flag and steps down (handleLogMismatch in step-leader.ts).
+ * Unlike isDiverged (data-loss.ts), the flag can be cleared: by a comparison that matches,
+ * by a snapshot, or by a commit as the leader.
  */
 
 import type { CoreMessage, Entry, LogIndex, MutableMessage } from '../../../include/node.ts';
@@ -68,7 +68,7 @@ export function recordSumsStart(log: Log, progress: Progress, reply: CoreMessage
 /**
  * On a follower: compares the local log with the hash sum and the entries in an Append.
  *
- * @returns false if they differ; the Append has then been rejected
+ * @returns false if they differ, or are known to; the Append has then been rejected
  */
 export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
   const { log } = raft;
@@ -78,13 +78,14 @@ export function verifyLogHashes(raft: Raft, message: CoreMessage): boolean {
     context !== NO_SUM && log.checksum !== undefined && from >= log.firstSumIndex && from < index;
   if (isComparable && index <= lastIndexOf(log) && knownTermAt(log, index) === message.logTerm) {
     const own = sumBetween(log, from, index);
-    const isSame = own === context - 1;
-    // A contradicted member also rejects a matching range that ends before its commit index. That
-    // range may stop short of the differing entry, so it must not clear the flag.
-    if (!isSame || (raft.isContradicted && index < log.commitIndex)) {
-      return rejectMismatch(raft, message, index, own, context - 1);
-    }
-    raft.isContradicted = false;
+    if (own !== context - 1) return rejectMismatch(raft, message, index, own, context - 1);
+    // A range that ends before the commit index may stop short of the differing entry. One that
+    // starts after it would let this member commit entries that were not compared.
+    if (from <= log.commitIndex && log.commitIndex <= index) raft.isContradicted = false;
+  }
+  if (raft.isContradicted) {
+    const startsTooEarly = context !== NO_SUM && from < log.firstSumIndex;
+    return sendMismatch(raft, message, startsTooEarly ? log.firstSumIndex : 0);
   }
   // Then the Append's own entries, where this log already has their index and term.
   for (let slot = 0; slot < entries.length; slot += 1) {
@@ -120,6 +121,11 @@ function rejectMismatch(
 ): false {
   if (!raft.isContradicted) reportMismatch(raft, message, index, hash, otherHash);
   raft.isContradicted = true;
+  return sendMismatch(raft, message, 0);
+}
+
+/** @param sumsFrom where the leader must start its sum for this member to compare it, or else 0 */
+function sendMismatch(raft: Raft, message: CoreMessage, sumsFrom: LogIndex): false {
   const reply = createMessage(raft, MessageType.AppendReply, message.from);
   reply.reject = true;
   reply.rejectedIndex = message.logIndex;
@@ -127,6 +133,7 @@ function rejectMismatch(
   reply.rejectHint = raft.log.commitIndex;
   reply.logTerm = termAt(raft.log, raft.log.commitIndex);
   reply.context = CONTEXT_LOG_MISMATCH;
+  reply.commit = sumsFrom; // On the wire, a rejection has no startIndex.
   send(raft, reply);
   return false;
 }

@@ -42,6 +42,8 @@ export type Progress = {
   match: LogIndex;
   /** The next index to be sent. */
   next: LogIndex;
+  /** Entries or a snapshot may have taken it past `next`, with no acknowledgement yet. */
+  mayBeAhead: boolean;
   /** In Probe: an Append is in flight. The next waits for its reply or for a heartbeat reply. */
   isProbeSent: boolean;
   /**
@@ -89,6 +91,7 @@ export function createProgress(
     state: ProgressState.Probe,
     match: 0,
     next: 1,
+    mayBeAhead: false,
     isProbeSent: false,
     isAppendOwed: false,
     isReadingDisk: false,
@@ -109,6 +112,7 @@ export function resetProgress(progress: Progress, lastIndex: LogIndex): void {
   progress.state = ProgressState.Probe;
   progress.match = 0;
   progress.next = lastIndex + 1;
+  progress.mayBeAhead = false;
   progress.isProbeSent = false;
   progress.isAppendOwed = false;
   progress.commitSent = 0;
@@ -135,6 +139,7 @@ export function becomeProbe(progress: Progress, next: LogIndex): void {
 export function becomeReplicate(progress: Progress): void {
   progress.state = ProgressState.Replicate;
   progress.next = progress.match + 1;
+  progress.mayBeAhead = true;
   progress.isProbeSent = false;
   clearInflights(progress.inflights);
 }
@@ -143,6 +148,7 @@ export function becomeReplicate(progress: Progress): void {
 export function becomeSnapshot(progress: Progress, startIndex: LogIndex): void {
   progress.state = ProgressState.Snapshot;
   progress.keptFrom = startIndex;
+  progress.mayBeAhead = true;
   progress.isProbeSent = false;
   progress.isAppendOwed = false;
   clearInflights(progress.inflights);
@@ -182,6 +188,7 @@ export function decrementNext(
   if (rejectedIndex !== progress.next - 1) return false;
   // Go back to the hint, and by at least one entry, but not into what the member has acknowledged.
   progress.next = Math.max(Math.min(rejectedIndex, hint + 1), progress.match + 1);
+  progress.mayBeAhead = false;
   progress.isProbeSent = false;
   return true;
 }

@@ -21,7 +21,7 @@ import { boundSlice, firstKnownIndex, knownTermAt, lastIndexOf, sizeOf, sliceLog
 import { addHashSum } from './log-comparison.ts';
 import { createMessage, send } from './message.ts';
 import type { Progress } from './progress.ts';
-import { becomeSnapshot } from './progress.ts';
+import { becomeProbe, becomeSnapshot } from './progress.ts';
 import { requestPromise } from './read-lease.ts';
 import type { Raft } from './state.ts';
 
@@ -149,7 +149,12 @@ function isOnDisk({ log, diskStartIndex }: Raft, { next, differs }: Progress): b
  */
 function requestOlder(raft: Raft, progress: Progress): void {
   if (!progress.isActive) return;
-  if (!isOnDisk(raft, progress)) {
+  if (!isOnDisk(raft, progress) && progress.mayBeAhead && !progress.differs) {
+    // A snapshot costs the whole store, so first find out where the peer's log really ends.
+    becomeProbe(progress, lastIndexOf(raft.log) + 1);
+    progress.mayBeAhead = false;
+  }
+  if (isBehindLog(raft, progress) && !isOnDisk(raft, progress)) {
     becomeSnapshot(progress, raft.log.startIndex);
     raft.outbox.snapshotsWanted.push({ to: progress.id });
   } else if (progress.state === ProgressState.Probe) {
@@ -211,6 +216,7 @@ function sendAppend(raft: Raft, progress: Progress, entries: readonly Entry[]): 
     isProbe && message.logIndex === progress.match && message.logIndex > message.commit;
   addHashSum(raft.log, progress, message);
   message.entries = entries;
+  if (entries.length > 0) progress.mayBeAhead = true;
   progress.commitSent = message.commit;
   progress.isAppendOwed = false;
   assert(message.logTerm >= 0, 'the entry before an Append is in the log', message.logIndex);

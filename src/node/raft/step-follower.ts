@@ -166,6 +166,7 @@ function rejectAppend(raft: Raft, message: CoreMessage): void {
 
 function acknowledge(raft: Raft, index: LogIndex): void {
   assert(index <= lastIndexOf(raft.log), 'an acknowledged entry is in the log', index);
+  assert(!raft.isContradicted, 'a member whose log differs acknowledges nothing', index);
   const reply = createMessage(raft, MessageType.AppendReply, raft.leader);
   reply.matchIndex = index;
   // This member has sums of its entries' hashes only from `firstSumIndex` on, so the leader must
@@ -194,7 +195,8 @@ function handleSnapshot(raft: Raft, message: CoreMessage, snapshot: SnapshotMeta
   // An old snapshot is not installed: it would take the store back, and could drop entries that
   // this member has acknowledged.
   if (snapshot.index <= log.commitIndex) {
-    if (checkCommitted(raft, snapshot.index, snapshot.term)) acknowledge(raft, log.commitIndex);
+    const agrees = checkCommitted(raft, snapshot.index, snapshot.term) && !raft.isContradicted;
+    if (agrees) acknowledge(raft, log.commitIndex);
     return;
   }
   // Terms never fall along a log, so this snapshot lacks entries that are committed here.

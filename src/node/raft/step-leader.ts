@@ -43,7 +43,7 @@ export function stepLeader(raft: Raft, message: CoreMessage): void {
     case MessageType.AppendReply:
       progress.hasReplied = true;
       if (message.reject && message.context === CONTEXT_LOG_MISMATCH)
-        handleLogMismatch(raft, progress);
+        handleLogMismatch(raft, progress, message);
       else if (message.reject) handleRejection(raft, progress, message);
       else handleAcknowledgement(raft, progress, message);
       return;
@@ -91,11 +91,21 @@ function handleAcknowledgement(raft: Raft, progress: Progress, message: CoreMess
  * left memory. If a majority of voters differs, the leader is the one that is wrong, and it hands
  * leadership to one of them.
  */
-function handleLogMismatch(raft: Raft, progress: Progress): void {
-  progress.differs = true;
-  becomeProbe(progress, progress.match + 1);
+function handleLogMismatch(raft: Raft, progress: Progress, message: CoreMessage): void {
+  const { commit: sumsFrom, rejectHint: commitIndex, rejectedIndex } = message;
+  // The rejected Append preceded the snapshot, and a probe would request a second one.
+  if (progress.state === ProgressState.Snapshot) return;
+  // If the logs agree up to the member's commit index, Appends can overwrite the rest.
+  const index = sumsFrom > 0 ? rejectedIndex : commitIndex;
+  becomeProbe(progress, Math.min(index, lastIndexOf(raft.log)) + 1);
   // Wait for a heartbeat reply. An immediate probe would be rejected in a tight loop.
   progress.isProbeSent = true;
+  if (sumsFrom > 0) {
+    // It could not compare this leader's sum, and may have differed only from an earlier leader.
+    progress.sumsFrom = sumsFrom;
+    return;
+  }
+  progress.differs = true;
   if (quorumValue(raft.voters, raft.outgoing, mismatchOf) === 0) return; // No majority differs.
   const successor = raft.voters.find((voter) => voter.differs && voter.isActive);
   raft.isContradicted = true;

@@ -65,6 +65,8 @@ export class SafetyChecker {
   readonly #checksInternals: boolean;
   /** Called for each new leader, unless the run has a mutation. */
   onElected: (elected: Raft) => void = () => {};
+  /** Called when a leader has decided that a member needs a snapshot. */
+  onSnapshotWanted: (leader: Raft, to: NodeId) => void = () => {};
   #configuration: Configuration;
 
   /**

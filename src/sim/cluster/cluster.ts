@@ -8,6 +8,7 @@ import type { Random } from '../../base/random.ts';
 import type { MemberAddress } from '../../node/node.ts';
 import { parseNodesConf } from '../../node/peers/nodes-conf.ts';
 import { firstConfiguration } from '../../node/peers/roster.ts';
+import { knownTermAt, termAt } from '../../node/raft/log.ts';
 import { incarnationRecord, type Raft } from '../../node/raft/raft.ts';
 import { hasReadLease } from '../../node/raft/read-lease.ts';
 import { SafetyChecker } from '../checks/safety.ts';
@@ -81,6 +82,7 @@ export class SimCluster {
       mutationHooks === undefined,
     );
     this.safety.onElected = (elected) => this.#checkReadLeases(elected);
+    this.safety.onSnapshotWanted = (leader, to) => this.#checkSnapshotNeeded(leader, to);
   }
 
   /** Starts the initial members. */
@@ -198,6 +200,22 @@ export class SimCluster {
       const isOver = !hasReadLease({ ...raft, lease });
       must(isOver, 'only the latest leader has a lease', () => `${raft.id} has one, ${id} leads`);
     }
+  }
+
+  /** Checks that no snapshot goes to a member that the leader's log or WAL could have served. */
+  #checkSnapshotNeeded({ id, term, log, diskStartIndex }: Raft, to: NodeId): void {
+    const member = this.#all.get(to)?.node?.member.raft;
+    // A deposed leader cannot know what its successor has sent, and Appends repair no wrong entry.
+    if (member?.term !== term || member.isContradicted) return;
+    // An Append from the WAL must follow an entry whose hash the leader has.
+    const oldest = Math.min(log.startIndex, Math.max(diskStartIndex, log.firstSumIndex + 1));
+    const hasIt =
+      member.log.commitIndex >= oldest || termAt(member.log, oldest) === knownTermAt(log, oldest);
+    must(
+      !hasIt,
+      'a snapshot goes only to a member that the log cannot serve',
+      () => `${id} has all after entry ${oldest}, which ${to} has`,
+    );
   }
 
   /** Routes connections to a slot to the member that most recently occupied it. */

@@ -456,6 +456,8 @@ export class SimNode {
       world.trace.note(host.name, line);
       if (EVENTS_COUNTED.includes(event)) world.counters.count(event);
       if (event.startsWith('alarm ')) this.#isAlarmed = event === 'alarm raised';
+      if (event === 'sending a snapshot')
+        this.options.safety.onSnapshotWanted(this.node!.member.raft, Number(fields.peer));
       this.onEvent(this, line);
     };
     return { debug: note, info: note, warn: note, error: note };

@@ -4,6 +4,7 @@ import { crc32 } from 'node:zlib';
 import t from 'tap';
 import { EntryType, MessageType, Role } from '../../../include/node.ts';
 import { emptyMessage } from '../../../src/base/raft-message.ts';
+import { sumBetween } from '../../../src/node/raft/log.ts';
 import * as core from '../../../src/node/raft/raft.ts';
 import { Position, positionOf } from '../../../src/node/standing/positions.ts';
 import { DEFAULT_SETTINGS } from '../../../src/sim/interaction/cluster.ts';
@@ -154,4 +155,60 @@ t.test("a sole voter's rollback shows in an entry that has left memory", async (
     positionOf(leader(), { generation: 0, commitIndex: 50, commitTerm });
   t.equal(positionAt(2), Position.Level);
   t.equal(positionAt(1), Position.RolledBack);
+});
+
+t.test('a member that was down during the election catches up from the log', async (t) => {
+  const raft = leader();
+  core.peerLost(raft, 2);
+  const follower = start(2, forked(1, 99));
+  t.notOk(catchUp(raft, follower));
+  t.equal(core.lastIndex(follower), 101);
+});
+
+t.test('a snapshot that has arrived is not sent again, whichever reply is lost', async (t) => {
+  for (const isReported of [true, false]) {
+    const raft = leader();
+    t.equal(reply(raft, { reject: true, rejectedIndex: 100 }).snapshotsWanted.length, 1);
+    core.snapshotSent(raft, 2, isReported, 100);
+    core.peerLost(raft, 2);
+    const follower = start(2, forked(100, 100));
+    t.notOk(catchUp(raft, follower));
+    t.equal(core.lastIndex(follower), 101);
+  }
+});
+
+t.test('a follower whose log differs acknowledges and commits nothing', async (t) => {
+  const follower = start(2, forked(41, 100, 95));
+  follower.log.commitIndex = 90;
+  const { log } = leader();
+  const sumFrom = (from) => ({ hashFromIndex: from, context: sumBetween(log, from, 100) + 1 });
+  const append = { ...emptyMessage(MessageType.Append, 1, 2, 3), logIndex: 100, logTerm: 2 };
+  // A sum that differs, none, one that starts too early, and one that omits the wrong entry.
+  for (const sum of [sumFrom(90), {}, sumFrom(10), sumFrom(97)]) {
+    core.step(follower, { ...append, commit: 100, ...sum });
+  }
+  core.stepSnapshot(follower, 1, 3, { index: 90, term: 2, configuration: CONFIGURATION });
+  const { messages, messagesAfterSync } = core.ready(follower);
+  t.strictSame(
+    [...messages, ...messagesAfterSync].map(({ reject }) => reject),
+    [true, true, true, true],
+  );
+  t.equal(core.commitIndex(follower), 90);
+});
+
+t.test('it recovers without a snapshot if its committed entries match', async (t) => {
+  for (const differing of [undefined, 99]) {
+    // Its sums start later than the leader assumes.
+    const follower = start(2, forked(93, 100, differing));
+    follower.log.commitIndex = 97;
+    follower.isContradicted = true;
+    const raft = leader();
+    for (let tick = 0; tick < 3 * DEFAULT_SETTINGS.heartbeatTicks; tick += 1) {
+      core.tick(raft);
+      t.notOk(catchUp(raft, follower));
+      if (differing === undefined) t.notOk(raft.progress.get(2).differs);
+    }
+    t.strictSame([follower.isContradicted, core.commitIndex(follower)], [false, 101]);
+    t.strictSame(core.entryOf(follower, 99), ENTRIES[98]);
+  }
 });
