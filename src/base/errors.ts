@@ -33,3 +33,10 @@ export function ignoreCode(code: ErrorCode): (cause: unknown) => undefined {
     if (!hasCode(cause, code)) throw cause;
   };
 }
+
+const DISK_FULL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
+
+/** Returns whether an error means that the disk is full or the user's disk quota is exceeded. */
+export function isDiskFullError(error: unknown): boolean {
+  return DISK_FULL_CODES.includes(codeOf(error));
+}

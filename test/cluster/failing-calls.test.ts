@@ -1,7 +1,7 @@
 /**
  * Runs a member under a workload while one kind of system call fails, or one of its files is
- * removed. It must keep serving, or stop with a message that names a threat to its data. Either way
- * no acknowledged write is lost.
+ * removed. It must keep serving, or stop in a way that the manual names. Either way no
+ * acknowledged write is lost.
  *
  * EVERY=3 fails only every third call of each thread, which reaches later steps of an operation.
  */
@@ -28,6 +28,11 @@ const RENAMES = '?rename,renameat,renameat2';
 const WRITES = 'pwrite64,pwritev';
 const NEW_THREADS = 'epoll_create1,eventfd2,pipe2';
 
+const MANUAL = readFileSync(
+  new URL('../../docs/reference/self-maintenance.md', import.meta.url),
+  'utf8',
+);
+
 /** The reasons for which a member may stop. */
 const WAL_FAILED = /a write to the WAL failed|a WAL segment could not be (created|closed)/;
 const STORE_FAILED = /cannot write the store|cannot replace the store/;
@@ -36,20 +41,20 @@ const REPLACED = /was replaced, moved or unmounted/;
 
 /** System calls, their error, and the reason for which the member may then stop. */
 const FAILING_CALLS = [
-  // First, so that no defragmentation of an earlier row is still being retried.
   [REMOVALS, 'ENOENT'],
   [OPENS, 'EMFILE'],
   [OPENS, 'ENOMEM'],
   [OPENS, 'ENOSPC'],
   [OPENS, 'ENOENT', DISK_FAILED],
   [OPENS, 'EIO', DISK_FAILED],
-  [REMOVALS, 'EIO', STORE_FAILED],
+  [REMOVALS, 'EIO'],
   [RENAMES, 'ENOSPC'],
   [RENAMES, 'EIO', DISK_FAILED],
   ['?mkdir,mkdirat,ftruncate,getdents64', 'EIO'],
   ['statx,statfs', 'ENOMEM'],
   ['pread64', 'EIO'],
-  [WRITES, 'ENOSPC', STORE_FAILED],
+  // This also fails writes to preallocated pages, as only a copy-on-write file system does.
+  [WRITES, 'ENOSPC', /cannot write the store/],
   [WRITES, 'EIO', DISK_FAILED],
   ['fsync,fdatasync', 'EIO', DISK_FAILED],
   ['accept4', 'ENOMEM'],
@@ -94,9 +99,9 @@ function createWorkload(cluster, clientPort) {
     return outcomes.every(({ status }) => status === 'fulfilled');
   };
   /** Repeats each part until the housekeeping that runs once per second has had two turns. */
-  const workThrough = async (defragments = true) => {
+  const workThrough = async () => {
     let isOver = false;
-    for (const part of parts.filter((each) => defragments || each !== defragment)) {
+    for (const part of parts) {
       void (async () => {
         while (!isOver) await Promise.allSettled([part(), sleep(200)]);
       })();
@@ -146,6 +151,8 @@ async function startMember(t) {
     // lmdb-js aborts if a commit fails while the exiting process terminates the writer thread.
     const isAborted = signal === 'SIGABRT' && node.errorOutput.includes('napi_throw');
     t.ok((code === 1 || (isAborted && allowed === DISK_FAILED)) && allowed?.test(reason), ending);
+    t.match(MANUAL, allowed?.exec(reason)?.[0] ?? ending, 'the manual names the reason');
+    t.match(MANUAL, signal ?? `code ${code}`, 'the manual names the exit');
     return false;
   };
   await until(work);
@@ -162,11 +169,8 @@ t.test('system calls fail', { timeout: 900_000 }, async (t) => {
       const target = `--attach=${cluster.node(0).pid}`;
       const strace = new Child(['strace', '-f', `--trace=${calls}`, inject, '-o', path, target]);
       await strace.endWith(t).printed('attached');
-      // An injected ENOENT leaves the file in place, unlike a real one. A defragmentation would
-      // then reuse the old store's lock file. REMOVED_FILES covers a lock file that is really gone.
-      const defragments = !(calls === REMOVALS && error === 'ENOENT');
       await until(async () => {
-        await workThrough(defragments);
+        await workThrough();
         return readFileSync(path, 'latin1').includes('(INJECTED)');
       });
       await strace.stop('SIGTERM');

@@ -11,7 +11,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { StoreError, UNUSABLE_STORE_REMEDY } from '../../../include/kvstore.ts';
-import { codeOf } from '../../base/errors.ts';
+import { isDiskFullError } from '../../base/errors.ts';
 import { checkLmdbFile } from './check-file.ts';
 import { findCorruptPage } from './scrub.ts';
 
@@ -38,7 +38,7 @@ export function beginOpening(path: string): void {
     writeFileSync(markerPathOf(path), `${crashCount + 1}\n`, { mode: FILE_MODE });
   } catch (error) {
     // A full disk must not prevent startup. A partly written marker counts as one crash.
-    if (codeOf(error) !== 'ENOSPC') throw error;
+    if (!isDiskFullError(error)) throw error;
   }
 }
 

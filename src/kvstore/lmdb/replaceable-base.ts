@@ -183,7 +183,7 @@ export class ReplaceableBase implements MapBase {
     const handle = await open(this.#path, 'r+');
     let isChanged = false;
     try {
-      await replaceStoreFile(copyPath, this.#path, () => {
+      await replaceStoreFile(copyPath, this.#path, this.#retryOnFullDisk, () => {
         isChanged = true;
       });
       this.#file = this.#adopt(openLmdbTrees(this.#path));

@@ -71,7 +71,9 @@ export function createLmdbLocation(
   };
 
   const install = async (): Promise<void> => {
-    await replaceStoreFile(incomingFile, file);
+    await retryOnFullDisk(() => replaceStoreFile(incomingFile, file, retryOnFullDisk));
+    // The marker was about the old file. It would make `open` read every page of the new one.
+    await confirmOpening(file);
     await removeLeftover(incoming);
     await syncDirectory(dataDir);
   };

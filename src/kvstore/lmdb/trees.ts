@@ -156,9 +156,10 @@ function openTrees(path: string, mapBytes: number, noSync = false): LmdbTrees {
     noReadAhead: true,
     ...ENCODING,
   } as const;
+  let root: RootDatabase<Buffer, Buffer> | undefined;
   try {
     prepareLockFile(path);
-    const root = open<Buffer, Buffer>(lmdbOptions);
+    root = open<Buffer, Buffer>(lmdbOptions);
     checkNames(root, path);
     const kept = { checksum: NO_CHECKSUM };
     const arena = new Arena({ capacityBytes: BORROW_BUFFER_BYTES });
@@ -183,6 +184,8 @@ function openTrees(path: string, mapBytes: number, noSync = false): LmdbTrees {
       hasChecksums: markChecksummed(root, trees),
     };
   } catch (cause) {
+    // An open file would keep its disk space and its memory map, even once it is removed.
+    void root?.close();
     if (cause instanceof StoreError) throw cause;
     const text = messageOf(cause);
     const remedy = 'check the file, its permissions and the space on the disk';
@@ -199,7 +202,6 @@ function checkNames(root: RootDatabase<Buffer, Buffer>, path: string): void {
     // lmdb-js terminates tree names with a zero byte.
     const name = key.toString('latin1', 0, key.length - 1);
     if (name === FORMAT_TREE || NAMES.has(name)) continue;
-    void root.close();
     const remedy = UNUSABLE_STORE_REMEDY;
     const what = `it contains an unknown tree ${JSON.stringify(name)}`;
     throw new StoreError(`the store ${path} is corrupt: ${what}; ${remedy}`, path);

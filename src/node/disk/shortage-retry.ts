@@ -19,7 +19,7 @@
 import type { Log } from '../../../include/log.ts';
 import { SHORTAGE_RETRY_MS } from '../../../include/node.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
-import { codeOf } from '../../base/errors.ts';
+import { codeOf, isDiskFullError } from '../../base/errors.ts';
 import type { Disk, DiskDone } from './disk.ts';
 
 /** Milliseconds between two warnings about one operation that cannot begin. */
@@ -27,13 +27,6 @@ const DELAY_WARNING_MS = 60_000;
 
 /** An operation that may fail for a shortage. It calls back once. */
 type Attempt = (settled: DiskDone) => void;
-
-const DISK_FULL_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT'];
-
-/** Returns whether an error means that the disk is full or the user's disk quota is exceeded. */
-export function isDiskFullError(error: unknown): boolean {
-  return DISK_FULL_CODES.includes(codeOf(error));
-}
 
 const RESOURCE_CODES: readonly unknown[] = ['EMFILE', 'ENFILE', 'ENOMEM'];
 

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { FaultKind, NodeFault } from '../../../include/node.ts';
-import { codeOf, messageOf } from '../../base/errors.ts';
+import { isDiskFullError, messageOf } from '../../base/errors.ts';
 import { syncDirectoryNow } from '../../base/sync-directory.ts';
 
 /** Only the owner may enter a directory. */
@@ -54,7 +54,7 @@ export function writeFileAtomically(path: string, name: string, text: string): v
 /** Returns the fault for a system error in a data directory. */
 export function unusableFault(path: string, cause: unknown): NodeFault {
   const reason = messageOf(cause);
-  const isFull = codeOf(cause) === 'ENOSPC';
+  const isFull = isDiskFullError(cause);
   return new NodeFault(
     FaultKind.DirectoryUnusable,
     `the data directory cannot be used: ${reason}`,

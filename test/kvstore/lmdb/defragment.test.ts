@@ -22,7 +22,11 @@ t.setTimeout(280_000);
 const FAILED = { code: ErrorCode.DefragmentFailed };
 
 /** The calls from the rename to the sync that makes it durable. */
-const SWITCH = ['rename store/defragment/store.lmdb', 'rm store/store.lmdb-lock', 'sync store'];
+const SWITCH = [
+  'rename store/defragment/store.lmdb',
+  'rename store/defragment/store.lmdb-lock',
+  'sync store',
+];
 
 async function openFragmented(t: Test) {
   const directory = temporaryDirectory(t);

@@ -85,6 +85,16 @@ t.test('an intact file passes the page check however its process ended', async (
     t.notOk(existsSync(`${path}-unproven`), 'closed cleanly');
   });
 
+  await t.test('installing a snapshot soon after the start counts as no crash', async (t) => {
+    const location = createLmdbLocation(temporaryDirectory(t));
+    await (await location.open()).close();
+    const incoming = await location.createIncoming();
+    await incoming.end();
+    await incoming.close();
+    await location.installIncoming();
+    t.notOk(existsSync(join(location.path, 'store.lmdb-unproven')), 'so no page check blocks it');
+  });
+
   await t.test('confirming a store removes the crash-loop marker', async (t) => {
     const store = await openStore(createLmdbLocation(directory));
     t.ok(existsSync(`${path}-unproven`));

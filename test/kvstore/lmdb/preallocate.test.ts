@@ -1,6 +1,6 @@
 /** A flush preallocates disk space before LMDB writes, and can wait for free space. */
 
-import { statSync, truncateSync } from 'node:fs';
+import { readFileSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { Table } from '../../../include/kvstore.ts';
@@ -14,6 +14,7 @@ import { openStore } from '../../../src/kvstore/store.ts';
 import { Cleanup } from '../../chaos/cleanup.ts';
 import { probeMachine } from '../../chaos/machine.ts';
 import { SmallDisk } from '../../chaos/small-disk.ts';
+import { run } from '../../chaos/system.ts';
 import { needsAll } from '../../requirements.ts';
 import { temporaryDirectory } from '../../temporary-directory.ts';
 import { CONFIGURATION } from '../entries.ts';
@@ -177,3 +178,14 @@ t.test(
     await again.close();
   },
 );
+
+t.test('a new file that does not fit on its disk is closed', needsMounts, async (t) => {
+  const directory = join(temporaryDirectory(t), 'disk');
+  const cleanup = new Cleanup();
+  t.teardown(() => cleanup.putAway());
+  const { path } = new SmallDisk(directory, 1, cleanup);
+  // Enough for the lock file and the meta pages, but not for the trees.
+  run('mount', ['-o', 'remount,size=28k', directory]);
+  t.throws(() => openLmdbTrees(path), /No space left/);
+  t.notMatch(readFileSync('/proc/self/maps', 'utf8'), path);
+});

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { Table } from '../../../include/kvstore.ts';
+import { isDiskFullError } from '../../../src/base/errors.ts';
 import { createLmdbBase } from '../../../src/kvstore/lmdb/base.ts';
 import { NO_RETRY } from '../../../src/kvstore/lmdb/preallocate.ts';
 import { openLmdbTrees } from '../../../src/kvstore/lmdb/trees.ts';
@@ -16,7 +17,6 @@ import {
 } from '../../../src/kvstore/lmdb/write-back.ts';
 import { Overlay } from '../../../src/kvstore/map/overlay.ts';
 import { encodeRevisionKey } from '../../../src/kvstore/records/key.ts';
-import { isDiskFullError } from '../../../src/node/disk/shortage-retry.ts';
 import { temporaryDirectory } from '../../temporary-directory.ts';
 import { interceptFileCalls } from './file-calls.ts';
 
