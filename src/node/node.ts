@@ -230,6 +230,7 @@ function memberSettings(options: NodeOptions) {
     clusterId: cluster.clusterId,
     isStandalone: options.isStandalone,
     isAutoRestored: options.isAutoRestored,
+    createsRoot: options.createsRoot,
     version: options.version,
     protocolVersion: options.protocolVersion ?? PROTOCOL_VERSION,
     checksReconfiguration: options.checksReconfiguration,

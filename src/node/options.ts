@@ -47,6 +47,8 @@ export type NodeOptions = Pick<NetworkOptions, 'tls' | 'secret' | 'limits' | 'li
   readonly forcedPlace?: ForcedPlace | undefined;
   /** The directory was filled by `--backup-auto-restore`, and yields to a cluster that exists. */
   readonly isAutoRestored?: boolean | undefined;
+  /** The server creates the user root by itself, which is therefore no client's data. */
+  readonly createsRoot?: boolean | undefined;
   /** Called if the member is empty and may found a cluster. With an obstacle, it only joins one. */
   readonly findFoundingObstacle?: (() => Promise<FoundingObstacle | undefined>) | undefined;
   /** Milliseconds that an empty or forced member waits for peers. Default: FOUNDING_WAIT_MS. */

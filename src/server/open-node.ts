@@ -124,6 +124,7 @@ function nodeOptions(start: NodeStart): Omit<NodeOptions, 'clock'> {
     forcedPlace: forcedPlaceOf(start),
     // Without a port, no peer could dial it.
     isStandalone: !listens,
+    createsRoot: start.rootLogin !== undefined,
     foundingWaitMs: config.foundingWaitMs,
     heartbeatMs: config.heartbeatMs,
     electionMs: config.electionMs,

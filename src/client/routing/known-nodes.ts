@@ -67,6 +67,8 @@ export class KnownNodes {
    * applies when the client was configured with a single node and has not failed over from it.
    */
   isFinal(code: ErrorCode): boolean {
+    // A gateway has no other node, but its client may have.
+    if (code === ErrorCode.SnapshotFailed) return this.local !== undefined;
     const isNodeSpecific = code === ErrorCode.CorruptCluster || code === ErrorCode.DataLoss;
     const isLost = this.#pin !== this.#endpoints[0];
     return isNodeSpecific && (this.#endpoints.length === 1 || (this.discoversMembers && !isLost));

@@ -30,6 +30,7 @@ import { Ring } from '../../base/ring.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
 import type { MemberLoop } from '../member/options.ts';
+import { rejectUntilSnapshot } from '../snapshots/snapshot-wait.ts';
 import {
   type Forwarded,
   LeaderConnection,
@@ -85,6 +86,8 @@ export class Forwarder {
   forward(leader: NodeId, forwarded: Forwarded): void {
     const { responder, id } = forwarded;
     if (this.#member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
+    if (this.#member.snapshotWait.isLong && isChange(forwarded))
+      return rejectUntilSnapshot(responder, id);
     while (this.#count >= WRITES_WAITING_MAX || this.#sizeBytes >= FORWARDED_BYTES_MAX) {
       if (this.#connections.get(leader)?.shed() === true) continue;
       return responder.reject(id, ErrorCode.TooManyRequests, undefined);
@@ -167,7 +170,11 @@ export class Forwarder {
 }
 
 /** Returns whether an outcome may come from applying an entry. A final rejection may, too. */
-function mayChangeState({ request: { request } }: Forwarded, outcome: Outcome): boolean {
-  if (!isWriteType(request.type) && request.type !== FrameType.MemberChange) return false;
+function mayChangeState(forwarded: Forwarded, outcome: Outcome): boolean {
+  if (!isChange(forwarded)) return false;
   return !('code' in outcome) || ERRORS.get(outcome.code)?.retry === Retry.Never;
+}
+
+function isChange({ request: { request } }: Forwarded): boolean {
+  return isWriteType(request.type) || request.type === FrameType.MemberChange;
 }

@@ -12,6 +12,7 @@ import { isHealthProbe } from '../../base/health-probe.ts';
 import type { Member } from '../member/member.ts';
 import type { ReadRequest } from '../read/read-index-queue.ts';
 import type { Responder } from '../respond/responder.ts';
+import { rejectUntilSnapshot } from '../snapshots/snapshot-wait.ts';
 import { checkRead, checkWrite, rejectWhileInstalling, turnAway } from './checks.ts';
 
 /**
@@ -43,11 +44,14 @@ export function handleRead(
   if (verdict !== 0) return turnAway(member, responder, id, verdict);
   const { raft } = member;
   const { standing } = member.cluster;
-  if (isLinearizable) {
+  const isHeld = standing.isBehind && readsClientData(request);
+  if ((isLinearizable || isHeld) && member.snapshotWait.isLong) {
+    rejectUntilSnapshot(responder, id);
+  } else if (isLinearizable) {
     const receivedMs = member.options.clock.nowMs();
     member.reads.add({ responder, id, request, term: raft.term, receivedMs });
     member.schedulePump();
-  } else if (standing.isBehind && readsClientData(request)) {
+  } else if (isHeld) {
     standing.hold(responder, id, () => handleRead(member, responder, id, request));
   } else if (member.isInstalling) {
     rejectWhileInstalling(responder, id);

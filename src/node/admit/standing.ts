@@ -5,7 +5,6 @@ import { NO_INCARNATION } from '../../../include/node.ts';
 import type { FrameType, Lineage, Replies, ReplyHeader } from '../../../include/rpc.ts';
 import type { MemberLoop } from '../member/options.ts';
 import * as core from '../raft/raft.ts';
-import { isBlank } from '../standing/evidence.ts';
 import type { Standing } from '../standing/standing.ts';
 
 /** Answers a Standing request. Only root learns the path of the data directory. */
@@ -24,7 +23,7 @@ export function standingOf(
     history: configuration.incarnations?.cluster ?? NO_INCARNATION,
     incarnation,
     isRejoining,
-    isBlank: isBlank(raft, store),
+    isBlank: standing.isBlank,
     lastIndex,
     lastTerm: core.entryTerm(raft, lastIndex) ?? 0,
     commitIndex: core.commitIndex(raft),

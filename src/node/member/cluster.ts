@@ -36,7 +36,7 @@ export function createCluster(
 ): Cluster {
   const { options, schedulePump, redirect, header } = loop;
   const { raft, store, clock, log, metrics, transport, directory, random, roster } = options;
-  const { peerWaitMs, isStandalone, onRemoved, onDiscard, onFatal } = options;
+  const { peerWaitMs, isStandalone, createsRoot, onRemoved, onDiscard, onFatal } = options;
   const transfers = new LeaderTransfers({ raft, clock, redirect, header });
   const { successors } = health.fitness;
   const priority = new LeaderPriority({ raft, clock, log, metrics, transport, successors });
@@ -60,7 +60,14 @@ export function createCluster(
     applied: () => store.applied().configuration,
   });
   const common = { raft, store, transport, log };
-  const standing = new Standing({ ...common, directory, clock, isStandalone, onFatal });
+  const standing = new Standing({
+    ...common,
+    directory,
+    clock,
+    isStandalone,
+    createsRoot,
+    onFatal,
+  });
   const foreignNodes = new ForeignNodes(clock, log);
   const incarnationGuard = new IncarnationGuard({
     ...common,

@@ -47,6 +47,7 @@ import { type Read, ReadIndexQueue } from '../read/read-index-queue.ts';
 import { ReadServer } from '../read/read-server.ts';
 import { describeWithUnreachable, redirect } from '../respond/redirect.ts';
 import type { Responder } from '../respond/responder.ts';
+import { rejectUntilSnapshot, SnapshotWait } from '../snapshots/snapshot-wait.ts';
 import { type Applying, createApplying } from './applying.ts';
 import { type Background, createBackground } from './background.ts';
 import { type Cluster, createCluster } from './cluster.ts';
@@ -54,6 +55,7 @@ import { DurableWrites } from './durable-writes.ts';
 import { logRaftEvent } from './event-log.ts';
 import type { MemberLoop, MemberOptions } from './options.ts';
 import { RequestLatency } from './request-latency.ts';
+import { OutgoingSnapshots } from './snapshot-sender.ts';
 import { Ticker } from './ticker.ts';
 import { readForFollower } from './wal-reader.ts';
 import { createWritePath, type WritePath } from './write-path.ts';
@@ -67,6 +69,7 @@ export class Member implements MemberLoop {
   readonly latency: RequestLatency;
   readonly clients: Clients;
   readonly ticker: Ticker;
+  readonly snapshotWait: SnapshotWait = new SnapshotWait(this);
 
   // The parts (docs/internals/node.md). Each is built from those above it.
   readonly reads: ReadIndexQueue;
@@ -77,6 +80,7 @@ export class Member implements MemberLoop {
   readonly readServer: ReadServer;
 
   readonly #durable: DurableWrites;
+  readonly #outgoing = new OutgoingSnapshots(this);
   /** Called in every pump, once reads and watches can see the entries applied so far. */
   onApplied: () => void = () => {};
   /** A snapshot is arriving to replace a corrupt store, so the entries after it must be kept. */
@@ -181,6 +185,7 @@ export class Member implements MemberLoop {
     const { writes, background, cluster } = this;
     this.#isStopped = true;
     this.ticker.stop();
+    this.#outgoing.stop();
     this.#progressTimer?.cancel();
     cluster.firstElection.stop();
     cluster.standing.rejectHeld(Number.POSITIVE_INFINITY, ErrorCode.Stopped, undefined);
@@ -264,6 +269,7 @@ export class Member implements MemberLoop {
   peerReachable(id: NodeId): void {
     if (this.#isStopped) return;
     this.ticker.catchUp();
+    this.#outgoing.endBackoff(id);
     core.reportMessagesDropped(this.raft, id);
     this.background.maintenance.peerReconnected();
     this.cluster.firstElection.trigger();
@@ -435,7 +441,7 @@ export class Member implements MemberLoop {
     this.latency.committed(ready.committed);
     for (const grant of ready.reads) this.reads.grant(grant);
     for (const round of ready.readsRefused) this.#rejectRound(round);
-    for (const wanted of ready.snapshotsWanted) this.#sendSnapshot(wanted.to);
+    for (const wanted of ready.snapshotsWanted) this.#outgoing.send(wanted.to);
     for (const wanted of ready.entriesWanted ?? [])
       readForFollower(this, this.background.logTrim, wanted);
     for (const event of ready.events) {
@@ -495,17 +501,6 @@ export class Member implements MemberLoop {
     });
   }
 
-  #sendSnapshot(to: NodeId): void {
-    const { transport, log } = this.options;
-    log.info('sending a snapshot', { peer: to, index: this.store.applied().index });
-    transport.sendSnapshot(to, (isDelivered, index) => {
-      if (this.#isStopped) return;
-      log.info(isDelivered ? 'snapshot delivered' : 'snapshot not delivered', { peer: to, index });
-      core.snapshotSent(this.raft, to, isDelivered, index);
-      this.schedulePump();
-    });
-  }
-
   #expire(nowMs: number): void {
     const { writes, cluster } = this;
     this.#isWriteOverdue = nowMs - writes.proposals.oldestMs >= WRITE_WAIT_MAX_MS;
@@ -521,6 +516,11 @@ export class Member implements MemberLoop {
       this.latency.recordWriteTimeout(proposal, nowMs);
       timeOut(proposal);
     });
+    if (this.snapshotWait.isLong) {
+      this.reads.expire(Number.POSITIVE_INFINITY, ({ responder, id }) =>
+        rejectUntilSnapshot(responder, id),
+      );
+    }
     this.reads.expire(nowMs, (read, stage) => {
       this.metrics.readsTimedOut += 1;
       this.latency.recordReadTimeout(read, stage, nowMs);

@@ -20,6 +20,7 @@ import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
 import type { IncarnationGuardOptions } from '../standing/incarnation-guard.ts';
+import type { StandingOptions } from '../standing/standing.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { LevelledLog } from './levelled-log.ts';
 
@@ -72,6 +73,7 @@ export type MemberOptions = {
   /** The member was removed, or superseded for a reason, and must stop. May be repeated. */
   readonly onRemoved: (reason?: string) => void;
   readonly isAutoRestored?: IncarnationGuardOptions['isAutoRestored'];
+  readonly createsRoot?: StandingOptions['createsRoot'];
   /** May be called repeatedly. */
   readonly onDiscard: IncarnationGuardOptions['onDiscard'];
   /** The member cannot continue, because the disk failed or an invariant was violated. */
@@ -86,6 +88,7 @@ export type MemberLoop = {
   readonly metrics: NodeMetrics;
   readonly isStopped: boolean;
   readonly isInstalling: boolean;
+  readonly snapshotWait: { readonly isLong: boolean };
   readonly isCorrupt: boolean;
   readonly isStoreOpen: () => boolean;
   readonly schedulePump: () => void;

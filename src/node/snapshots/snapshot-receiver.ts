@@ -13,6 +13,7 @@ import type { SnapshotWriter, Store } from '../../kvstore/store.ts';
 import type { SnapshotReceiver } from '../../rpc/snapshots/receiver.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { SnapshotEnded } from '../metrics/peer-snapshots.ts';
+import type { SnapshotWait } from './snapshot-wait.ts';
 
 /** What IncomingSnapshots needs of its member. */
 export type ReceivingMember = {
@@ -27,6 +28,7 @@ export type ReceivingMember = {
   readonly isInstalling: boolean;
   readonly isCorrupt: boolean;
   isRepairing: boolean;
+  readonly snapshotWait: Pick<SnapshotWait, 'begin' | 'end'>;
   readonly snapshotArrived: (from: NodeId, meta: SnapshotMeta) => void;
 };
 
@@ -45,6 +47,16 @@ export class IncomingSnapshots {
     const stream = {};
     const { log, clock, metrics } = this.#member.options;
     let ended: SnapshotEnded = () => {};
+    const onFailed = (error: unknown): void => {
+      ended(false);
+      if (this.#current !== stream) return;
+      const writer = this.#writer;
+      this.#end();
+      log.warn('snapshot broken off', { from, reason: messageOf(error) });
+      writer?.abort().catch((cause: unknown) => {
+        log.warn('partial snapshot not removed', { reason: messageOf(cause) });
+      });
+    };
     return {
       onBegin: async (meta) => {
         if (this.#member.isStopped || this.#member.isInstalling) {
@@ -53,13 +65,19 @@ export class IncomingSnapshots {
         this.#checkLeader(from);
         log.info('receiving a snapshot', { from, index: meta.index, term: meta.term });
         this.#current = stream;
+        this.#member.snapshotWait.begin(from);
         ended = metrics.snapshotsReceived.begin(from, clock);
         this.#member.isRepairing = this.#member.isCorrupt;
         this.#writer = await this.#member.store.importSnapshot();
       },
       onChunk: (chunk) => this.#writerOf(stream).write(chunk),
       onEnd: async ({ bytes }) => {
-        const position = await this.#writerOf(stream).finish();
+        const position = await this.#writerOf(stream)
+          .finish()
+          .catch((cause: unknown) => {
+            onFailed(cause);
+            throw cause;
+          });
         this.#writerOf(stream);
         this.#end();
         this.#checkLeader(from);
@@ -67,16 +85,7 @@ export class IncomingSnapshots {
         log.info('snapshot received', { from, index: position.index, sizeBytes: bytes });
         this.#member.snapshotArrived(from, position);
       },
-      onFailed: (error) => {
-        ended(false);
-        if (this.#current !== stream) return;
-        const writer = this.#writer;
-        this.#end();
-        log.warn('snapshot broken off', { from, reason: error.message });
-        writer?.abort().catch((cause: unknown) => {
-          log.warn('partial snapshot not removed', { reason: messageOf(cause) });
-        });
-      },
+      onFailed,
     };
   }
 
@@ -90,6 +99,7 @@ export class IncomingSnapshots {
     this.#current = undefined;
     this.#writer = undefined;
     this.#member.isRepairing = false;
+    this.#member.snapshotWait.end();
   }
 
   #writerOf(stream: object): SnapshotWriter {

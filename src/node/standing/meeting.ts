@@ -11,7 +11,6 @@ import { assert } from '../../base/assert.ts';
 import { isMajorityIn } from '../raft/quorum.ts';
 import * as core from '../raft/raft.ts';
 import { describeConflict, describeSuccession } from './conflicts.ts';
-import { isUnusedAfter } from './evidence.ts';
 import type { ForeignNodes } from './foreign-nodes.ts';
 import { areOfDifferentClusters, type FullIntroduction } from './introductions.ts';
 import type { Standing } from './standing.ts';
@@ -117,7 +116,8 @@ export function isMistakenRestore(
  * Returns whether this member restored a backup by itself, and no client has written since. The log
  * shows that only while it starts at the restored index, because compacted entries may be writes.
  */
-function isRestoreUnused({ raft, standing, isAutoRestored = false }: MeetingHost): boolean {
+function isRestoreUnused({ raft, standing, isAutoRestored }: MeetingHost): boolean {
   const index = core.startIndex(raft);
-  return isAutoRestored && standing.ancestors.at(-1)?.index === index && isUnusedAfter(raft, index);
+  if (!isAutoRestored || standing.ancestors.at(-1)?.index !== index) return false;
+  return standing.isUnusedAfter(index);
 }

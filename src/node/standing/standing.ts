@@ -34,17 +34,18 @@ import {
 import { ERRORS, ErrorCode } from '../../../include/rpc.ts';
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
+import { isDiskFullError } from '../../base/errors.ts';
 import { Ring } from '../../base/ring.ts';
 import type { Transport } from '../peers/transport.ts';
 import * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
+import { isBlank, isUnusedAfter } from './client-data.ts';
 import { CONFLICT_REMEDY, describeConflict } from './conflicts.ts';
 import {
   committedConfiguration,
   generationOf,
   hasMajority,
   historyOf,
-  isBlank,
   relationTo,
 } from './evidence.ts';
 import {
@@ -73,6 +74,8 @@ export type StandingOptions = {
   readonly log: Log;
   /** No peer can reach this member, so none can hold data that it lacks. */
   readonly isStandalone?: boolean | undefined;
+  /** The server creates the user root by itself, which is therefore no client's data. */
+  readonly createsRoot?: boolean | undefined;
   readonly onFatal: (cause: unknown) => void;
 };
 
@@ -89,6 +92,7 @@ export class Standing {
   readonly #options: StandingOptions;
   readonly #held = new Ring<HeldRequest>();
   #conflict: Conflict | undefined;
+  #isConflictUnsaved = false;
   #bornId: bigint;
   /** The store does not yet hold the entry that admits this directory. */
   #awaitsAdmission: boolean;
@@ -150,9 +154,20 @@ export class Standing {
     return this.#conflict === undefined && (this.#awaitsAdmission || this.#awaitedIndex > 0);
   }
 
+  /** Whether no client has stored anything in the log or the store. */
+  get isBlank(): boolean {
+    const { raft, store, createsRoot } = this.#options;
+    return isBlank(raft, store, createsRoot);
+  }
+
+  /** Returns whether no client has stored anything after an index that the log holds. */
+  isUnusedAfter(index: LogIndex): boolean {
+    return isUnusedAfter(this.#options.raft, index, this.#options.createsRoot);
+  }
+
   /** Returns the evidence for an introduction to a peer. */
   evidenceFor(peer: NodeId): Evidence {
-    const { raft, store, transport } = this.#options;
+    const { raft, transport } = this.#options;
     const isStopped = this.#conflict !== undefined;
     const commitIndex = core.commitIndex(raft);
     const commitTerm = core.entryTerm(raft, commitIndex);
@@ -163,7 +178,7 @@ export class Standing {
       generation: generationOf(committedConfiguration(raft)),
       relation: relationTo(raft, peer),
       hasMajority: !isStopped && hasMajority(raft, transport.peers()),
-      isBlank: isBlank(raft, store),
+      isBlank: this.isBlank,
       isStopped,
       // Only release 0.4 reads this field, and would stop if it named a history.
       rival: NO_INCARNATION,
@@ -176,11 +191,7 @@ export class Standing {
     if (this.#conflict !== undefined) return;
     // Leave Raft first, so that the member acknowledges nothing more even if the write fails.
     this.#enter(conflict);
-    try {
-      this.#options.directory.saveConflict(conflict);
-    } catch (cause) {
-      this.#options.onFatal(cause);
-    }
+    this.#saveConflict();
   }
 
   /**
@@ -245,6 +256,7 @@ export class Standing {
     this.rejectHeld(nowMs, ErrorCode.NoLeader, BEHIND_DETAIL);
     if (nowMs - this.#placeCheckedMs < DIRECTORY_CHECK_MS) return;
     this.#placeCheckedMs = nowMs;
+    if (this.#isConflictUnsaved) this.#saveConflict();
     try {
       // Open files outlive a move or an unmount. The member would keep acknowledging writes that
       // its next start does not find.
@@ -259,6 +271,17 @@ export class Standing {
     while (this.#held.count > 0 && this.#held.peek()!.deadlineMs <= nowMs) {
       const { responder, id } = this.#held.shift()!;
       responder.reject(id, code, detail);
+    }
+  }
+
+  /** Waits out a full disk: a member that exited now would start again without its conflict. */
+  #saveConflict(): void {
+    this.#isConflictUnsaved = false;
+    try {
+      this.#options.directory.saveConflict(this.#conflict);
+    } catch (fault) {
+      if (fault instanceof Error && isDiskFullError(fault.cause)) this.#isConflictUnsaved = true;
+      else this.#options.onFatal(fault);
     }
   }
 

@@ -8,6 +8,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -119,6 +120,16 @@ t.test(
     t.equal(await read(cluster, 0, 'k'), 'second', 'the operator may keep this history');
   },
 );
+
+t.test('a member that stops on a full disk records its conflict once there is space', async (t) => {
+  const cluster = await startThree(t);
+  const path = join(cluster.directoryOf(2), 'conflict');
+  symlinkSync('/dev/full', `${path}.tmp`);
+  memberOf(cluster, 2).cluster.standing.stop({ kind: ConflictKind.Rival, peer: 0, history: 1 });
+  t.notOk(existsSync(path));
+  rmSync(`${path}.tmp`);
+  await until(() => existsSync(path));
+});
 
 t.test('a wiped founder that stored nothing gives up its cluster and rejoins', async (t) => {
   const cluster = await startThree(t);

@@ -14,7 +14,7 @@ import { NOTHING_APPLIED } from '../../../kvstore/state/store-state.ts';
 import { openStore } from '../../../kvstore/store.ts';
 import type { Disk } from '../../../node/disk/disk.ts';
 import { createConfigurations, latestConfiguration } from '../../../node/raft/configurations.ts';
-import { isStoreBlank } from '../../../node/standing/evidence.ts';
+import { isStoreBlank } from '../../../node/standing/client-data.ts';
 import { holdsEntry } from '../../../node/start/reconcile.ts';
 import {
   checkStart,

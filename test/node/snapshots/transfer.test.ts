@@ -1,0 +1,71 @@
+/** Snapshot transfers that fail or take long. */
+
+import t from 'tap';
+import { NO_LOG } from '../../../include/log.ts';
+import { ErrorCode, FrameType } from '../../../include/rpc.ts';
+import { createSystemClock } from '../../../src/base/clock.ts';
+import { createRandom } from '../../../src/base/random.ts';
+import { MemberClient } from '../../../src/client/routing/member-client.ts';
+import { OutgoingSnapshots } from '../../../src/node/member/snapshot-sender.ts';
+import { IncomingSnapshots } from '../../../src/node/snapshots/snapshot-receiver.ts';
+import { putOf, rangeOf } from '../../kvstore/store-requests.ts';
+import { ManualClock } from '../../rpc/manual-clock.ts';
+import { until } from '../../wait.ts';
+import { GrowingCluster } from '../growing-cluster.ts';
+
+t.test('failed transfers back off, until the peer reconnects', async (t) => {
+  const clock = new ManualClock();
+  let attemptCount = 0;
+  const sendSnapshot = (_to, onDone) => {
+    attemptCount += 1;
+    onDone(false, 0);
+  };
+  const outgoing = new OutgoingSnapshots({
+    options: { clock, log: NO_LOG, store: { applied: () => ({}) }, transport: { sendSnapshot } },
+    raft: { progress: new Map() },
+    schedulePump: () => outgoing.send(1),
+  });
+  outgoing.send(1);
+  clock.advance(60_000);
+  t.equal(attemptCount, 11);
+  outgoing.endBackoff(1);
+  t.equal(attemptCount, 12);
+  outgoing.stop();
+  clock.advance(60_000);
+  t.equal(attemptCount, 12);
+});
+
+t.test('during a long transfer a member turns clients away, until it ends or fails', async (t) => {
+  const cluster = await GrowingCluster.start(t, { electionMs: 60_000 });
+  await cluster.add(cluster.client([0]), true);
+  await cluster.client([1]).get('key');
+  const { member } = cluster.nodes.get(1);
+  const gateway = new MemberClient({
+    endpoint: `127.0.0.1:${cluster.ports.get(1)}`,
+    clock: createSystemClock(),
+    random: createRandom(1),
+    log: NO_LOG,
+    openOwn: cluster.nodes.get(1).openStream,
+  });
+  t.teardown(() => gateway.close());
+  const send = (type, body) =>
+    new Promise((resolve, reject) =>
+      gateway.router.start({ type, body }, undefined, 30_000, resolve, reject),
+    );
+  const put = () => send(FrameType.Put, putOf('key', 'value'));
+  const get = (serializable) => send(FrameType.Range, { ...rangeOf('key'), serializable });
+  await put();
+
+  const receiver = new IncomingSnapshots(member).receiver(0);
+  await receiver.onBegin({ index: 100, term: 1 });
+  await until(() => member.snapshotWait.isLong);
+  const rejection = { code: ErrorCode.SnapshotFailed, message: /use another member/ };
+  await t.rejects(put(), rejection);
+  await t.rejects(get(false), rejection);
+  await t.resolves(get(true));
+  await t.resolves(cluster.client([1, 0]).get('key'), 'a native client fails over');
+
+  await t.rejects(receiver.onEnd({ bytes: 0 }), 'the snapshot is incomplete');
+  await t.resolves(put());
+  await t.resolves(get(false));
+});
