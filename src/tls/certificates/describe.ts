@@ -48,8 +48,8 @@ export function daysLeft({ endsAtMs }: Pick<CertificateInfo, 'endsAtMs'>, nowMs:
   return Math.floor((endsAtMs - nowMs) / DAY_MS);
 }
 
-/** Returns why a certificate and key cannot act as a CA, or undefined if they can. */
-export function findAuthorityFault(pair: CertificatePair, nowMs: number): string | undefined {
+/** Returns why a certificate and key cannot act as a CA at any time, or undefined. */
+export function findAuthorityFault(pair: CertificatePair): string | undefined {
   const certificate = parse(pair.certificate);
   if (!certificate.ca) return 'is not a CA certificate';
   const key = nodeCrypto().createPrivateKey(pair.key);
@@ -57,8 +57,6 @@ export function findAuthorityFault(pair: CertificatePair, nowMs: number): string
   if (signingAlgorithm(key) === undefined) {
     return 'has a key that is neither RSA nor ECDSA on P-256, P-384 or P-521';
   }
-  const endsAtMs = Date.parse(certificate.validTo);
-  if (endsAtMs <= nowMs) return `expired on ${new Date(endsAtMs).toISOString().slice(0, 10)}`;
   return undefined;
 }
 

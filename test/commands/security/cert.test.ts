@@ -146,6 +146,25 @@ t.test('renewed certificates keep names and keys', async (t) => {
   );
 });
 
+t.test('a CA that expires is reported, and can be renewed even afterwards', async (t) => {
+  const workshop = await createIssued(t);
+  const { cert } = workshop;
+  const startMs = Date.now();
+  let days = 3_640;
+  t.capture(Date, 'now', () => startMs + days * 86_400_000);
+  const warning = /^Warning: \S+ca\.crt expires on 20.*`kvorum cert renew ca /;
+  t.match(await cert('renew', '--due'), { exitCode: 0, err: warning });
+  t.match(await cert('issue', '--client', 'alice'), { exitCode: 0, err: warning });
+
+  days = 3_660;
+  for (const words of [['renew', '--due'], ['issue']]) {
+    t.match((await cert(...words)).err, /^Error: \S+ca\.crt expired on 20.*`kvorum cert renew ca /);
+  }
+  t.match(await cert('renew', 'alice', 'ca'), { exitCode: 0, err: /^$/ });
+  t.match(await cert('renew', '--due'), { exitCode: 0, err: /^$/ });
+  for (const { daysLeft } of await shown(workshop)) t.ok(daysLeft >= 364);
+});
+
 t.test('show prints each certificate of a bundle, as a table or as fields', async (t) => {
   const { dir, cert } = await createIssued(t);
   const bundle = join(dir, 'bundle.pem');

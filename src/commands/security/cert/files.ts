@@ -16,12 +16,21 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import type { CertificateInfo, CertificatePair } from '../../../../include/certificates.ts';
+import {
+  CERTIFICATE_WARNING_DAYS,
+  type CertificateInfo,
+  type CertificatePair,
+} from '../../../../include/certificates.ts';
 import { codeTextOf } from '../../../base/errors.ts';
 import { normalizePem } from '../../../base/pem.ts';
 import { readUserBytes } from '../../../base/user-file.ts';
-import { describeCertificate, findAuthorityFault } from '../../../tls/certificates/describe.ts';
+import {
+  daysLeft,
+  describeCertificate,
+  findAuthorityFault,
+} from '../../../tls/certificates/describe.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
+import type { Terminal } from '../../terminal/terminal.ts';
 
 /** Base name of the CA's files. */
 export const AUTHORITY = 'ca';
@@ -72,16 +81,34 @@ export function readPair(directory: string, name: string): CertificatePair {
   return { certificate, key };
 }
 
-/** Reads the CA and checks that it can sign. @throws CommandError */
-export function readAuthority(directory: string, nowMs: number): CertificatePair {
+/** Reads the CA, which may have expired, and checks its key. @throws CommandError */
+export function readAuthority(directory: string): CertificatePair {
   if (!certificateExists(directory, AUTHORITY)) {
     const remedy = `create one with \`kvorum cert init --dir ${directory}\``;
     throw badFile(`${directory} has no CA (ca.crt and ca.key): ${remedy}`);
   }
   const pair = readPair(directory, AUTHORITY);
-  const fault = findAuthorityFault(pair, nowMs);
+  const fault = findAuthorityFault(pair);
   if (fault === undefined) return pair;
   throw badFile(`${certificatePath(directory, AUTHORITY)} ${fault}`);
+}
+
+/** Warns if the CA expires soon, as will all that it signs. @throws CommandError if it has */
+export function checkAuthorityExpiry(
+  terminal: Terminal,
+  directory: string,
+  authority: CertificatePair,
+  nowMs: number,
+): void {
+  const facts = describeCertificate(authority.certificate);
+  if (daysLeft(facts, nowMs) >= CERTIFICATE_WARNING_DAYS) return;
+  const path = certificatePath(directory, AUTHORITY);
+  const date = new Date(facts.endsAtMs).toISOString().slice(0, 10);
+  const remedy = `run \`kvorum cert renew ca --dir ${directory}\`, and distribute the new ca.crt`;
+  if (facts.endsAtMs <= nowMs) throw badFile(`${path} expired on ${date}: ${remedy}`);
+  terminal.writeError(
+    `Warning: ${path} expires on ${date}, and no certificate outlasts it: ${remedy}\n`,
+  );
 }
 
 /** Parses a PEM certificate. `path` is for the error message. @throws CommandError */

@@ -20,6 +20,7 @@ import {
   AUTHORITY,
   certificateExists,
   certificatePath,
+  checkAuthorityExpiry,
   describeFile,
   readAuthority,
   readPair,
@@ -75,7 +76,8 @@ export async function initAuthority(terminal: Terminal, options: InitOptions): P
 export async function issueCertificates(terminal: Terminal, options: IssueOptions): Promise<void> {
   const { dir, validity } = options;
   const requests = readRequests(terminal, options);
-  const authority = readAuthority(dir, validity.nowMs);
+  const authority = readAuthority(dir);
+  checkAuthorityExpiry(terminal, dir, authority, validity.nowMs);
   const kept = options.force
     ? []
     : requests.filter((request) => hasMatchingCertificate(dir, request, authority, validity.nowMs));

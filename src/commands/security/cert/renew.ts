@@ -11,6 +11,7 @@ import type { Terminal } from '../../terminal/terminal.ts';
 import {
   AUTHORITY,
   certificatePath,
+  checkAuthorityExpiry,
   describeFile,
   listNames,
   readAuthority,
@@ -37,9 +38,12 @@ export type RenewOptions = {
  */
 export async function renewCertificates(terminal: Terminal, options: RenewOptions): Promise<void> {
   const { dir, nowMs } = options;
-  const authority = readAuthority(dir, nowMs);
+  let authority = readAuthority(dir);
   const names =
-    options.names.length > 0 ? options.names : listNames(dir).filter((name) => name !== AUTHORITY);
+    options.names.length > 0
+      ? [...new Set(options.names)]
+      : listNames(dir).filter((name) => name !== AUTHORITY);
+  if (!names.includes(AUTHORITY)) checkAuthorityExpiry(terminal, dir, authority, nowMs);
   // Read all certificates before writing any.
   const old = names.map((name) => {
     const path = certificatePath(dir, name);
@@ -51,11 +55,14 @@ export async function renewCertificates(terminal: Terminal, options: RenewOption
       left: daysLeft(describeFile(path, certificate), nowMs),
     };
   });
+  // The CA comes first, because its expiry caps that of the others.
+  old.sort((a, b) => Number(b.name === AUTHORITY) - Number(a.name === AUTHORITY));
   for (const { name, path, certificate, left } of old) {
     if (options.due && left >= CERTIFICATE_WARNING_DAYS) continue;
     const days = options.days ?? (name === AUTHORITY ? AUTHORITY_DAYS : CERTIFICATE_DAYS);
     const renewed = await renewCertificate(certificate, { nowMs, days }, authority);
     writeCertificate(dir, name, renewed);
+    if (name === AUTHORITY) authority = { ...authority, certificate: renewed };
     printCertificate(terminal, path, describeCertificate(renewed));
   }
 }
