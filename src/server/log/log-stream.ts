@@ -6,7 +6,7 @@
  * The attempts never end, even after EPIPE, because a named pipe can get a new reader.
  */
 
-import { writeSync } from 'node:fs';
+import { constants, fstatSync, openSync, writeSync } from 'node:fs';
 import { createSystemClock, type Timer } from '../../base/clock.ts';
 import { codeTextOf } from '../../base/errors.ts';
 import { Ring } from '../../base/ring.ts';
@@ -23,6 +23,24 @@ const RETRY_MS = { pipeFull: 10, failed: 1_000 } as const;
 /** Attempts that an exiting process makes to write to a full pipe: one second's worth. */
 const EXIT_ATTEMPTS = 100;
 
+const ownDescriptors = new Map<number, number>();
+
+/**
+ * Opens an inherited pipe again, once per thread. The inherited descriptor shares its mode with
+ * other processes, any of which can make it blocking.
+ */
+function ownDescriptorOf(inherited: number): number {
+  try {
+    if (!ownDescriptors.has(inherited) && fstatSync(inherited).isFIFO()) {
+      const flags = constants.O_WRONLY | constants.O_NONBLOCK;
+      ownDescriptors.set(inherited, openSync(`/proc/self/fd/${inherited}`, flags));
+    }
+  } catch {
+    // There is no /proc, or the pipe belongs to another user.
+  }
+  return ownDescriptors.get(inherited) ?? inherited;
+}
+
 /** A log destination that the process has inherited. */
 export class LogStream {
   readonly #descriptor: number;
@@ -38,7 +56,7 @@ export class LogStream {
 
   /** @param onDropped called when the destination works again, if lines were dropped */
   constructor(descriptor: number, onDropped: (droppedLines: number) => void) {
-    this.#descriptor = descriptor;
+    this.#descriptor = ownDescriptorOf(descriptor);
     this.#onDropped = onDropped;
   }
 
@@ -109,7 +127,7 @@ export class LogStream {
 /** Reports a failure of the log on stderr, which may still be read. */
 export function reportLogFailure(text: string): void {
   try {
-    writeSync(2, `${text}\n`);
+    writeSync(ownDescriptorOf(2), `${text}\n`);
   } catch {
     // Stderr is often redirected to the same place as the log.
   }
