@@ -43,7 +43,10 @@ export async function runProcess(): Promise<void> {
   endOnUnhandledSignals();
   process.stdout.on('error', (error: Error) => {
     if (codeOf(error) === 'EPIPE') process.exit(EXIT_BROKEN_PIPE);
-    throw error;
+    process.stderr.write(
+      `Error: cannot write to stdout, so the output is incomplete: ${error.message}\n`,
+    );
+    process.exit(ExitCode.Error);
   });
   // A warning that cannot be printed must not end a server or change an exit code.
   process.stderr.on('error', () => {});

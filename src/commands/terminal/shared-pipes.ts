@@ -7,7 +7,7 @@
  * does the later writes, in one queue, because stdout and stderr may be the same pipe.
  */
 
-import { write } from 'node:fs';
+import { write, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { promisify } from 'node:util';
@@ -32,8 +32,18 @@ export async function sharePipes(): Promise<void> {
 /** Writes to a stream, or queues the write if the stream is a shared pipe. */
 export function writeOutput(stream: Writable, chunk: string | Buffer): void {
   const fd = descriptors.get(stream);
-  if (fd === undefined) stream.write(chunk);
-  else queue = queue.then(() => writeInPool(stream, fd, Buffer.from(chunk)));
+  if (fd !== undefined) queue = queue.then(() => writeInPool(stream, fd, Buffer.from(chunk)));
+  else if (stream instanceof Socket || stream !== process.stdout) stream.write(chunk);
+  else writeToRedirected(chunk);
+}
+
+/** If stdout is a file, its stream reports a full disk late, and a partial write not at all. */
+function writeToRedirected(chunk: string | Buffer): void {
+  try {
+    writeFileSync(process.stdout.fd, chunk);
+  } catch (error) {
+    process.stdout.emit('error', error);
+  }
 }
 
 /** Resolves when the queued writes are done. */
