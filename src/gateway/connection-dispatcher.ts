@@ -138,7 +138,10 @@ export class ConnectionDispatcher {
     if (rejection !== undefined) {
       // The protocol is not known yet, so the gateway cannot send an error.
       this.#rejections.add(rejection, remoteOf(socket));
-      socket.on('error', () => undefined).resetAndDestroy();
+      socket.on('error', () => undefined);
+      // Only TCP has a reset. For a Unix socket, Node.js would throw.
+      if (socket.remoteAddress === undefined) socket.destroy();
+      else socket.resetAndDestroy();
       return;
     }
     if (acceptsPlain) this.#mayBePlain.add(socket);

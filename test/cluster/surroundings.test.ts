@@ -4,15 +4,30 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { connect } from 'node:net';
+import { join } from 'node:path';
 import t from 'tap';
 import { Child } from '../child.ts';
 import { freePorts } from '../free-ports.ts';
 import { COMMAND } from '../program.ts';
 import { needs } from '../requirements.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 import { nextPoll, until } from '../wait.ts';
-import { createCluster, startCluster } from './processes.ts';
+import { createCluster, NodeProcess, startCluster } from './processes.ts';
 
 const SERVE = ['serve', '--id=0', '--conf=nodes.conf'];
+const FILES_MAX = 400;
+
+async function leakConnections(t, address) {
+  const sockets = [];
+  t.teardown(() => sockets.map((socket) => socket.destroy()));
+  for (let count = 0; count < FILES_MAX; count += 1) {
+    const socket = connect(address).on('error', () => {});
+    sockets.push(socket);
+    socket.write('GET /version HTTP/1.1\r\nHost: a\r\n\r\n');
+    await Promise.race([once(socket, 'data'), once(socket, 'close')]).catch(() => {});
+  }
+  return sockets;
+}
 
 t.test('SIGUSR1 does not open the debugger', async (t) => {
   const cluster = await startCluster(t, { size: 1 });
@@ -35,7 +50,6 @@ t.test('a member serves and stops cleanly although its log is on a full disk', a
 });
 
 t.test('leaked connections leave descriptors for files and peers', needs('prlimit'), async (t) => {
-  const FILES_MAX = 400;
   const [port, metricsPort] = await freePorts(2);
   const metricsUrl = `http://127.0.0.1:${metricsPort}`;
   const cluster = await createCluster(t, { size: 2, attributes: { 0: `client=${port}` } });
@@ -45,14 +59,7 @@ t.test('leaked connections leave descriptors for files and peers', needs('prlimi
   const client = cluster.client([0]);
   await client.status();
 
-  const sockets = [];
-  t.teardown(() => sockets.map((socket) => socket.destroy()));
-  for (let count = 0; count < FILES_MAX; count += 1) {
-    const socket = connect(port, '127.0.0.1').on('error', () => {});
-    sockets.push(socket);
-    socket.write('GET /version HTTP/1.1\r\nHost: a\r\n\r\n');
-    await Promise.race([once(socket, 'data'), once(socket, 'close')]).catch(() => {});
-  }
+  const sockets = await leakConnections(t, { port, host: '127.0.0.1' });
   t.match(await node.logged('connection refused'), { reason: /limit of 400 open files/ });
   t.ok(readdirSync(`/proc/${node.pid}/fd`).length <= 0.8 * FILES_MAX);
   await t.rejects(cluster.client([0], 500).status(), /limit of 400 open files/);
@@ -74,4 +81,27 @@ t.test('leaked connections leave descriptors for files and peers', needs('prlimi
       .catch(() => false),
   );
   t.ok(node.isRunning);
+});
+
+t.test('refusing a connection on a Unix socket ends no other', needs('prlimit'), async (t) => {
+  const directory = temporaryDirectory(t);
+  const path = join(directory, 'clients');
+  const urls = ['listen', 'advertise'].map((kind) => `--${kind}-client-urls=unix://${path}`);
+  const flags = ['--log-outputs=stdout', '--listen-peer-urls=http://127.0.0.1:0', ...urls];
+  const node = new NodeProcess(['etcd', ...flags], directory).endWith(t);
+  await node.logged('gateway started');
+  execFileSync('prlimit', [`--pid=${node.pid}`, `--nofile=${FILES_MAX}`]);
+  const sockets = await leakConnections(t, { path });
+  t.strictSame([sockets[0].destroyed, sockets.at(-1).destroyed], [false, true]);
+  t.notMatch(node.output, 'gateway failed');
+});
+
+t.test('a command fails if its output does not fit, even in part', needs('prlimit'), async (t) => {
+  const cluster = await startCluster(t, { size: 1 });
+  await cluster.client().put('key', 'v'.repeat(2_000));
+  const command = [...COMMAND, 'export', `--endpoints=${cluster.endpoints}`];
+  for (const script of ['"$@" >/dev/full', 'prlimit --fsize=1000 "$@" >file']) {
+    const child = new Child(['sh', '-c', script, 'sh', ...command], { cwd: cluster.directory });
+    t.match(await child.outcome(), { code: 1, errorOutput: /^Error: cannot write to stdout.*\n$/ });
+  }
 });

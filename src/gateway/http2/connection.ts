@@ -35,7 +35,7 @@ import {
   WINDOW_BYTES_MAX,
 } from './frames.ts';
 import { HeaderBlock } from './header-block.ts';
-import { HEADER_LIST_BYTES_MAX, HpackError, HpackReader } from './hpack.ts';
+import { HEADER_LIST_BYTES_MAX, HpackError, HpackReader, TABLE_BYTES_MAX } from './hpack.ts';
 import { areRequestHeaders } from './request-headers.ts';
 import { Sender } from './sender.ts';
 import { Http2Stream, type StreamOwner } from './stream.ts';
@@ -366,6 +366,8 @@ export class Http2Connection implements StreamOwner {
         throw new ConnectionError(H2Error.Protocol, 'SETTINGS_MAX_FRAME_SIZE is out of range');
       }
       this.#sender.setFrameBytesMax(value);
+    } else if (name === H2Setting.HeaderTableSize && value < TABLE_BYTES_MAX) {
+      this.#sender.owesTableUpdate = true;
     } else if (name === H2Setting.EnablePush && value > 1) {
       throw new ConnectionError(H2Error.Protocol, 'SETTINGS_ENABLE_PUSH must be 0 or 1');
     }

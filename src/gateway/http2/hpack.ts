@@ -198,6 +198,9 @@ export class HpackReader {
   }
 }
 
+/** A dynamic table size update to 0, which is within any limit of the peer (RFC 7541 6.3). */
+export const EMPTY_TABLE_UPDATE = 0x20;
+
 /** Encodes a header block. Names must be lower case and values Latin-1. */
 export function writeHeaderBlock(headers: readonly Header[]): Buffer {
   return Buffer.concat(headers.map(writeHeader));

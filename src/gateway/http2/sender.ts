@@ -17,6 +17,7 @@ import {
   WINDOW_BYTES_DEFAULT,
   WINDOW_BYTES_MAX,
 } from './frames.ts';
+import { EMPTY_TABLE_UPDATE } from './hpack.ts';
 import { Output } from './output.ts';
 import type { Http2Stream } from './stream.ts';
 
@@ -29,6 +30,8 @@ const PING_BYTES: Buffer = Buffer.alloc(8);
 export class Sender {
   /** Initial send window of a new stream, in bytes. */
   streamWindow = WINDOW_BYTES_DEFAULT;
+  /** The peer has lowered its table size, which the next block must confirm (RFC 7541 4.2). */
+  owesTableUpdate = false;
 
   readonly #socket: Duplex;
   readonly #flushQueue: Pick<FlushQueue, 'add'>;
@@ -74,7 +77,14 @@ export class Sender {
 
   headers(stream: Http2Stream, block: Buffer, isEnd: boolean): void {
     const flags = H2Flag.EndHeaders | (isEnd ? H2Flag.EndStream : 0);
-    this.#output.frame(H2Frame.Headers, flags, stream.id, block.length);
+    this.#output.frame(
+      H2Frame.Headers,
+      flags,
+      stream.id,
+      block.length + Number(this.owesTableUpdate),
+    );
+    if (this.owesTableUpdate) this.#output.u8(EMPTY_TABLE_UPDATE);
+    this.owesTableUpdate = false;
     this.#output.bytes(block);
     this.#guard.onResponseFrame(block.length);
     this.#schedule();

@@ -54,6 +54,19 @@ t.test('concurrent requests of all sizes from node:http2 are echoed', async (t) 
   );
 });
 
+t.test('a client may lower its header table size, at the start or later', async (t) => {
+  const { port } = await serve(t, echo);
+  for (const sizes of [[0], [4_096, 1_024, 1_024, 65_536, 0]]) {
+    const client = connect(`http://127.0.0.1:${port}`);
+    t.teardown(() => client.destroy());
+    for (const headerTableSize of sizes) {
+      await new Promise((resolve) => client.settings({ headerTableSize }, resolve));
+      const request = client.request({ ':method': 'POST', ':path': '/' }).end('body');
+      t.equal(String(await request.toArray()), 'body', `${headerTableSize} bytes`);
+    }
+  }
+});
+
 t.test('a request sent byte by byte is parsed', async (t) => {
   const client = await open(t);
   const block = writeHeaderBlock(REQUEST);
