@@ -4,7 +4,8 @@
  *
  * The response to a write is held until this member has applied the commit index that the leader
  * sent with it. A member therefore serves every write that it has acknowledged, also to
- * serializable reads and to watches that start at the current revision.
+ * serializable reads and to watches that start at the current revision. During a long snapshot
+ * transfer, those are held back instead of the response.
  *
  * Limits: WRITES_WAITING_MAX requests and FORWARDED_BYTES_MAX, beyond which the heaviest client
  * gets TooManyRequests. A response that is held for MEMBER_TIMEOUT_MS becomes TimedOut.
@@ -30,7 +31,6 @@ import { Ring } from '../../base/ring.ts';
 import { isWriteType } from '../../rpc/codecs/command.ts';
 import { CONNECTION_TICK_MS } from '../../rpc/connections/limits.ts';
 import type { MemberLoop } from '../member/options.ts';
-import { rejectUntilSnapshot } from '../snapshots/snapshot-wait.ts';
 import {
   type Forwarded,
   LeaderConnection,
@@ -86,8 +86,6 @@ export class Forwarder {
   forward(leader: NodeId, forwarded: Forwarded): void {
     const { responder, id } = forwarded;
     if (this.#member.isStopped) return responder.reject(id, ErrorCode.Stopped, undefined);
-    if (this.#member.snapshotWait.isLong && isChange(forwarded))
-      return rejectUntilSnapshot(responder, id);
     while (this.#count >= WRITES_WAITING_MAX || this.#sizeBytes >= FORWARDED_BYTES_MAX) {
       if (this.#connections.get(leader)?.shed() === true) continue;
       return responder.reject(id, ErrorCode.TooManyRequests, undefined);
@@ -131,8 +129,9 @@ export class Forwarder {
 
   /** A stopped or corrupt member serves no reads, so it need not wait for its store. */
   #hasReached(index: LogIndex): boolean {
-    const { isStopped, isCorrupt, isInstalling, store } = this.#member;
-    return isStopped || isCorrupt || (!isInstalling && store.applied().index >= index);
+    const { isStopped, isCorrupt, isInstalling, store, snapshotWait } = this.#member;
+    if (isStopped || isCorrupt || (!isInstalling && store.applied().index >= index)) return true;
+    return snapshotWait.holdReadsUntil(index);
   }
 
   /** Passes on the held responses that this member has caught up with. Call it after apply. */
@@ -155,6 +154,7 @@ export class Forwarder {
   #tick(): void {
     const { raft, options } = this.#member;
     const nowMs = options.clock.nowMs();
+    this.release();
     while ((this.#held.peek()?.deadlineMs ?? Number.POSITIVE_INFINITY) <= nowMs) {
       const detail = 'etcdserver: request timed out: this member has not applied the write yet';
       this.#respond(this.#held.shift()!.forwarded, { code: ErrorCode.TimedOut, detail });
@@ -170,11 +170,7 @@ export class Forwarder {
 }
 
 /** Returns whether an outcome may come from applying an entry. A final rejection may, too. */
-function mayChangeState(forwarded: Forwarded, outcome: Outcome): boolean {
-  if (!isChange(forwarded)) return false;
+function mayChangeState({ request: { request } }: Forwarded, outcome: Outcome): boolean {
+  if (!isWriteType(request.type) && request.type !== FrameType.MemberChange) return false;
   return !('code' in outcome) || ERRORS.get(outcome.code)?.retry === Retry.Never;
-}
-
-function isChange({ request: { request } }: Forwarded): boolean {
-  return isWriteType(request.type) || request.type === FrameType.MemberChange;
 }

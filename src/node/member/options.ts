@@ -19,6 +19,7 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Transport } from '../peers/transport.ts';
 import type * as core from '../raft/raft.ts';
 import type { Responder } from '../respond/responder.ts';
+import type { SnapshotWait } from '../snapshots/snapshot-wait.ts';
 import type { IncarnationGuardOptions } from '../standing/incarnation-guard.ts';
 import type { StandingOptions } from '../standing/standing.ts';
 import type { Wal } from '../wal/wal.ts';
@@ -88,7 +89,7 @@ export type MemberLoop = {
   readonly metrics: NodeMetrics;
   readonly isStopped: boolean;
   readonly isInstalling: boolean;
-  readonly snapshotWait: { readonly isLong: boolean };
+  readonly snapshotWait: Pick<SnapshotWait, 'holdReadsUntil'>;
   readonly isCorrupt: boolean;
   readonly isStoreOpen: () => boolean;
   readonly schedulePump: () => void;

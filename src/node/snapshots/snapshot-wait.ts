@@ -1,19 +1,25 @@
 /**
- * A member applies nothing while it receives or installs a snapshot, so linearizable reads and
- * forwarded writes cannot finish. They wait for a short transfer. During a long one they are
- * rejected at once, so that their clients try another member instead of timing out.
+ * A member applies nothing while it receives or installs a snapshot, and requests wait for a short
+ * transfer. During a long one they would time out. Reads that need a current store are then
+ * rejected at once, and their clients try another member. etcd's clients repeat no rejected write,
+ * so a forwarded write is acknowledged without being applied here.
  */
 
-import { NO_NODE, type NodeId } from '../../../include/node.ts';
+import { type LogIndex, NO_NODE, type NodeId } from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { StateVersion } from '../../rpc/connections/state-version.ts';
 import type { Responder } from '../respond/responder.ts';
 
-/** Milliseconds after which a transfer counts as long. etcd's clients retry no rejected write. */
-export const SNAPSHOT_WAIT_MS = 1_000;
+/** Milliseconds after which a transfer counts as long. */
+const SNAPSHOT_WAIT_MS = 1_000;
 
 type WaitingMember = {
-  readonly options: { readonly clock: Pick<Clock, 'nowMs'> };
+  readonly options: {
+    readonly clock: Pick<Clock, 'nowMs'>;
+    readonly stateVersion: Pick<StateVersion, 'increment'>;
+  };
+  readonly cluster: { readonly standing: { readonly awaitIndex: (index: LogIndex) => void } };
   readonly raft: { readonly leader: NodeId };
   readonly isInstalling: boolean;
   readonly isCorrupt: boolean;
@@ -40,7 +46,7 @@ export class SnapshotWait {
     this.#sender = NO_NODE;
   }
 
-  /** Whether the requests that need a current store are rejected. */
+  /** Whether a long transfer or its installation is in progress. */
   get isLong(): boolean {
     const member = this.#member;
     // A dead leader's stream stays open for a while, and a corrupt member has an error of its own.
@@ -48,10 +54,21 @@ export class SnapshotWait {
     if (!(isReceiving || member.isInstalling) || member.isCorrupt) return false;
     return member.options.clock.nowMs() - this.#beganMs >= SNAPSHOT_WAIT_MS;
   }
+
+  /**
+   * During a long transfer, keeps local reads, cached responses and new watches from showing a
+   * state before `index`. Returns whether it did, in which case that write may be acknowledged.
+   */
+  holdReadsUntil(index: LogIndex): boolean {
+    if (!this.isLong) return false;
+    this.#member.cluster.standing.awaitIndex(index);
+    this.#member.options.stateVersion.increment();
+    return true;
+  }
 }
 
 /** Rejects a request with a code on which clients of every release fail over. */
-export function rejectUntilSnapshot(responder: Pick<Responder, 'reject'>, id: number): void {
+export function rejectUntilSnapshot(responder: Responder, id: number): void {
   const detail = 'kvorum: this member is catching up from a snapshot; use another member';
   responder.reject(id, ErrorCode.SnapshotFailed, detail);
 }

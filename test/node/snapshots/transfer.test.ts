@@ -35,7 +35,7 @@ t.test('failed transfers back off, until the peer reconnects', async (t) => {
   t.equal(attemptCount, 12);
 });
 
-t.test('during a long transfer a member turns clients away, until it ends or fails', async (t) => {
+t.test('during a long transfer a member serves writes, and turns readers away', async (t) => {
   const cluster = await GrowingCluster.start(t, { electionMs: 60_000 });
   await cluster.add(cluster.client([0]), true);
   await cluster.client([1]).get('key');
@@ -56,16 +56,19 @@ t.test('during a long transfer a member turns clients away, until it ends or fai
   const get = (serializable) => send(FrameType.Range, { ...rangeOf('key'), serializable });
   await put();
 
+  member.receive = () => {};
   const receiver = new IncomingSnapshots(member).receiver(0);
   await receiver.onBegin({ index: 100, term: 1 });
   await until(() => member.snapshotWait.isLong);
   const rejection = { code: ErrorCode.SnapshotFailed, message: /use another member/ };
-  await t.rejects(put(), rejection);
   await t.rejects(get(false), rejection);
   await t.resolves(get(true));
+  await t.resolves(put());
+  await t.rejects(get(true), rejection, 'a local read would miss that write');
   await t.resolves(cluster.client([1, 0]).get('key'), 'a native client fails over');
 
   await t.rejects(receiver.onEnd({ bytes: 0 }), 'the snapshot is incomplete');
+  delete member.receive;
   await t.resolves(put());
-  await t.resolves(get(false));
+  for (const serializable of [true, false]) await t.resolves(get(serializable));
 });
