@@ -90,6 +90,15 @@ export type ListOptions = GetOptions & {
 /** Options for writing a value. */
 export type WriteOptions = CallOptions & Pick<PutOptions, 'lease' | 'ttlSeconds'>;
 
+/** Options for `update`. */
+export type UpdateOptions = WriteOptions & {
+  /**
+   * The exact mode of a JSON collection. The function receives the stored JSON instead of the
+   * schema's output, and its result is validated and stored as it is. Default: false.
+   */
+  readonly raw?: boolean;
+};
+
 /** The result of `update`. */
 export type Updated<T> = {
   readonly value: T;
@@ -154,15 +163,13 @@ export type Collection<T> = {
    * written if it throws or the value stays the same. An existing key keeps its lease; `lease` and
    * `ttlSeconds` apply only when the key is created.
    *
-   * JSON that `change` leaves alone is stored as it was, and the rest as by `put`. Fields that the
-   * schema does not know stay with their object and its copies; a new object in a list inherits
-   * none. If a new object could lose stored data, `change` runs once more, on objects with an extra
-   * field, to show whether it is a copy. That result is never stored.
+   * Pass `raw` if a schema alters the stored JSON. Without it, `update` must guess how to undo the
+   * schema, and may call `change` up to three times per attempt. The last call's result is stored.
    */
   readonly update: (
     key: string,
     change: (current: T | undefined) => T | Promise<T>,
-    options?: WriteOptions,
+    options?: UpdateOptions,
   ) => Promise<Updated<T>>;
   /** Watches all keys. Throws a WatchError if the next revision has been compacted. */
   readonly watch: (options?: ChangeOptions) => ChangeStream<T>;
@@ -172,21 +179,57 @@ export type Collection<T> = {
   readonly at: (key: string) => TypedKey<T>;
 };
 
+/**
+ * `InCall` where a function is called, because `Use` then has its default, `never`. `Declared`
+ * where its signature is inspected or implemented, so a stub needs to know only a schema's output.
+ * TypeScript compares overloads with `any` for `Use`, and the second member is then `any` too.
+ */
+export type ByUse<Use extends 'declared', Declared, InCall> =
+  | ({ declared: Declared } & Record<string, InCall>)[Use]
+  | { declared: Declared }[Use];
+
+type Edit<From, To = From> = (current: From | undefined) => To | Promise<To>;
+
+type SchemaWrite<T, Input, Result> = <Use extends 'declared' = never>(
+  key: string,
+  value: ByUse<Use, T, T | Input>,
+  options?: WriteOptions,
+) => Promise<Result>;
+
+/** `Input` is `never` if the schema does not declare it, or only `T` was given. */
+type Stored<Input> = [Input] extends [never] ? unknown : Input;
+
 /** A collection with a schema, whose writes also take the schema's input. */
-export type SchemaCollection<T, Input> = Omit<Collection<T>, 'put' | 'create' | 'at' | 'update'> &
-  Pick<Collection<T | Input>, 'put' | 'create'> & {
-    readonly at: (key: string) => Omit<TypedKey<T | Input>, 'decode'> & Pick<TypedKey<T>, 'decode'>;
-    readonly update: {
-      (...args: Parameters<Collection<T>['update']>): Promise<Updated<T>>;
-      (
-        key: string,
-        change: (current: T | undefined) => EditedValue<T, Input> | Promise<EditedValue<T, Input>>,
-        options?: WriteOptions,
-      ): Promise<Updated<EditedValue<T, Input>>>;
-      // Repeated, because a call takes the first overload that fits, and inference the last.
-      (...args: Parameters<Collection<T>['update']>): Promise<Updated<T>>;
-    };
+export type SchemaCollection<T, Input> = Omit<Collection<T>, 'put' | 'create' | 'at' | 'update'> & {
+  readonly put: SchemaWrite<T, Input, { revision: number }>;
+  readonly create: SchemaWrite<T, Input, boolean>;
+  readonly at: (
+    key: string,
+  ) => Omit<TypedKey<T>, 'encode'> & { encode(value: T | Input): Promise<Buffer> };
+  readonly update: {
+    <Use extends 'declared' = never>(
+      key: string,
+      change: ByUse<Use, Edit<T>, Edit<Stored<Input>>>,
+      options: WriteOptions & { readonly raw: ByUse<Use, false, true> },
+    ): Promise<Updated<ByUse<Use, T, Stored<Input>>>>;
+    <_Use extends 'declared' = never>(
+      key: string,
+      change: Edit<T>,
+      options?: WriteOptions,
+    ): Promise<Updated<T>>;
+    <Use extends 'declared' = never>(
+      key: string,
+      change: ByUse<Use, Edit<T>, Edit<T, EditedValue<T, Input>>>,
+      options?: WriteOptions,
+    ): Promise<Updated<ByUse<Use, T, EditedValue<T, Input>>>>;
+    // Repeated, because a call takes the first overload that fits, and inference the last.
+    <_Use extends 'declared' = never>(
+      key: string,
+      change: Edit<T>,
+      options?: WriteOptions,
+    ): Promise<Updated<T>>;
   };
+};
 
 /** Options for a live view. `timeoutMs` and `signal` apply only to the initial load. */
 export type ViewOptions = CallOptions & {

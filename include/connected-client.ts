@@ -16,6 +16,7 @@ import type {
   WatchOptions,
 } from './client.ts';
 import type {
+  ByUse,
   Codec,
   Collection,
   JsonOptions,
@@ -25,7 +26,7 @@ import type {
 } from './client-values.ts';
 import type { DeleteRangeResult, KeyValue, PutResult, RangeResult } from './key-values.ts';
 import type { HeldLock, HoldOptions, Leadership, WaitOptions } from './recipes.ts';
-import type { WorkQueue, WorkQueueOptions } from './work-queue.ts';
+import type { AddJobOptions, WorkQueue, WorkQueueOptions } from './work-queue.ts';
 
 /** The native ports of some nodes, as `host:port`: a list, or one comma-separated string. */
 export type Endpoints = string | readonly string[];
@@ -65,7 +66,12 @@ export type ClientExtensions = AsyncDisposable & {
     <T = unknown, Input = never>(
       name: string,
       options: WorkQueueOptions<T> & { readonly schema: SchemaWithInput<T, Input> },
-    ): WorkQueue<T> & Pick<WorkQueue<T | Input>, 'add'>;
+    ): Omit<WorkQueue<T>, 'add'> & {
+      readonly add: <Use extends 'declared' = never>(
+        value: ByUse<Use, T, T | Input>,
+        options?: AddJobOptions,
+      ) => Promise<string>;
+    };
     <T = unknown, _Input = never>(name: string, options?: WorkQueueOptions<T>): WorkQueue<T>;
   };
   /** Waits until the lock with this name is acquired. See Lock. */

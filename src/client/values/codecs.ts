@@ -1,5 +1,6 @@
 /** The codecs for text and JSON, and the binding of a codec to a key. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '../../../include/client.ts';
 import {
   type Codec,
@@ -9,10 +10,12 @@ import {
   type TypedKey,
 } from '../../../include/client-values.ts';
 import { readText } from '../../base/text.ts';
-import { checkType, TYPES } from '../requests/argument-checks.ts';
+import { checkType, TYPES, warn } from '../requests/argument-checks.ts';
 import { toBuffer } from '../requests/key-requests.ts';
-import { type Parse, updateJson } from './json-update.ts';
-import { required, stringify } from './json-values.ts';
+import { updateExactly } from './exact-update.ts';
+import { losesDigits, numbersIn, parseSource } from './json-source.ts';
+import { type JsonUpdate, type Parse, required, stringify, USE_RAW } from './json-values.ts';
+import { updateByTracing } from './tracing/json-update.ts';
 
 /** Stores strings as UTF-8. */
 export const TEXT_CODEC: Codec<string> = {
@@ -25,6 +28,11 @@ export const TEXT_CODEC: Codec<string> = {
 
 /** The property of a JSON codec that parses and validates a text. */
 const PARSE = Symbol('parse');
+
+/** A program may have a prefix per user. Beyond this many, a client emits no further warning. */
+const WARNED_PREFIXES_MAX = 100;
+
+const warnedPrefixes = new WeakMap<Client, Set<string>>();
 
 type JsonCodec<T> = Codec<T> & { readonly [PARSE]: Parse<T> };
 
@@ -56,10 +64,11 @@ export function jsonCodec<T>(schema: Schema<T> | undefined): Codec<T> {
  * @throws InvalidValueError, or what `change` throws
  */
 export async function applyChange<T>(
-  { key, encode, decode }: TypedKey<T>,
+  { client, key, encode, decode }: TypedKey<T>,
   codec: Codec<T>,
   stored: Buffer | undefined,
   change: (current: T | undefined) => Promise<T>,
+  { prefix, isRaw }: { readonly prefix: string; readonly isRaw: boolean },
 ): Promise<{ value: T; bytes: Buffer }> {
   if (stored === undefined || !(PARSE in codec)) {
     const value = await change(stored && (await decode(stored)));
@@ -73,11 +82,30 @@ export async function applyChange<T>(
     });
   try {
     const [before, parse] = [decodeText(stored), (codec as JsonCodec<T>)[PARSE]];
-    const { value, text } = await updateJson(before, parse, watched);
-    return { value, bytes: text === before ? stored : Buffer.from(text) };
+    const read = await parse(before);
+    const attempt: JsonUpdate<T> = { source: parseSource(before), read, parse, change: watched };
+    const { value, text } =
+      isRaw || isReadUnchanged(attempt)
+        ? await updateExactly(attempt, isRaw)
+        : await updateByTracing(attempt, () => warnOfGuess(client, prefix));
+    return { value, bytes: text === attempt.source.text ? stored : Buffer.from(text) };
   } catch (error) {
     throw thrownByChange.has(error) ? error : new InvalidValueError(key, error);
   }
+}
+
+function isReadUnchanged<T>({ source, read }: JsonUpdate<T>): boolean {
+  const isRounded = numbersIn(source).some((text) => losesDigits(text));
+  return !isRounded && isDeepStrictEqual(read, JSON.parse(source.text));
+}
+
+/** Warns once per prefix, because a program may open its collection again for each request. */
+function warnOfGuess(client: Client, prefix: string): void {
+  const warned = warnedPrefixes.get(client) ?? new Set();
+  if (warned.has(prefix) || warned.size >= WARNED_PREFIXES_MAX) return;
+  warnedPrefixes.set(client, warned.add(prefix));
+  const what = `the schema of the collection ${JSON.stringify(prefix)} alters the stored value`;
+  warn(`${what}, so update must guess what to store: ${USE_RAW}`, 'KVORUM_UPDATE_GUESSES');
 }
 
 /** Binds a codec to a key. Its functions throw InvalidValueError, which names the key. */

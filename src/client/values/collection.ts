@@ -12,6 +12,7 @@ import {
   type ListOptions,
   type TypedKey,
   type Updated,
+  type UpdateOptions,
   type WriteOptions,
 } from '../../../include/client-values.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../include/kvstore.ts';
@@ -30,6 +31,7 @@ const { lease, number, signal, string } = TYPES;
 const READ_FIELDS: Fields = { ...GET_FIELDS, ...CALL_FIELDS };
 const LIST_FIELDS: Fields<ListOptions> = { ...GET_FIELDS, ...CALL_FIELDS, limit: number };
 const WRITE_FIELDS: Fields<WriteOptions> = { ...CALL_FIELDS, lease, ttlSeconds: number };
+const UPDATE_FIELDS: Fields<UpdateOptions> = { ...WRITE_FIELDS, raw: TYPES.boolean };
 const CHANGE_FIELDS: Fields<ChangeOptions> = {
   startRevision: number,
   signal,
@@ -75,7 +77,7 @@ export function createCollection<T>(
       }
       return { revision, entries };
     },
-    ...writeMethods(at, codec),
+    ...writeMethods(prefix, at, codec),
     watch: (options) => {
       const { onInvalid, ...known } = knownOptions('watch', options, CHANGE_FIELDS);
       const watcher = client.watch(prefix, { ...known, prefix: true });
@@ -96,6 +98,7 @@ export function createCollection<T>(
 }
 
 function writeMethods<T>(
+  prefix: string,
   at: (key: string) => TypedKey<T>,
   codec: Codec<T>,
 ): Pick<Collection<T>, 'put' | 'create' | 'delete' | 'update'> {
@@ -119,18 +122,19 @@ function writeMethods<T>(
     },
     update: async (name, change, options) => {
       checkType('update: the second argument', TYPES.function, change);
-      const known = knownOptions('update', options, WRITE_FIELDS);
-      return await unlessAborted(known.signal, update(at(name), codec, change, known));
+      const known = knownOptions('update', options, UPDATE_FIELDS);
+      return await unlessAborted(known.signal, update(prefix, at(name), codec, change, known));
     },
   };
 }
 
 /** A conflict means that another writer succeeded, so some caller always makes progress. */
 async function update<T>(
+  prefix: string,
   typed: TypedKey<T>,
   codec: Codec<T>,
   change: (current: T | undefined) => T | Promise<T>,
-  options: WriteOptions,
+  { raw: isRaw = false, ...options }: UpdateOptions,
 ): Promise<Updated<T>> {
   const { client, key } = typed;
   const { lease: _lease, ttlSeconds: _ttlSeconds, ...call } = options;
@@ -141,7 +145,7 @@ async function update<T>(
   for (let conflictCount = 0; ; conflictCount += 1) {
     const pair = await client.get(key, call);
     const history = runtimeOf(client).restoredSignal();
-    const { value, bytes } = await applyChange(typed, codec, pair?.value, run);
+    const { value, bytes } = await applyChange(typed, codec, pair?.value, run, { prefix, isRaw });
     if (history.aborted) continue;
     if (pair?.value.equals(bytes)) return { value, revision: pair.modRevision };
     const expected = { modRevision: pair?.modRevision ?? 0 };

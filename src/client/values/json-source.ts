@@ -38,16 +38,30 @@ export function parseSource(text: string): Source {
   return readValue();
 }
 
-/** Returns the digits of the integers above 2^53, by the number that JavaScript rounds them to. */
-export function roundedIntegers(
-  source: Source | undefined,
-  found: Map<number, Set<string>> = new Map(),
-): Map<number, Set<string>> {
-  if (source === undefined) return found;
-  for (const part of source.items ?? source.fields?.values() ?? []) roundedIntegers(part, found);
-  const value = /^-?\d+$/.test(source.text) ? Number(source.text) : 0;
-  if (Number.isSafeInteger(value)) return found;
-  return found.set(value, new Set(found.get(value)).add(source.text));
+/** Returns the text of each number in a value. */
+export function numbersIn(source: Source, found: string[] = []): string[] {
+  for (const part of source.items ?? source.fields?.values() ?? []) numbersIn(part, found);
+  if (/^[-\d]/.test(source.text)) found.push(source.text);
+  return found;
+}
+
+/** Returns true if writing `value` would store another number than `text`. */
+export function losesDigits(text: string, value: number = Number(text)): boolean {
+  if (text === String(value)) return false;
+  // Some languages print 17 digits, so that 0.1 becomes 0.10000000000000001.
+  const spellings = [String(value), Number.isInteger(value) ? '' : value.toPrecision(17)];
+  return !spellings.map(decimalOf).includes(decimalOf(text));
+}
+
+/** Gives all spellings of a number, such as 2.50 and 25e-1, one form. Other text stays as it is. */
+export function decimalOf(text: string): string {
+  const match = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text);
+  if (match === null) return text;
+  const [, sign, whole, fraction = '', exponent = '0'] = match;
+  const digits = `${whole}${fraction}`;
+  const [start, end] = [digits.search(/[^0]/), [...digits].findLastIndex((each) => each !== '0')];
+  if (start < 0) return '0';
+  return `${sign}${digits.slice(start, end + 1)}e${Number(exponent) + whole!.length - start}`;
 }
 
 const SEPARATORS = /[\s,:]*/y;

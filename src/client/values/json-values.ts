@@ -1,6 +1,23 @@
 /** Compares and serializes the values of JSON collections, including a schema's output. */
 
 import { inspect, isDeepStrictEqual } from 'node:util';
+import type { Source } from './json-source.ts';
+
+/** Parses and validates a text. It throws if the schema rejects the value. */
+export type Parse<T> = (text: string) => Promise<T>;
+
+/** One attempt to update stored JSON. */
+export type JsonUpdate<T> = {
+  readonly source: Source;
+  /** The value that `parse` has made of the source. */
+  readonly read: T;
+  readonly parse: Parse<T>;
+  readonly change: (current: T) => Promise<T>;
+};
+
+/** The remedy for every guess of `update`. */
+export const USE_RAW =
+  "pass { raw: true } to edit the JSON as it is stored, without the schema's changes";
 
 /** An object that JSON stores field by field. */
 export type JsonRecord = Readonly<Record<string, unknown>>;
@@ -90,4 +107,11 @@ export function valueAt(value: unknown, path: readonly (string | number)[]): unk
     (part, step) => (isContainer(part) ? fieldOf(part, `${step}`) : Symbol('missing')),
     value,
   );
+}
+
+/** Adds a value to the list under a key. */
+export function append<K, T>(lists: Map<K, T[]>, key: K, value: T): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
 }

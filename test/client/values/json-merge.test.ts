@@ -165,7 +165,7 @@ t.test('a transform that changes the type or adds a field is applied once', asyn
   const run = (change: object) =>
     updated('{"n":1,"ms":5}', (old) => ({ ...old, ...change }), summing);
   t.equal(await run({ n: 2 }), '{"n":2,"ms":5}');
-  await t.rejects(run({ sum: 0 }), /computes a field.*without the schema/);
+  await t.rejects(run({ sum: 0 }), /computes a field.*raw: true/);
 
   const urls = z.array(z.object({ url: z.string().transform((host) => `https://${host}`) }));
   const spread = (old: object[]): object[] => old.map((item) => ({ ...item, n: 1 }));
@@ -199,7 +199,7 @@ t.test('copies keep hidden fields in frozen values, beside instances and in maps
   t.equal(await updated(`{"a":${A}}`, ({ a }) => ({ c: { ...a } }), byName), `{"c":${A}}`);
 });
 
-t.test('the function runs again only for possible copies, and its first run counts', async (t) => {
+t.test('the function runs again only for possible copies, and its last run counts', async (t) => {
   type Routes = z.infer<typeof ROUTES>;
   const runsOf = async (text: string, change: (old: Routes) => Routes): Promise<number> => {
     const received: Routes[] = [];
@@ -224,7 +224,7 @@ t.test('the function runs again only for possible copies, and its first run coun
   };
   t.equal(
     await updated(`[${A}]`, renew, ROUTES),
-    `[{"id":"${ids[0]}","n":1,"x":1},{"id":"${ids[0]}","n":1}]`,
+    `[{"id":"${ids.at(-1)}","n":1,"x":1},{"id":"${ids.at(-1)}","n":1}]`,
   );
 });
 
@@ -262,13 +262,21 @@ t.test('defaults, dates and idempotent transforms cause no second call', async (
   );
 });
 
-t.test('a window that slides between the two calls stores the first result', async (t) => {
+t.test('a window that slides between the calls stores the last result', async (t) => {
   const text = '[{"id":"a","n":1,"x":1},{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3}]';
-  let now = 4;
-  const slide = (old) => [...old.filter(({ n }) => now - n < 3), { id: 'a', n: now++ }];
+  let now = 5;
+  const slide = (old) => [...old.filter(({ n }) => now - n < 4), { id: 'a', n: now }];
   t.equal(
-    await updated(text, slide, ROUTES),
-    '[{"id":"b","n":2,"x":2},{"id":"c","n":3,"x":3},{"id":"a","n":4}]',
+    await updated(
+      text,
+      (old) => {
+        const next = slide(old);
+        now = 6;
+        return next;
+      },
+      ROUTES,
+    ),
+    '[{"id":"c","n":3,"x":3},{"id":"a","n":6}]',
   );
 });
 
@@ -315,11 +323,15 @@ t.test('a function with side effects loses no write, and stores no mark', async 
     `[${B},{"id":"c","n":1}]`,
   );
 
+  const tokens = ['c'];
+  const redeem = (old) => [old[1], { id: tokens.pop() ?? assert.fail(), n: 1 }];
+  t.equal(await updated(`[${A},${B}]`, redeem, ROUTES), `[${B},{"id":"c","n":1}]`);
+
   let calls = 0;
   const [patch, received] = [{}, [] as object[]];
   const assign = (old) =>
     received.push(...old) && [Object.assign(patch, old[0], { n: 2 + calls++ })];
-  t.equal(await updated(`[${A}]`, assign, ROUTES), '[{"id":"a","n":2,"x":1}]');
+  t.equal(await updated(`[${A}]`, assign, ROUTES), '[{"id":"a","n":4,"x":1}]');
   t.notMatch(JSON.stringify([patch, received]), /kvorum/);
 
   const buffered = [5];

@@ -68,3 +68,55 @@ export async function writeOutput(client: ConnectedClient, stub: Collection<Flag
     workQueue: (name, options) => client.workQueue(`test/${name}`, options),
   }) satisfies Partial<ConnectedClient>;
 }
+
+/** Stubs and helpers that take their types from a collection or a queue. */
+export function deriveTypes(
+  client: ConnectedClient,
+  stub: Collection<Flag>,
+  jobs: WorkQueue<Flag>,
+): void {
+  const flags = client.json('flags/', { schema: Flag });
+  const routes = client.json('routes/', { schema: Route });
+  const queue = client.workQueue('flags', { schema: Flag });
+  stub satisfies typeof flags;
+  jobs satisfies typeof queue;
+  client.json<z.output<typeof Route>>() satisfies typeof routes;
+  routes satisfies Collection<z.output<typeof Route>>;
+  (flag: Parameters<typeof flags.put | typeof flags.create>[1]): Flag => flag;
+  (flag: Parameters<typeof queue.add>[0]): Flag => flag;
+  (result: Awaited<ReturnType<typeof flags.update>>): Flag => result.value;
+  const stored = new Map<string, Flag>();
+  ({
+    put: async (key, flag) => ({ revision: stored.set(key, flag).size }),
+    create: async (_key, flag) => flag.up,
+    update: async (key, change) => {
+      const value = await change(stored.get(key));
+      return { value, revision: stored.set(key, value).size };
+    },
+  }) satisfies Partial<typeof flags>;
+  ({
+    put: (key, flag, options) => flags.put(key, flag, options),
+    update: (key, change, options) => flags.update(key, change, options),
+  }) satisfies Partial<typeof flags>;
+  ((key, change, options) => flags.update(key, change, options)) satisfies typeof stub.update;
+  flags satisfies Pick<Collection<z.input<typeof Flag>>, 'put' | 'create'>;
+  queue satisfies Pick<WorkQueue<z.input<typeof Flag>>, 'add'>;
+  client.json<z.input<typeof Flag>>().put satisfies typeof flags.put;
+}
+
+export async function updateRaw(client: ConnectedClient): Promise<void> {
+  const routes = client.json('routes/', { schema: Route });
+  const { value } = await routes.update('a', (old) => ({ ...old!, tags: old!.tags.trim() }), {
+    raw: true,
+  });
+  value.hosts satisfies string;
+  const flags = client.json('flags/', { schema: Flag });
+  await flags.update('a', async (old = { level: 'low' }) => ({ ...old, level: 'high' }), {
+    raw: true,
+  });
+  await client.json<number>().update('a', (count = 0) => count + 1, { raw: true });
+  await routes.update('a', (old) => ({ ...old!, tags: old!.tags.join() }), { ttlSeconds: 1 });
+  const output = (old?: z.output<typeof Route>): z.output<typeof Route> => old!;
+  // @ts-expect-error: the function receives and returns the input
+  await routes.update('a', output, { raw: true });
+}

@@ -7,7 +7,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { produce } from 'immer';
 import { z } from 'zod';
-import type { Schema } from '../../../include/client-values.ts';
+import type { Schema, UpdateOptions } from '../../../include/client-values.ts';
 import type { jsonCodec } from '../../../src/client/values/codecs.ts';
 import type { createCollection } from '../../../src/client/values/collection.ts';
 
@@ -163,6 +163,7 @@ export async function writtenBy<T>(
   text: string,
   change: (old: T) => unknown,
   schema?: Schema<T>,
+  options?: UpdateOptions,
 ): Promise<string | undefined> {
   let written: string | undefined;
   const client = {
@@ -172,7 +173,11 @@ export async function writtenBy<T>(
       return { succeeded: true, revision: 2 };
     },
   };
-  await createCollection(client as never, '', jsonCodec(schema)).update('k', change as never);
+  await createCollection(client as never, '', jsonCodec(schema)).update(
+    'k',
+    change as never,
+    options,
+  );
   return written;
 }
 

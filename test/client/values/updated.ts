@@ -5,6 +5,6 @@ import { createCollection } from '../../../src/client/values/collection.ts';
 import { writtenBy } from './update-table.ts';
 
 /** Resolves with the text that is stored afterwards. */
-export async function updated(text, change, schema) {
-  return (await writtenBy({ createCollection, jsonCodec }, text, change, schema)) ?? text;
+export async function updated(text, change, schema, options?) {
+  return (await writtenBy({ createCollection, jsonCodec }, text, change, schema, options)) ?? text;
 }

@@ -3,9 +3,9 @@
  * that is made from a template must not get a role that the application has never seen.
  */
 
-import { append, type Base, isHidden, isLeaf, isReplaced, partsOf } from './json-base.ts';
+import { append, isSameValue, valueAt } from '../json-values.ts';
+import { type Base, isHidden, isLeaf, isReplaced, partsOf } from './json-base.ts';
 import type { Knowledge, Merged, NewPart, Path } from './json-merge.ts';
-import { isSameValue, valueAt } from './json-values.ts';
 
 /** The stored value, the argument and the result of the function, and a probe's findings. */
 type Traced = Pick<Knowledge, 'traced'> & {

@@ -1,9 +1,28 @@
 /**
- * Runs the function of an `update` on stored JSON, and computes the text to store. Only the result
- * of the first call is stored or returned. The function is called a second time only if writing a
- * new object as it stands could damage data, and only to learn its origin (json-probe.ts).
+ * Updates JSON that the application does not see as it is stored, by guessing how to undo the
+ * schema.
+ *
+ * This folder gets no new rules. No set of rules can undo every schema, and programs rely on the
+ * present results. The remedy for a wrong guess is the option `raw` (../exact-update.ts).
+ *
+ * If writing a new object as it stands could damage data, a second call of the function shows its
+ * origin (json-probe.ts). The stored result is that of the last call. Marks may have distorted the
+ * second result, so a third call follows if it differs from the first.
  */
 
+import { numbersIn, parseSource, type Source } from '../json-source.ts';
+import {
+  deepCopy,
+  fieldOf,
+  isContainer,
+  isSameValue,
+  type JsonUpdate,
+  type Parse,
+  required,
+  stringify,
+  USE_RAW,
+  valueAt,
+} from '../json-values.ts';
 import {
   type Base,
   copyApart,
@@ -25,31 +44,19 @@ import {
   type NewPart,
   type Path,
 } from './json-merge.ts';
-import { pairLists } from './json-pairing.ts';
+import { isPartOf, pairLists } from './json-pairing.ts';
 import {
   countLeaves,
   leavesLike,
   losesFields,
   mayHaveCopies,
   mayLoseReplaced,
+  type Probed,
   probe,
   type Survey,
   survey,
   traitOf,
 } from './json-probe.ts';
-import { parseSource, roundedIntegers, type Source } from './json-source.ts';
-import {
-  deepCopy,
-  fieldOf,
-  isContainer,
-  isSameValue,
-  required,
-  stringify,
-  valueAt,
-} from './json-values.ts';
-
-/** Parses and validates a text. It throws if the schema rejects the value. */
-export type Parse<T> = (text: string) => Promise<T>;
 
 /** The stored value, and the result of the function. */
 type Update = Knowledge & {
@@ -83,41 +90,75 @@ const INVALID = Symbol('invalid');
 /** The clock may advance during a read, so its values can turn out to be generated in two steps. */
 const RETRIES_MAX = 2;
 
-/** Returns the result of `change`, and the text to store: `stored` if nothing has changed. */
-export async function updateJson<T>(
-  stored: string,
-  parse: Parse<T>,
-  change: (current: T) => Promise<T>,
+/** What the calls of one attempt share. */
+type Tracing<T> = JsonUpdate<T> & {
+  readonly root: Base;
+  readonly onGuess: () => void;
+  probed?: Probed;
+};
+
+/** The result of a call, its text, and the number of its parts that replace no stored one. */
+type Outcome<T> = { readonly value: T; readonly text: string; readonly addedCount: number };
+
+/**
+ * Returns the result of the function, and the text to store.
+ * @param onGuess called if the text depends on a guess about what the schema has done
+ */
+export async function updateByTracing<T>(
+  attempt: JsonUpdate<T>,
+  onGuess: () => void,
 ): Promise<{ value: T; text: string }> {
-  const source = parseSource(stored);
+  const { source, read, parse } = attempt;
   // The application may modify its value in place, and two reads may share the inside of a default.
-  let root = await baseOf(source, deepCopy(await parse(stored)), parse);
-  const current = await parse(stored);
+  let root = await baseOf(source, deepCopy(read), parse);
+  const current = await parse(source.text);
   if (hasMoved(root, current)) root = await baseOf(source, copyApart(current, root.value), parse);
+  const tracing: Tracing<T> = { ...attempt, root, onGuess };
+  const first = await call(tracing, current);
+  if (!tracing.probed || isSameValue(tracing.probed.result, first.value)) return first;
+  const fresh = await parse(source.text);
+  const given = hasMoved(root, fresh) ? (copyApart(root.value, fresh) as T) : fresh;
+  // A function that empties a buffer or uses up a token cannot repeat its work.
+  let hasThrown = false;
+  const change = (value: T): Promise<T> =>
+    attempt.change(value).catch(() => {
+      hasThrown = true;
+      return value;
+    });
+  const last = await call({ ...tracing, change }, given);
+  return hasThrown || last.addedCount < first.addedCount ? first : last;
+}
+
+async function call<T>(tracing: Tracing<T>, current: T): Promise<Outcome<T>> {
+  const { source, root, parse, change, onGuess } = tracing;
   const origins = traceOrigins(root, current);
   const received = deepCopy(current);
   let value: T = await change(current);
-  const known = { origins, traced: new Map<string, Base>(), digits: roundedIntegers(root.source) };
+  const known = { origins, traced: new Map<string, Base>(), digits: roundedIntegers(source) };
   if (value === current) {
     const { text, error } = mergeJson(known, root, value, 'none');
-    if (text === root.source?.text && error === undefined) return { value, text: stored };
+    if (text === source.text && error === undefined) return { value, text, addedCount: 0 };
   }
+  if (!isPartOf(root.value, JSON.parse(source.text))) onGuess();
 
   const [found, readAsPut] = [survey(root, known.digits), await readBack(parse, value)];
   const update: Update = { ...known, parse, root, found, received, next: value, readAsPut };
   let draft = await draftOf(update);
+  const addedCount = draft.merged.newParts.filter(({ place }) => place === NO_BASE).length;
   let damaged = await damagedParts(update, draft);
   const hasDamage = damaged.length > 0 || mayLoseReplaced(found, draft.merged);
   if (mayHaveCopies(found, draft.merged, hasDamage)) {
+    if (found.hiding.size > 0) onGuess();
     // The second call may modify objects that the first result shares with the application.
     const next = deepCopy(value, (copy, original) => {
       if (origins.has(original)) origins.set(copy, origins.get(original)!);
     });
     update.next = next;
     const { newParts } = mergeJson(update, root, next, 'none');
-    const originOf = await probe(found, root, await parse(stored), change, next);
+    tracing.probed ??= await probe(found, root, await parse(source.text), change);
+    const { originOf } = tracing.probed;
     const untraced = newParts.filter((part) => {
-      const origin = originOf(part);
+      const origin = originOf(part, next);
       if (origin && origin !== NO_BASE) update.traced.set(JSON.stringify(part.path), origin);
       return origin === undefined;
     });
@@ -127,8 +168,17 @@ export async function updateJson<T>(
     damaged = await damagedParts(update, draft);
   }
   refuse(damaged.find((part) => isDoubtful(update, draft, part)));
-  const text = await textOf(update, draft);
-  return { value, text: text === root.source?.text ? stored : text };
+  return { value, text: await textOf(update, draft), addedCount };
+}
+
+/** Returns the digits of the integers above 2^53, by the number that JavaScript rounds them to. */
+function roundedIntegers(source: Source): Knowledge['digits'] {
+  const found = new Map<number, Set<string>>();
+  for (const text of numbersIn(source)) {
+    const value = /^-?\d+$/.test(text) ? Number(text) : 0;
+    if (!Number.isSafeInteger(value)) found.set(value, new Set(found.get(value)).add(text));
+  }
+  return found;
 }
 
 async function baseOf(source: Source, value: unknown, parse: Parse<unknown>): Promise<Base> {
@@ -265,7 +315,7 @@ function refuse(part: NewPart | undefined): void {
   throw new Error(
     `update cannot tell whether ${part.path.join('.') || 'the value'} is new or a copy that must ` +
       'keep hidden fields, digits or the input of a transform: modify the objects that the ' +
-      'function receives in place, or replace the whole value with put',
+      `function receives in place, or ${USE_RAW}`,
   );
 }
 
@@ -293,7 +343,7 @@ async function textOf(update: Update, draft: Draft): Promise<string> {
   await parse(read === INVALID ? text : asPut()); // throws if the schema has a reason
   throw new Error(
     'the schema computes a field that the function changed, so the change would have no effect: ' +
-      'change the stored field through a collection without the schema',
+      USE_RAW,
   );
 }
 

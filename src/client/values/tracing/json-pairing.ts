@@ -4,11 +4,11 @@
  * decoding the stored JSON with other items in that list.
  */
 
+import type { Source } from '../json-source.ts';
+import { fieldOf, isContainer, isRecord, isSameValue } from '../json-values.ts';
 import { type Ask, askerOf, SAMPLE_FIELDS_MAX } from './json-asking.ts';
 import { type Base, isAltered, isLeaf, partsOf } from './json-base.ts';
 import { type Candidate, match, traitsSharedBy } from './json-matching.ts';
-import type { Source } from './json-source.ts';
-import { fieldOf, isContainer, isRecord, isSameValue } from './json-values.ts';
 
 /** What the questions about one stored value have shown, and what they have cost. */
 type Inquiry = {
@@ -79,7 +79,7 @@ function hasLists(base: Base): boolean {
 }
 
 /** Returns true if `value` is `stored`, apart from hidden fields. */
-function isPartOf(value: unknown, stored: unknown): boolean {
+export function isPartOf(value: unknown, stored: unknown): boolean {
   if (value instanceof Date) return value.toJSON() === stored;
   if (!isContainer(value) || !isContainer(stored)) return value === stored;
   if (Array.isArray(value) && value.length !== stored.length) return false;

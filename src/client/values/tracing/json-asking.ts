@@ -1,8 +1,8 @@
 /** Asks a schema what a part of a stored value would decode to if it had another text. */
 
+import type { Source } from '../json-source.ts';
+import { fieldOf, isContainer } from '../json-values.ts';
 import { type Base, partsOf } from './json-base.ts';
-import type { Source } from './json-source.ts';
-import { fieldOf, isContainer } from './json-values.ts';
 
 /** Resolves with what a part would decode to if it were `text`; undefined if that is rejected. */
 export type Ask = (text: string) => Promise<unknown>;

@@ -1,8 +1,7 @@
 /** Matches the items of a decoded list with candidates, by the leaves that both sides have. */
 
-import { append } from './json-base.ts';
-import type { Source } from './json-source.ts';
-import { isContainer, isSameValue, keyOf } from './json-values.ts';
+import type { Source } from '../json-source.ts';
+import { append, isContainer, isSameValue, keyOf } from '../json-values.ts';
 
 /** A stored item, and a value to compare the decoded items with. */
 export type Candidate = { readonly source: Source; readonly value: unknown };

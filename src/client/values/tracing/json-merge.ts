@@ -10,15 +10,6 @@
 
 import {
   append,
-  type Base,
-  isAltered,
-  isLeaf,
-  isUnset,
-  NO_BASE,
-  partOf,
-  partsOf,
-} from './json-base.ts';
-import {
   fieldOf,
   isContainer,
   isRecord,
@@ -26,7 +17,9 @@ import {
   type JsonRecord,
   keyOf,
   stringify,
-} from './json-values.ts';
+  USE_RAW,
+} from '../json-values.ts';
+import { type Base, isAltered, isLeaf, isUnset, NO_BASE, partOf, partsOf } from './json-base.ts';
 
 /** The field names and list indexes that lead to a part. */
 export type Path = readonly (string | number)[];
@@ -66,7 +59,7 @@ type Merge = Knowledge & Merged & { readonly defaults: Defaults };
 
 const UNPAIRED =
   'update cannot tell which stored item is which, because the schema reorders, adds or drops ' +
-  'items: change the list through a collection without the schema';
+  `items: ${USE_RAW}`;
 
 /**
  * Merges `next`, which the application returned, into the stored JSON.

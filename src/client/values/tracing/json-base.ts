@@ -3,8 +3,16 @@
  * fields that a schema hides, the input of a transform, and digits.
  */
 
-import type { Source } from './json-source.ts';
-import { deepCopy, fieldOf, isContainer, isRecord, isSameValue, keyOf } from './json-values.ts';
+import { losesDigits, type Source } from '../json-source.ts';
+import {
+  append,
+  deepCopy,
+  fieldOf,
+  isContainer,
+  isRecord,
+  isSameValue,
+  keyOf,
+} from '../json-values.ts';
 
 /** A stored part, and the value that it decodes to. A default has no source. */
 export type Base = {
@@ -93,10 +101,7 @@ export function isAltered({ source, value }: Base): boolean {
   if (typeof value !== 'number') {
     return !isSameValue(JSON.parse(source.text), value instanceof Date ? value.toJSON() : value);
   }
-  if (source.text === String(value)) return false;
-  // Some languages print 17 digits, so that 0.1 becomes 0.10000000000000001.
-  const spellings = [String(value), Number.isInteger(value) ? '' : value.toPrecision(17)];
-  return !spellings.map(decimalOf).includes(decimalOf(source.text));
+  return losesDigits(source.text, value);
 }
 
 /** Returns true for an altered leaf that has only lost digits. */
@@ -117,17 +122,6 @@ export function isReplaced({ source, value }: Base): boolean {
   return typeof value === 'object' || fold(stored) !== fold(value);
 }
 
-/** Gives all spellings of a number, such as 2.50 and 25e-1, one form. Other text stays as it is. */
-function decimalOf(text: string): string {
-  const match = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text);
-  if (match === null) return text;
-  const [, sign, whole, fraction = '', exponent = '0'] = match;
-  const digits = `${whole}${fraction}`;
-  const [start, end] = [digits.search(/[^0]/), [...digits].findLastIndex((each) => each !== '0')];
-  if (start < 0) return '0';
-  return `${sign}${digits.slice(start, end + 1)}e${Number(exponent) + whole!.length - start}`;
-}
-
 /** Returns true for a stored field that the schema hides. */
 export function isHidden({ source, value }: Base): boolean {
   return source !== undefined && value === undefined;
@@ -144,11 +138,4 @@ function pairParts({ source, value, sources = source?.items ?? [] }: Base): Map<
   return new Map(
     names.map((name) => [name, { source: source?.fields?.get(name), value: fieldOf(value, name) }]),
   );
-}
-
-/** Adds a value to the list under a key. */
-export function append<K, T>(lists: Map<K, T[]>, key: K, value: T): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [value]);
-  else list.push(value);
 }

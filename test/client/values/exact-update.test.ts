@@ -1,0 +1,92 @@
+/** `update` guesses nothing with `raw`, or if the stored value is read unchanged. */
+
+import { randomUUID } from 'node:crypto';
+import t from 'tap';
+import { z } from 'zod';
+import { clusterFor } from '../../test-cluster.ts';
+import { updated } from './updated.ts';
+
+const RAW = { raw: true };
+const MS = z.number().transform((seconds) => seconds * 1_000);
+
+t.test('raw passes the stored JSON once, and stores the result', async (t) => {
+  const schema = z
+    .array(
+      z.object({
+        ms: MS,
+        role: z.literal('user').catch('user'),
+        id: z.string().default(randomUUID),
+      }),
+    )
+    .transform((all) => all.filter(({ ms }) => ms > 0).reverse());
+  const stored = [{ ms: 0 }, { x: 1, role: 'owner', ms: 2 }];
+  const edits = [
+    (old) => old,
+    (old) => old.map(({ ms }) => ({ ms })),
+    (old) => [{ ...old[1], ms: 3 }, ...old],
+    (old) => delete old[1].x && old.reverse(),
+  ];
+  for (const edit of edits) {
+    const received: unknown[] = [];
+    const change = (old) => received.push(structuredClone(old)) && edit(old);
+    const text = await updated(JSON.stringify(stored), change, schema, RAW);
+    t.strictSame([received, text], [[stored], JSON.stringify(edit(structuredClone(stored)))]);
+  }
+  const invalid = { name: 'InvalidValueError', message: /0.ms: / };
+  await t.rejects(
+    updated('[]', () => [{ ms: 'x' }], schema, RAW),
+    invalid,
+  );
+  await t.rejects(
+    updated('[{}]', () => [], schema, RAW),
+    invalid,
+  );
+});
+
+t.test('raw keeps the digits of a rounded number, or refuses', async (t) => {
+  const run = (text, change) => updated(text, change, undefined, RAW);
+  for (const n of ['9007199254740993', '0.1000000000000000000001', '1e400', '1e-400']) {
+    t.equal(await run(`[{"n":${n}}]`, ([a]) => [{ ...a, m: 1 }]), `[{"n":${n},"m":1}]`);
+    t.equal(await run(`[{"n":${n}},{}]`, (old) => old.reverse()), `[{},{"n":${n}}]`);
+    t.equal(await run(`[1,${n}]`, (old) => old.slice(1)), `[${n}]`);
+    t.equal(await run(`{"n":${n}}`, () => ({ n: 1 })), '{"n":1}');
+    await t.rejects(
+      run(`{"n":${n}}`, (old) => ({ m: old.n })),
+      /has moved: leave it/,
+    );
+    await t.rejects(
+      run(`[${n}]`, (old) => [...old, Number(n)]),
+      /has moved/,
+    );
+  }
+  await t.rejects(
+    run('[9007199254740992,9007199254740993]', (old) => old.slice(1)),
+    /several stored numbers.*client.text/,
+  );
+});
+
+t.test('a value that is read unchanged is validated once, and so is the result', async (t) => {
+  const calls: string[] = [];
+  const schema = z
+    .array(z.object({ a: z.number(), b: z.number() }))
+    .refine(() => calls.push('schema'));
+  const change = ([item]) => calls.push('change') && [{ ...item }, Object.assign(item, { a: 3 })];
+  t.equal(await updated('[{"b":1.0,"a":2}]', change, schema), '[{"a":2,"b":1},{"b":1.0,"a":3}]');
+  t.strictSame(calls, ['schema', 'change', 'schema']);
+});
+
+t.test('only a guess causes a warning, once per collection', async (t) => {
+  const { client } = await clusterFor(t, 1);
+  const warnings = t.capture(process, 'emitWarning');
+  const count = (prefix, schema, options?) =>
+    client.json(prefix, { schema }).update('k', (old = 0) => old + 1, options);
+  await Promise.all([1, 2, 3].map(() => count('a/', MS, { raw: true, ttlSeconds: 600 })));
+  t.equal((await count('a/', z.number())).value, 4);
+  t.not((await client.get('a/k'))!.lease, 0n);
+  t.strictSame(warnings.args(), []);
+  for (const prefix of ['a/', 'a/', 'b/', 'b/']) await count(prefix, MS);
+  t.strictSame(
+    warnings.args().map(([text, { code }]) => [/"(.*)".*raw: true/.exec(text)?.[1], code]),
+    ['a/', 'b/'].map((prefix) => [prefix, 'KVORUM_UPDATE_GUESSES']),
+  );
+});
