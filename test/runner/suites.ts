@@ -69,7 +69,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'client/recipes/{transact,work-queue}',
     'commands/{etcdctl/aliases,etcdctl/scripts,limits,line/user-input,process}',
     'commands/backups/snapshot/{encrypted,snapshot}',
-    'commands/backups/transfer/{follow-prefix,transfer}',
+    'commands/backups/transfer/{mirror,transfer}',
     'gateway/{any-request,cancellation,paused-streams,streams,users,http/release}',
     'gateway/{ui/live,ui/pages,v2/keys,v2/pages}',
     'gateway/v3/{watch-order,request-fields}',

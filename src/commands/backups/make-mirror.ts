@@ -67,7 +67,8 @@ const REPORT_MS = 30_000;
 const DETAILS = `\
 Copies keys to the destination endpoints, then replicates their changes until Ctrl-C. Leases \
 are not copied, and other keys in the destination are kept. Prints the number of keys mirrored \
-so far every 30 seconds. Fails if the source compacts a change that is not yet mirrored.`;
+so far every 30 seconds. Stops if either cluster is restored or forced, or if the source \
+compacts revisions that the mirror has not seen.`;
 
 type Argv = ArgumentsCamelCase<InferredOptionTypes<typeof MAKE_MIRROR_FLAGS>>;
 
@@ -84,14 +85,20 @@ export const command: Command = defineCommand({
     const destinationPrefix = readDestinationPrefix(argv, prefix);
     const startRevision = argv.rev === undefined ? 0 : integerFlag('rev')(argv.rev);
     const operationsMax = readOperationsMax(argv);
-    const { client, settings } = await openInvocation(context, argv, undefined);
+    const { client, settings } = await openInvocation(context, argv, undefined, 'history');
     const destinationSettings = await completeLogin(context, {
       ...settings,
       ...readDestination(argv),
     });
     const mirror = new Mirror({
       source: client,
-      destination: openClient(context, destinationSettings, given.split(','), DESTINATION_FILES),
+      destination: openClient(
+        context,
+        destinationSettings,
+        given.split(','),
+        true,
+        DESTINATION_FILES,
+      ),
       prefix,
       destinationPrefix,
       startRevision,

@@ -4,6 +4,7 @@
  */
 
 import type { ArgumentsCamelCase, InferredOptionTypes } from 'yargs';
+import type { Client } from '../../../include/client.ts';
 import type { JsonGatewayOptions } from '../../server/discovery/json-gateway.ts';
 import { rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
@@ -16,6 +17,7 @@ import {
   whenAborted,
   withInterruptCleanup,
 } from '../line/interrupts.ts';
+import { inOneHistory } from '../line/one-history.ts';
 import { type Flags, readLogin, type Settings } from '../line/settings.ts';
 import { readTls } from '../line/tls-flags.ts';
 import type { MigrationRunner, Outcome } from './migrate/runner.ts';
@@ -77,7 +79,7 @@ export const command: Command = defineCommand({
     if (given === undefined || (from !== undefined && to !== undefined)) {
       rejectArguments('migrate needs exactly one of --from and --to');
     }
-    const { client, settings } = await openInvocation(context, argv, undefined);
+    const { client, settings } = await openInvocation(context, argv, undefined, 'history');
     const { createKvorumSide } = await import('./migrate/kvorum-side.ts');
     const { createEtcdSide } = await import('./migrate/etcd-side.ts');
     const kvorum = createKvorumSide(client);
@@ -85,7 +87,7 @@ export const command: Command = defineCommand({
     try {
       const etcd = createEtcdSide(gateway);
       const [source, destination] = from === undefined ? [kvorum, etcd] : [etcd, kvorum];
-      await migrate(context, argv, source, destination);
+      await migrate(context, argv, client, source, destination);
     } finally {
       gateway.agent?.destroy();
     }
@@ -95,12 +97,13 @@ export const command: Command = defineCommand({
 async function migrate(
   context: CommandContext,
   argv: Argv,
+  client: Client,
   source: Side,
   destination: Side,
 ): Promise<void> {
   const { MigrationRunner } = await import('./migrate/runner.ts');
   const runner = new MigrationRunner(context.terminal, source, destination);
-  const outcome = await runUntilCutover(context, argv, runner);
+  const outcome = await runUntilCutover(context, argv, client, runner);
   const { revision, keyCount, differences, sourceRevision } = outcome;
   if (differences.length > 0) {
     const lines = differences.map((each) => `${each}\n`).join('');
@@ -117,11 +120,18 @@ async function migrate(
 function runUntilCutover(
   context: CommandContext,
   argv: Argv,
+  client: Client,
   runner: MigrationRunner,
 ): Promise<Outcome> {
-  if (argv.verify === true) return untilInterrupted(context, (signal) => runner.verify(signal));
+  const run = (cutover: AbortSignal, outer: AbortSignal): Promise<Outcome> =>
+    inOneHistory(client, outer, (signal) => runner.run(cutover, signal));
+  if (argv.verify === true) {
+    return untilInterrupted(context, (outer) =>
+      inOneHistory(client, outer, (signal) => runner.verify(signal)),
+    );
+  }
   if (argv['until-equal'] === true) {
-    return untilInterrupted(context, (signal) => runner.run(AbortSignal.abort(), signal));
+    return untilInterrupted(context, (signal) => run(AbortSignal.abort(), signal));
   }
   return withInterruptCleanup(context, async (cutover) => {
     const over = new AbortController();
@@ -132,7 +142,7 @@ function runUntilCutover(
       stop = context.interrupts?.listen(giveUp) ?? stop;
     });
     try {
-      return await runner.run(cutover, over.signal);
+      return await run(cutover, over.signal);
     } finally {
       stop();
     }

@@ -38,7 +38,12 @@ export const command: Command = defineCommand({
     if (!isListening && value === undefined) {
       rejectArguments('no proposal argument but -l not set');
     }
-    const invocation = await openInvocation(context, argv, isListening ? 'observed' : 'range');
+    const invocation = await openInvocation(
+      context,
+      argv,
+      isListening ? 'observed' : 'range',
+      'history',
+    );
     const election = createElection(invocation.client, textToBytes(name));
     await withInterruptCleanup(context, (signal) =>
       value === undefined

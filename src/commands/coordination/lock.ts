@@ -53,7 +53,7 @@ export const command: Command = defineCommand({
       return rejectArguments('lock takes a lock name argument and an optional command to execute');
     }
     const ttlSeconds = secondsFlag('ttl')(argv.ttl ?? '10');
-    const invocation = await openInvocation(context, argv, 'range');
+    const invocation = await openInvocation(context, argv, 'range', 'history');
     const lock = createLock(invocation.client, textToBytes(name), { ttlSeconds });
     // Keep an interrupt handler installed until the lock is released. Otherwise an interrupt
     // would kill the process and leave the lock held.

@@ -108,7 +108,7 @@ const registerCommand = defineCommand({
     const [name, ...command] = commandArguments(argv, 2);
     if (name === undefined) return rejectArguments('service register needs a service name');
     const what = readRegistration(name, argv);
-    const { client } = await openInvocation(context, argv, undefined);
+    const { client } = await openInvocation(context, argv, undefined, 'history');
     const tell = (line: string): void => context.terminal.writeError(`${line}\n`);
     const options = { ...what, client, tell };
     if (command.length > 0) return runRegistered(context, options, command);
@@ -230,7 +230,7 @@ const watchCommand = defineCommand({
     const [name, ...rest] = argumentsBeforeDashes(argv, 2);
     if (name === undefined || rest.length > 0)
       return rejectArguments('service watch needs exactly one service name');
-    const invocation = await openInvocation(context, argv, undefined);
+    const invocation = await openInvocation(context, argv, undefined, 'history');
     const command = argumentsAfterDashes(argv) ?? [];
     await untilInterrupted(context, (signal) =>
       follow(context, invocation, { name, tags: argv.tag, command }, signal),

@@ -1,13 +1,15 @@
 /** `kvorum lease grant|revoke|timetolive|list|keep-alive`: manages leases. */
 
 import { ERRORS, ErrorCode, KvorumError } from '../../../include/errors.ts';
-import { messageOf } from '../../base/errors.ts';
+import { hasCode, messageOf } from '../../base/errors.ts';
+import { retry } from '../../base/retry.ts';
 import { onlyArgument, rejectPositionals } from '../line/arguments.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
 import { CommandError, ExitCode, failAsConnection, rejectArguments } from '../line/errors.ts';
 import { parseLeaseArgument, parseSeconds } from '../line/flag-values.ts';
 import { untilInterrupted, whenAborted } from '../line/interrupts.ts';
+import { inOneHistory } from '../line/one-history.ts';
 
 const leaseGrantCommand = defineCommand({
   summary: 'create a lease with a TTL in seconds',
@@ -74,9 +76,20 @@ const leaseKeepAliveCommand = defineCommand({
     const id = parseLeaseArgument(
       onlyArgument(argv, 2, 'lease keep-alive command needs lease ID as argument'),
     );
-    const invocation = await openInvocation(context, argv, 'leaseKeepAlive');
+    const invocation = await openInvocation(context, argv, 'leaseKeepAlive', 'history');
     if (argv.once === true) return renewOnce(invocation, id);
-    await untilInterrupted(context, (signal) => keepAlive(context, invocation, id, signal));
+    await untilInterrupted(context, (outer) =>
+      retry(
+        () =>
+          inOneHistory(invocation.client, outer, (signal) =>
+            keepAlive(context, invocation, id, signal),
+          ),
+        // The restored cluster may have the lease, and etcdctl goes on renewing it.
+        async (error) => {
+          if (!hasCode(error, ErrorCode.ClusterRestored)) throw error;
+        },
+      ),
+    );
   },
 });
 

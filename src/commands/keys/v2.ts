@@ -36,11 +36,17 @@ async function run(
   const { v2Error, EXIT_REJECTED, readFormat } = await import('./v2/responses.ts');
   const isJson = argv['write-out'] === 'json';
   const format = readFormat(String(argv.output ?? (isJson ? 'json' : 'simple')));
-  const { client } = await openInvocation(context, argv, undefined);
+  const isWatch = command === 'watch' || command === 'exec-watch';
+  const { client } = await openInvocation(
+    context,
+    argv,
+    undefined,
+    isWatch ? 'history' : 'cluster',
+  );
   const { terminal } = context;
   const line = { args: commandArguments(argv, 2), argv, format, client, terminal };
   try {
-    if (command !== 'watch' && command !== 'exec-watch') {
+    if (!isWatch) {
       const { runRequest } = await import('./v2/requests.ts');
       return await runRequest(command, line);
     }

@@ -36,7 +36,7 @@ export const command: Command = defineCommand({
   run: async (argv, context) => {
     const isInteractive = argv.interactive ?? false;
     const wanted = isInteractive ? undefined : readWatch(argv, context.terminal.environment);
-    const invocation = await openInvocation(context, argv, 'watch');
+    const invocation = await openInvocation(context, argv, 'watch', 'history');
     await untilInterrupted(context, (signal) =>
       wanted === undefined
         ? watchLines(context, invocation, signal)

@@ -59,26 +59,27 @@ export type Invocation = {
  * @param responseKind the response type that the command gives the printer; undefined if it prints
  *   itself
  * @param target `node` for a command about one particular node, or about none: it never falls back
- *   to other members when the default endpoint is down
+ *   to other members when the default endpoint is down. `history` for a command that runs until it
+ *   is stopped: its client notices a restore, but refuses the members of any other history.
  * @throws CommandError, KvorumError for invalid flags, before any request is sent
  */
 export async function openInvocation(
   context: CommandContext,
   argv: Readonly<Record<string, unknown>>,
   responseKind: ResponseKind | undefined,
-  target: 'cluster' | 'node' = 'cluster',
+  target: 'cluster' | 'history' | 'node' = 'cluster',
 ): Promise<Invocation> {
   const given = readSettings(argv, context.terminal.environment);
   const { isEtcdctl = false } = context;
   const own = await createPrinter(context.terminal, given);
   const printer = isEtcdctl ? await adaptToEtcdctl(own, context, given) : own;
   if (responseKind !== undefined && !(responseKind in own)) throw unsupportedFormat(given.format);
-  const mayFallBack = target === 'cluster' && given.hasDefaultEndpoints;
+  const mayFallBack = target !== 'node' && given.hasDefaultEndpoints;
   const endpoints = mayFallBack ? await chooseDefaultEndpoints(given) : given.endpoints;
   const settings = await completeLogin(context, { ...given, endpoints });
   return {
     settings,
-    client: openClient(context, settings, settings.endpoints),
+    client: openClient(context, settings, settings.endpoints, target === 'history'),
     printer,
     scheme: usesTls(settings) ? 'https' : 'http',
     isEtcdctl,
@@ -103,13 +104,14 @@ export function openClient(
   context: CommandContext,
   settings: Settings,
   endpoints: readonly string[],
+  followsRestores: boolean = false,
   fileSettings: FileSettings = TLS_FILE_FLAGS,
 ): OperatorClient {
   const { tls, verbose, login, token } = settings;
   const { requestTimeoutMs, dialTimeoutMs, requestBytesMax } = settings;
   const limits = { requestTimeoutMs, dialTimeoutMs, requestBytesMax };
   const identity = token === undefined ? login : { token };
-  const name = JSON.stringify([endpoints, limits, tls, verbose, identity]);
+  const name = JSON.stringify([endpoints, limits, tls, verbose, identity, followsRestores]);
   const open = context.clients.get(name);
   if (open !== undefined) return open;
 
@@ -126,6 +128,7 @@ export function openClient(
       ...(verbose ? { onEvent } : {}),
     },
     { fileSettings },
+    followsRestores,
   );
   context.clients.set(name, client);
   return client;

@@ -17,6 +17,7 @@ import { rejectPositionals } from '../../line/arguments.ts';
 import { type CommandContext, openInvocation } from '../../line/context.ts';
 import { CommandError, ExitCode } from '../../line/errors.ts';
 import { untilInterrupted } from '../../line/interrupts.ts';
+import { inOneHistory } from '../../line/one-history.ts';
 
 const TIMEOUT_MS = 600_000;
 const POLL_MS = 200;
@@ -24,9 +25,11 @@ const POLL_MS = 200;
 /** Runs `kvorum backup wait`. */
 export async function waitForBackup(context: CommandContext, argv: ArgumentsCamelCase) {
   rejectPositionals(argv, 2);
-  const { client } = await openInvocation(context, argv, undefined);
-  await untilInterrupted(context, async (signal) => {
-    const view = await untilBackedUp(client, signal, argv.timeout as number | undefined);
+  const { client } = await openInvocation(context, argv, undefined, 'history');
+  await untilInterrupted(context, async (outer) => {
+    const view = await inOneHistory(client, outer, (signal) =>
+      untilBackedUp(client, signal, argv.timeout as number | undefined),
+    );
     context.terminal.write(`Backed up to revision ${view.revision} in ${view.target}\n`);
   });
 }

@@ -4,12 +4,21 @@
  * Changes are written in order, and a revision stays in one transaction if it fits. After the
  * initial copy, the destination therefore matches the source at some revision. Every write sets a
  * key's final state and is idempotent, so a write with an unknown outcome is simply retried.
+ *
+ * One watch, opened before the copy, delivers every change. It resumes only from a revision that
+ * the source has confirmed. If it cannot, or if either cluster's history ends, the mirror stops.
  */
 
-import type { Client, OperatorClient, Page } from '../../../../include/client.ts';
+import type { Client, OperatorClient, Watcher } from '../../../../include/client.ts';
+import { ErrorCode } from '../../../../include/errors.ts';
 import { EventKind, type KeyValue, type WatchEvent } from '../../../../include/kvstore.ts';
+import { hasCode, messageOf } from '../../../base/errors.ts';
+import { keyAfter } from '../../../base/key-prefix.ts';
+import { pause } from '../../../client/operations/retry.ts';
+import { rangeRequest } from '../../../client/requests/key-requests.ts';
+import { CommandError, ExitCode } from '../../line/errors.ts';
+import { inOneHistory } from '../../line/one-history.ts';
 import { checkEndState, freeingSpace, shrinking } from './fit-quotas.ts';
-import { followPrefix } from './follow-prefix.ts';
 import { patientPages } from './patient-pages.ts';
 import { retryTransient } from './retry.ts';
 import {
@@ -37,6 +46,16 @@ export type MirrorOptions = {
   readonly onWarning: (text: string) => void;
 };
 
+/** Milliseconds between two progress requests, which keep a quiet watch ahead of compactions. */
+const PROGRESS_MS = 250;
+
+/** The errors after which the destination may lack a change, or have one that the source lost. */
+const DIVERGED = [ErrorCode.Compacted, ErrorCode.ClusterRestored, ErrorCode.ClusterMismatch];
+
+const REMEDY =
+  'The destination may differ from the source. To make them equal, delete the mirrored keys ' +
+  'from the destination, and run make-mirror again without --rev.';
+
 type Pair = Pick<KeyValue, 'key' | 'value'>;
 
 /** Mirrors keys from a source cluster to a destination cluster. */
@@ -47,7 +66,7 @@ export class Mirror {
   /** The destination's limits, as far as its rejections have shown them. */
   readonly #limits: BatchLimits;
   #batch: WriteBatch;
-  /** The revision at which the source was last read. */
+  /** The revision that the copy reads; 0 for the latest, once that one has been compacted. */
   #readRevision = 0;
 
   constructor(options: MirrorOptions) {
@@ -58,36 +77,66 @@ export class Mirror {
 
   /** Runs until `signal` aborts, rejecting with its reason, or until a permanent error. */
   async run(signal: AbortSignal): Promise<void> {
-    const { startRevision } = this.#options;
-    const start = startRevision > 0 ? startRevision : (await this.#copyAll(signal)) + 1;
-    await this.#follow(start, signal);
+    const { source, destination } = this.#options;
+    await inOneHistory(source, signal, (outer) =>
+      inOneHistory(destination, outer, (inner) => this.#copyAndFollow(inner)),
+    ).catch((cause: unknown) => {
+      if (!DIVERGED.some((code) => hasCode(cause, code))) throw cause;
+      throw new CommandError(ExitCode.Error, `${messageOf(cause)}\n${REMEDY}`, { cause });
+    });
   }
 
-  /** Makes the initial copy, unless a limit would stop the mirror. Returns its revision. */
-  async #copyAll(signal: AbortSignal): Promise<number> {
-    const { source, destination, prefix } = this.#options;
-    const read = () => this.#pairs(patientPages(source, prefix, { prefix: true, signal }));
-    const copy = (pairs: () => AsyncIterable<Pair>): Promise<number> =>
-      this.#retry('source', signal, () => this.#copy(pairs(), signal));
+  async #copyAndFollow(signal: AbortSignal): Promise<void> {
+    const { source, prefix, startRevision: given } = this.#options;
     // This also reports an unavailable source, for which the watch would wait in silence.
-    await this.#retry('source', signal, () =>
+    const { revision } = await this.#retry('source', signal, () =>
       source.range(prefix, { prefix: true, limit: 1, keysOnly: true, uncounted: true }),
     );
-    const trial = source.watch(prefix, { prefix: true, signal });
-    await trial.created.finally(() => trial.close().then(() => signal.throwIfAborted()));
+    this.#readRevision = revision;
+    const startRevision = given > 0 ? given : revision + 1;
+    const watcher = source.watch(prefix, { prefix: true, startRevision, signal });
+    const finished = new AbortController();
+    try {
+      await watcher.created.finally(() => signal.throwIfAborted());
+      requestProgress(source, watcher, finished.signal).catch(() => {});
+      if (given <= 0) await this.#copyAll(signal);
+      await this.#follow(watcher, signal);
+    } finally {
+      finished.abort();
+      await watcher.close();
+    }
+  }
+
+  /** Makes the initial copy, unless a quota would stop the mirror. */
+  async #copyAll(signal: AbortSignal): Promise<void> {
+    const { destination } = this.#options;
+    const read = () => this.#pairs(signal);
+    const copy = (pairs: () => AsyncIterable<Pair>): Promise<number> =>
+      this.#retry('source', signal, () => this.#copy(pairs(), signal));
     await this.#retry('destination', signal, () => checkEndState(destination, read(), signal));
     await freeingSpace(
       () => copy(read),
       () => copy(() => shrinking(destination, read(), signal)),
     );
-    return this.#readRevision;
   }
 
   /** Yields the source's pairs with the destination's keys. */
-  async *#pairs(pages: AsyncIterable<Page>): AsyncGenerator<Pair> {
-    for await (const { revision, kvs } of pages) {
-      this.#readRevision = revision;
-      for (const { key, value } of kvs) yield { key: this.#keyOf(key), value };
+  async *#pairs(signal: AbortSignal): AsyncGenerator<Pair> {
+    const { source, prefix } = this.#options;
+    const { key: first, rangeEnd } = rangeRequest(prefix, { prefix: true });
+    for (let last: Buffer | undefined; ; ) {
+      const options = { rangeEnd, revision: this.#readRevision, signal };
+      try {
+        for await (const { kvs } of patientPages(source, last ? keyAfter(last) : first, options)) {
+          for (const { key, value } of kvs) yield { key: this.#keyOf(key), value };
+          last = kvs.at(-1)?.key ?? last;
+        }
+        return;
+      } catch (error) {
+        if (!hasCode(error, ErrorCode.Compacted)) throw error;
+        // A later revision will do, because the watch has every change since the first.
+        this.#readRevision = 0;
+      }
     }
   }
 
@@ -100,10 +149,8 @@ export class Mirror {
     return this.writtenCount - before;
   }
 
-  async #follow(startRevision: number, signal: AbortSignal): Promise<void> {
-    const { source, prefix, onWarning } = this.#options;
-    const retrying = { serverName: 'the source', signal, onWarning };
-    for await (const events of followPrefix(source, prefix, startRevision, retrying)) {
+  async #follow(watcher: Watcher, signal: AbortSignal): Promise<void> {
+    for await (const { events } of watcher) {
       for (const revision of groupByRevision(events)) {
         await this.#add(
           revision.map((event) => this.#writeOf(event)),
@@ -156,6 +203,18 @@ export class Mirror {
   #keyOf(key: Buffer): Buffer {
     const { prefix, destinationPrefix } = this.#options;
     return Buffer.concat([destinationPrefix, key.subarray(prefix.length)]);
+  }
+}
+
+/** Runs until `signal` aborts. The watch's iterator reports any error that lasts. */
+async function requestProgress(
+  source: Client,
+  watcher: Watcher,
+  signal: AbortSignal,
+): Promise<never> {
+  for (;;) {
+    await watcher.progress().catch(() => {});
+    await pause(source, PROGRESS_MS, signal);
   }
 }
 

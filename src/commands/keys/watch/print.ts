@@ -40,6 +40,7 @@ export async function printWatch(
     if (!(error instanceof WatchError)) throw error;
     printer.watchCancelled(error.compactRevision);
     terminal.writeError(`watch was canceled (${ERRORS.get(ErrorCode.Compacted)?.text})\n`);
+    if (error.cause instanceof Error) terminal.writeError(`${error.cause.message}\n`);
     return 'cancelled';
   }
 }
