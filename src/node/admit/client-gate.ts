@@ -21,6 +21,10 @@ import { type Responder, withFixedPrincipal } from '../respond/responder.ts';
 import { authorize } from '../state-machine/authorize.ts';
 import type { ClientResponder } from './client-responder.ts';
 
+const WRITE_ORDER =
+  "a connection's writes stay in order, so the limit also delays its other writes, protected " +
+  'keys included: give limited writers a client of their own';
+
 /** A decoded request of a client. */
 export type Arrival = {
   readonly id: number;
@@ -93,7 +97,7 @@ export class ClientGate {
     const place = { connection: this, limiters, isWrite: kind === 'writes' };
     const isBehindOthers = clients.delayed.isBehindOthers(place);
     if (!isBehindOthers && this.#take(responder, arrival, limiters, true)) return serve(responder);
-    if (this.#client.isGateway) return this.#reject(arrival, ErrorCode.RateLimited, this.#reason);
+    if (this.#client.isGateway) return this.#rejectAsLimited(arrival);
     const fixed = withFixedPrincipal(responder);
     let isFirst = isBehindOthers;
     const attempt = (isOverdue: boolean): boolean => {
@@ -102,12 +106,12 @@ export class ClientGate {
       if (fixed.isGone(id)) fixed.reject(id, ErrorCode.Cancelled, undefined);
       else if (this.#take(fixed, arrival, this.#limitersOf(fixed, arrival), isCounted))
         serve(fixed);
-      else if (isOverdue) this.#reject(arrival, ErrorCode.RateLimited, this.#reason);
+      else if (isOverdue) this.#rejectAsLimited(arrival);
       else return false;
       return true;
     };
     if (clients.delayed.add(place, sizeBytes, attempt)) return;
-    this.#reject(arrival, ErrorCode.RateLimited, this.#reason);
+    this.#rejectAsLimited(arrival);
   }
 
   /** Rejects a new watch or v2 wait beyond a limit on open watches. Returns whether it did. */
@@ -120,6 +124,12 @@ export class ClientGate {
     if (reason !== undefined)
       this.#reject({ id, caller, request }, ErrorCode.TooManyWatches, reason);
     return reason !== undefined;
+  }
+
+  #rejectAsLimited(arrival: Arrival): void {
+    const isOrdered = arrival.kind === 'writes' && !this.#client.isGateway;
+    const reason = isOrdered && this.#reason ? `${this.#reason}; ${WRITE_ORDER}` : this.#reason;
+    this.#reject(arrival, ErrorCode.RateLimited, reason);
   }
 
   /** A blocked client's write passes only if it can take effect, so that it cannot fill the log. */

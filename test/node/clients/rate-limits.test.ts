@@ -121,7 +121,8 @@ t.test('an exceeded limit rejects every protocol, and spares what must go on', a
     http(`${gateways[0]}/v3/kv/put`, { key: btoa('/a') }, { authorization });
   await Promise.all([
     t.rejects(root.range('/leases/', { fromKey: true }), { code: ErrorCode.RateLimited, message }),
-    t.resolveMatch(put(token), /^429 .*rate limit exceeded/),
+    t.rejects(root.put('/a', ''), /limited to 1 bytes.*also delays.*a client of their own/),
+    t.resolveMatch(put(token), /^429 .*rate limit exceeded.*have the limit raised"/),
     t.resolveMatch(http(`${gateways[1]}/v2/keys/a`, undefined, basic), /^429 .*rate limit/),
     root.keepAliveLease(id).then(() => root.revokeLease(id)),
     root.get('health'),
