@@ -19,6 +19,7 @@ import {
 } from './line/errors.ts';
 import { bindBooleanFlags, isFollowedByBoolean } from './line/flag-words.ts';
 import { endOnUnhandledSignals } from './line/interrupts.ts';
+import type { TypedLine } from './line/job-flags.ts';
 import {
   checkProcessVariables,
   checkText,
@@ -102,7 +103,11 @@ export async function run(args: readonly string[], context: CommandContext): Pro
   }
 }
 
-async function parse(args: readonly string[], context: CommandContext): Promise<void> {
+async function parse(
+  args: readonly string[],
+  context: CommandContext,
+  typed?: TypedLine,
+): Promise<void> {
   // Completion gets an unfinished command line, which the parser would reject.
   if (args[0] === COMPLETE_COMMAND) return printCompletions(args.slice(1), context);
   const first = await loadCommand(args[0]);
@@ -115,24 +120,38 @@ async function parse(args: readonly string[], context: CommandContext): Promise<
     const { terminal } = context;
     const translated = await readEtcdctl(args, terminal.environment);
     if ('answer' in translated) return terminal.write(translated.answer);
-    return parse(translated.args, {
-      ...context,
-      isEtcdctl: true,
-      isEtcdctlV2: translated.isV2,
-      terminal: withEnvironment(terminal, translated.environment),
-    });
+    return parse(
+      translated.args,
+      {
+        ...context,
+        isEtcdctl: true,
+        isEtcdctlV2: translated.isV2,
+        terminal: withEnvironment(terminal, translated.environment),
+      },
+      translated.typed,
+    );
   }
   const line = context.isEtcdctl ? await readBooleanFlags(translate(args)) : translate(args);
-  await runLine(line, context);
+  await runLine(line, context, typed);
 }
 
-async function runLine(line: readonly string[], context: CommandContext): Promise<void> {
+async function runLine(
+  line: readonly string[],
+  context: CommandContext,
+  typed: TypedLine | undefined,
+): Promise<void> {
   const { parseLine, readValues } = await import('./line/parser.ts');
   const command = await findCommand(line);
   const flags = flagsOf(command);
   const parsed = parseLine(line, flags);
   if (parsed.argv.help === true) throw new HelpRequest(parsed.argv._.map(String));
   checkTextArguments(parsed.argv, command?.byteArguments);
+  if (command?.jobStart !== undefined) {
+    const { checkJobFlags } = await import('./line/job-flags.ts');
+    const place = command.words.length + command.jobStart;
+    const warning = checkJobFlags(typed ?? { words: line, flags: {} }, flags, place);
+    if (warning !== undefined) context.terminal.writeError(warning);
+  }
   const argv = readValues(parsed, flags);
   if (command === undefined) {
     const [word = 'help', ...rest] = argv._.map(String);

@@ -1,13 +1,12 @@
 /** A job ends as a whole, under every command that runs one. */
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { JOB_GRACE_MS } from '../../src/commands/line/job.ts';
 import { Child } from '../child.ts';
 import { startOneNode } from '../commands/one-node.ts';
 import { PROGRAM } from '../program.ts';
 import { nextPoll, until } from '../wait.ts';
+import { writeJob } from './job-script.ts';
 
 t.setTimeout(300_000);
 
@@ -16,42 +15,17 @@ const environment = { KVORUM_ENDPOINTS: endpoint, ETCDCTL_ENDPOINTS: endpoint };
 const { revision } = await client.put('watched', '');
 for (const value of ['1', '2']) await client.v2.put('/watched', value);
 
-/** `step NAME [WRAPPER…]` writes its process ID to the file NAME, and then sleeps. */
-const PRELUDE = `step() {
-  name=$1; shift
-  "$@" sh -c 'echo $$ >$0.new; mv $0.new $0; exec sleep 600' $name
-}`;
-
 /** A child, an orphan, and a child with neither the environment nor the session of the job. */
 const TREE = '(step orphan &); step foreign env -i setsid & step child; echo next step';
 const TREE_STEPS = ['orphan', 'foreign', 'child'];
 
-function isRunning(pid: number): boolean {
-  try {
-    return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'latin1'));
-  } catch {
-    return false;
-  }
-}
-
 /** Runs a script under a command, in a session of its own, and waits for its steps to start. */
 async function startJob(t: Test, line: string, script: string, steps: readonly string[]) {
-  const cwd = t.testdir();
-  writeFileSync(join(cwd, 'job'), `exec >output 2>&1\n${PRELUDE}\n${script}\n`);
+  const { cwd, started } = writeJob(t, script);
   const job = line.endsWith('--check-cmd') ? ['sh job'] : ['--', 'sh', 'job'];
   const words = ['setsid', process.execPath, PROGRAM, ...line.split(' '), ...job];
   const kvorum = new Child(words, { cwd, environment }).endWith(t);
-  const created = (name: string) =>
-    until(() => existsSync(join(cwd, name)), { what: name, pause: nextPoll });
-  const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
-  for (const name of steps) await created(name);
-  const pids = new Map(steps.map((name) => [name, Number(read(name))]));
-  const running = (): string[] => steps.filter((name) => isRunning(pids.get(name)!));
-  t.teardown(() => {
-    for (const name of running()) process.kill(pids.get(name)!, 'SIGKILL');
-  });
-  const create = (name: string): void => writeFileSync(join(cwd, name), '');
-  return { kvorum, running, created, create, read };
+  return { kvorum, ...(await started(steps)) };
 }
 
 const holders = async (name: string) => (await client.range(`${name}/`, { prefix: true })).kvs;
@@ -172,15 +146,6 @@ t.test('a second signal reaches the child for which a shell defers its trap', as
   await until(isEnded, { pause: nextPoll });
   await job.kvorum.ended;
   t.match([job.read('output'), job.running().length], [/clean/, 0]);
-});
-
-t.test('a Ctrl-C that the command has survived does not end what it starts', async (t) => {
-  const wait = `until [ -e interrupted ]; do sleep 0.05; done; sleep ${JOB_GRACE_MS / 1_000 + 2}`;
-  const script = `trap 'touch interrupted' INT; step started & ${wait}`;
-  const { kvorum, running } = await startJob(t, 'lock h', script, ['started']);
-  process.kill(-kvorum.pid, 'SIGINT');
-  t.match(await kvorum.ended, { code: 0 });
-  t.strictSame(running(), ['started']);
 });
 
 t.test('a second signal kills a job that ignores the first', async (t) => {

@@ -64,6 +64,11 @@ export class PseudoTerminal {
     this.#script.kill('SIGTERM');
   }
 
+  /** Drops the terminal, as a broken connection does. `close` also sends SIGTERM. */
+  hangUp(): void {
+    this.#script.kill('SIGKILL');
+  }
+
   /** Waits until `text` appears after the previous match. */
   async shown(text: string): Promise<void> {
     await this.#script.until(() => this.output.includes(text, this.#seen), { what: `"${text}"` });

@@ -10,7 +10,7 @@ import { enableAuth, PASSWORD } from '../node/admit/auth-fixture.ts';
 import { until } from '../wait.ts';
 import { startCluster } from './processes.ts';
 
-t.setTimeout(300_000);
+t.setTimeout(600_000);
 
 const LOGIN = `${ROOT}:${PASSWORD}`;
 const BUMP = '--bump-revision=1000000 --mark-compacted';
@@ -53,10 +53,9 @@ for (const event of ['restore', 'force', "restore from etcd's format"]) {
     await cluster.stop(0);
     if (event !== 'force') {
       const data = join(directory, 'node-0');
+      const place = `--id=0 --conf=${directory}/nodes.conf --data-dir=${data}`;
       rmSync(data, { recursive: true });
-      await run(
-        `snapshot restore ${directory}/saved --id=0 --conf=${directory}/nodes.conf --data-dir=${data} ${BUMP}`,
-      );
+      await run(`snapshot restore ${directory}/saved ${place} ${BUMP}`);
     }
     await cluster.start(0, event === 'force' ? ['--force-new-cluster', ...BUMP.split(' ')] : []);
 

@@ -52,7 +52,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
   ],
   system: [
     'chaos/*',
-    'cluster/{diagnose-system,failing-calls,full-disk*,hostile-auth,surroundings,terminal,tls}',
+    'cluster/{diagnose-system,failing-calls,full-disk*,hostile-auth,surroundings,terminal*,tls}',
     'commands/{security/cert,first-process}',
     'dns/dns',
     'monitoring/*',

@@ -3,6 +3,7 @@
 import type { Client } from '../../../include/client.ts';
 import type { HeldLock } from '../../../include/recipes.ts';
 import type { RangeReply } from '../../../include/rpc.ts';
+import { onAbort } from '../../base/abort.ts';
 import { textToBytes } from '../../base/byte-text.ts';
 import { outwaitRateLimit } from '../../client/operations/retry.ts';
 import { createLock } from '../../client/recipes/lock.ts';
@@ -10,7 +11,7 @@ import { commandArguments } from '../line/arguments.ts';
 import { runChild } from '../line/child-command.ts';
 import { type Command, defineCommand } from '../line/command.ts';
 import { type CommandContext, type Invocation, openInvocation } from '../line/context.ts';
-import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
+import { CommandError, ExitCode, ReportedFailure, rejectArguments } from '../line/errors.ts';
 import { secondsFlag, TAKES } from '../line/flag-values.ts';
 import {
   type JobStop,
@@ -29,7 +30,7 @@ command's environment has ETCD_LOCK_KEY, ETCD_LOCK_REV and the fencing token KVO
 On SIGTERM or SIGHUP, the command gets SIGTERM and may take as long as it needs. The processes \
 that it leaves behind get SIGTERM next, and the lock is released when all have exited. If the lock \
 is lost, or after a second signal, all get SIGTERM at once and SIGKILL ${JOB_GRACE_MS / 1_000} \
-seconds later.`;
+seconds later. To outlast the terminal, use setsid: nohup has no effect.`;
 
 export const command: Command = defineCommand({
   summary: 'acquire a distributed lock, or run a command under it',
@@ -46,6 +47,7 @@ export const command: Command = defineCommand({
     'kvorum lock deploy',
     'kvorum lock deploy --ttl 30 -- sh -c \'echo "token $KVORUM_LOCK_TOKEN"\'',
   ],
+  jobStart: 1,
   byteArguments: { start: 0, end: 1 },
   run: async (argv, context) => {
     const [name, ...command] = commandArguments(argv);
@@ -110,8 +112,12 @@ async function runHolding(
     ETCD_LOCK_REV: String(held.revision),
     KVORUM_LOCK_TOKEN: String(held.token),
   };
+  const stopReporting = onAbort(held.lost, () =>
+    context.terminal.writeError('Error: session expired: the lock was lost, so the job must end\n'),
+  );
   try {
     if (signal.aborted) throw cancelled();
+    if (held.lost.aborted) throw new CommandError(ExitCode.Error, 'session expired');
     const failure = await runChild({
       words,
       terminal: context.terminal,
@@ -119,14 +125,10 @@ async function runHolding(
       input: context.terminal.input === undefined ? 'ignore' : 'inherit',
       stop: { ...stop, urgent: AbortSignal.any([stop.urgent, held.lost]) },
     });
-    if (held.lost.aborted) {
-      throw new CommandError(
-        ExitCode.Error,
-        'session expired: the lock was lost and the command was sent SIGTERM',
-      );
-    }
+    if (held.lost.aborted) throw new ReportedFailure(ExitCode.Error);
     if (failure !== undefined) throw new CommandError(failure.exitCode, failure.text);
   } finally {
+    stopReporting();
     await release(held);
   }
 }

@@ -20,6 +20,7 @@ import { CommandError, ExitCode, rejectArguments } from '../line/errors.ts';
 import { countFlag, durationFlag, ownFlag, readPort, TAKES } from '../line/flag-values.ts';
 import { untilInterrupted, whileJobRuns, withInterruptCleanup } from '../line/interrupts.ts';
 import { type Flags, unsupportedFormat } from '../line/settings.ts';
+import { explainHangup } from '../line/signals.ts';
 import { warnOfNoMatch } from '../line/unknown-names.ts';
 import { printLine } from '../printers/printer.ts';
 import { isTtyStream } from '../terminal/terminal.ts';
@@ -100,6 +101,7 @@ const registerCommand = defineCommand({
   usage: '[flags] <name> [-- command...]',
   details: REGISTER_DETAILS,
   flags: SERVICE_REGISTER_FLAGS,
+  jobStart: 1,
   examples: [
     'kvorum service register web --port 8080 --check-http /health',
     'kvorum service register web --port 8080 -- python3 -m http.server 8080',
@@ -173,6 +175,7 @@ async function runRegistered(
       await kept;
     }
   });
+  if (failure?.signal === 'SIGHUP') explainHangup();
   if (failure !== undefined) throw new CommandError(failure.exitCode, failure.text);
 }
 

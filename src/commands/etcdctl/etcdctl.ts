@@ -6,6 +6,7 @@
 
 import { ETCD_VERSION } from '../../../include/gateway.ts';
 import { CommandError, ExitCode } from '../line/errors.ts';
+import type { TypedLine } from '../line/job-flags.ts';
 import { environmentName, type Flags, GLOBAL_FLAGS } from '../line/settings.ts';
 import { translateV2 } from './v2-line.ts';
 import {
@@ -57,7 +58,12 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** A translated command line: kvorum arguments and environment, or text to print directly. */
 export type EtcdctlLine =
-  | { readonly args: readonly string[]; readonly environment: Environment; readonly isV2: boolean }
+  | {
+      readonly args: readonly string[];
+      readonly environment: Environment;
+      readonly isV2: boolean;
+      readonly typed: TypedLine;
+    }
   | { readonly answer: string };
 
 /**
@@ -74,12 +80,13 @@ export async function readEtcdctl(
   // Go's flag parser lets a value follow a shorthand flag directly: `-wjson`.
   const spelled = rewriteFlags(given, (word) => word.replace(/^-w=?(?=.)/, '--write-out='));
   const words = isV2 ? translateV2(given, environment) : spelled;
-  const { rest, values } = takeFlags(words, {
+  const flags = {
     ...IGNORED_FLAGS,
     ...(program === 'etcdutl' && ETCDUTL_IGNORED_FLAGS),
     ...DISCOVERY_FLAGS,
     endpoints: GLOBAL_FLAGS.endpoints,
-  });
+  };
+  const { rest, values } = takeFlags(words, flags);
   const args = await commandFirst(rest);
   const [place = -1, nextPlace = -1] = positionalPlaces(args);
   const command = args[place] ?? '';
@@ -110,6 +117,7 @@ export async function readEtcdctl(
       ...(await discovered(values, environment)),
     },
     isV2,
+    typed: { words, flags },
   };
 }
 

@@ -7,7 +7,7 @@ import { codeOf } from '../../base/errors.ts';
 import { sharePipes } from '../terminal/shared-pipes.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { CommandContext } from './context.ts';
-import { EXIT_INTERRUPTED, type JobStop, whenAborted, whileJobRuns } from './interrupts.ts';
+import { type JobStop, whenAborted, whileJobRuns } from './interrupts.ts';
 import { JOB_GRACE_MS, Job } from './job.ts';
 
 /** The command to run and its environment. */
@@ -25,7 +25,11 @@ export type ChildOptions = {
 };
 
 /** A child's failure in Go's wording, with the exit code that a shell would report. */
-export type ChildFailure = { readonly text: string; readonly exitCode: number };
+export type ChildFailure = {
+  readonly text: string;
+  readonly exitCode: number;
+  readonly signal?: NodeJS.Signals;
+};
 
 /** Exit code of a shell for a program that cannot be run. */
 const EXIT_NOT_RUN = 127;
@@ -33,14 +37,17 @@ const EXIT_NOT_RUN = 127;
 /**
  * Runs a command to completion. Returns its failure, or undefined if it exits with 0.
  *
- * If the command is stopped, interrupted or killed, the processes that it started are ended too.
+ * If the command is stopped or dies of a signal, the processes that it started are ended too.
  * If it exits by itself they stay, because its purpose may be to start them.
  */
 export async function runChild(options: ChildOptions): Promise<ChildFailure | undefined> {
   const { words, terminal, stop, passedOn = [] } = options;
-  // A full pipe must not delay a stop.
-  await Promise.race([prepareOutput(terminal), whenAborted(stop.requested)]);
-  const job = new Job();
+  await prepareOutput(terminal, stop);
+  const job = new Job((pid) =>
+    terminal.writeError(
+      `Warning: no permission to signal process ${pid} of the job: stop it as its user or root\n`,
+    ),
+  );
   let child: ChildProcess | undefined;
   let ended: Promise<void> | undefined;
   const forward = (name: NodeJS.Signals): void => {
@@ -58,9 +65,7 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
   try {
     child = start(options, job);
     child.once('exit', (code) => {
-      // An interactive command survives Ctrl-C, so only a recent one explains an exit.
-      const isInterrupted = code === EXIT_INTERRUPTED || stop.sinceInterruptMs() < JOB_GRACE_MS;
-      if (code === null || isInterrupted) end();
+      if (code === null) end();
     });
     if (stop.requested.aborted || stop.urgent.aborted) end();
     const failure = await waitForExit(child, words[0] ?? '');
@@ -73,7 +78,7 @@ export async function runChild(options: ChildOptions): Promise<ChildFailure | un
   }
 }
 
-/** Runs a command for an event of a watch. It ends with the watch, within a bounded time. */
+/** Runs a command for an event of a watch. After a signal, it has JOB_GRACE_MS to finish. */
 export function runForEvent(
   context: CommandContext,
   words: readonly string[],
@@ -81,17 +86,29 @@ export function runForEvent(
 ): Promise<ChildFailure | undefined> {
   const { terminal } = context;
   return whileJobRuns(context, [], async (given) => {
-    const stop = { ...given, urgent: given.requested };
-    const failure = await runChild({ words, terminal, environment, input: 'ignore', stop });
-    stop.requested.throwIfAborted();
+    await prepareOutput(terminal, given);
+    given.requested.throwIfAborted();
+    const late = new AbortController();
+    // In `kvorum shell`, Ctrl-C reaches the command only through this process.
+    const stopListening = context.interrupts?.listen(() => late.abort());
+    onAbort(given.requested, () => setTimeout(() => late.abort(), JOB_GRACE_MS).unref());
+    onAbort(given.urgent, () => late.abort());
+    const stop = { requested: late.signal, urgent: late.signal };
+    const failure = await runChild({ words, terminal, environment, input: 'ignore', stop }).finally(
+      stopListening,
+    );
+    given.requested.throwIfAborted();
     return failure;
   });
 }
 
-/** Writes out what precedes the child's output. */
-async function prepareOutput(terminal: Terminal): Promise<void> {
-  await terminal.drained();
-  if (terminal.output === process.stdout) await sharePipes();
+/** Writes out what precedes the child's output. A full pipe must not delay a stop. */
+async function prepareOutput(terminal: Terminal, stop: JobStop): Promise<void> {
+  const write = async (): Promise<void> => {
+    await terminal.drained();
+    if (terminal.output === process.stdout) await sharePipes();
+  };
+  await Promise.race([write(), whenAborted(stop.requested)]);
 }
 
 function start({ words, terminal, environment, input }: ChildOptions, job: Job): ChildProcess {
@@ -118,7 +135,11 @@ function waitForExit(child: ChildProcess, program: string): Promise<ChildFailure
     child.once('close', (code, signal) => {
       if (signal !== null) {
         const number = constants.signals[signal];
-        resolve({ text: `signal: ${SIGNAL_TEXTS.get(signal) ?? signal}`, exitCode: 128 + number });
+        resolve({
+          text: `signal: ${SIGNAL_TEXTS.get(signal) ?? signal}`,
+          exitCode: 128 + number,
+          signal,
+        });
       } else if (code === 0) {
         resolve(undefined);
       } else {

@@ -35,6 +35,8 @@ export type Description<F extends Flags = Flags> = {
    * name of a subcommand counts as argument 0. Default: the parent's.
    */
   readonly byteArguments?: ArgumentRange | undefined;
+  /** The argument at which a job starts, if the `--` before it is optional. */
+  readonly jobStart?: number;
   /** How many leading arguments `kvorum shell` completes with keys from the store. */
   readonly keyCount?: number;
   /** The completions of the first argument. */

@@ -24,6 +24,7 @@ import type { Terminal } from '../terminal/terminal.ts';
 import type { ExitCode } from './errors.ts';
 import type { Interrupts } from './interrupts.ts';
 import { NODES_CONF_DEFAULT, readSettings, type Settings, unsupportedFormat } from './settings.ts';
+import { expectHangup } from './signals.ts';
 import { TLS_FILE_FLAGS } from './tls-flags.ts';
 
 /** The terminal, clients and hooks that a command runs with. */
@@ -74,6 +75,7 @@ export async function openInvocation(
   const own = await createPrinter(context.terminal, given);
   const printer = isEtcdctl ? await adaptToEtcdctl(own, context, given) : own;
   if (responseKind !== undefined && !(responseKind in own)) throw unsupportedFormat(given.format);
+  expectHangup();
   const mayFallBack = target !== 'node' && given.hasDefaultEndpoints;
   const endpoints = mayFallBack ? await chooseDefaultEndpoints(given) : given.endpoints;
   const settings = await completeLogin(context, { ...given, endpoints });

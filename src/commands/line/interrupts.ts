@@ -30,8 +30,8 @@ export type JobStop = {
   readonly requested: AbortSignal;
   /** The job must end, and is killed if it takes too long. */
   readonly urgent: AbortSignal;
-  /** Returns the milliseconds since the job last received Ctrl-C; Infinity if it never has. */
-  readonly sinceInterruptMs: () => number;
+  /** This process has received SIGHUP, and does not survive it. */
+  readonly hungUp?: AbortSignal;
 };
 
 /** Signals within this many milliseconds count as one: `timeout` and a hangup each send two. */
@@ -114,8 +114,8 @@ export async function whileJobRuns<T>(
 ): Promise<T> {
   const requested = new AbortController();
   const urgent = new AbortController();
+  const hungUp = new AbortController();
   const survived = interrupts === undefined ? handled : [];
-  let interruptMs = Number.NEGATIVE_INFINITY;
   let firstMs: number | undefined;
   let fatal: EndingSignal | undefined;
   const request = (): void => {
@@ -125,8 +125,8 @@ export async function whileJobRuns<T>(
   };
   const onSignal = (name: EndingSignal): void => {
     if (!survived.includes(name)) fatal ??= name;
-    if (name === 'SIGINT') interruptMs = performance.now();
-    else if (name === 'SIGTERM' || !survived.includes(name)) request();
+    if (name === 'SIGHUP' && !survived.includes(name)) hungUp.abort();
+    if (name === 'SIGTERM' || !survived.includes(name)) request();
   };
   // The terminal sends Ctrl-C to the job too, so an unhandled one may end this process at once.
   const names = (Object.keys(ENDING_SIGNALS) as EndingSignal[]).filter(
@@ -137,7 +137,7 @@ export async function whileJobRuns<T>(
   const stop = {
     requested: requested.signal,
     urgent: urgent.signal,
-    sinceInterruptMs: () => performance.now() - interruptMs,
+    hungUp: hungUp.signal,
   };
   return run(stop).finally(() => {
     stopListening?.();

@@ -4,8 +4,9 @@
  * A job has no process group of its own. Node.js creates one only with a new session, where the job
  * would lose its terminal and the signals that a supervisor sends to our group. The processes are
  * found in /proc instead: the command's descendants, and orphans in our session that have inherited
- * the job's marker variable. A daemon has left both, and is spared. Without Linux's /proc, the job
- * is only the command.
+ * the job's marker variable. A daemon has left both, and is spared. So is an orphan that has
+ * overwritten its environment, as a new process title does. Without Linux's /proc, the job is only
+ * the command.
  */
 
 import type { ChildProcess } from 'node:child_process';
@@ -13,6 +14,8 @@ import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
+import { isatty } from 'node:tty';
+import { codeOf } from '../../base/errors.ts';
 import type { JobStop } from './interrupts.ts';
 
 /** Milliseconds for which a job may clean up before it gets the next stronger signal. */
@@ -24,13 +27,16 @@ const POLL_MS = 50;
 /** It lacks the prefix KVORUM_, because a server that runs as a job warns of unknown names. */
 const MARKER_VARIABLE = '_KVORUM_JOB';
 
+/** Read at the start, because a terminal that has hung up no longer counts as one. */
+const HAS_TERMINAL = [0, 1, 2].some(isatty);
+
 type Process = {
   readonly pid: number;
   /** The ID and the start time, because IDs are reused. */
   readonly identity: string;
   readonly parent?: number;
   readonly session?: number;
-  readonly ignoresInterrupt?: boolean;
+  readonly ignoresHangup?: boolean;
 };
 
 /** The processes of one run of a command. */
@@ -39,50 +45,68 @@ export class Job {
   readonly environment: Readonly<Record<string, string>> = { [MARKER_VARIABLE]: randomUUID() };
   /** The last search's identities: a process may clear its environment and lose its parent. */
   #known: ReadonlySet<string> = new Set();
+  /** The identity of a process and a signal, for each signal that has been sent. */
+  readonly #sent: Set<string> = new Set();
+  readonly #onDenied: (pid: number) => void;
+
+  /** @param onDenied called for a process that must end, but that this user may not signal */
+  constructor(onDenied: (pid: number) => void = () => {}) {
+    this.#onDenied = onDenied;
+  }
 
   /**
-   * Ends the job, and resolves when none of its processes is left.
+   * Ends the job, and resolves when none of its processes is left. docs/develop/recipes.md has
+   * the rules.
    *
-   * The command gets SIGTERM first, and may take as long as it needs: its other processes are left
-   * alone, because it may need them to finish its work. Once it has exited, each of them gets
-   * SIGTERM when its parent is gone. In an urgent stop, all get SIGTERM at once, and SIGKILL after
-   * JOB_GRACE_MS. A stop that nobody has requested is urgent too, because nobody would kill a
-   * process that remains.
+   * On request, a process gets SIGTERM only when its parent and the command are gone, because they
+   * may need it to finish their work. A stop that nobody has requested is urgent, because nobody
+   * would kill a process that remains.
    */
   async end(command: ChildProcess, stop: JobStop): Promise<void> {
-    const wasInterrupted = stop.sinceInterruptMs() < JOB_GRACE_MS;
-    const startMs = performance.now();
-    const terminated = new Set<string>();
+    // The terminal has sent Ctrl-C to every process, and SIGTERM would cut its cleanup short.
+    const patientUntilMs = performance.now() + (command.signalCode === 'SIGINT' ? JOB_GRACE_MS : 0);
     let urgentMs: number | undefined;
-    for (;;) {
+    for (let wasHangup = false; ; ) {
+      const isHangup = HAS_TERMINAL && (stop.hungUp?.aborted || command.signalCode === 'SIGHUP');
       // One search can miss a process that is just being forked.
-      const found = this.#find(command) ?? this.#find(command);
-      if (found === undefined) return;
-      const nowMs = performance.now();
-      const isLate = nowMs - startMs >= JOB_GRACE_MS;
-      // The terminal has sent Ctrl-C to every process, and SIGTERM would cut its cleanup short.
-      const mayCleanUp = wasInterrupted && !isLate && !stop.requested.aborted;
-      const isUrgent = stop.urgent.aborted || !(stop.requested.aborted || mayCleanUp);
-      urgentMs = isUrgent ? (urgentMs ?? nowMs) : undefined;
+      const found = this.#find(command) ?? this.#find(command) ?? new Map<number, Process>();
+      const sparesNohup = isHangup && !stop.urgent.aborted;
+      const ending = [...found.values()].filter((each) => !(sparesNohup && each.ignoresHangup));
       const isCommandRunning = found.has(command.pid ?? 0);
-      for (const { pid, identity, parent = 0, ignoresInterrupt } of found.values()) {
-        const isOrphanDue = !found.has(parent) && (ignoresInterrupt || !mayCleanUp);
-        const isDue = isCommandRunning ? pid === command.pid : isOrphanDue;
-        if (urgentMs !== undefined && nowMs - urgentMs >= JOB_GRACE_MS) {
-          send(pid, 'SIGKILL');
-        } else if ((isDue || urgentMs === nowMs) && !terminated.has(identity)) {
-          terminated.add(identity);
-          send(pid, 'SIGTERM');
-          send(pid, 'SIGCONT');
-        }
+      if (ending.length === 0 && !isCommandRunning) return;
+      const nowMs = performance.now();
+      const isUrgent = stop.urgent.aborted || (!stop.requested.aborted && nowMs >= patientUntilMs);
+      urgentMs = isUrgent ? (urgentMs ?? nowMs) : undefined;
+      for (const each of ending) {
+        const isOrphan = !isCommandRunning && !ending.some(({ pid }) => pid === each.parent);
+        const isDue =
+          (isUrgent || stop.requested.aborted) && (each.pid === command.pid || isOrphan);
+        // An interactive shell ignores SIGTERM. Later processes belong to a cleanup.
+        if (isHangup && !wasHangup) this.#send(each, 'SIGHUP');
+        if (isDue || urgentMs === nowMs) this.#send(each, 'SIGTERM');
+        if (nowMs - (urgentMs ?? nowMs) >= JOB_GRACE_MS) this.#send(each, 'SIGKILL');
       }
+      wasHangup = isHangup;
       await pause(POLL_MS);
     }
   }
 
   /** Sends SIGTERM to all processes, when there is no time to wait for them. */
   abandon(command: ChildProcess): void {
-    for (const pid of this.#find(command)?.keys() ?? []) send(pid, 'SIGTERM');
+    for (const each of this.#find(command)?.values() ?? []) this.#send(each, 'SIGTERM');
+  }
+
+  /** Sends each signal to a process only once, and wakes the process if it is suspended. */
+  #send({ pid, identity }: Process, signal: NodeJS.Signals): void {
+    if (this.#sent.has(`${identity} ${signal}`)) return;
+    this.#sent.add(`${identity} ${signal}`);
+    try {
+      process.kill(pid, signal);
+      process.kill(pid, 'SIGCONT');
+    } catch (error) {
+      // Otherwise the process is gone.
+      if (codeOf(error) === 'EPERM' && signal === 'SIGTERM') this.#onDenied(pid);
+    }
   }
 
   /** Returns the running processes by ID, or undefined if there is none. */
@@ -121,7 +145,7 @@ function listProcesses(): Process[] {
       started: field(22),
       parent: field(4),
       session: field(6),
-      ignoresInterrupt: (field(33) & (1 << (constants.signals.SIGINT - 1))) !== 0,
+      ignoresHangup: (field(33) & (1 << (constants.signals.SIGHUP - 1))) !== 0,
     });
   }
   // A shell must get a signal before its child does, or it would start its next command.
@@ -134,13 +158,5 @@ function readProc(pid: number | 'self', name: 'stat' | 'environ'): string {
     return readFileSync(`/proc/${pid}/${name}`, 'latin1');
   } catch {
     return '';
-  }
-}
-
-function send(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // The process is gone, or it is another user's and can only be waited for.
   }
 }

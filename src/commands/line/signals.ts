@@ -7,6 +7,8 @@
  * is that synchronous work delays that action (see shared-pipes.ts).
  */
 
+import { fstatSync, writeSync } from 'node:fs';
+
 /** The handlers of each signal for which the process has our listener. */
 const handlersByName = new Map<NodeJS.Signals, Set<() => void>>();
 
@@ -30,7 +32,28 @@ export function handleSignals<Name extends NodeJS.Signals>(
 /** Sends a signal to this process, which ends at once unless the signal has a handler. */
 export function raiseSignal(name: NodeJS.Signals): void {
   releaseIfUnhandled(name);
+  if (name === 'SIGHUP' && !handlersByName.has(name)) explainHangup();
   process.kill(process.pid, name);
+}
+
+/** Makes a SIGHUP that no task handles end the process with an explanation. */
+export function expectHangup(): void {
+  if (logsToFile()) handleSignals(['SIGHUP'], () => {})();
+}
+
+/** Says why `nohup` has not worked: Node.js resets an ignored signal when it starts. */
+export function explainHangup(): void {
+  const text = 'kvorum ends on SIGHUP, even under nohup: to outlast the terminal, use setsid\n';
+  try {
+    if (logsToFile()) writeSync(2, text);
+  } catch {
+    // A full disk must not change the exit status.
+  }
+}
+
+/** True for a file such as nohup.out. A terminal is gone after a hangup, and a pipe may block. */
+function logsToFile(): boolean {
+  return fstatSync(2).isFile();
 }
 
 function dispatch(name: NodeJS.Signals): void {

@@ -52,7 +52,7 @@ t.test('lock', async (t) => {
     const [holder] = (await client.range('X/', { prefix: true })).kvs;
     await client.revokeLease(holder?.lease ?? 0n);
     const { err, exitCode } = await running.ended;
-    t.equal(err, 'Error: session expired: the lock was lost and the command was sent SIGTERM\n');
+    t.equal(err, 'Error: session expired: the lock was lost, so the job must end\n');
     t.equal(exitCode, 1);
   });
 
@@ -101,4 +101,21 @@ t.test('elect', async (t) => {
     await client.revokeLease((await createElection(client, 'F').leader())?.lease ?? 0n);
     t.match(await running.ended, { err: 'Error: elect: session expired\n', exitCode: 1 });
   });
+});
+
+t.test('without --, a flag after the job is refused, or taken with a warning', async (t) => {
+  const { run, endpoint } = await startOneNode(t);
+  const locks = ['lock echo', `etcdctl --endpoints ${endpoint} lock echo`];
+  for (const line of [...locks, 'service register a --port 1', 'v2 exec-watch /a']) {
+    for (const flag of ['-v', '--verbose', '-x', '-w']) {
+      const refusal = { exitCode: 1, out: /^$/, err: /to pass flags to echo, put -- before it/ };
+      t.match(await run(`${line} echo a ${flag}`), refusal, `${line} ${flag}`);
+    }
+  }
+  for (const line of locks) {
+    t.hasStrict(await run(`${line} -v --ttl 5 echo a -1`), { out: 'a -1\n', err: '' });
+    t.hasStrict(await run(`${line} -- echo a -v`), { out: 'a -v\n', err: '' });
+    t.match(await run(`${line} echo a --ttl 5`), { out: /^a\n$/, err: /takes --ttl.*put --/ });
+  }
+  t.match(await run(`${locks[1]} echo a --debug`), { exitCode: 0, err: /takes --debug/ });
 });

@@ -16,7 +16,7 @@ t.test('a command that cannot be spawned leaves no signal listener behind', asyn
       terminal,
       environment: {},
       input: 'ignore',
-      stop: { requested: signal, urgent: signal, sinceInterruptMs: () => Infinity },
+      stop: { requested: signal, urgent: signal },
       passedOn: ['SIGUSR2'],
     }),
   );

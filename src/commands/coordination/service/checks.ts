@@ -69,7 +69,7 @@ function commandCheck(line: string): Check {
     const child = spawn('sh', ['-c', line], { stdio: 'ignore', env });
     const [code, signalName] = await once(child, 'exit', { signal }).catch((error: unknown) => {
       // The deregistration does not wait for them.
-      void job.end(child, { requested: signal, urgent: signal, sinceInterruptMs: () => Infinity });
+      void job.end(child, { requested: signal, urgent: signal });
       throw error;
     });
     return code === 0 ? undefined : `"${line}" exited with ${code ?? signalName}`;

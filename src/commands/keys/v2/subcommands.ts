@@ -142,6 +142,7 @@ export const V2_SUBCOMMANDS = {
     usage: '[flags] <key> [--] <command> [args...]',
     examples: ["kvorum v2 exec-watch /app/mode -- sh -c 'echo $ETCD_WATCH_VALUE'"],
     flags: WATCH,
+    jobStart: 1,
     // The words of a command to run are text.
     byteArguments: { start: 0, end: 0 },
   },
