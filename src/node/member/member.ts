@@ -17,6 +17,7 @@ import {
   type CoreMessage,
   type CoreReady,
   DEADLINE_CHECK_MS,
+  type MemberRecord,
   MessageType,
   NO_NODE,
   type NodeId,
@@ -540,10 +541,14 @@ export class Member implements MemberLoop {
 
   readonly #hasCaughtUp = (): boolean => this.cluster.incarnationGuard.hasCaughtUpUnrecorded();
 
+  /** Returns the record of a leader to which requests are redirected or forwarded. */
+  readonly leaderRecord = (id: NodeId): MemberRecord | undefined =>
+    this.cluster.membership.record(id) ?? this.snapshotWait.recordOf(id);
+
   /** Redirects a client to the leader, or rejects the request if there is none. */
   readonly redirect = (responder: Responder, id: number): void => {
     const { id: self, leader } = this.raft;
-    const record = (of: NodeId) => this.cluster.membership.record(of);
+    const record = this.leaderRecord;
     redirect(responder, id, { self, leader }, { record, transport: this.options.transport });
   };
 }

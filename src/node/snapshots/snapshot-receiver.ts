@@ -65,7 +65,7 @@ export class IncomingSnapshots {
         this.#checkLeader(from);
         log.info('receiving a snapshot', { from, index: meta.index, term: meta.term });
         this.#current = stream;
-        this.#member.snapshotWait.begin(from);
+        this.#member.snapshotWait.begin(from, meta);
         ended = metrics.snapshotsReceived.begin(from, clock);
         this.#member.isRepairing = this.#member.isCorrupt;
         this.#writer = await this.#member.store.importSnapshot();

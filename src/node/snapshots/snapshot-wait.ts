@@ -5,7 +5,13 @@
  * so a forwarded write is acknowledged without being applied here.
  */
 
-import { type LogIndex, NO_NODE, type NodeId } from '../../../include/node.ts';
+import {
+  type LogIndex,
+  type MemberRecord,
+  NO_NODE,
+  type NodeId,
+  type SnapshotMeta,
+} from '../../../include/node.ts';
 import { ErrorCode } from '../../../include/rpc.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { StateVersion } from '../../rpc/connections/state-version.ts';
@@ -29,6 +35,7 @@ type WaitingMember = {
 export class SnapshotWait {
   readonly #member: WaitingMember;
   #sender: NodeId = NO_NODE;
+  #senderRecord: MemberRecord | undefined;
   #beganMs = 0;
 
   constructor(member: WaitingMember) {
@@ -36,7 +43,8 @@ export class SnapshotWait {
   }
 
   /** Records that a transfer begins. */
-  begin(from: NodeId): void {
+  begin(from: NodeId, { configuration }: SnapshotMeta): void {
+    this.#senderRecord = configuration.roster?.members.find(({ id }) => id === from);
     this.#sender = from;
     this.#beganMs = this.#member.options.clock.nowMs();
   }
@@ -53,6 +61,11 @@ export class SnapshotWait {
     const isReceiving = this.#sender !== NO_NODE && this.#sender === member.raft.leader;
     if (!(isReceiving || member.isInstalling) || member.isCorrupt) return false;
     return member.options.clock.nowMs() - this.#beganMs >= SNAPSHOT_WAIT_MS;
+  }
+
+  /** Returns the record of a long transfer's sender, which a new member knows from nowhere else. */
+  recordOf(id: NodeId): MemberRecord | undefined {
+    return this.#senderRecord?.id === id && this.isLong ? this.#senderRecord : undefined;
   }
 
   /**

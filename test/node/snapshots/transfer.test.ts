@@ -57,8 +57,10 @@ t.test('during a long transfer a member serves writes, and turns readers away', 
   await put();
 
   member.receive = () => {};
+  // Like a new member, it learns the leader's address only from the snapshot.
+  member.cluster.membership.record = () => undefined;
   const receiver = new IncomingSnapshots(member).receiver(0);
-  await receiver.onBegin({ index: 100, term: 1 });
+  await receiver.onBegin(member.store.applied());
   await until(() => member.snapshotWait.isLong);
   const rejection = { code: ErrorCode.SnapshotFailed, message: /use another member/ };
   await t.rejects(get(false), rejection);
@@ -69,6 +71,7 @@ t.test('during a long transfer a member serves writes, and turns readers away', 
 
   await t.rejects(receiver.onEnd({ bytes: 0 }), 'the snapshot is incomplete');
   delete member.receive;
+  delete member.cluster.membership.record;
   await t.resolves(put());
   for (const serializable of [true, false]) await t.resolves(get(serializable));
 });
