@@ -34,11 +34,21 @@ export function grpcHeaders(
 
 /** A connection to a server. */
 export class GrpcClient {
+  /** Whether the server has begun to speak HTTP/2. */
+  isReady = false;
   readonly #session;
 
   constructor(endpoint: string) {
     this.#session = connect(`http://${endpoint}`);
     this.#session.on('error', () => undefined);
+    this.#session.on('remoteSettings', () => {
+      this.isReady = true;
+    });
+  }
+
+  /** Whether the connection takes no more calls. */
+  get isClosed(): boolean {
+    return this.#session.closed || this.#session.destroyed;
   }
 
   /** Sends bytes to a path; resolves when the stream has ended. */
@@ -83,7 +93,7 @@ export class GrpcClient {
     const told = await this.ask(path, envelope(encode(method.request, whole)));
     const [answer] = told.messages;
     if (told.code !== '0' || answer === undefined) {
-      throw new Error(`${method.name}: ${told.code} ${told.message}`);
+      throw new Error(`${method.name}: ${told.code} ${told.message}`, { cause: told });
     }
     return decode(method.response, answer, 0, answer.length);
   }
