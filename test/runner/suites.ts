@@ -84,7 +84,7 @@ const SLOW: Readonly<Record<string, readonly string[]>> = {
     'node/admit/{authorization,client-connection,forwarding,overload,tokens}',
     'node/{identity/jwt,membership/membership,peers/versions,member/serving,start/bump-revision}',
     'node/maintenance/{hash-check,member-alarms,repair}',
-    'node/{member/stalls,standing/standing}',
+    'node/{member/stalls,standing/client-data,standing/standing}',
     'server/{embedded,etcd-urls,threads/gateway-threads}',
   ],
 };
