@@ -22,7 +22,10 @@ export type ReceivingMember = {
     readonly clock: Clock;
     readonly metrics: NodeMetrics;
   };
-  readonly raft: { readonly leader: NodeId };
+  readonly raft: {
+    readonly leader: NodeId;
+    readonly outbox: { readonly snapshot: SnapshotMeta | undefined };
+  };
   readonly store: Pick<Store, 'importSnapshot'>;
   readonly isStopped: boolean;
   readonly isInstalling: boolean;
@@ -59,7 +62,9 @@ export class IncomingSnapshots {
     };
     return {
       onBegin: async (meta) => {
-        if (this.#member.isStopped || this.#member.isInstalling) {
+        const { isStopped, isInstalling, raft } = this.#member;
+        // A new import would discard a snapshot that the core has accepted for the next pump.
+        if (isStopped || isInstalling || raft.outbox.snapshot !== undefined) {
           throw new KvorumError(ErrorCode.SnapshotFailed, 'this node cannot accept a snapshot now');
         }
         this.#checkLeader(from);

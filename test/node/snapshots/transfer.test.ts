@@ -75,3 +75,10 @@ t.test('during a long transfer a member serves writes, and turns readers away', 
   await t.resolves(put());
   for (const serializable of [true, false]) await t.resolves(get(serializable));
 });
+
+t.test('no transfer begins while an accepted snapshot awaits its installation', async (t) => {
+  const snapshot = { index: 100, term: 1 };
+  const member = { options: {}, raft: { leader: 0, outbox: { snapshot } } };
+  const receiver = new IncomingSnapshots(member).receiver(0);
+  await t.rejects(receiver.onBegin(snapshot), /cannot accept a snapshot now/);
+});
