@@ -14,6 +14,7 @@ import {
 } from '../../include/memory.ts';
 import { LOG_KEPT_BYTES_MAX, RANGE_BYTES_MAX, WAL_KEPT_BYTES_MAX } from '../../include/node.ts';
 import { CLIENTS_QUEUED_BYTES_MAX } from '../../include/rpc.ts';
+import { cgroupLimitBytes } from './cgroup-limit.ts';
 
 /** Returns the limits for `memoryBytes`, or for the detected memory if that is not set. */
 export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): MemoryBudget {
@@ -26,7 +27,6 @@ export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): M
     responseBytesMax: upTo(RANGE_BYTES_MAX),
     responsePairsMax: Math.floor(upTo(Number.POSITIVE_INFINITY) / MEMORY_PAIR_BYTES),
     gatheredBytesMax: upTo(READS_BUFFERED_BYTES_MAX),
-    // Exceeding these two disconnects a client, so they allow for several large responses.
     clientsQueuedBytesMax: upTo(CLIENTS_QUEUED_BYTES_MAX, 2),
     unreadBytesMax: upTo(UNREAD_BYTES_MAX, 2),
     unfinishedBytesMax: upTo(UNFINISHED_BYTES_MAX),
@@ -36,8 +36,11 @@ export function memoryBudget(limits: Pick<Limits, 'memoryBytes'> | undefined): M
   };
 }
 
+/** Read once, because the files cannot be opened while the process is out of descriptors. */
+let detectedBytes: number | undefined;
+
 /** Returns the cgroup's limit or the machine's memory, whichever is less. */
 export function detectMemoryBytes(): number {
-  // Without a limit, Node.js returns 0, undefined or about 2^64, depending on its version.
-  return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
+  detectedBytes ??= Math.min(cgroupLimitBytes(), totalmem());
+  return detectedBytes;
 }

@@ -285,8 +285,8 @@ function listenAddressOf(options: NodeOptions, { roster }: Configuration): Membe
 }
 
 function createMachine({ limits }: NodeOptions): NodeMachine {
-  const { responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget(limits);
-  const limitBytes = detectMemoryBytes();
+  const { memoryBytes, responseBytesMax, responsePairsMax, watchesBytesMax } = memoryBudget(limits);
+  const limitBytes = Math.min(memoryBytes, detectMemoryBytes());
   const storeLimits = { ...STORE_LIMITS, responseBytesMax, responsePairsMax, watchesBytesMax };
   return {
     random: createRandom(generateSeed()),

@@ -24,7 +24,6 @@ const listeners: Map<UncaughtEvent, Set<(cause: unknown) => void>> = new Map([
 /** The parts of Node's `process` that the simulator uses. */
 export const process = {
   env: {},
-  constrainedMemory: (): number => 0,
   nextTick: (run: (...args: unknown[]) => void, ...args: unknown[]): void => {
     ticks.push(() => run(...args));
     scheduleIteration();
