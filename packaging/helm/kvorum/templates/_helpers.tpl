@@ -112,6 +112,10 @@ backup-recipients: {{ toJson .recipients }}
 backup-identity-file: /etc/kvorum/backup-identity/identity
 {{- end }}
 {{- end }}
+{{- /* The default memory request is enough for one thread, however many cores the node has. */}}
+{{- if not (hasKey (.Values.config | default dict) "gateway-threads") }}
+gateway-threads: 1
+{{- end }}
 {{- with .Values.config }}
 {{ toYaml . }}
 {{- end }}
